@@ -185,7 +185,7 @@ func (s *set) appendTable(b []byte) []byte {
 	var last []byte
 	for _, i := range order {
 		k := s.key(int(i))
-		n := shared(last, k)
+		n := commonPrefix(last, k)
 		b = appendUvarint(b, uint64(n))
 		b = appendUvarint(b, uint64(len(k)-n))
 		b = append(b, k[n:]...)
@@ -194,7 +194,7 @@ func (s *set) appendTable(b []byte) []byte {
 	return b
 }
 
-func shared(a, b []byte) int {
+func commonPrefix(a, b []byte) int {
 	n := min(len(a), len(b))
 	for i := range n {
 		if a[i] != b[i] {

@@ -33,7 +33,7 @@ func RawIn(s string, n Notation) Value { return Value{kind: KindRaw, bits: uint6
 // that is not a number.
 func (v Value) Spelled() (Value, bool) {
 	if v.bits == 0 || v.bits == uint64(EitherDecimal) {
-		if n, ok := usual(v.text); ok {
+		if n, ok := parsePlainDecimal(v.text); ok {
 			return n, true
 		}
 	}
@@ -42,9 +42,9 @@ func (v Value) Spelled() (Value, bool) {
 		if !ok {
 			return Value{}, false
 		}
-		return spelled(s)
+		return parseSpelled(s)
 	}
-	return spelled(v.text)
+	return parseSpelled(v.text)
 }
 
 // Elsewhere reports whether an untyped text that is not a number in its own notation would be one in another, such as
@@ -53,9 +53,9 @@ func (v Value) Elsewhere() bool {
 	if v.text == "" || v.text[0] > '9' || !strings.ContainsAny(v.text, ",'") {
 		return false
 	}
-	for _, n := range elsewhere {
+	for _, n := range otherNotations {
 		if s, ok := n.plain(v.text); ok {
-			if _, ok = spelled(s); ok {
+			if _, ok = parseSpelled(s); ok {
 				return true
 			}
 		}
@@ -63,21 +63,21 @@ func (v Value) Elsewhere() bool {
 	return false
 }
 
-var elsewhere = []Notation{NewNotation('.', ','), NewNotation(',', '.'), NewNotation(',', 0), NewNotation('.', '\'')}
+var otherNotations = []Notation{NewNotation('.', ','), NewNotation(',', '.'), NewNotation(',', 0), NewNotation('.', '\'')}
 
 // ParseNumber converts a text as Value.Spelled does in the zero Notation. Blanks, hexadecimals, NaN, infinities and floats out
 // of range are errors.
 func ParseNumber(s string) (Value, error) {
-	v, ok := spelled(s)
+	v, ok := parseSpelled(s)
 	if !ok {
 		return v, notNumber(s)
 	}
 	return v, nil
 }
 
-// usual converts digits with or without a decimal point between them, where there are at most 15. It returns false for all other texts,
+// parsePlainDecimal converts digits with or without a decimal point between them, where there are at most 15. It returns false for all other texts,
 // whether they spell a number or not.
-func usual(s string) (Value, bool) {
+func parsePlainDecimal(s string) (Value, bool) {
 	digits := strings.TrimPrefix(s, "-")
 	if len(digits) == 0 || len(digits) > 16 {
 		return Value{}, false
@@ -136,7 +136,7 @@ var tens = [...]float64{1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 
 // are exact, so it rounds only once.
 func Decimal(digits int64, places int) float64 { return float64(digits) / tens[places] }
 
-func spelled(s string) (Value, bool) {
+func parseSpelled(s string) (Value, bool) {
 	digits := s
 	if s != "" && (s[0] == '-' || s[0] == '+') {
 		digits = s[1:]
@@ -172,8 +172,8 @@ func spelled(s string) (Value, bool) {
 	return Float(f), true
 }
 
-// alikes maps a thousands separator that people type to the similar characters that programs write for it.
-var alikes = map[rune]string{' ': "\u00a0\u202f\u2009", '\'': "\u2019"}
+// lookalikes maps a thousands separator that people type to the similar characters that programs write for it.
+var lookalikes = map[rune]string{' ': "\u00a0\u202f\u2009", '\'': "\u2019"}
 
 // plain writes a number of the notation with a decimal point and without separators of thousands.
 func (n Notation) plain(s string) (string, bool) {
@@ -211,7 +211,7 @@ func (n Notation) plain(s string) (string, bool) {
 // joinThousands removes the separators from the digits before the decimal character. The first separator must be followed
 // by groups of two or three digits, the last of three: 1,234,567 or, in India, 12,34,567.
 func joinThousands(s string, separator rune) (string, bool) {
-	if alike := alikes[separator]; alike != "" && strings.ContainsAny(s, alike) {
+	if alike := lookalikes[separator]; alike != "" && strings.ContainsAny(s, alike) {
 		s = strings.Map(func(r rune) rune {
 			if strings.ContainsRune(alike, r) {
 				return separator

@@ -63,9 +63,9 @@ func TestUsualNumbers(t *testing.T) {
 	taken := 0
 	rapid.Check(t, func(t *rapid.T) {
 		s := rapid.StringMatching(`[-+]?[0-9]{0,10}[.e]?[0-9.]{0,8}`).Draw(t, "text")
-		if got, ok := usual(s); ok {
+		if got, ok := parsePlainDecimal(s); ok {
 			taken++
-			if want, ok := spelled(s); !ok || got != want {
+			if want, ok := parseSpelled(s); !ok || got != want {
 				t.Fatalf("%s: %s, want %s", s, got.AppendJSON(nil), want.AppendJSON(nil))
 			}
 		}
@@ -82,8 +82,8 @@ func TestUsualDigits(t *testing.T) {
 		for at := range n {
 			for _, c := range []string{digits[at : at+1], ".", "/", ":", "\xb9"} {
 				s := digits[:at] + c + digits[at+1:n]
-				got, ok := usual(s)
-				if want, spells := spelled(s); ok && (!spells || got != want) || !ok && n <= 15 && c[0]-'0' <= 9 {
+				got, ok := parsePlainDecimal(s)
+				if want, spells := parseSpelled(s); ok && (!spells || got != want) || !ok && n <= 15 && c[0]-'0' <= 9 {
 					t.Errorf("%q: %v, %v; want %v, %v", s, got, ok, want, spells)
 				}
 			}

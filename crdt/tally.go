@@ -69,7 +69,7 @@ func (t *Tallies) AddRecord(w []uint64, time int64, col int, values []Value) int
 		case op == OpRecords:
 			w[at]++
 		case op == OpSum && v.kind != KindNull:
-			if !addShort((*[4]uint64)(w[at:]), op, *v) {
+			if !addTallySum((*[4]uint64)(w[at:]), op, *v) {
 				return i
 			}
 		case !t.Add(w, col+i, *v):
@@ -89,7 +89,7 @@ func (t *Tallies) Add(w []uint64, col int, v Value) bool {
 	case op == OpCount:
 		a[0]++
 	case op == OpSum || op == OpAvg:
-		return addShort((*[4]uint64)(a), op, v)
+		return addTallySum((*[4]uint64)(a), op, v)
 	case v.kind == KindText:
 		return false
 	default:
@@ -100,8 +100,8 @@ func (t *Tallies) Add(w []uint64, col int, v Value) bool {
 	return true
 }
 
-// addShort adds a number to a sum.
-func addShort(a *[4]uint64, op Op, v Value) bool {
+// addTallySum adds a number to a sum.
+func addTallySum(a *[4]uint64, op Op, v Value) bool {
 	if v.kind == KindInt {
 		i, before := v.Int(), int64(a[1])
 		sum := before + i
@@ -110,7 +110,7 @@ func addShort(a *[4]uint64, op Op, v Value) bool {
 		}
 		a[1] = uint64(sum)
 	} else {
-		x, ok := short(v.Float())
+		x, ok := fixedPoint(v.Float())
 		x.merge(int128{a[2], a[3]})
 		if !ok || x.hi+1<<62 >= 1<<63 && !mutant.On("tally-runs-over") { // beyond 126 bits
 			return false
@@ -125,8 +125,8 @@ func addShort(a *[4]uint64, op Op, v Value) bool {
 	return true
 }
 
-// short returns f in units of 2^tallyUnit, and whether that is exact and below 2^125.
-func short(f float64) (x int128, ok bool) {
+// fixedPoint returns f in units of 2^tallyUnit, and whether that is exact and below 2^125.
+func fixedPoint(f float64) (x int128, ok bool) {
 	m, e, neg := split(f)
 	shift := e - tallyUnit
 	switch {
@@ -170,13 +170,13 @@ func (t *Tallies) AppendTo(b []byte, w []uint64) []byte {
 		case OpMin, OpMax:
 			b = appendValue(b, Value{kind: Kind(a[0]), bits: a[1]})
 		default:
-			b = appendShort(b, op, (*[4]uint64)(a))
+			b = appendTallySum(b, op, (*[4]uint64)(a))
 		}
 	}
 	return b
 }
 
-func appendShort(b []byte, op Op, a *[4]uint64) []byte {
+func appendTallySum(b []byte, op Op, a *[4]uint64) []byte {
 	if op != OpSum {
 		b = appendUvarint(b, a[0]>>1)
 	}

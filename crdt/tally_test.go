@@ -24,24 +24,24 @@ func TestTalliesAreCells(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				s := &Schema{Ops: rapid.SliceOfN(rapid.SampledFrom(ops), 0, 4).Draw(t, "ops"), Spans: rapid.Bool().Draw(t, "spans")}
-				short, cell := NewTallies(s), NewCell(s)
-				w, full := make([]uint64, short.Width()), false
+				tallies, cell := NewTallies(s), NewCell(s)
+				w, full := make([]uint64, tallies.Width()), false
 				for i := 0; i < 40 && !full; i++ {
 					time := rapid.Int64Range(-5, 5).Draw(t, "time")
-					short.Touch(w, time)
+					tallies.Touch(w, time)
 					cell.Touch(time)
 					for col, op := range s.Ops {
 						v, err := Check(op, value.Draw(t, "value"))
 						if err != nil {
 							continue
 						}
-						if !short.Add(w, col, v) {
+						if !tallies.Add(w, col, v) {
 							full = true
 							break
 						}
 						cell.Add(col, v, Order{})
 					}
-					if got, want := short.AppendTo(nil, w), cell.AppendTo(nil); !bytes.Equal(got, want) {
+					if got, want := tallies.AppendTo(nil, w), cell.AppendTo(nil); !bytes.Equal(got, want) {
 						t.Fatalf("tally %x, cell %x", got, want)
 					}
 				}

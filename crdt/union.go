@@ -18,7 +18,7 @@ func newSetWriter(b []byte) setWriter { return setWriter{b: b, start: len(b)} }
 
 // put appends a key, which must be above the last one.
 func (w *setWriter) put(k []byte) {
-	c := shared(w.last, k)
+	c := commonPrefix(w.last, k)
 	w.b = append(appendUvarint(appendUvarint(w.b, uint64(c)), uint64(len(k)-c)), k[c:]...)
 	w.last = append(w.last[:c], k[c:]...)
 	w.n++
@@ -110,12 +110,12 @@ func union(sets [][]byte, each func(key []byte)) {
 		if !c.next(&c.from) {
 			heap[0], heap = heap[len(heap)-1], heap[:len(heap)-1]
 		}
-		sink(heap)
+		siftDown(heap)
 	}
 }
 
-// sink moves the root of a heap down to its place.
-func sink(heap []*setCursor) {
+// siftDown moves the root of a heap down to its place.
+func siftDown(heap []*setCursor) {
 	for i, child := 0, 1; child < len(heap); i, child = child, 2*child+1 {
 		if child+1 < len(heap) && bytes.Compare(heap[child+1].key, heap[child].key) < 0 {
 			child++

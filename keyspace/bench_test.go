@@ -67,7 +67,7 @@ func BenchmarkApply(b *testing.B) {
 						check(b, must[*View](b)(s.View()).Close())
 					}
 				}
-				must[uint64](b)(s.writeBehind())
+				must[uint64](b)(s.awaitWritten())
 				b.ReportMetric(float64(updates)/b.Elapsed().Seconds(), "updates/s")
 				b.StopTimer()
 				check(b, s.Close())

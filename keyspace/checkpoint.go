@@ -18,7 +18,7 @@ import (
 // command applied before the call. Commands continue meanwhile. Any goroutine may call it.
 func (s *Store) Checkpoint(dir string) (index uint64, chain crdt.Hash, err error) {
 	if !mutant.On("checkpoint-misses-memtable") {
-		if _, err := s.writeBehind(); err != nil {
+		if _, err := s.awaitWritten(); err != nil {
 			return 0, chain, err
 		}
 	}
@@ -27,7 +27,7 @@ func (s *Store) Checkpoint(dir string) (index uint64, chain crdt.Hash, err error
 		s.mu.Unlock()
 		return 0, chain, err
 	}
-	e := s.mu.engine.hold()
+	e := s.mu.engine.acquire()
 	s.mu.Unlock()
 	err = e.db.Flush()
 	if err == nil {

@@ -39,20 +39,20 @@ type engine struct {
 	splits      splits
 	ingestBytes int64
 	fileOptions sstable.WriterOptions // of files that are ingested
-	holders     atomic.Int64
+	refs        atomic.Int64
 	dispose     atomic.Bool // remove the directory when it is closed
 }
 
 // engineOptions says how to open a database.
 type engineOptions struct {
-	fs          vfs.FS
-	cache       *pebble.Cache
-	memTable    uint64
-	ingestBytes int64
-	logger      hclog.Logger
-	fatal       func(error)
-	create      bool
-	readOnly    bool
+	fs             vfs.FS
+	cache          *pebble.Cache
+	pebbleMemtable uint64
+	ingestBytes    int64
+	logger         hclog.Logger
+	fatal          func(error)
+	create         bool
+	readOnly       bool
 }
 
 // openEngine opens the database in dir, held once, and checks that it is of a format this package reads.
@@ -62,7 +62,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		Cache:              o.cache,
 		DisableWAL:         true,
 		Merger:             cellMerger,
-		MemTableSize:       o.memTable,
+		MemTableSize:       o.pebbleMemtable,
 		FormatMajorVersion: pebbleFormat,
 		// A window's slots lie in a few files that overlap. Compactions begin when six do, not two: most slots expire first.
 		L0CompactionThreshold: 12,
@@ -94,7 +94,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	opts.EnsureDefaults()
 	e.db, e.fileOptions = db, opts.MakeWriterOptions(0, db.TableFormat())
 	e.fileOptions.BlockSize = ingestBlock
-	e.holders.Store(1)
+	e.refs.Store(1)
 	if o.create {
 		err = db.Set(keyFormat, binary.BigEndian.AppendUint32(nil, formatVersion), pebble.NoSync)
 		if err == nil {
@@ -154,15 +154,15 @@ func readPosition(r pebble.Reader) (p position, err error) {
 	return position{binary.BigEndian.Uint64(b), crdt.Hash(b[8:])}, nil
 }
 
-// hold keeps the database open until release. The caller must ensure that it is already held.
-func (e *engine) hold() *engine {
-	e.holders.Add(1)
+// acquire keeps the database open until release. The caller must ensure that it is already held.
+func (e *engine) acquire() *engine {
+	e.refs.Add(1)
 	return e
 }
 
 // release drops one reference to the database. The last one closes it and returns any error.
 func (e *engine) release() error {
-	if e.holders.Add(-1) > 0 {
+	if e.refs.Add(-1) > 0 {
 		return nil
 	}
 	err := e.db.Close()
@@ -175,8 +175,8 @@ func (e *engine) release() error {
 	return nil
 }
 
-// write commits frozen tables, oldest first, in one batch or ingestion with their last one's position.
-func (e *engine) write(tables []*table) error {
+// write commits frozen memtables, oldest first, in one batch or ingestion with their last one's position.
+func (e *engine) write(tables []*memtable) error {
 	if err := e.writeApart(tables[len(tables)-1]); err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (e *engine) write(tables []*table) error {
 }
 
 // writeApart writes nothing. Seeded bugs use it to write part of a batch ahead of the rest.
-func (e *engine) writeApart(t *table) error {
+func (e *engine) writeApart(t *memtable) error {
 	index, points := mutant.On("index-outside-batch"), mutant.On("points-before-slots")
 	if !index && !points {
 		return nil
@@ -235,7 +235,7 @@ func copyEnd(c Copy, time int64) []byte {
 	return appendTime(prefix, time+1)
 }
 
-func appendDeletions(b *pebble.Batch, t *table) error {
+func appendDeletions(b *pebble.Batch, t *memtable) error {
 	for g := range t.dropped {
 		from := appendGeneration(nil, g)
 		if err := b.DeleteRange(from, successor(from), nil); err != nil {
@@ -253,8 +253,8 @@ func appendDeletions(b *pebble.Batch, t *table) error {
 	return nil
 }
 
-// appendSlots appends what a frozen table added, in key order, which is fastest for the database.
-func appendSlots(b *pebble.Batch, t *table) error {
+// appendSlots appends what a frozen memtable added, in key order, which is fastest for the database.
+func appendSlots(b *pebble.Batch, t *memtable) error {
 	merge := func(key, value []byte) error { return b.Merge(key, value, nil) }
 	for c, ct := range t.copies {
 		for _, time := range slices.Sorted(maps.Keys(ct.times)) {

@@ -56,8 +56,10 @@ func (w Window) instant(wall int64) int64 {
 	}
 }
 
-// down returns the greatest time at or below t that is a multiple of step, plus offset.
-func down(t, step, offset int64) int64 { return subTime(t, floorMod(floorMod(t, step)-offset, step)) }
+// alignDown returns the greatest time at or below t that is a multiple of step, plus offset.
+func alignDown(t, step, offset int64) int64 {
+	return subTime(t, floorMod(floorMod(t, step)-offset, step))
+}
 
 // step returns the wall-clock distance of neighbouring window ends.
 func (w Window) step() int64 {
@@ -79,9 +81,9 @@ func (w Window) endAfter(t int64) int64 {
 // lastStart returns the wall-clock time at which the last window that holds t begins. It ends Size later.
 func (w Window) lastStart(t int64) int64 {
 	if w.Kind == Cumulative {
-		return down(w.wall(t), w.Size, w.Offset)
+		return alignDown(w.wall(t), w.Size, w.Offset)
 	}
-	return down(w.wall(t), w.step(), w.Offset)
+	return alignDown(w.wall(t), w.step(), w.Offset)
 }
 
 // firstEnd returns the wall-clock time of the first window end that a slot at time can serve.
@@ -113,7 +115,7 @@ func (w Window) LastEnd(t int64) int64 {
 	if w.Kind == Global {
 		return crdt.MinTime
 	}
-	return w.instant(down(w.wall(t), w.step(), w.Offset+w.Size))
+	return w.instant(alignDown(w.wall(t), w.step(), w.Offset+w.Size))
 }
 
 // NextEnd returns the least window end above t. Infinite times stay as they are. For Session it is the end of a cell, for Global

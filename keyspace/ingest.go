@@ -24,8 +24,8 @@ const ingestBlock = 16 << 10
 // compactions.
 const ingestSublevels = 12
 
-// forIngest returns the tables as one, with its runs merged, if that is to be ingested. Otherwise it returns nil.
-func (e *engine) forIngest(tables []*table) (*table, error) {
+// forIngest returns the memtables as one, with its runs merged, if that is to be ingested. Otherwise it returns nil.
+func (e *engine) forIngest(tables []*memtable) (*memtable, error) {
 	size := int64(0)
 	for _, t := range tables {
 		if len(t.dropped) > 0 {
@@ -41,7 +41,7 @@ func (e *engine) forIngest(tables []*table) (*table, error) {
 	all := tables[0]
 	for _, t := range tables[1:] {
 		var err error
-		if all, err = foldTables(all, t, false); err != nil {
+		if all, err = mergeMemtables(all, t, false); err != nil {
 			return nil, err
 		}
 	}
@@ -61,14 +61,14 @@ func (e *engine) forIngest(tables []*table) (*table, error) {
 	return all, nil
 }
 
-// ingest writes a frozen table and its position into files, and has the database ingest them atomically. The slots are in
+// ingest writes a frozen memtable and its position into files, and has the database ingest them atomically. The slots are in
 // order already, so this saves what a batch costs: copying them, sorting them again, and starting a merge for each when
 // they are flushed.
 //
-// A whole file has one sequence number, and a range deletion hides only lower ones. So, as in a table, deletions do not
+// A whole file has one sequence number, and a range deletion hides only lower ones. So, as in a memtable, deletions do not
 // touch what is added.
-func (e *engine) ingest(t *table) error {
-	f := &files{engine: e}
+func (e *engine) ingest(t *memtable) error {
+	f := &sstableWriter{engine: e}
 	err := f.addSlots(t)
 	if err == nil {
 		err = f.addMeta(t)
@@ -82,8 +82,8 @@ func (e *engine) ingest(t *table) error {
 	return nil
 }
 
-// files writes keys in ascending order into one file after the other.
-type files struct {
+// sstableWriter writes keys in ascending order into one file after the other.
+type sstableWriter struct {
 	engine *engine
 	paths  []string
 	writer *sstable.Writer // nil between two files
@@ -91,7 +91,7 @@ type files struct {
 }
 
 // open returns the current file, or begins one.
-func (f *files) open() (*sstable.Writer, error) {
+func (f *sstableWriter) open() (*sstable.Writer, error) {
 	if f.writer != nil {
 		return f.writer, nil
 	}
@@ -110,7 +110,7 @@ func (f *files) open() (*sstable.Writer, error) {
 }
 
 // end finishes and syncs the current file, if there is one.
-func (f *files) end() error {
+func (f *sstableWriter) end() error {
 	w := f.writer
 	f.writer = nil
 	if w == nil {
@@ -119,7 +119,7 @@ func (f *files) end() error {
 	return w.Close()
 }
 
-func (f *files) deleteRange(from, to []byte) error {
+func (f *sstableWriter) deleteRange(from, to []byte) error {
 	w, err := f.open()
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func (f *files) deleteRange(from, to []byte) error {
 	return w.DeleteRange(from, to)
 }
 
-func (f *files) addSlots(t *table) error {
+func (f *sstableWriter) addSlots(t *memtable) error {
 	for _, c := range slices.SortedFunc(maps.Keys(t.copies), func(a, b Copy) int { return bytes.Compare(appendCopy(nil, a), appendCopy(nil, b)) }) {
 		if err := f.addCopy(c, t.copies[c]); err != nil {
 			return err
@@ -137,7 +137,7 @@ func (f *files) addSlots(t *table) error {
 }
 
 // addCopy gives a large copy files of its own, and ends them between times. Most of those overlap no other file, so they are never compacted.
-func (f *files) addCopy(c Copy, ct *copyTable) error {
+func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 	enough := f.engine.ingestBytes
 	large := ct.size() >= enough
 	endIf := func(ok bool) error {
@@ -180,7 +180,7 @@ func (f *files) addCopy(c Copy, ct *copyTable) error {
 }
 
 // addMeta adds the small values and the position.
-func (f *files) addMeta(t *table) error {
+func (f *sstableWriter) addMeta(t *memtable) error {
 	// A file takes its range deletions in order, and none that overlap.
 	cuts := slices.SortedFunc(slices.Values(t.meta.cuts), func(a, b metaCut) int { return bytes.Compare(a.from, b.from) })
 	var done []byte

@@ -41,7 +41,7 @@ func TestLargeTimesGoToTheLowestLevel(t *testing.T) {
 	for i := range uint64(6) {
 		check(t, s.Apply(window(i+1, int64(i))))
 		if i%2 == 1 {
-			must[uint64](t)(s.writeBehind())
+			must[uint64](t)(s.awaitWritten())
 		}
 	}
 	levels, err := s.mu.engine.db.SSTables()
@@ -70,7 +70,7 @@ func TestIngestCrashes(t *testing.T) {
 	small := &Writes{Index: 1} // is in the database's memory when the files come
 	small.Add(testCopies[0], window(1, 0).ops[0].deltas[:1])
 	check(t, s.Apply(small))
-	must[uint64](t)(s.writeBehind())
+	must[uint64](t)(s.awaitWritten())
 	mu.Lock()
 	watched = true
 	mu.Unlock()

@@ -15,9 +15,9 @@ import (
 // Iter iterates over the slots of one copy, ordered by time, user key and class. It starts before the first slot, is not
 // safe for concurrent use, and must be closed before its View.
 type Iter struct {
-	cursors []*tableCursor // newest first; those that have no slot left are done
+	cursors []*memtableCursor // newest first; those that have no slot left are done
 	db      dbCursor
-	sum     summing
+	sum     layerSum
 	slot    crdt.Slot
 	tail    []byte
 	sought  []byte // tail of the slot that was looked for last
@@ -36,7 +36,7 @@ func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
 		}
 		ct := t.copies[c]
 		if ct != nil {
-			it.cursors = append(it.cursors, newTableCursor(ct, low, to))
+			it.cursors = append(it.cursors, newMemtableCursor(ct, low, to))
 		}
 		_, hidden = t.dropped[c.Generation]
 		if ct != nil && ct.isCut && ct.cut >= low {
@@ -150,8 +150,8 @@ func (it *Iter) Close() error {
 	return err
 }
 
-// tableCursor walks over a frozen table's slots of one copy.
-type tableCursor struct {
+// memtableCursor walks over a frozen memtable's slots of one copy.
+type memtableCursor struct {
 	times []int64
 	of    []*timeTable
 	at    int // into times
@@ -160,8 +160,8 @@ type tableCursor struct {
 	err   error
 }
 
-func newTableCursor(ct *copyTable, from, to int64) *tableCursor {
-	c := &tableCursor{}
+func newMemtableCursor(ct *copyTable, from, to int64) *memtableCursor {
+	c := &memtableCursor{}
 	for time := range ct.times {
 		if from <= time && time <= to {
 			c.times = append(c.times, time)
@@ -175,15 +175,15 @@ func newTableCursor(ct *copyTable, from, to int64) *tableCursor {
 	return c
 }
 
-func (c *tableCursor) valid() bool      { return c.at < len(c.times) }
-func (c *tableCursor) time() int64      { return c.times[c.at] }
-func (c *tableCursor) tail() []byte     { return c.run.tail(c.i) }
-func (c *tableCursor) operand() operand { return c.run.operand(c.i) }
+func (c *memtableCursor) valid() bool      { return c.at < len(c.times) }
+func (c *memtableCursor) time() int64      { return c.times[c.at] }
+func (c *memtableCursor) tail() []byte     { return c.run.tail(c.i) }
+func (c *memtableCursor) operand() operand { return c.run.operand(c.i) }
 
-func (c *tableCursor) first() { c.enter(0) }
+func (c *memtableCursor) first() { c.enter(0) }
 
 // enter moves to the first slot of times[at].
-func (c *tableCursor) enter(at int) {
+func (c *memtableCursor) enter(at int) {
 	c.at, c.i = at, 0
 	if c.valid() {
 		c.run, c.err = c.of[at].merged()
@@ -193,14 +193,14 @@ func (c *tableCursor) enter(at int) {
 	}
 }
 
-func (c *tableCursor) next() {
+func (c *memtableCursor) next() {
 	c.i++
 	if c.i == len(c.run.summands) {
 		c.enter(c.at + 1)
 	}
 }
 
-func (c *tableCursor) seek(time int64, tail []byte) {
+func (c *memtableCursor) seek(time int64, tail []byte) {
 	at, found := slices.BinarySearch(c.times, time)
 	c.enter(at)
 	if !found || !c.valid() {
@@ -227,19 +227,19 @@ type dbCursor struct {
 
 func (c *dbCursor) first() {
 	if c.iter != nil {
-		c.land(c.iter.First())
+		c.readKey(c.iter.First())
 	}
 }
 
 func (c *dbCursor) seek(time int64, tail []byte) {
 	if c.iter != nil {
 		c.seeked = append(appendTime(append(c.seeked[:0], c.prefix...), time), tail...)
-		c.land(c.iter.SeekGE(c.seeked))
+		c.readKey(c.iter.SeekGE(c.seeked))
 	}
 }
 
-// land reads the key that the iterator has moved to.
-func (c *dbCursor) land(ok bool) {
+// readKey reads the key that the iterator has moved to.
+func (c *dbCursor) readKey(ok bool) {
 	c.ok = false
 	if !ok {
 		c.err = errors.Join(c.err, c.iter.Error())
@@ -264,6 +264,6 @@ func (c *dbCursor) take() (o operand) {
 		c.err, c.ok = err, false
 		return o
 	}
-	c.land(c.iter.Next())
+	c.readKey(c.iter.Next())
 	return o
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// metaTable holds a table's small values. Range deletions are kept beside the values, each with a sequence number that
+// metaTable holds a memtable's small values. Range deletions are kept beside the values, each with a sequence number that
 // shows which values are newer. So the cost of deleting a range doesn't depend on the number of values.
 type metaTable struct {
 	ops  map[string]metaOp
@@ -40,7 +40,7 @@ type metaOrder struct {
 
 func newMetaTable() metaTable { return metaTable{ops: map[string]metaOp{}, derived: new(metaOrder)} }
 
-// set retains op but copies key. It returns by how many bytes the table has grown.
+// set retains op but copies key. It returns by how many bytes the memtable has grown.
 func (m *metaTable) set(key []byte, op metaOp) int64 {
 	m.seq++
 	op.seq = m.seq
@@ -52,7 +52,7 @@ func (m *metaTable) set(key []byte, op metaOp) int64 {
 	return metaBytes + int64(len(key)+len(op.value))
 }
 
-// deleteRange drops the earlier deletions that it covers. It returns by how many bytes the table has grown.
+// deleteRange drops the earlier deletions that it covers. It returns by how many bytes the memtable has grown.
 func (m *metaTable) deleteRange(from, to []byte) int64 {
 	m.seq++
 	grown := metaBytes + int64(len(from)+len(to))
@@ -87,7 +87,7 @@ func (m *metaTable) get(key string) (op metaOp, ok bool) {
 	return op, ok
 }
 
-// lookup returns a copy of the value under a key, whether there is one, and whether the table knows that at all.
+// lookup returns a copy of the value under a key, whether there is one, and whether the memtable knows that at all.
 func (m *metaTable) lookup(key []byte) (value []byte, ok, known bool) {
 	if op, ok := m.get(string(key)); ok {
 		return append([]byte{}, op.value...), !op.deleted, true
@@ -95,7 +95,7 @@ func (m *metaTable) lookup(key []byte) (value []byte, ok, known bool) {
 	return nil, false, m.hides(string(key))
 }
 
-// keys returns a frozen table's keys in [from, to), in order, including deleted ones.
+// keys returns a frozen memtable's keys in [from, to), in order, including deleted ones.
 func (m *metaTable) keys(from, to []byte) []string {
 	d := m.derived
 	d.once.Do(func() { d.keys = slices.Sorted(maps.Keys(m.ops)) })
@@ -104,8 +104,8 @@ func (m *metaTable) keys(from, to []byte) []string {
 	return d.keys[lo:max(lo, hi)]
 }
 
-// fold adds what a newer frozen table holds.
-func (m *metaTable) fold(newer *metaTable) {
+// merge adds what a newer frozen memtable holds.
+func (m *metaTable) merge(newer *metaTable) {
 	for _, c := range newer.cuts {
 		m.deleteRange(c.from, c.to)
 	}

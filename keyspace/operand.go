@@ -66,14 +66,14 @@ var cellMerger = &pebble.Merger{
 		if err != nil {
 			return nil, err
 		}
-		m := &merging{lo: o.lo, hi: o.hi}
+		m := &valueMerger{lo: o.lo, hi: o.hi}
 		m.one = append(m.short[:0], value...)
 		return m, nil
 	},
 }
 
-// merging is one merge in progress.
-type merging struct {
+// valueMerger is one merge in progress.
+type valueMerger struct {
 	lo, hi uint64
 	one    []byte     // the first operand, while there is no other
 	sum    *crdt.Cell // else
@@ -81,7 +81,7 @@ type merging struct {
 }
 
 // MergeNewer implements pebble.ValueMerger.
-func (m *merging) MergeNewer(value []byte) error {
+func (m *valueMerger) MergeNewer(value []byte) error {
 	o, err := decodeOperand(value)
 	switch {
 	case err != nil:
@@ -96,13 +96,13 @@ func (m *merging) MergeNewer(value []byte) error {
 }
 
 // MergeOlder implements pebble.ValueMerger.
-func (m *merging) MergeOlder(value []byte) error {
+func (m *valueMerger) MergeOlder(value []byte) error {
 	o, err := decodeOperand(value)
 	switch {
 	case err != nil:
 		return err
 	case m.hi <= o.hi: // what is here repeats what the older one holds
-		*m = merging{lo: o.lo, hi: o.hi, one: bytes.Clone(value)}
+		*m = valueMerger{lo: o.lo, hi: o.hi, one: bytes.Clone(value)}
 		return nil
 	case m.lo <= o.hi:
 		return m.overlap(o)
@@ -111,11 +111,11 @@ func (m *merging) MergeOlder(value []byte) error {
 	return m.add(o.cell)
 }
 
-func (m *merging) overlap(o operand) error {
+func (m *valueMerger) overlap(o operand) error {
 	return fmt.Errorf("%w: operands of indexes %d..%d and %d..%d overlap", ErrCorrupt, m.lo, m.hi, o.lo, o.hi)
 }
 
-func (m *merging) add(cell []byte) error {
+func (m *valueMerger) add(cell []byte) error {
 	if m.sum == nil {
 		o, err := decodeOperand(m.one)
 		if err != nil {
@@ -134,7 +134,7 @@ func (m *merging) add(cell []byte) error {
 }
 
 // Finish implements pebble.ValueMerger.
-func (m *merging) Finish(bool) ([]byte, io.Closer, error) {
+func (m *valueMerger) Finish(bool) ([]byte, io.Closer, error) {
 	if m.sum == nil {
 		return m.one, nil, nil
 	}

@@ -28,10 +28,10 @@ func (p *Placer) Place(et, watermark int64) (time int64, class uint16, ok bool) 
 	if et >= p.from && et < p.to && watermark < p.open {
 		return p.time, 0, true
 	}
-	return p.anew(et, watermark)
+	return p.placeAndCache(et, watermark)
 }
 
-func (p *Placer) anew(et, watermark int64) (time int64, class uint16, ok bool) {
+func (p *Placer) placeAndCache(et, watermark int64) (time int64, class uint16, ok bool) {
 	time, class, ok = p.window.Place(et, watermark, p.lateness)
 	if p.step > 0 && et > -usualTime && et < usualTime {
 		p.from = et - floorMod(et, p.step)

@@ -82,12 +82,12 @@ func (r *run) search(tail []byte) int {
 	return sort.Search(len(r.summands), func(i int) bool { return bytes.Compare(r.tail(i), tail) >= 0 })
 }
 
-// timeTable is what a table holds of one copy's slots of one time: a run for each command, until a reader merges them. A
-// command's slots are already sorted, so adding one costs a copy and no look-up. Frozen tables may share a timeTable.
+// timeTable is what a memtable holds of one copy's slots of one time: a run for each command, until a reader merges them. A
+// command's slots are already sorted, so adding one costs a copy and no look-up. Frozen memtables may share a timeTable.
 type timeTable struct {
 	bytes int64
 
-	mu   sync.Mutex // guards runs once the table is frozen; their elements are never written to then
+	mu   sync.Mutex // guards runs once the memtable is frozen; their elements are never written to then
 	runs []run      // oldest first
 }
 
@@ -172,13 +172,13 @@ func mergeRuns(runs []run) (run, error) {
 		next[i] = head{tail: runs[i].tail(0), run: i}
 	}
 	for i := len(next)/2 - 1; i >= 0; i-- {
-		next.sink(i)
+		next.siftDown(i)
 	}
 	out := run{data: make([]byte, 0, size), summands: make([]summand, 0, count), spans: make([]indexSpan, 0, count)}
 	var sum adder
 	for len(next) > 0 {
 		tail := next[0].tail
-		for sum.parts = 0; len(next) > 0 && (sum.parts == 0 || bytes.Equal(next[0].tail, tail)); next.sink(0) {
+		for sum.parts = 0; len(next) > 0 && (sum.parts == 0 || bytes.Equal(next[0].tail, tail)); next.siftDown(0) {
 			h, r := &next[0], &runs[next[0].run]
 			if err := sum.add(r.operand(h.at)); err != nil {
 				return run{}, fmt.Errorf("add to slot %x: %w", tail, err)
@@ -213,8 +213,8 @@ func (h heads) less(i, j int) bool {
 	return order < 0 || order == 0 && h[i].run < h[j].run
 }
 
-// sink moves element i down to its place.
-func (h heads) sink(i int) {
+// siftDown moves element i down to its place.
+func (h heads) siftDown(i int) {
 	for child := 2*i + 1; child < len(h); i, child = child, 2*child+1 {
 		if child+1 < len(h) && h.less(child+1, child) {
 			child++

@@ -17,7 +17,7 @@ import (
 // Runs hold what a map of sums holds, whatever the order of the slots in a command.
 func TestRunsAddUpAsAMapDoes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		tab, c, want := newTable(), testCopies[0], map[string]operand{}
+		tab, c, want := newMemtable(), testCopies[0], map[string]operand{}
 		for i, deltas := range rapid.SliceOfN(rapid.SliceOfN(genDelta(), 1, 12), 1, 20).Draw(t, "commands") {
 			index := uint64(i + 1)
 			for j := range deltas {
@@ -57,11 +57,11 @@ func TestRunsAddUpAsAMapDoes(t *testing.T) {
 }
 
 func TestCellsThatDoNotAddUpFailAWalk(t *testing.T) {
-	tab, c := newTable(), testCopies[0]
+	tab, c := newMemtable(), testCopies[0]
 	for i, cell := range [][]byte{cellOf(1), {0xff}} {
 		tab.add(tab.copyTable(c), []crdt.Delta{{Slot: crdt.Slot{Key: []byte("k")}, Cell: cell}}, uint64(i+1))
 	}
-	it := &Iter{cursors: []*tableCursor{newTableCursor(tab.copies[c], 0, 0)}}
+	it := &Iter{cursors: []*memtableCursor{newMemtableCursor(tab.copies[c], 0, 0)}}
 	if it.Next() || !errors.Is(it.Err(), ErrCorrupt) {
 		t.Errorf("the walk ends with %v", it.Err())
 	}
@@ -81,7 +81,7 @@ func TestACopyThatIsWrittenMuchHasFilesOfItsOwn(t *testing.T) {
 	w.Add(testCopies[1], deltas[:1])
 	w.Put(MetaKey([]byte("a")), []byte("b"))
 	check(t, s.Apply(w))
-	must[uint64](t)(s.writeBehind())
+	must[uint64](t)(s.awaitWritten())
 	check(t, s.mu.engine.db.Flush())
 
 	levels, err := s.mu.engine.db.SSTables()

@@ -21,7 +21,7 @@ func (s *Store) Verify(ctx context.Context, pace func(ctx context.Context, bytes
 		s.mu.Unlock()
 		return err
 	}
-	e := s.mu.engine.hold()
+	e := s.mu.engine.acquire()
 	s.mu.Unlock()
 	tables, err := liveTables(e.db)
 	if err == nil {
@@ -101,14 +101,14 @@ func verifyTable(ctx context.Context, fsys vfs.FS, path string, pace func(ctx co
 }
 
 // checkTable compares a table's blocks with their checksums, and closes it.
-func checkTable(ctx context.Context, table objstorage.Readable) error {
+func checkTable(ctx context.Context, memtable objstorage.Readable) error {
 	options := &pebble.Options{}
 	options.EnsureDefaults()
 	read := options.MakeReaderOptions()
 	read.Mergers = map[string]*pebble.Merger{cellMerger.Name: cellMerger}
-	r, err := sstable.NewReader(ctx, table, read)
+	r, err := sstable.NewReader(ctx, memtable, read)
 	if err != nil {
-		return errors.Join(err, table.Close())
+		return errors.Join(err, memtable.Close())
 	}
 	return errors.Join(r.ValidateBlockChecksums(), r.Close())
 }

@@ -21,8 +21,8 @@ type splits struct {
 // A copy gets files of its own if it has at least 1/ownFilesShare of the bytes in a write, and at least ownFilesBytes.
 const ownFilesShare, ownFilesBytes = 8, 256 << 10
 
-// note looks at the tables that are about to be written.
-func (s *splits) note(tables []*table) {
+// note looks at the memtables that are about to be written.
+func (s *splits) note(tables []*memtable) {
 	sizes, all := map[Copy]int64{}, int64(0)
 	for _, t := range tables {
 		for c, ct := range t.copies {

@@ -37,10 +37,10 @@ type Options struct {
 	FS     vfs.FS        // default: the operating system's
 	Cache  *pebble.Cache // of read blocks, shared by the stores of a process; default: a small one for this store
 	Logger hclog.Logger  // default: none
-	// TableBytes is about how large the active table grows before it is frozen; up to two more wait to be written. Default
+	// TableBytes is about how large the active memtable grows before it is frozen; up to two more wait to be written. Default
 	// 16 MiB.
 	TableBytes int64
-	// MaxAge is the longest that a table stays active, so that a restart has little to replay. Default 5 s.
+	// MaxAge is the longest that a memtable stays active, so that a restart has little to replay. Default 5 s.
 	MaxAge time.Duration
 
 	ingestBytes int64 // tests make it small
@@ -64,13 +64,13 @@ func (o Options) withDefaults() (Options, error) {
 
 // Store holds what one replica of a shard has: slots, small values, applied index and chain.
 //
-// Apply puts a command into the active table, in memory. Tables are frozen whole at one applied index and written in the
+// Apply puts a command into the active memtable, in memory. Memtables are frozen whole at one applied index and written in the
 // background, oldest first, one or several in one batch with applied index and chain, so that what the disk holds is always
 // the state at one index; the database writes no log of its own. After a crash, the caller replays the replicated log from
 // AppliedIndex on.
 //
-// A View freezes the active table, so it copies nothing and never blocks the writer. Readers merge the resulting small
-// tables when they are done.
+// A View freezes the active memtable, so it copies nothing and never blocks the writer. Readers merge the resulting small
+// memtables when they are done.
 //
 // Only the goroutine that applies commands may call Apply, Get, Restore and Close. All other methods are safe for
 // concurrent use.
@@ -84,16 +84,16 @@ type Store struct {
 	tasks  sync.WaitGroup
 	views  sync.WaitGroup // open ones; added to under mu while not closed
 
-	folding sync.Mutex // held by the one reader that folds; taken before mu
+	merging sync.Mutex // held by the one reader that merges; taken before mu
 
 	mu struct {
 		sync.Mutex
-		// changed is signalled when tables have been written, when the store fails and when it closes.
+		// changed is signalled when memtables have been written, when the store fails and when it closes.
 		changed *sync.Cond
 		engine  *engine
-		active  *table
-		// frozen holds the tables not yet written, oldest first. The slice's elements are never written to in place.
-		frozen  []*table
+		active  *memtable
+		// frozen holds the memtables not yet written, oldest first. The slice's elements are never written to in place.
+		frozen  []*memtable
 		writing int      // how many of the oldest the writer has taken
 		bytes   int64    // of frozen
 		applied position // of the newest command
@@ -101,7 +101,7 @@ type Store struct {
 		want    uint64   // the index up to which the writer is to write
 		closed  bool
 
-		stalls, batches, folds uint64
+		stalls, batches, merges uint64
 	}
 }
 
@@ -131,20 +131,20 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
-// minMemTable is the smallest size of the database's memtable, in bytes.
-const minMemTable = 64 << 10
+// minPebbleMemtable is the smallest size of the database's memtable, in bytes.
+const minPebbleMemtable = 64 << 10
 
 func (s *Store) engineOptions() engineOptions {
 	return engineOptions{
-		fs: s.opts.FS, cache: s.opts.Cache, memTable: uint64(max(s.opts.TableBytes, minMemTable)), logger: s.opts.Logger, fatal: s.fail,
+		fs: s.opts.FS, cache: s.opts.Cache, pebbleMemtable: uint64(max(s.opts.TableBytes, minPebbleMemtable)), logger: s.opts.Logger, fatal: s.fail,
 		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes),
 	}
 }
 
-// installLocked makes e the store's database and forgets all tables.
+// installLocked makes e the store's database and forgets all memtables.
 func (s *Store) installLocked(e *engine, at position) {
 	s.mu.engine, s.mu.applied, s.mu.written, s.mu.want = e, at, at.index, at.index
-	s.mu.active, s.mu.frozen, s.mu.writing, s.mu.bytes = newTable(), nil, 0, 0
+	s.mu.active, s.mu.frozen, s.mu.writing, s.mu.bytes = newMemtable(), nil, 0, 0
 }
 
 // fail makes every later call fail with err and ends the process. It may be called with any lock held.
@@ -193,7 +193,7 @@ func (s *Store) AppliedIndex() (uint64, crdt.Hash) {
 	return s.mu.applied.index, s.mu.applied.chain
 }
 
-// Apply makes a command's writes visible to later Views atomically. It waits while two tables' worth is waiting to be
+// Apply makes a command's writes visible to later Views atomically. It waits while two memtables' worth is waiting to be
 // written. It fails with ErrStale for an index that is applied already, and with ErrKey for a malformed key, both before it
 // has changed anything; after any other error the store is unusable.
 func (s *Store) Apply(w *Writes) error {
@@ -234,11 +234,11 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 		s.mu.Unlock()
 		return nil, false, err
 	}
-	active, frozen, e := s.mu.active, s.mu.frozen, s.mu.engine.hold()
+	active, frozen, e := s.mu.active, s.mu.frozen, s.mu.engine.acquire()
 	s.mu.Unlock()
 	defer func() { err = errors.Join(err, e.release()) }()
 
-	// Only this goroutine writes to the active table. Whatever the writer removes meanwhile is in the database.
+	// Only this goroutine writes to the active memtable. Whatever the writer removes meanwhile is in the database.
 	if value, ok, known := active.meta.lookup(key); known {
 		return value, ok, nil
 	}
@@ -251,14 +251,14 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 	return value, value != nil, err
 }
 
-// freezeLocked closes the active table and opens a fresh one, unless it is empty.
+// freezeLocked closes the active memtable and opens a fresh one, unless it is empty.
 func (s *Store) freezeLocked() {
 	if s.mu.active.isEmpty() {
 		return
 	}
 	s.mu.frozen = append(s.mu.frozen, s.mu.active)
 	s.mu.bytes += s.mu.active.bytes
-	s.mu.active = newTableAfter(s.mu.active)
+	s.mu.active = newMemtableAfter(s.mu.active)
 	if s.mu.bytes >= s.opts.TableBytes {
 		s.wantLocked(s.mu.applied.index)
 	}
@@ -278,7 +278,7 @@ func (s *Store) Close() error {
 		return nil
 	}
 	s.mu.Unlock()
-	_, err := s.writeBehind()
+	_, err := s.awaitWritten()
 	s.mu.Lock()
 	s.mu.closed = true
 	e := s.mu.engine
@@ -293,11 +293,11 @@ func (s *Store) Close() error {
 	return errors.Join(err, e.release(), s.lock.Close())
 }
 
-// Tables is how many tables of Options.TableBytes a Store holds in memory: the active one, and those that wait to be
+// Tables is how many memtables of Options.TableBytes a Store holds in memory: the active one, and those that wait to be
 // written, which Apply waits for.
 const Tables = 3
 
-// Held returns the bytes of the tables in memory, roughly, and how often Apply had to wait for one to be written.
+// Held returns the bytes of the memtables in memory, roughly, and how often Apply had to wait for one to be written.
 func (s *Store) Held() (bytes int64, stalls uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -315,7 +315,7 @@ type Metrics struct {
 }
 
 // Metrics returns the store's current metrics. Stalls counts the calls of Apply that had to wait, Batches the background
-// writes, Folds the tables folded by readers, since Open.
+// writes, Folds the memtables merged by readers, since Open.
 func (s *Store) Metrics() (Metrics, error) {
 	s.mu.Lock()
 	if err := s.usableLocked(); err != nil {
@@ -324,9 +324,9 @@ func (s *Store) Metrics() (Metrics, error) {
 	}
 	m := Metrics{
 		TableBytes: s.mu.bytes + s.mu.active.bytes, Tables: len(s.mu.frozen) + 1,
-		Stalls: s.mu.stalls, Batches: s.mu.batches, Folds: s.mu.folds,
+		Stalls: s.mu.stalls, Batches: s.mu.batches, Folds: s.mu.merges,
 	}
-	e := s.mu.engine.hold()
+	e := s.mu.engine.acquire()
 	s.mu.Unlock()
 	m.Database = e.db.Metrics()
 	return m, e.release()

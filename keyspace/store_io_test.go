@@ -299,7 +299,7 @@ func TestRestoreCrashes(t *testing.T) {
 		for i := uint64(11); i <= 15; i++ {
 			check(t, s.Apply(both(i)))
 		}
-		must[uint64](t)(s.writeBehind())
+		must[uint64](t)(s.awaitWritten())
 		check(t, s.mu.engine.db.Flush())
 		armed.Store(true)
 		check(t, s.Restore("/checkpoint"))
@@ -451,7 +451,7 @@ func TestOpenRefuses(t *testing.T) {
 func TestStoredBytes(t *testing.T) {
 	s := must[*Store](t)(Open(testOptions(t, vfs.NewMem())))
 	check(t, s.Apply(both(1)))
-	must[uint64](t)(s.writeBehind())
+	must[uint64](t)(s.awaitWritten())
 	key := AppendDataKey(nil, testCopies[0], crdt.Slot{Time: 1, Key: []byte("k")})
 	value := must[[]byte](t)(getCopy(s.mu.engine.db, key))
 	wantKey := append(append([]byte{'d', 1}, make([]byte, 15)...), 1, 'a', 0, 0, 0, 0, 0x80, 0, 0, 0, 0, 0, 0, 1, 'k', 0, 0)

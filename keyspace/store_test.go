@@ -350,7 +350,7 @@ func (m *storeModel) actions() map[string]func(*rapid.T) {
 			check(t, h.view.Close())
 		},
 		"get":          func(t *rapid.T) { twinOf(m.history).compareGet(t, m.store) },
-		"write behind": func(t *rapid.T) { must[uint64](t)(m.store.writeBehind()) },
+		"write behind": func(t *rapid.T) { must[uint64](t)(m.store.awaitWritten()) },
 		"flush":        func(t *rapid.T) { check(t, m.store.mu.engine.db.Flush()) },
 		"restart": func(t *rapid.T) {
 			m.closeViews(t)

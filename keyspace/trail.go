@@ -15,11 +15,11 @@ type Trail struct {
 	window Window
 	key    []byte
 	lookup Lookup
-	stops  map[int64]stop // by slot time
+	cells  map[int64]trailCell // by slot time
 }
 
-// stop is one cell of a trail, over all origins.
-type stop struct {
+// trailCell is one cell of a trail, over all origins.
+type trailCell struct {
 	cells       [][]byte
 	first, last int64 // event times
 }
@@ -32,31 +32,31 @@ type Run struct {
 
 // Trail returns the trail of a key of a Session window.
 func (w Window) Trail(key []byte, lookup Lookup) *Trail {
-	return &Trail{window: w, key: key, lookup: lookup, stops: map[int64]stop{}}
+	return &Trail{window: w, key: key, lookup: lookup, cells: map[int64]trailCell{}}
 }
 
 // Put adds a cell to those that the lookup finds at a slot time.
 func (t *Trail) Put(time int64, cell []byte) {
 	s := t.at(time)
 	t.join(&s, cell)
-	t.stops[time] = s
+	t.cells[time] = s
 }
 
-func (t *Trail) join(s *stop, cell []byte) {
+func (t *Trail) join(s *trailCell, cell []byte) {
 	records, first, last, err := crdt.CellHead(cell)
 	switch {
 	case err != nil:
 		t.Err = err
 	case records == 0:
 	case s.cells == nil:
-		*s = stop{[][]byte{cell}, first, last}
+		*s = trailCell{[][]byte{cell}, first, last}
 	default:
-		*s = stop{append(s.cells, cell), min(s.first, first), max(s.last, last)}
+		*s = trailCell{append(s.cells, cell), min(s.first, first), max(s.last, last)}
 	}
 }
 
-func (t *Trail) at(time int64) stop {
-	s, ok := t.stops[time]
+func (t *Trail) at(time int64) trailCell {
+	s, ok := t.cells[time]
 	if ok || t.Err != nil {
 		return s
 	}
@@ -65,7 +65,7 @@ func (t *Trail) at(time int64) stop {
 	for _, cell := range cells {
 		t.join(&s, cell)
 	}
-	t.stops[time] = s
+	t.cells[time] = s
 	return s
 }
 

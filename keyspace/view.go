@@ -15,11 +15,11 @@ import (
 // View is the state at one applied index. It never changes. Any number of goroutines may read from it at once; it must
 // be closed, by one of them, after all have done so: an open View keeps old data on disk.
 type View struct {
-	tables []*table // frozen, newest first
+	tables []*memtable // frozen, newest first
 	snap   *pebble.Snapshot
 	engine *engine
 	at     position
-	fold   func() // runs on Close, when nobody waits for a lock that the reader holds; may be nil
+	merge  func() // runs on Close, when nobody waits for a lock that the reader holds; may be nil
 	closed func()
 }
 
@@ -32,16 +32,16 @@ func (s *Store) View() (*View, error) {
 	}
 	s.freezeLocked()
 	frozen, written, writing := s.mu.frozen, s.mu.written, s.mu.writing > 0
-	v := &View{snap: s.mu.engine.db.NewSnapshot(), engine: s.mu.engine.hold(), at: s.mu.applied, closed: s.views.Done}
-	if len(frozen)-s.mu.writing > foldAbove {
-		v.fold = s.foldFrozen
+	v := &View{snap: s.mu.engine.db.NewSnapshot(), engine: s.mu.engine.acquire(), at: s.mu.applied, closed: s.views.Done}
+	if len(frozen)-s.mu.writing > mergeAbove {
+		v.merge = s.mergeFrozen
 	}
 	s.views.Add(1)
 	s.mu.Unlock()
 
 	if writing {
-		// Between the writer's commit and its removal of the tables, both hold the same data. The snapshot says which
-		// tables it includes.
+		// Between the writer's commit and its removal of the memtables, both hold the same data. The snapshot says which
+		// memtables it includes.
 		at, err := readPosition(v.snap)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("open view: %w", err), v.Close())
@@ -62,8 +62,8 @@ func (s *Store) View() (*View, error) {
 func (v *View) Close() error {
 	defer v.closed()
 	err := errors.Join(v.snap.Close(), v.engine.release())
-	if v.fold != nil {
-		v.fold()
+	if v.merge != nil {
+		v.merge()
 	}
 	return err
 }
@@ -113,7 +113,7 @@ func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err err
 			}
 			continue
 		}
-		hidden := slices.ContainsFunc(v.tables, func(t *table) bool { return t.meta.hides(string(it.Key())) })
+		hidden := slices.ContainsFunc(v.tables, func(t *memtable) bool { return t.meta.hides(string(it.Key())) })
 		if !hidden {
 			value, err := it.ValueAndErr()
 			if err != nil {
@@ -128,7 +128,7 @@ func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err err
 	return it.Error()
 }
 
-// overlay returns what the tables did last to the keys in [from, to), and those keys in order.
+// overlay returns what the memtables did last to the keys in [from, to), and those keys in order.
 func (v *View) overlay(from, to []byte) (map[string]metaOp, []string) {
 	over := map[string]metaOp{}
 	for i, t := range v.tables {
@@ -138,7 +138,7 @@ func (v *View) overlay(from, to []byte) (map[string]metaOp, []string) {
 				continue
 			}
 			op, ok := t.meta.get(key)
-			if !ok || slices.ContainsFunc(newer, func(t *table) bool { return t.meta.hides(key) }) {
+			if !ok || slices.ContainsFunc(newer, func(t *memtable) bool { return t.meta.hides(key) }) {
 				continue
 			}
 			over[key] = op
@@ -151,7 +151,7 @@ func (v *View) overlay(from, to []byte) (map[string]metaOp, []string) {
 // Slot returns the encoded cell of a slot, false if there is none. The cell must not be changed.
 func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 	tail := appendTail(nil, s)
-	var sum summing
+	var sum layerSum
 	for _, t := range v.tables {
 		o, ok, err := t.slot(c, s.Time, tail)
 		if err != nil {
@@ -178,17 +178,17 @@ func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 	return sum.result()
 }
 
-// summing merges what the layers of a View hold of one slot, newest first.
-type summing struct {
+// layerSum merges what the layers of a View hold of one slot, newest first.
+type layerSum struct {
 	parts []operand
 	buf   []byte
 	sum   *crdt.Cell // kept for the next slot, which has the same schema
 }
 
-func (s *summing) push(o operand) { s.parts = append(s.parts, o) }
+func (s *layerSum) push(o operand) { s.parts = append(s.parts, o) }
 
 // result returns the encoded sum, valid until the next reset.
-func (s *summing) result() (cell []byte, ok bool, err error) {
+func (s *layerSum) result() (cell []byte, ok bool, err error) {
 	switch len(s.parts) {
 	case 0:
 		return nil, false, nil
@@ -219,4 +219,4 @@ func (s *summing) result() (cell []byte, ok bool, err error) {
 	return s.buf, true, nil
 }
 
-func (s *summing) reset() { s.parts = s.parts[:0] }
+func (s *layerSum) reset() { s.parts = s.parts[:0] }

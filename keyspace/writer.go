@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// run is the writer: the one goroutine that writes tables to the database.
+// run is the writer: the one goroutine that writes memtables to the database.
 func (s *Store) run() {
 	tick := time.NewTimer(firstAge(s.opts))
 	defer tick.Stop()
@@ -28,7 +28,7 @@ func (s *Store) run() {
 	}
 }
 
-// firstAge returns the maximum age of a store's first table. It is shorter than later ones by an amount derived from the
+// firstAge returns the maximum age of a store's first memtable. It is shorter than later ones by an amount derived from the
 // store's directory, so that stores opened together don't all flush together.
 func firstAge(o Options) time.Duration {
 	h := fnv.New32a()
@@ -36,7 +36,7 @@ func firstAge(o Options) time.Duration {
 	return o.MaxAge * time.Duration(1+h.Sum32()%1024) / 1024
 }
 
-// writeFrozen writes all frozen tables in one batch, if any is wanted. It reports whether it wrote.
+// writeFrozen writes all frozen memtables in one batch, if any is wanted. It reports whether it wrote.
 func (s *Store) writeFrozen() bool {
 	s.mu.Lock()
 	if s.usableLocked() != nil || s.mu.want <= s.mu.written || len(s.mu.frozen) == 0 {
@@ -45,7 +45,7 @@ func (s *Store) writeFrozen() bool {
 	}
 	tables := s.mu.frozen
 	s.mu.writing = len(tables)
-	e := s.mu.engine.hold()
+	e := s.mu.engine.acquire()
 	s.mu.Unlock()
 
 	err := errors.Join(e.write(tables), e.release())
@@ -55,7 +55,7 @@ func (s *Store) writeFrozen() bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.engine == e { // else a restore has taken the tables' place
+	if s.mu.engine == e { // else a restore has taken the memtables' place
 		for _, t := range tables {
 			s.mu.bytes -= t.bytes
 		}
@@ -67,9 +67,9 @@ func (s *Store) writeFrozen() bool {
 	return true
 }
 
-// writeBehind waits until the database has every command that was applied before the call, and returns the index of the
+// awaitWritten waits until the database has every command that was applied before the call, and returns the index of the
 // last.
-func (s *Store) writeBehind() (uint64, error) {
+func (s *Store) awaitWritten() (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.usableLocked(); err != nil {
@@ -87,38 +87,38 @@ func (s *Store) writeBehind() (uint64, error) {
 	return index, nil
 }
 
-// foldAbove is the number of frozen tables above which a reader folds some.
-const foldAbove = 4
+// mergeAbove is the number of frozen memtables above which a reader merges some.
+const mergeAbove = 4
 
-// foldFrozen folds neighbouring frozen tables while there are many: a newer one into an older one that is at most twice
-// as big, so that every entry is folded few times. Tables that the writer has taken, and big ones, are left alone.
-func (s *Store) foldFrozen() {
-	if !s.folding.TryLock() {
+// mergeFrozen merges neighbouring frozen memtables while there are many: a newer one into an older one that is at most twice
+// as big, so that every entry is merged few times. Those that the writer has taken, and big ones, are left alone.
+func (s *Store) mergeFrozen() {
+	if !s.merging.TryLock() {
 		return
 	}
-	defer s.folding.Unlock()
+	defer s.merging.Unlock()
 	for {
-		older, newer := s.pickFold()
+		older, newer := s.pickMerge()
 		if older == nil {
 			return
 		}
-		t, err := foldTables(older, newer, true)
+		t, err := mergeMemtables(older, newer, true)
 		if err != nil {
 			s.fail(fmt.Errorf("fold tables: %w", err))
 			return
 		}
-		if !s.replaceFolded(older, newer, t) {
+		if !s.replaceMerged(older, newer, t) {
 			return
 		}
 	}
 }
 
-// pickFold returns the newest pair to fold, if there is one.
-func (s *Store) pickFold() (older, newer *table) {
+// pickMerge returns the newest pair to merge, if there is one.
+func (s *Store) pickMerge() (older, newer *memtable) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	open := s.mu.frozen[s.mu.writing:]
-	if len(open) <= foldAbove {
+	if len(open) <= mergeAbove {
 		return nil, nil
 	}
 	for i := len(open) - 1; i > 0; i-- {
@@ -130,19 +130,19 @@ func (s *Store) pickFold() (older, newer *table) {
 	return nil, nil
 }
 
-// replaceFolded replaces two frozen tables with t, unless the writer has taken one of them meanwhile.
-func (s *Store) replaceFolded(older, newer, t *table) bool {
+// replaceMerged replaces two frozen memtables with t, unless the writer has taken one of them meanwhile.
+func (s *Store) replaceMerged(older, newer, t *memtable) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := s.mu.writing; i+1 < len(s.mu.frozen); i++ {
 		if s.mu.frozen[i] != older || s.mu.frozen[i+1] != newer {
 			continue
 		}
-		next := make([]*table, 0, len(s.mu.frozen))
+		next := make([]*memtable, 0, len(s.mu.frozen))
 		next = append(append(next, s.mu.frozen[:i]...), t)
 		s.mu.frozen = append(next, s.mu.frozen[i+2:]...)
 		s.mu.bytes += t.bytes - older.bytes - newer.bytes
-		s.mu.folds++
+		s.mu.merges++
 		return true
 	}
 	return false

@@ -19,16 +19,16 @@ import (
 // A slot is a few words in one array without pointers: its time, its head, its tally and its key. So a record needs two places in memory,
 // one in the table and one there, and the garbage collector looks at neither.
 type Batch struct {
-	schema *crdt.Schema
-	table  []uint64 // open addressing, a power of two: a slot's hash, and where its head is in words; 0 where free
-	shift  uint8    // a hash's bits above these are its place in the table
-	words  []uint64
-	slots  int
-	short  *crdt.Tallies // nil if cells can't be kept in short form
-	keyAt  int           // words from a slot's head to its key
-	cells  []wideCell
-	bytes  int
-	spare  *spare
+	schema  *crdt.Schema
+	table   []uint64 // open addressing, a power of two: a slot's hash, and where its head is in words; 0 where free
+	shift   uint8    // a hash's bits above these are its place in the table
+	words   []uint64
+	slots   int
+	tallies *crdt.Tallies // nil if an aggregate has no tally
+	keyAt   int           // words from a slot's head to its key
+	cells   []wideCell
+	bytes   int
+	spare   *spare
 }
 
 // A head has the slot's class in its lowest 16 bits, then the length of the key, and in its high half the number of its cell from 1: that is
@@ -66,9 +66,9 @@ const (
 
 // NewBatch returns an empty batch of cells of that schema.
 func NewBatch(s *crdt.Schema) *Batch {
-	b := &Batch{schema: s, short: crdt.NewTallies(s), keyAt: 1, spare: new(spare)}
-	if b.short != nil {
-		b.keyAt += b.short.Width()
+	b := &Batch{schema: s, tallies: crdt.NewTallies(s), keyAt: 1, spare: new(spare)}
+	if b.tallies != nil {
+		b.keyAt += b.tallies.Width()
 	}
 	b.newTable(tableStart)
 	return b
@@ -109,7 +109,7 @@ func (b *Batch) add(c *contribution) {
 	}
 	taken := 0
 	if b.words[head]>>cellShift == 0 {
-		if taken = b.short.AddRecord(b.tally(head), c.at.Time, c.column, c.values); taken == len(c.values) {
+		if taken = b.tallies.AddRecord(b.tally(head), c.at.Time, c.column, c.values); taken == len(c.values) {
 			return
 		}
 		b.widen(head)
@@ -188,7 +188,7 @@ func (b *Batch) find(hash uint32, s *crdt.Slot) int {
 	if 2*b.slots > len(b.table) {
 		b.grow()
 	}
-	if b.short == nil {
+	if b.tallies == nil {
 		b.measure(b.newCell(head))
 	}
 	return head
@@ -197,7 +197,7 @@ func (b *Batch) find(hash uint32, s *crdt.Slot) int {
 // widen gives a slot a cell with what its tally holds.
 func (b *Batch) widen(head int) {
 	c := b.newCell(head)
-	if err := c.MergeEncoded(b.short.AppendTo(nil, b.tally(head))); err != nil {
+	if err := c.MergeEncoded(b.tallies.AppendTo(nil, b.tally(head))); err != nil {
 		panic(fmt.Sprintf("processor: a tally's encoding is no cell's: %v", err))
 	}
 	b.measure(c)
@@ -248,7 +248,7 @@ func (b *Batch) Drain() []crdt.Delta {
 		if b.words[at.head]>>cellShift != 0 {
 			cells = b.wide(at.head).AppendTo(cells)
 		} else {
-			cells = b.short.AppendTo(cells, b.tally(at.head))
+			cells = b.tallies.AppendTo(cells, b.tally(at.head))
 		}
 		order[i].word = uint64(len(cells))
 	}

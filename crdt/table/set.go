@@ -60,7 +60,7 @@ func (s *Set) Apply(o *Op) bool {
 	}
 	changed := added || dropped+unseen > 0
 	if dropped+unseen < len(o.Observed) { // removed earlier; or inserts of another element, if the client is wrong
-		changed = s.drop(func(_ element, id ID) bool { return holds(o.Observed, id) }) || changed
+		changed = s.drop(func(_ element, id ID) bool { return containsID(o.Observed, id) }) || changed
 	}
 	return changed
 }
@@ -87,7 +87,7 @@ func (s *Set) Join(other Value) bool {
 			return false
 		}
 		theirs, _ := o.elements.get(of)
-		return !holds(theirs, id)
+		return !containsID(theirs, id)
 	})
 	added := s.elements.join(o.elements, func(_ element, ours *[]ID, theirs []ID) bool {
 		all := slices.Clip(*ours)
@@ -106,7 +106,7 @@ func (s *Set) Join(other Value) bool {
 	return s.seen.join(&o.seen) || dropped || added
 }
 
-func holds(sorted []ID, id ID) bool {
+func containsID(sorted []ID, id ID) bool {
 	_, found := slices.BinarySearchFunc(sorted, id, ID.Compare)
 	return found
 }
@@ -116,7 +116,7 @@ func without(ids, sorted []ID) []ID {
 	if len(sorted) == 0 {
 		return ids
 	}
-	return slices.DeleteFunc(slices.Clone(ids), func(id ID) bool { return holds(sorted, id) })
+	return slices.DeleteFunc(slices.Clone(ids), func(id ID) bool { return containsID(sorted, id) })
 }
 
 // Fold implements Value.

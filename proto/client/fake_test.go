@@ -37,7 +37,7 @@ type answers struct {
 	scan     func(*watershedv1.ScanRequest, watershedv1.StateService_ScanServer) error
 	watch    func(*watershedv1.WatchRequest, watershedv1.StateService_WatchServer) error
 	value    func(*watershedv1.GetValueRequest) (*watershedv1.GetValueResponse, error)
-	tables   *tables
+	tables   *fakeTables
 	rebuild  time.Duration // how long it takes
 	gone     bool          // answers no more
 }

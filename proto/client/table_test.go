@@ -15,8 +15,8 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// tables is a node's side of the tables: it opens sessions in its region and does with each write what a test says.
-type tables struct {
+// fakeTables is a node's side of the tables: it opens sessions in its region and does with each write what a test says.
+type fakeTables struct {
 	region string
 	kind   string
 	shards uint32
@@ -28,7 +28,7 @@ type tables struct {
 	answer func(n int, in *watershedv1.WriteRequest) (*watershedv1.WriteResponse, error) // n-th write, from 1
 }
 
-func (x *tables) openSession() *watershedv1.OpenSessionResponse {
+func (x *fakeTables) openSession() *watershedv1.OpenSessionResponse {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.opened++
@@ -40,7 +40,7 @@ func (x *tables) openSession() *watershedv1.OpenSessionResponse {
 	}
 }
 
-func (x *tables) write(in *watershedv1.WriteRequest) (*watershedv1.WriteResponse, error) {
+func (x *fakeTables) write(in *watershedv1.WriteRequest) (*watershedv1.WriteResponse, error) {
 	x.mu.Lock()
 	x.writes = append(x.writes, in)
 	n, answer := len(x.writes), x.answer
@@ -52,7 +52,7 @@ func (x *tables) write(in *watershedv1.WriteRequest) (*watershedv1.WriteResponse
 }
 
 // names lists the writes as nonce/sequence.
-func (x *tables) names() (list []string) {
+func (x *fakeTables) names() (list []string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, w := range x.writes {
@@ -81,15 +81,15 @@ func (n *node) GetValue(_ context.Context, in *watershedv1.GetValueRequest) (*wa
 	return n.called().value(in)
 }
 
-func counters(region string) *tables { return &tables{region: region, kind: "counter", shards: 1} }
+func counters(region string) *fakeTables { return &fakeTables{region: region, kind: "counter", shards: 1} }
 
-func (w world) tabled(t *testing.T, address string, x *tables) *node {
+func (w world) tabled(t *testing.T, address string, x *fakeTables) *node {
 	n := w.start(t, address)
 	n.change(func(a *answers) { a.tables = x })
 	return n
 }
 
-func expectNames(t *testing.T, x *tables, want ...string) {
+func expectNames(t *testing.T, x *fakeTables, want ...string) {
 	t.Helper()
 	if got := x.names(); !slices.Equal(got, want) {
 		t.Errorf("written as %q, want %q", got, want)
@@ -336,7 +336,7 @@ func TestNoTwoWritesHaveOneNumber(t *testing.T) {
 func TestStampsAndObserved(t *testing.T) {
 	for _, kind := range []string{"register", "lww-set", "set"} {
 		t.Run(kind, func(t *testing.T) {
-			w, x := world{}, &tables{region: "east", kind: kind, shards: 1}
+			w, x := world{}, &fakeTables{region: "east", kind: kind, shards: 1}
 			n := w.tabled(t, a, x)
 			seen := &watershedv1.OperationID{Session: &watershedv1.WriteSession{BornMs: 7, Nonce: 8}, Sequence: 9}
 			read := uint64(1_005_000) << 16

@@ -7,12 +7,12 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// table is a sequence of commands held in memory: what they added and deleted since the table before it. While it is active
+// memtable is a sequence of commands held in memory: what they added and deleted since the memtable before it. While it is active
 // one goroutine writes to it; frozen, what it holds never changes again.
 //
-// Deletions are kept separately from additions: everything a table holds is newer than its own deletions, which apply to
-// older tables and the database only.
-type table struct {
+// Deletions are kept separately from additions: everything a memtable holds is newer than its own deletions, which apply to
+// older memtables and the database only.
+type memtable struct {
 	first, last uint64 // applied indexes of its commands; both 0 while it is empty
 	chain       crdt.Hash
 	bytes       int64 // held, roughly
@@ -23,7 +23,7 @@ type table struct {
 	arena   arena
 }
 
-// copyTable is what a table holds of one copy.
+// copyTable is what a memtable holds of one copy.
 type copyTable struct {
 	isCut bool
 	cut   int64 // older slots at or below this time are deleted, if isCut
@@ -33,19 +33,19 @@ type copyTable struct {
 // Approximate overheads in bytes, including their share of a map: of a copy or time, and of a small value.
 const holderBytes, metaBytes = 120, 100
 
-func newTable() *table {
-	return &table{copies: map[Copy]*copyTable{}, dropped: map[crdt.GenerationID]struct{}{}, meta: newMetaTable()}
+func newMemtable() *memtable {
+	return &memtable{copies: map[Copy]*copyTable{}, dropped: map[crdt.GenerationID]struct{}{}, meta: newMetaTable()}
 }
 
-// newTableAfter returns the table that takes what comes after a frozen one.
-func newTableAfter(t *table) *table {
-	next := newTable()
+// newMemtableAfter returns the memtable that takes what comes after a frozen one.
+func newMemtableAfter(t *memtable) *memtable {
+	next := newMemtable()
 	next.arena, t.arena = t.arena, arena{}
 	return next
 }
 
-// position returns the stored form of the table's last index and chain.
-func (t *table) position() []byte {
+// position returns the stored form of the memtable's last index and chain.
+func (t *memtable) position() []byte {
 	return append(binary.BigEndian.AppendUint64(nil, t.last), t.chain[:]...)
 }
 
@@ -57,10 +57,10 @@ func (ct *copyTable) size() (bytes int64) {
 	return bytes
 }
 
-func (t *table) isEmpty() bool { return t.last == 0 }
+func (t *memtable) isEmpty() bool { return t.last == 0 }
 
-// apply folds a command in. Its keys must have been checked.
-func (t *table) apply(w *Writes) {
+// apply adds a command. Its keys must have been checked.
+func (t *memtable) apply(w *Writes) {
 	if t.first == 0 {
 		t.first = w.Index
 	}
@@ -84,7 +84,7 @@ func (t *table) apply(w *Writes) {
 	}
 }
 
-func (t *table) copyTable(c Copy) *copyTable {
+func (t *memtable) copyTable(c Copy) *copyTable {
 	ct := t.copies[c]
 	if ct == nil {
 		ct = &copyTable{times: map[int64]*timeTable{}}
@@ -94,7 +94,7 @@ func (t *table) copyTable(c Copy) *copyTable {
 	return ct
 }
 
-func (t *table) add(c *copyTable, deltas []crdt.Delta, index uint64) {
+func (t *memtable) add(c *copyTable, deltas []crdt.Delta, index uint64) {
 	for len(deltas) > 0 {
 		time := deltas[0].Slot.Time
 		tt := c.times[time]
@@ -112,7 +112,7 @@ func (t *table) add(c *copyTable, deltas []crdt.Delta, index uint64) {
 }
 
 // cutCopy deletes the slots at or below a time.
-func (t *table) cutCopy(c Copy, at int64) {
+func (t *memtable) cutCopy(c Copy, at int64) {
 	ct := t.copyTable(c)
 	for time, tt := range ct.times {
 		if time <= at {
@@ -125,7 +125,7 @@ func (t *table) cutCopy(c Copy, at int64) {
 	}
 }
 
-func (t *table) dropGeneration(g crdt.GenerationID) {
+func (t *memtable) dropGeneration(g crdt.GenerationID) {
 	for c, ct := range t.copies {
 		if c.Generation != g {
 			continue
@@ -139,8 +139,8 @@ func (t *table) dropGeneration(g crdt.GenerationID) {
 	t.bytes += holderBytes
 }
 
-// hides reports whether t deletes what older tables and the database hold in a slot.
-func (t *table) hides(c Copy, time int64) bool {
+// hides reports whether t deletes what older memtables and the database hold in a slot.
+func (t *memtable) hides(c Copy, time int64) bool {
 	if _, ok := t.dropped[c.Generation]; ok {
 		return true
 	}
@@ -149,15 +149,15 @@ func (t *table) hides(c Copy, time int64) bool {
 }
 
 // slot returns what t added to a slot.
-func (t *table) slot(c Copy, time int64, tail []byte) (o operand, ok bool, err error) {
+func (t *memtable) slot(c Copy, time int64, tail []byte) (o operand, ok bool, err error) {
 	if ct := t.copies[c]; ct != nil && ct.times[time] != nil {
 		return ct.times[time].find(tail)
 	}
 	return o, false, nil
 }
 
-// arena hands out copies of small byte strings from large blocks. It never writes a byte twice, so the next table can use
-// the rest of a frozen table's block, and many small tables cost no more than a big one.
+// arena hands out copies of small byte strings from large blocks. It never writes a byte twice, so the next memtable can use
+// the rest of a frozen memtable's block, and many small memtables cost no more than a big one.
 type arena struct{ free []byte }
 
 const arenaPiece = 32 << 10

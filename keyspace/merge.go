@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// foldTables returns one frozen table that is equivalent to two adjacent ones. It shares what only one of them touched, and
-// changes neither. The newer one's spans all lie above the older one's. Without merge, runs are left for later.
-func foldTables(older, newer *table, merge bool) (*table, error) {
-	t := &table{
+// mergeMemtables returns one frozen memtable that is equivalent to two adjacent ones. It shares what only one of them touched, and
+// changes neither. The newer one's spans all lie above the older one's. Without mergeNow, runs are left for later.
+func mergeMemtables(older, newer *memtable, mergeNow bool) (*memtable, error) {
+	t := &memtable{
 		first: older.first, last: newer.last, chain: newer.chain,
 		copies:  make(map[Copy]*copyTable, len(older.copies)),
 		dropped: maps.Clone(older.dropped),
@@ -23,18 +23,18 @@ func foldTables(older, newer *table, merge bool) (*table, error) {
 	}
 	maps.Copy(t.dropped, newer.dropped)
 	for c, ct := range newer.copies {
-		folded, err := foldCopies(t.copies[c], ct, merge)
+		merged, err := mergeCopies(t.copies[c], ct, mergeNow)
 		if err != nil {
 			return nil, fmt.Errorf("fold %s: %w", c, err)
 		}
-		t.copies[c] = folded
+		t.copies[c] = merged
 	}
-	t.meta.fold(&newer.meta)
+	t.meta.merge(&newer.meta)
 	return t, nil
 }
 
-// foldCopies is foldTables for one copy; older may be nil.
-func foldCopies(older, newer *copyTable, merge bool) (*copyTable, error) {
+// mergeCopies is mergeMemtables for one copy; older may be nil.
+func mergeCopies(older, newer *copyTable, mergeNow bool) (*copyTable, error) {
 	if older == nil {
 		return newer, nil
 	}
@@ -51,7 +51,7 @@ func foldCopies(older, newer *copyTable, merge bool) (*copyTable, error) {
 		both := tt
 		if old := c.times[time]; old != nil {
 			var err error
-			if both, err = foldTimes(old, tt, merge); err != nil {
+			if both, err = mergeTimes(old, tt, mergeNow); err != nil {
 				return nil, err
 			}
 		}
@@ -60,10 +60,10 @@ func foldCopies(older, newer *copyTable, merge bool) (*copyTable, error) {
 	return c, nil
 }
 
-// foldTimes is foldTables for one time of one copy.
-func foldTimes(older, newer *timeTable, merge bool) (both *timeTable, err error) {
+// mergeTimes is mergeMemtables for one time of one copy.
+func mergeTimes(older, newer *timeTable, mergeNow bool) (both *timeTable, err error) {
 	both = &timeTable{bytes: older.bytes + newer.bytes, runs: slices.Concat(older.all(), newer.all())}
-	if merge {
+	if mergeNow {
 		_, err = both.merged()
 	}
 	return both, err
