@@ -18,7 +18,7 @@ process: {call: a.b, version: 1, takes: {n: int}, gives: {m: int}}}`, from, to))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := livePipe{id: crdt.GenerationID{id}, job: j}
+	p := livePipe{id: crdt.GenerationID{id}, job: j, to: to}
 	for i := range partitions {
 		p.sources = append(p.sources, registry.Decided{SourcePoint: crdt.SourcePoint{Source: crdt.Source{Topic: from, Partition: i}}})
 	}
