@@ -88,3 +88,18 @@ func TestFunctions(t *testing.T) {
 		t.Errorf("a record without an answer: %v", err)
 	}
 }
+
+func TestRowsOfAFoldSaysToCallFold(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "numbers")
+	if err := os.WriteFile(name, []byte(`{"ts":1,"n":1}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	j := parse(t, `{name: a, sources: [{topic: t, format: json, time: {field: ts, unit: ms}, key: [n], takes: {n: int}}], fold: {call: p.f, version: 1, gives: {x: int}}}`)
+	r, err := New(Config{Job: j, Inputs: []Input{{Region: DefaultRegion, Topic: "t", File: name}}, RecordTime: log.NoTimestamp})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Rows(func(*job.Row) error { return nil }); err == nil || !strings.Contains(err.Error(), "call Fold") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -230,6 +230,9 @@ func (r *Run) Warnings() []string {
 // Rows builds the rows of everything that was read, with the watermark at its end, and calls emit for each row in order. Call
 // it once. emit must not keep the row. Rows returns emit's error unchanged.
 func (r *Run) Rows(emit func(*job.Row) error) error {
+	if r.cfg.Job.Needs().Processor {
+		return errors.New("a function makes this job's rows: call Fold instead of Rows")
+	}
 	return r.cfg.Job.Rows(job.Everything(), r.shard.Slots(), emit)
 }
 

@@ -71,7 +71,12 @@ func (j *Job) Meaning() [32]byte { return j.Plan().Meaning() }
 func (j *Job) Diff(other *Job) (meaning, emission []string) { return j.Plan().Diff(other.Plan()) }
 
 // Schema returns what the job's cells hold.
-func (j *Job) Schema() *crdt.Schema { return j.stage().Cells().Schema }
+func (j *Job) Schema() *crdt.Schema {
+	if j.foldOrPipe() == nil {
+		return j.windows().Schema() // shards ask for each Advance, and a stage would be allocated
+	}
+	return j.stage().Cells().Schema
+}
 
 // KeyColumns describes Row.KeyValues.
 func (j *Job) KeyColumns() []RowColumn { return j.stage().KeyColumns() }

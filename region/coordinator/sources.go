@@ -97,7 +97,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 
 // problems returns warnings about what keeps a job's topics from being read, and about what its author should know.
 func problems(j *job.Job, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) []string {
-	if j.Plan().Forwards() != "" {
+	if !j.Needs().Shards {
 		return pipeProblems(j, known, decided, region)
 	}
 	var out []string
@@ -231,7 +231,7 @@ func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t log.To
 // Check checks the topics of a job that is about to be applied. It fails if one of them can never be a source. Otherwise it
 // returns warnings for the job's author, also if the region's log does not answer.
 func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string, err error) {
-	if j.Plan().Forwards() != "" {
+	if !j.Needs().Shards {
 		if way := cycle(j, pipesOf(c.o.Shards.State(0))); way != nil {
 			return nil, fmt.Errorf("its rows would come back to topic %s without end, through the pipes %s", j.Inputs[0].Topic, strings.Join(way, ", "))
 		}

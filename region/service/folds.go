@@ -36,7 +36,7 @@ func (s *Server) checkFold(ctx context.Context, j *job.Job) (problems []string) 
 
 // readable fails for a job whose rows no shard keeps.
 func readable(g *shard.Generation) error {
-	if g.Job.Needs().Queries {
+	if !g.Job.Needs().Owner {
 		return nil
 	}
 	return status.Errorf(codes.FailedPrecondition, "job %s has a fold, whose rows go to its sinks alone; watershed job show says how far it has come", g.Name)

@@ -2,8 +2,10 @@ package dev
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -79,9 +81,10 @@ func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) 
 	if err := c.Validate(); err != nil {
 		return "", fmt.Errorf("configure %s: %w", n.ID, err)
 	}
-	for folder, target := range c.Targets.Folders() {
+	folders := c.Targets.Folders()
+	for _, folder := range slices.Sorted(maps.Keys(folders)) {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
-			return "", fmt.Errorf("create the folder of target %s: %w", target, err)
+			return "", fmt.Errorf("create the folder of target %s: %w", folders[folder], err)
 		}
 	}
 	name := filepath.Join(dir, "node.yaml")
