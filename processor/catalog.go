@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // ErrNoCatalog is returned for a record that names a schema id when no schema registry is configured for it.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/internal/schema"
 )
 
 // Encoding says how the records of an Avro or Protobuf source are written.

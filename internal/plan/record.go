@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/internal/schema"
 )
 
 // Own names what a record has besides its value.

@@ -39,21 +39,21 @@ var may = map[string][]string{
 	"internal/logtest":     {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"internal/expr", "internal/recordformat", "internal/plan", "processor/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "processor/zone"},
+	"processor":         {"internal/expr", "internal/recordformat", "internal/plan", "internal/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
-	"processor/job":     {"internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
-	"processor/decode":  {"processor/schema", "crdt", "processor/zone"},
+	"processor/job":     {"internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
+	"processor/decode":  {"internal/schema", "crdt", "processor/zone"},
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
-	"processor/bounded": {"processor/fold", "processor/dump", "processor/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
+	"processor/bounded": {"processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
 	"processor/worker":  {"internal/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
-	"processor/emit":    {"internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "processor/schema", "crdt", "keyspace", "log", "processor/job"},
+	"processor/emit":    {"internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
 
-	"processor/schema":  {},
-	"processor/catalog": {"internal/secure", "log", "processor/schema"},
-	"processor/encode":  {"crdt", "processor/job", "processor/schema"},
-	"processor/dump":    {"log", "processor/decode", "processor/encode", "processor/schema"},
+	"internal/schema":   {},
+	"processor/catalog": {"internal/secure", "log", "internal/schema"},
+	"processor/encode":  {"crdt", "processor/job", "internal/schema"},
+	"processor/dump":    {"log", "processor/decode", "processor/encode", "internal/schema"},
 
 	"processor/emit/files": {"internal/sinks", "crdt", "processor/emit", "processor/job", "internal/objects"},
 
@@ -124,7 +124,7 @@ var may = map[string][]string{
 	"failover/drill":      {"internal/strict"},
 	"failover/workload":   {"failover/drill", "log", "proto", "proto/client"},
 
-	"cmd/watershed": {"processor/catalog", "processor/dump", "processor/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
+	"cmd/watershed": {"processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
 		"cmd/watershed/...", "region/backup", "region/access", "internal/secure"},
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"cmd/watershed/internal/output", "cmd/watershed/internal/player"},
@@ -143,7 +143,7 @@ var may = map[string][]string{
 
 	"internal/rows": {"crdt", "keyspace", "internal/plan"},
 	"internal/expr": {"crdt", "internal/strict"},
-	"internal/plan": {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "processor/schema"},
+	"internal/plan": {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
 	"deploy": {},
 

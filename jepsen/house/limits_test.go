@@ -60,7 +60,7 @@ var limitConstants = [][2]string{
 	{"keys and texts of these elements together", "maxExploded"},
 	{"a decimal", "maxDecimal MaxScale"},
 	{"a batch of records in Kafka", "MaxResponse log/maxBatchBytes"},
-	{"a schema from a registry, with its references", "processor/schema/MaxBytes MaxReferences"},
+	{"a schema from a registry, with its references", "internal/schema/MaxBytes MaxReferences"},
 	{"all schemas that a node has from one registry", "processor/catalog/maxKept"},
 	{"the window of a zstd file, for `run` and `produce`", "log/maxFrame"},
 	{"a block of an Avro container file", "maxBlock"},

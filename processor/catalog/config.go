@@ -8,9 +8,9 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // answerWithin bounds one request.

@@ -10,7 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/internal/schema"
 )
 
 // ErrMalformed is wrapped by every error that is the record's fault.

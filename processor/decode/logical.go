@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/internal/schema"
 )
 
 // maxDecimal bounds the bytes of a decimal that is a value: 154 digits.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/schema"
 )
 
 const knownImports = `import "google/protobuf/struct.proto"; import "google/protobuf/duration.proto"; import "google/type/date.proto";

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/internal/schema"
 )
 
 // message reads the wanted fields of a Protobuf message.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/avro/ocf"
 
+	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/schema"
 )
 
 const (

@@ -12,11 +12,11 @@ import (
 	"math"
 	"regexp"
 
+	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/encode"
-	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // readBytes is about how many bytes one Read returns.

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/ocf"
 
+	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // containerOf returns the file that the library writes of three texts, in two blocks.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/internal/schema"
 )
 
 // SchemaFilesBeside returns a function that reads the schema files that a job file names. It stops reading a file as soon as it is

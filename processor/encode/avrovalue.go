@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/internal/schema"
 )
 
 // octets are the value of Avro's bytes or fixed.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/internal/schema"
 )
 
 func TestAMisfitIsNamedInTheTermsOfJSON(t *testing.T) {
