@@ -145,6 +145,8 @@ var may = map[string][]string{
 	"internal/expr": {"crdt", "internal/strict"},
 	"internal/plan": {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
+	"processor/schema": {"internal/schema"},
+
 	"deploy": {},
 
 	"region/group":                    {"region/group/...", "region/limit", "internal/secure"},

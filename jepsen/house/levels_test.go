@@ -1,0 +1,49 @@
+package house
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// levels is the picture of the folders in ARCHITECTURE.md, from the bottom. `internal` stands at two levels: its helpers know nothing
+// of the product, and the packages that are named apart do.
+var levels = [][]string{
+	{"internal"},
+	{"crdt"},
+	{"keyspace", "log", "proto"},
+	{"internal/expr"},
+	{"internal/plan", "internal/logtest"},
+	{"internal/rows"},
+	{"processor", "failover"},
+	{"region", "jepsen"},
+	{"cmd", "bench", "deploy", "examples"},
+}
+
+// levelOf returns the folder of the picture that holds a package, and its level.
+func levelOf(t *testing.T, pkg string) (string, int) {
+	top, _, _ := strings.Cut(pkg, "/")
+	for _, folder := range []string{pkg, top} {
+		if i := slices.IndexFunc(levels, func(l []string) bool { return slices.Contains(l, folder) }); i >= 0 {
+			return folder, i
+		}
+	}
+	t.Fatalf("%s is in no folder of the picture", pkg)
+	return "", 0
+}
+
+func TestNoImportRunsUpwardBetweenFolders(t *testing.T) {
+	for _, s := range sources(t) {
+		if s.test() {
+			continue
+		}
+		from, level := levelOf(t, s.room())
+		for _, path := range s.imports() {
+			if pkg, ours := strings.CutPrefix(path, module); ours {
+				if to, other := levelOf(t, pkg); to != from && other >= level {
+					t.Errorf("%s imports %s, which is not below %s", s.path, pkg, from)
+				}
+			}
+		}
+	}
+}
