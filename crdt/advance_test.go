@@ -69,7 +69,7 @@ func equalAdvances(a, b *Advance) bool {
 		slices.EqualFunc(a.Deltas, b.Deltas, func(x, y Delta) bool { return reflect.DeepEqual(x, y) })
 }
 
-func TestAdvanceRoundTrip(t *testing.T) {
+func TestAnAdvanceDecodesAsItWasEncoded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a := genAdvance(nil).Draw(t, "advance")
 		if err := a.Validate(testSchema); err != nil {
@@ -101,7 +101,7 @@ func testAdvance() *Advance {
 		Deltas: []Delta{{Slot{1, 0, Text("a").AppendKey(nil)}, cell}, {Slot{1, 1, Text("a").AppendKey(nil)}, cell}}}
 }
 
-func TestAdvanceValidates(t *testing.T) {
+func TestAnInvalidAdvanceIsRefused(t *testing.T) {
 	if err := testAdvance().Validate(testSchema); err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +149,7 @@ func TestAdvanceIsCompact(t *testing.T) {
 	}
 }
 
-func TestInstallRoundTrip(t *testing.T) {
+func TestAnInstallDecodesAsItWasEncoded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x := &Install{Generation: GenerationID{3: 7}, Origin: "eu", Copy: rapid.Uint32().Draw(t, "copy"),
 			To: genFrontier("eu").Draw(t, "to"), Horizon: rapid.Int64().Draw(t, "horizon")}

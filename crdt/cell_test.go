@@ -12,7 +12,7 @@ import (
 )
 
 // Any cut of the records into cells, merged in any order and by any way, gives the same bytes.
-func TestCellRegrouping(t *testing.T) {
+func TestAnyGroupingOfRecordsMergesToTheSameCell(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := &Schema{Ops: rapid.SliceOfN(rapid.SampledFrom(allOps), 0, 7).Draw(t, "ops"), Spans: rapid.Bool().Draw(t, "spans")}
 		records := genRecords(s.Ops).Draw(t, "records")
@@ -67,7 +67,7 @@ func mergeSomehow(t *rapid.T, a, b *Cell) *Cell {
 	return c
 }
 
-func TestCellSpans(t *testing.T) {
+func TestACellKeepsItsEarliestAndLatestEventTime(t *testing.T) {
 	c := NewCell(&Schema{Spans: true})
 	for _, x := range []int64{5, -7, 3} {
 		c.Touch(x)
@@ -92,7 +92,7 @@ func TestCellSpans(t *testing.T) {
 	}
 }
 
-func TestEqualIntegerAndFloat(t *testing.T) {
+func TestMinAndMaxPreferAnIntegerToAnEqualFloat(t *testing.T) {
 	for _, op := range []Op{OpMin, OpMax} {
 		for _, values := range [][]Value{{Int(1), Float(1)}, {Float(1), Int(1)}} {
 			c := NewCell(&Schema{Ops: []Op{op}})
@@ -107,7 +107,7 @@ func TestEqualIntegerAndFloat(t *testing.T) {
 }
 
 // The laws hold even for two values of one record, which no data have.
-func TestTwoValuesOfOneRecord(t *testing.T) {
+func TestFirstAndLastCommuteEvenForTwoValuesOfOneRecord(t *testing.T) {
 	s := &Schema{Ops: []Op{OpFirst, OpLast}}
 	at := Order{Source: &testSources[0]}
 	rapid.Check(t, func(t *rapid.T) {
@@ -128,7 +128,7 @@ func TestTwoValuesOfOneRecord(t *testing.T) {
 }
 
 // Counts that no data make stop at the greatest, so that what is merged can always be decoded.
-func TestCountsStop(t *testing.T) {
+func TestCountsSaturateAtTheirMaximum(t *testing.T) {
 	c := NewCell(&Schema{Ops: []Op{OpAvg}})
 	c.Add(0, Int(3), Order{})
 	c.cols[0].n, c.Records = math.MaxUint64, math.MaxUint64-1
@@ -143,7 +143,7 @@ func TestCountsStop(t *testing.T) {
 	}
 }
 
-func TestMergeOfOtherSchemas(t *testing.T) {
+func TestCellsOfDifferentSchemasDoNotMerge(t *testing.T) {
 	schemas := []*Schema{{Ops: []Op{OpSum}}, {Ops: []Op{OpSum}, Spans: true}, {Ops: []Op{OpMin}}, {Ops: []Op{OpSum, OpSum}}}
 	for i, s := range schemas {
 		for j, o := range schemas {
@@ -166,7 +166,7 @@ func TestMergeOfOtherSchemas(t *testing.T) {
 	}
 }
 
-func TestDecodeCellRejects(t *testing.T) {
+func TestMalformedCellsAreRefused(t *testing.T) {
 	source := AppendSource(nil, testSources[0])
 	for name, b := range map[string][]byte{
 		"empty":                    {},
@@ -221,7 +221,7 @@ func FuzzDecodeCell(f *testing.F) {
 }
 
 // The hot path must not allocate a thing per record.
-func TestAddAllocates(t *testing.T) {
+func TestAddingARecordDoesNotAllocate(t *testing.T) {
 	c := NewCell(testSchema)
 	at := Order{Source: &testSources[0]}
 	add := func() {
@@ -238,7 +238,7 @@ func TestAddAllocates(t *testing.T) {
 }
 
 // Size follows what a cell really holds, for memory is bounded by it.
-func TestCellSize(t *testing.T) {
+func TestACellsSizeFollowsWhatItHolds(t *testing.T) {
 	s := &Schema{Ops: []Op{OpDistinct, OpLast, OpStddev}}
 	c := NewCell(s)
 	if n := c.Size(); n < 3*48 || n > 500 {

@@ -20,7 +20,7 @@ func (x *exact) rat() *big.Rat {
 
 // A random walk of additions, squares, merges and round trips stays equal to a fraction, and its bytes are a function
 // of the sum alone.
-func TestExactWalk(t *testing.T) {
+func TestAnExactSumEqualsRationalArithmeticAfterAnyOperations(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var x exact
 		want, squares := new(big.Rat), false
@@ -80,7 +80,7 @@ func TestExactWalk(t *testing.T) {
 }
 
 // Sums that grow run over into new limbs, up and down, by additions and by merges.
-func TestExactGrows(t *testing.T) {
+func TestAnExactSumCarriesIntoNewLimbs(t *testing.T) {
 	for e := -70; e < 70; e += 3 {
 		for _, f := range []float64{math.Ldexp(1.999, e), -math.Ldexp(1.999, e)} {
 			var x exact
@@ -104,7 +104,7 @@ func TestExactGrows(t *testing.T) {
 	}
 }
 
-func TestExactRounding(t *testing.T) {
+func TestAnExactSumRoundsToNearestWithTiesToEven(t *testing.T) {
 	for _, x := range []struct {
 		add  []float64
 		want float64
@@ -133,7 +133,7 @@ func TestExactRounding(t *testing.T) {
 }
 
 // Sums that no data make wrap in one ring: they stay associative and can be decoded again.
-func TestExactWraps(t *testing.T) {
+func TestAnExactSumWrapsOnOverflowAndStillDecodes(t *testing.T) {
 	top := append(appendVarint([]byte{1<<1 | 1}, -exactBias-1), 1) // -2^2175, the least
 	var x, y exact
 	for _, e := range []*exact{&x, &y} {
@@ -159,7 +159,7 @@ func TestExactWraps(t *testing.T) {
 	}
 }
 
-func TestExactRejects(t *testing.T) {
+func TestMalformedExactSumsAreRefused(t *testing.T) {
 	for name, b := range map[string][]byte{
 		"even":       {1 << 1, 0, 2},
 		"high zero":  {2 << 1, 0, 0, 1},

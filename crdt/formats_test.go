@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestNewerIsRefused: an encoding of a later version is refused, and the message says both.
-func TestNewerIsRefused(t *testing.T) {
+// An encoding of a later version is refused, and the message says both.
+func TestANewerEncodingIsRefusedWithBothVersions(t *testing.T) {
 	decoders := map[string][]func([]byte) error{
 		"cell": {func(b []byte) error { _, err := DecodeCell(b); return err }},
 		"point": {

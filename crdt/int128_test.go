@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestInt128(t *testing.T) {
+func TestWideIntegerSumsAgreeWithBigIntegers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var s int128
 		var q uint192
@@ -47,7 +47,7 @@ func TestInt128(t *testing.T) {
 	})
 }
 
-func TestWideRejects(t *testing.T) {
+func TestMalformedWideIntegersAreRefused(t *testing.T) {
 	ones := func(n int, last byte) []byte {
 		b := make([]byte, n)
 		for i := range b {

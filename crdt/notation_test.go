@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestNotations(t *testing.T) {
+func TestNumbersAreReadByTheirDecimalAndThousandsSeparators(t *testing.T) {
 	for _, c := range []struct {
 		decimal   byte
 		thousands rune
@@ -58,8 +58,8 @@ func FuzzNotation(f *testing.F) {
 	})
 }
 
-// TestUsualNumbers: what is converted in short is what any text is converted to.
-func TestUsualNumbers(t *testing.T) {
+// What is converted in short is what any text is converted to.
+func TestTheFastNumberParserAgreesWithTheGeneralOne(t *testing.T) {
 	taken := 0
 	rapid.Check(t, func(t *rapid.T) {
 		s := rapid.StringMatching(`[-+]?[0-9]{0,10}[.e]?[0-9.]{0,8}`).Draw(t, "text")
@@ -75,8 +75,8 @@ func TestUsualNumbers(t *testing.T) {
 	}
 }
 
-// TestUsualDigits: every length, with a point or a stranger at every place.
-func TestUsualDigits(t *testing.T) {
+// Every length, with a point or a stranger at every place.
+func TestTheFastNumberParserIsRightAtEveryLengthAndPosition(t *testing.T) {
 	const digits = "90817263544536271"
 	for n := 1; n <= len(digits); n++ {
 		for at := range n {

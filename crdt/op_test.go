@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestParseOp(t *testing.T) {
+func TestOnlyTheNamesOfOpsParseAsOps(t *testing.T) {
 	for _, op := range allOps[1:] {
 		if got, ok := ParseOp(op.String()); !ok || got != op {
 			t.Errorf("%s parses as %s, %v", op, got, ok)
@@ -22,7 +22,7 @@ func TestParseOp(t *testing.T) {
 }
 
 // Numbers of ops are on disk.
-func TestOpNumbers(t *testing.T) {
+func TestOpsKeepTheirStoredNumbers(t *testing.T) {
 	for i, op := range []Op{OpRecords, OpCount, OpSum, OpMin, OpMax, OpAvg, OpDistinct, OpStddev, OpFirst, OpLast} {
 		if op != Op(i+1) {
 			t.Errorf("%s has become %d", op, op)
@@ -30,7 +30,7 @@ func TestOpNumbers(t *testing.T) {
 	}
 }
 
-func TestCheck(t *testing.T) {
+func TestEachAggregateConvertsOrRefusesAValueByItsKind(t *testing.T) {
 	bad := Big("bad")
 	numbers := []Op{OpSum, OpAvg, OpStddev}
 	others := []Op{OpCount, OpMin, OpMax, OpFirst, OpLast}
@@ -65,7 +65,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestParseNumberBig(t *testing.T) {
+func TestIntegersBeyond64BitsParseAsBigOnes(t *testing.T) {
 	for in, want := range map[string]string{
 		"9223372036854775808": "9223372036854775808", "+0009223372036854775808": "9223372036854775808",
 		"-9223372036854775809": "-9223372036854775809",

@@ -66,7 +66,7 @@ func genFrontier(region RegionID) *rapid.Generator[Frontier] {
 	})
 }
 
-func TestRegionID(t *testing.T) {
+func TestOnlyWellFormedRegionIDsAreValid(t *testing.T) {
 	for _, id := range []RegionID{"us-east", "0", RegionID(strings.Repeat("r", MaxRegion))} {
 		if err := id.Validate(); err != nil {
 			t.Error(err)
@@ -79,7 +79,7 @@ func TestRegionID(t *testing.T) {
 	}
 }
 
-func TestPointRoundTrip(t *testing.T) {
+func TestAPointDecodesAsItWasEncoded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := genPoint(0).Draw(t, "point")
 		b := AppendPoint(nil, p)
@@ -96,7 +96,7 @@ func TestPointRoundTrip(t *testing.T) {
 	})
 }
 
-func TestFrontierRoundTrip(t *testing.T) {
+func TestAFrontierDecodesAsItWasEncoded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := genFrontier("").Draw(t, "frontier")
 		b := AppendFrontier(nil, f)
@@ -118,7 +118,7 @@ func FuzzDecodeFrontier(f *testing.F) {
 }
 
 // Records that differ in anything that stands in the hash have different hashes.
-func TestHasherRecord(t *testing.T) {
+func TestDifferentRecordsHaveDifferentHashes(t *testing.T) {
 	var h Hasher
 	seen := map[Hash]string{}
 	add := func(name string, x Hash) {
@@ -146,7 +146,7 @@ func TestHasherRecord(t *testing.T) {
 	}
 }
 
-func TestPoints(t *testing.T) {
+func TestAPointStartsWithItsOwnChainAndAdvancesByARecord(t *testing.T) {
 	s := testSources[0]
 	p := FirstPoint(s, 7)
 	if p.Offset != 7 || p.Watermark != MinTime || p.Last != (Hash{}) || p.Counts != (Counts{}) {
@@ -176,7 +176,7 @@ func TestPoints(t *testing.T) {
 }
 
 // Order.Compare against fields compared one after the other.
-func TestOrder(t *testing.T) {
+func TestOrdersCompareFieldByField(t *testing.T) {
 	var orders []Order
 	for i := range 24 {
 		s := testSources[i/4]

@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestTalliesAreCells: for as long as a tally takes what is added, it has the encoding of the cell that takes the same; and what it refuses
+// For as long as a tally takes what is added, it has the encoding of the cell that takes the same; and what it refuses
 // leaves it as it is.
-func TestTalliesAreCells(t *testing.T) {
+func TestATallyEncodesAsTheCellOfTheSameValues(t *testing.T) {
 	ops := []Op{OpRecords, OpCount, OpSum, OpMin, OpMax, OpAvg}
 	values := map[string]*rapid.Generator[Value]{
 		"any": genValue(),
@@ -53,8 +53,8 @@ func TestTalliesAreCells(t *testing.T) {
 	}
 }
 
-// TestWhatATallyHolds: the sums that data make stay short.
-func TestWhatATallyHolds(t *testing.T) {
+// The sums that data make stay short.
+func TestATallyTakesOrdinarySumsAndRefusesWhatNeedsACell(t *testing.T) {
 	for _, x := range []struct {
 		op   Op
 		v    Value

@@ -126,7 +126,7 @@ func (w *twin) chosen() Value {
 var twinOps = []Op{OpRecords, OpCount, OpSum, OpMin, OpMax, OpAvg, OpDistinct, OpStddev, OpFirst, OpLast}
 
 // Each aggregate gives what the slow twin gives.
-func TestResults(t *testing.T) {
+func TestEveryAggregateAgreesWithTheReferenceImplementation(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		records := genRecords(twinOps).Draw(t, "records")
 		c := fold(&Schema{Ops: twinOps, Spans: true}, records)
@@ -150,7 +150,7 @@ func TestResults(t *testing.T) {
 }
 
 // Columns that meet nothing but numbers, which genValue draws too seldom.
-func TestNumberResults(t *testing.T) {
+func TestSumAvgAndStddevOfNumbersAgreeWithTheReference(t *testing.T) {
 	ops := []Op{OpSum, OpAvg, OpStddev}
 	ints, floats := rapid.Map(genInt(), Int), rapid.Map(genFloat(), Float)
 	small := rapid.Map(rapid.Float64Range(-1e6, 1e6), Float)
@@ -181,7 +181,7 @@ func TestNumberResults(t *testing.T) {
 }
 
 // A tie that only what follows far behind it breaks.
-func TestQuotientRounding(t *testing.T) {
+func TestATinyRemainderBreaksARoundingTieOfAnAverage(t *testing.T) {
 	const tie = 1<<54 + 2 // between floats 1<<54 and 1<<54 + 4
 	for _, x := range []struct {
 		sum, rest float64

@@ -13,7 +13,7 @@ import (
 )
 
 // The order of keys is the order of values, part by part, and equal keys are equal canonical values.
-func TestKeyOrder(t *testing.T) {
+func TestKeysSortAsTheirValuesDo(t *testing.T) {
 	near := rapid.Custom(func(t *rapid.T) []Value { // pairs of numbers that are hard to tell apart
 		i := genInt().Draw(t, "i")
 		f := float64(i)
@@ -49,7 +49,7 @@ func TestKeyOrder(t *testing.T) {
 }
 
 // Numbers compare as fractions do.
-func TestCompareNumbers(t *testing.T) {
+func TestNumbersCompareAsFractionsDo(t *testing.T) {
 	number := rapid.OneOf(rapid.Map(genInt(), Int), rapid.Map(genFloat(), Float),
 		rapid.SampledFrom([]Value{Big("9223372036854775808"), Big("-9223372036854775809"), Big("100000000000000000000")}))
 	fraction := func(v Value) *big.Rat {
@@ -67,7 +67,7 @@ func TestCompareNumbers(t *testing.T) {
 	})
 }
 
-func TestKeyRejects(t *testing.T) {
+func TestMalformedKeysAreRefused(t *testing.T) {
 	number := func(f float64, rest ...byte) []byte {
 		return append(Float(f + 0.5).AppendKey(nil)[:0:0], append(floatKey(f), rest...)...)
 	}
@@ -120,7 +120,7 @@ func FuzzCutKey(f *testing.F) {
 }
 
 // Values print as encoding/json prints them without HTML escapes, but for the two separators it always escapes.
-func TestAppendJSON(t *testing.T) {
+func TestValuesPrintAsEncodingJSONPrintsThem(t *testing.T) {
 	oracle := func(t *rapid.T, x any) string {
 		var b bytes.Buffer
 		e := json.NewEncoder(&b)

@@ -66,8 +66,8 @@ func ok(t *testing.T, err error) {
 	}
 }
 
-// TestARelease builds one for this machine, and looks at all of it.
-func TestARelease(t *testing.T) {
+// This test builds one for this machine, and looks at all of it.
+func TestAReleaseHasAStaticBinaryChecksumsAndABillOfMaterials(t *testing.T) {
 	long.Test(t, "it builds a release")
 	if runtime.GOOS != "linux" {
 		t.Skip("it builds a release, on Linux")

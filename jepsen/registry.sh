@@ -20,4 +20,4 @@ until curl -fs -o /dev/null "$WATERSHED_SCHEMA_REGISTRY/subjects"; do
   kill -0 $registry || { cat "$home/log"; exit 1; }
   sleep 1
 done
-go test -count=1 -run '^TestFormatsPage$' "$@" ./jepsen/e2e
+go test -count=1 -run '^TestTheFormatsPageRunsAsPrinted$' "$@" ./jepsen/e2e

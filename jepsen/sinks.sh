@@ -39,4 +39,4 @@ done
 
 echo "$kills kills, seed $seed"
 CI_SHORT='' WATERSHED_REAL_KAFKA=1 WATERSHED_SINK_KILLS=$kills WATERSHED_SINK_SEED=$seed \
-  exec go test -count=1 -v -timeout $((15 + kills))m -run '^TestSinksThroughKills$' ./jepsen/e2e
+  exec go test -count=1 -v -timeout $((15 + kills))m -run '^TestEverySinkGetsEachRowVersionOnceThroughKills$' ./jepsen/e2e

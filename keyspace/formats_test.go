@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestNewerIsRefused: what a later version has written is refused, and the message says both.
-func TestNewerIsRefused(t *testing.T) {
+// What a later version has written is refused, and the message says both.
+func TestDataOfANewerVersionIsRefusedWithBothVersions(t *testing.T) {
 	fs := vfs.NewMem()
 	o := Options{Dir: "store", FS: fs, Fatal: func(err error) { t.Errorf("fatal: %v", err) }}
 	s, err := Open(o)

@@ -72,7 +72,7 @@ func checkGrid(t *rapid.T, w Window, all []span, et, wm, lateness int64) {
 	}
 }
 
-func TestGridAgainstDefinition(t *testing.T) {
+func TestAlignedWindowsAgreeWithTheirDefinition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := Window{Kind: rapid.SampledFrom([]WindowKind{Tumbling, Hopping, Cumulative}).Draw(t, "kind"), Size: rapid.Int64Range(1, 30).Draw(t, "size")}
 		switch w.Kind {
@@ -102,7 +102,7 @@ var changes = [][2]string{
 	{"Europe/Zurich", "2040-12-31"}, {"Australia/Sydney", "2096-12-31"}, // by rule alone, in a leap year
 }
 
-func TestZonesAgainstDefinition(t *testing.T) {
+func TestWindowsInTimeZonesAgreeWithTheirDefinition(t *testing.T) {
 	windows := []Window{{Kind: Tumbling, Size: Day}, {Kind: Tumbling, Size: 2 * Day}, {Kind: Hopping, Size: 2 * Day, Every: Day},
 		{Kind: Hopping, Size: 3 * Day, Every: 2 * Day}, {Kind: Cumulative, Size: Day, Every: hour}, {Kind: Cumulative, Size: Day, Every: 30 * minute},
 		{Kind: Cumulative, Size: 2 * Day, Every: Day}}
@@ -130,7 +130,7 @@ func TestZonesAgainstDefinition(t *testing.T) {
 	}
 }
 
-func TestDaysOfZurich(t *testing.T) {
+func TestDailyWindowsFollowDaylightSavingTime(t *testing.T) {
 	place, err := time.LoadLocation("Europe/Zurich")
 	if err != nil {
 		t.Fatal(err)

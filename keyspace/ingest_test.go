@@ -52,7 +52,7 @@ func TestLargeTimesGoToTheLowestLevel(t *testing.T) {
 }
 
 // Wherever the machine stops within an ingestion, the store opens at one index, and without the files that were being written.
-func TestIngestCrashes(t *testing.T) {
+func TestACrashDuringIngestionLeavesAConsistentStore(t *testing.T) {
 	var (
 		mem     = vfs.NewCrashableMem()
 		mu      sync.Mutex
@@ -96,7 +96,7 @@ func TestIngestCrashes(t *testing.T) {
 	}
 }
 
-func TestIngestOnAFullDisk(t *testing.T) {
+func TestIngestionOnAFullDiskIsFatalOnce(t *testing.T) {
 	var fatal atomic.Int64
 	o := ingesting(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileSync && strings.HasSuffix(op.Path, "temporary.000000.dbtmp") {

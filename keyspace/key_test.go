@@ -44,7 +44,7 @@ func compareValues(a, b []crdt.Value) int {
 }
 
 // Byte order of slot keys is (generation, origin, copy, time, user key, class), and parsing gives back what went in.
-func TestDataKeyOrder(t *testing.T) {
+func TestDataKeysSortByTheirPartsAndParseBack(t *testing.T) {
 	type row struct {
 		copy   Copy
 		values []crdt.Value
@@ -83,7 +83,7 @@ func TestDataKeyOrder(t *testing.T) {
 	})
 }
 
-func TestOutKey(t *testing.T) {
+func TestPeerEntryKeysSortByIndexAndParseBack(t *testing.T) {
 	if i, err := ParsePeerEntryKey(PeerEntryKey(1 << 40)); i != 1<<40 || err != nil {
 		t.Fatal(i, err)
 	}
@@ -95,7 +95,7 @@ func TestOutKey(t *testing.T) {
 	}
 }
 
-func TestShardOf(t *testing.T) {
+func TestKeysSpreadEvenlyAndKeepTheirShards(t *testing.T) {
 	counts := make([]int, 7)
 	for i := range 7000 {
 		counts[ShardOf(crdt.Int(int64(i)).AppendKey(nil), len(counts))]++

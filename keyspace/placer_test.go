@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-func TestPlacerIsPlace(t *testing.T) {
+func TestAPlacerAgreesWithWindowPlace(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	near := func(around int64) int64 {
 		if r.IntN(20) == 0 {

@@ -51,7 +51,7 @@ func records(v *View, c Copy) (n uint64, err error) {
 }
 
 // While commands are applied, written behind and flushed, every view shows one index: no command in part, none twice.
-func TestViewsWhileApplying(t *testing.T) {
+func TestAViewShowsWholeCommandsWhileOthersAreApplied(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.TableBytes, o.MaxAge = 32<<10, 20*time.Millisecond
 	s := must[*Store](t)(Open(o))
@@ -104,7 +104,7 @@ func TestViewsWhileApplying(t *testing.T) {
 }
 
 // A view after every command leaves few tables behind, and each entry is folded few times.
-func TestViewsFoldTables(t *testing.T) {
+func TestFrequentViewsLeaveFewTablesInMemory(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.TableBytes = 8 << 20
 	s := must[*Store](t)(Open(o))
@@ -166,7 +166,7 @@ func (g gate) MaybeError(op errorfs.Op) error {
 }
 
 // A view waits for no disk: not for a flush that hangs, and not for an Apply that waits for it.
-func TestBackpressure(t *testing.T) {
+func TestAViewDoesNotWaitForAHungFlush(t *testing.T) {
 	g := gate{make(chan struct{})}
 	o := testOptions(t, vfs.NewMem())
 	check(t, must[*Store](t)(Open(o)).Close()) // the first table is written before the gate shuts
@@ -219,7 +219,7 @@ func await(t *testing.T, cond func() bool) {
 }
 
 // A disk that is full or broken makes the store unusable, once and loudly: nothing is tried again.
-func TestDiskFailure(t *testing.T) {
+func TestAFailedDiskIsFatalOnceAndNotRetried(t *testing.T) {
 	for name, c := range map[string]struct {
 		err     error
 		noSpace bool
@@ -270,7 +270,7 @@ func TestDiskFailure(t *testing.T) {
 }
 
 // A crash at any moment of a restore opens to the old state or to the new one, whole.
-func TestRestoreCrashes(t *testing.T) {
+func TestACrashDuringARestoreLeavesTheOldStateOrTheNew(t *testing.T) {
 	for seed := range uint64(40) {
 		mem := vfs.NewCrashableMem()
 		var s *Store
@@ -383,7 +383,7 @@ func damageTable(t *testing.T, fsys vfs.FS, dir, damage string) {
 	check(t, errors.Join(f.Sync(), f.Close()))
 }
 
-func TestRefusedCommands(t *testing.T) {
+func TestARefusedCommandLeavesNoTrace(t *testing.T) {
 	s := must[*Store](t)(Open(testOptions(t, vfs.NewMem())))
 	check(t, s.Apply(both(5)))
 	for name, c := range map[string]struct {
@@ -417,7 +417,7 @@ func TestRefusedCommands(t *testing.T) {
 	check(t, s.Close())
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenRefusesALockedNewerOrDamagedStoreAndBadOptions(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	s := must[*Store](t)(Open(o))
 	if _, err := Open(o); err == nil {
@@ -448,7 +448,7 @@ func TestOpenRefuses(t *testing.T) {
 }
 
 // The bytes of a stored row are a format: another program version reads them.
-func TestStoredBytes(t *testing.T) {
+func TestAStoredRowKeepsItsByteFormat(t *testing.T) {
 	s := must[*Store](t)(Open(testOptions(t, vfs.NewMem())))
 	check(t, s.Apply(both(1)))
 	must[uint64](t)(s.awaitWritten())

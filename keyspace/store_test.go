@@ -391,7 +391,7 @@ func (m *storeModel) actions() map[string]func(*rapid.T) {
 }
 
 // Whatever is done to a store, it holds what its commands say, once.
-func TestStoreModel(t *testing.T) {
+func TestAStoreHoldsWhatItsCommandsSayExactlyOnce(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		size := rapid.SampledFrom([]int64{2 << 10, 1 << 20}).Draw(rt, "table bytes")
 		m := &storeModel{tb: t, tableBytes: size, fs: vfs.NewCrashableMem()}

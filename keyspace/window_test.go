@@ -53,7 +53,7 @@ func floorDiv(a, b int64) int64 {
 	return q.Int64()
 }
 
-func TestPlaceAgainstDefinition(t *testing.T) {
+func TestAnEventIsPlacedInExactlyItsOpenWindows(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := genWindow(40).Draw(t, "window")
 		if err := w.Validate(); err != nil {
@@ -103,7 +103,7 @@ func TestPlaceAgainstDefinition(t *testing.T) {
 	})
 }
 
-func TestNextSlot(t *testing.T) {
+func TestNextSlotIsWhereTheNextLaterEventsGo(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := genWindow(40).Draw(t, "window")
 		et := rapid.OneOf(rapid.Int64Range(-100, 100), rapid.Just(crdt.MaxTime-20)).Draw(t, "et")
@@ -121,7 +121,7 @@ func TestNextSlot(t *testing.T) {
 }
 
 // No slot outside SlotRange, and none of another class or step, serves a window.
-func TestServesAgainstSlices(t *testing.T) {
+func TestOnlyTheSlotsOfItsSlicesServeAHoppingWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		every, n := rapid.Int64Range(1, 5).Draw(t, "every"), rapid.Int64Range(1, 6).Draw(t, "slices")
 		w := Window{Kind: Hopping, Size: n * every, Every: every}
@@ -153,7 +153,7 @@ func clampTime(x *big.Int) int64 {
 }
 
 // Near the ends of time nothing wraps around: the slow twin computes without bounds and clamps once.
-func TestPlaceSaturates(t *testing.T) {
+func TestPlacementSaturatesAtTheEndsOfTime(t *testing.T) {
 	edge := rapid.OneOf(rapid.Int64Range(crdt.MinTime+1, crdt.MinTime+5000), rapid.Int64Range(crdt.MaxTime-5000, crdt.MaxTime-1),
 		rapid.Int64Range(-100, 100))
 	rapid.Check(t, func(t *rapid.T) {
@@ -199,7 +199,7 @@ func TestPlaceSaturates(t *testing.T) {
 	})
 }
 
-func TestFinality(t *testing.T) {
+func TestEachWindowKindHasItsFinalTimeAndHorizon(t *testing.T) {
 	for _, c := range []struct {
 		w                       Window
 		final, horizon, endless int64
@@ -225,7 +225,7 @@ func TestFinality(t *testing.T) {
 }
 
 // A run has lost its head exactly when the cell before its first is expired (model.py, reaches_below).
-func TestHeadLost(t *testing.T) {
+func TestARunHasLostItsHeadExactlyIfTheCellBeforeItExpired(t *testing.T) {
 	w := Window{Kind: Session, Size: 10}
 	for horizon := int64(-50); horizon <= 50; horizon++ {
 		for start := int64(-40); start <= 40; start += 10 {
@@ -237,7 +237,7 @@ func TestHeadLost(t *testing.T) {
 	}
 }
 
-func TestValidate(t *testing.T) {
+func TestInvalidWindowsAreRefused(t *testing.T) {
 	for name, w := range map[string]Window{
 		"no kind":             {},
 		"unknown kind":        {Kind: 9, Size: 1},

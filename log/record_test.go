@@ -50,7 +50,7 @@ func TestCloneIsDeep(t *testing.T) {
 	}
 }
 
-func TestUnfit(t *testing.T) {
+func TestOnlyErrorsThatProveAChangedLogCountAsUnfit(t *testing.T) {
 	if !Unfit(fmt.Errorf("read rides/3: %w", ErrTruncated)) {
 		t.Error("a cut log fits")
 	}

@@ -28,8 +28,8 @@ func (b *Batch) contribution(s crdt.Slot, at crdt.Order, column int, values []cr
 	return contribution{batch: b, slot: s, at: at, column: column, values: values, hash: hashOf(key, s.Time, s.Class)}
 }
 
-// TestBatchAgainstCells: a batch drains the encodings of the cells that a map of them gives, in slot order, whatever was in it before.
-func TestBatchAgainstCells(t *testing.T) {
+// A batch drains the encodings of the cells that a map of them gives, in slot order, whatever was in it before.
+func TestABatchDrainsTheCellsThatAMapWouldInSlotOrder(t *testing.T) {
 	values := []crdt.Value{{}, crdt.Int(3), crdt.Int(-1 << 63), crdt.Float(0.1), crdt.Float(-2.25), crdt.Float(1e300), crdt.Float(1e-300), crdt.Text("a"), crdt.Bool(true)}
 	few := []crdt.Op{crdt.OpRecords, crdt.OpCount, crdt.OpSum, crdt.OpMin, crdt.OpMax, crdt.OpAvg}
 	all := append(slices.Clone(few), crdt.OpDistinct, crdt.OpStddev, crdt.OpFirst, crdt.OpLast)

@@ -134,8 +134,8 @@ func takeAll(t *testing.T, file string, records []log.Record, batch int) ([]crdt
 	return f.Flush(0).Deltas, p
 }
 
-// TestARecordHasOneFate: a row without a key makes its record invalid, also where other rows have one.
-func TestARecordHasOneFate(t *testing.T) {
+// A row without a key makes its record invalid, also where other rows have one.
+func TestOneRowWithoutAKeyMakesItsWholeRecordInvalid(t *testing.T) {
 	file := strings.Replace(processJob, "key: [part, city]", `key: {part: "int(part)"}`, 1)
 	f := NewFeed(parseJob(t, file).Plan().Last(), crdt.GenerationID{}, rides.Region, 1)
 	if _, err := f.Add(rides, decode.Layout{}, []crdt.Point{crdt.FirstPoint(rides, 0)}); err != nil {
@@ -160,8 +160,8 @@ func TestARecordHasOneFate(t *testing.T) {
 	}
 }
 
-// TestPointsTellAnswers: a point depends on what the function made of each record, and on no batch.
-func TestPointsTellAnswers(t *testing.T) {
+// A point depends on what the function made of each record, and on no batch.
+func TestAPointDependsOnAFunctionsAnswersAndNotOnBatches(t *testing.T) {
 	records := func(n int) (out []log.Record) {
 		for i := range 20 {
 			out = append(out, log.Record{Offset: int64(i), Timestamp: log.NoTimestamp, Value: fmt.Appendf(nil, `{"ts":1,"n":%d,"city":"a"}`, n)})

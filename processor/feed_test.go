@@ -323,7 +323,7 @@ func ridesOf(n int) []log.Record {
 }
 
 // A log that was cut and rewritten below a shard's point stops its source, and nothing of it is folded.
-func TestMismatch(t *testing.T) {
+func TestARewrittenLogStopsItsSourceAndNothingOfItIsFolded(t *testing.T) {
 	j := parseJob(t, feedJob(windows[0]))
 	recs := ridesOf(10)
 	readAll := func(f *Feed, recs []log.Record) error {
@@ -376,7 +376,7 @@ func TestMismatch(t *testing.T) {
 }
 
 // A shard that falls back brings its source back, and the others fold nothing twice.
-func TestResetRewinds(t *testing.T) {
+func TestAShardThatFallsBackRewindsItsSourceAndNothingCountsTwice(t *testing.T) {
 	j := parseJob(t, feedJob(windows[0]))
 	first := crdt.FirstPoint(rides, 0)
 	f := NewFeed(j.Plan().Last(), crdt.GenerationID{1}, "us", 2)
@@ -424,7 +424,7 @@ func TestResetRewinds(t *testing.T) {
 	}
 }
 
-func TestFeedRefuses(t *testing.T) {
+func TestAFeedRefusesForeignRepeatedAndIncompleteSources(t *testing.T) {
 	j := parseJob(t, feedJob(windows[0]))
 	f := NewFeed(j.Plan().Last(), crdt.GenerationID{1}, "us", 1)
 	first := crdt.FirstPoint(rides, 0)

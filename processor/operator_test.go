@@ -89,7 +89,7 @@ func play(t *testing.T, o *Operator, timestamp int64, steps []step) {
 	}
 }
 
-func TestOrderOfChecks(t *testing.T) {
+func TestTheFirstCheckThatFailsDecidesARecordsOutcome(t *testing.T) {
 	play(t, newOperator(t, tumblingJob), 1000, []step{
 		{`{"ts":10,"fare":1,"city":"a"}`, crdt.Counted, 8, ""},
 		{`{"ts":30,"fare":1`, crdt.Invalid, 8, "malformed"},
@@ -115,7 +115,7 @@ func TestOrderOfChecks(t *testing.T) {
 }
 
 // The window's end and the lateness are judged by the watermark before the record.
-func TestLate(t *testing.T) {
+func TestLatenessIsJudgedByTheWatermarkBeforeTheRecord(t *testing.T) {
 	ride := func(ts string) string { return `{"ts":` + ts + `,"fare":1,"city":"a"}` }
 	play(t, newOperator(t, tumblingJob), 1000, []step{
 		{ride("16"), crdt.Counted, 14, ""},
@@ -131,7 +131,7 @@ func TestLate(t *testing.T) {
 }
 
 // A clock that was never set opens no window, also as the first of its partition.
-func TestTooFarInThePast(t *testing.T) {
+func TestARecordTooFarInThePastIsImplausible(t *testing.T) {
 	file := strings.Replace(tumblingJob, "max_future: 100ms", "max_past: 30ms", 1)
 	ride := func(ts string) string { return `{"ts":` + ts + `,"fare":1,"city":"a"}` }
 	play(t, newOperator(t, file), 1000, []step{
@@ -153,7 +153,7 @@ func TestWithoutTimestampNothingIsImplausible(t *testing.T) {
 	})
 }
 
-func TestCSVRecords(t *testing.T) {
+func TestCSVRecordsAreCountedOrInvalidWithAReason(t *testing.T) {
 	o := newOperator(t, `
 name: pickups
 sources:
@@ -174,7 +174,7 @@ window: {global: true}
 	})
 }
 
-func TestPoison(t *testing.T) {
+func TestPoisonRecordsAreInvalidAndStopNothing(t *testing.T) {
 	o := newOperator(t, tumblingJob)
 	long := strings.Repeat("x", decode.MaxRecord+1)
 	play(t, o, 1000, []step{
@@ -195,7 +195,7 @@ func TestPoison(t *testing.T) {
 	}
 }
 
-func TestNewOperatorRefuses(t *testing.T) {
+func TestNewOperatorRefusesAnUnknownInputOrAMissingColumn(t *testing.T) {
 	j := parseJob(t, tumblingJob)
 	other := rides
 	other.Input = 1
@@ -241,8 +241,8 @@ func BenchmarkJudge(b *testing.B) {
 	}
 }
 
-// TestWhatAFeedKeeps: what was sent is not counted any more, so a feed keeps few cells, however many shards it has, and nothing that they held.
-func TestWhatAFeedKeeps(t *testing.T) {
+// What was sent is not counted any more, so a feed keeps few cells, however many shards it has, and nothing that they held.
+func TestAFeedKeepsFewEmptyCellsHoweverManyShardsItHas(t *testing.T) {
 	f := NewFeed(&plan.Stage{Body: &plan.Windows{Aggregates: []plan.Aggregate{{Op: crdt.OpDistinct}}}}, crdt.GenerationID{}, "a", 4)
 	for _, b := range f.batches {
 		for i := range keepCells {

@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// TestInOrder compares with the plain way: sorting by crdt.CompareSlots. Keys are made of few parts, so that many have long beginnings in common.
-func TestInOrder(t *testing.T) {
+// This test compares with the plain way: sorting by crdt.CompareSlots. Keys are made of few parts, so that many have long beginnings in common.
+func TestSlotsAreSortedAsCompareSlotsSortsThem(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	parts := []string{"", "\x00", "\x00\x00\x00\x00\x00\x00\x00\x00\x00", "a", "b", "\xff", "a part of many bytes"}
 	times := []int64{0, -1, 1 << 40, crdt.MaxTime, crdt.MinTime}

@@ -53,7 +53,7 @@ func seen(t *testing.T, o *Operator, r log.Record) string {
 	return string(out)
 }
 
-func TestWhatARecordHasBesidesItsValue(t *testing.T) {
+func TestExpressionsReadARecordsKeyHeadersAndTimestamp(t *testing.T) {
 	headers := []crdt.Header{{Key: "a.b", Value: []byte("old")}, {Key: "a.b", Value: []byte("new")}, {Key: "raw", Value: []byte{0xff}}}
 	const json, csv = "format: json, time: $timestamp, key: [$key]", "format: csv, columns: {n: int}, time: {field: $timestamp, unit: s}, key: [$key]"
 	for _, c := range [][4]string{
@@ -72,7 +72,7 @@ func TestWhatARecordHasBesidesItsValue(t *testing.T) {
 	}
 }
 
-func TestExplode(t *testing.T) {
+func TestExplodeMakesARowOfEachArrayElement(t *testing.T) {
 	o := viewer(t, "format: json, explode: o.items, time: {field: t, unit: ms}, where: 'o.items.n > 0', key: [o.items.k]", "o.items.n * f", nil)
 	for _, c := range [][2]string{
 		{`{"t":1,"o":{"items":[{"k":1,"n":1},{"k":1,"n":0},{"n":2,"k":"\n"}]},"f":10}`, "1 10 20"},
@@ -94,7 +94,7 @@ func TestExplode(t *testing.T) {
 	}
 }
 
-func TestDebezium(t *testing.T) {
+func TestDebeziumEnvelopesAreUnwrappedWithOrWithoutDeletes(t *testing.T) {
 	const members = "format: json, time: {field: $envelope.ts_ms, unit: ms}, key: [n], envelope: debezium"
 	plain, deletes := viewer(t, members, "n", nil), viewer(t, members+"-with-deletes", "n + ($envelope.before.n ?? 0)", nil)
 	for _, c := range [][3]string{
@@ -122,8 +122,8 @@ func (s oneSchema) Known(id int32) (schema.Registered, bool) {
 	return schema.Registered{Schema: s.Schema}, id == 1
 }
 
-// TestSchemasAndPoints: a record whose schema is not known moves no point, and points tell apart registries that give one id to two schemas.
-func TestSchemasAndPoints(t *testing.T) {
+// A record whose schema is not known moves no point, and points tell apart registries that give one id to two schemas.
+func TestAPointWaitsForARecordsSchemaAndDependsOnIt(t *testing.T) {
 	var points []crdt.Point
 	for _, names := range [][2]any{{"a", "b"}, {"b", "a"}} {
 		s, err := schema.Parse(schema.Avro, []schema.File{{Text: fmt.Sprintf(`{"type":"record","name":"R","fields":[{"name":%q,"type":"int"},{"name":%q,"type":"int"}]}`, names[:]...)}})

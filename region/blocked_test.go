@@ -16,7 +16,7 @@ import (
 
 // Why rows of a job are not sent says `job show`, whichever node is asked, and the page of the node that would send them, which is ready
 // anyway.
-func TestRowsThatWaitAreTold(t *testing.T) {
+func TestEveryNodeSaysWhyAJobsRowsAreNotSent(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 1)
 	id := crdt.GenerationID(c.apply(0, toyJob).Job.Generation)

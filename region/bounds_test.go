@@ -39,7 +39,7 @@ func (c *cluster) page(i int, path string) string {
 
 // A disk that is nearly full takes nothing that adds to a table of any type, and says so with the numbers. Values are read and taken away, and
 // jobs deleted, meanwhile, and writes are taken again when there is room.
-func TestTablesOnADiskThatIsNearlyFull(t *testing.T) {
+func TestANearlyFullDiskRefusesTableWritesButNotReadsOrDeletes(t *testing.T) {
 	t.Parallel()
 	var free atomic.Uint64
 	free.Store(1 << 40)

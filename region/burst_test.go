@@ -11,7 +11,7 @@ import (
 )
 
 // Commands that travel to a leader in one message get their own results and errors.
-func TestProposalsOfABurst(t *testing.T) {
+func TestBatchedProposalsGetTheirOwnResultsAndErrors(t *testing.T) {
 	const shards = 2
 	c := newCluster(t, 3, shards)
 	for i, n := range c.nodes {

@@ -34,9 +34,9 @@ func (c *cluster) try(name string) error {
 	return err
 }
 
-// TestAnObjectStoreThatFails harms nothing but checkpoints: writes and reads go on while it is gone or busy, each failure is
+// This test harms nothing but checkpoints: writes and reads go on while it is gone or busy, each failure is
 // counted and told in one line, and when it is back so are checkpoints, with nothing sent twice.
-func TestAnObjectStoreThatFails(t *testing.T) {
+func TestAFailingObjectStoreHarmsNothingButCheckpoints(t *testing.T) {
 	t.Parallel()
 	server, proxy := s3.Serve(t)
 	url := proxy.Place("test")
@@ -75,8 +75,8 @@ func TestAnObjectStoreThatFails(t *testing.T) {
 	}
 }
 
-// TestAnUploadThatIsKilled: the store dies in the middle of an upload; nothing of it is listed, and the next one is whole.
-func TestAnUploadThatIsKilled(t *testing.T) {
+// The store dies in the middle of an upload; nothing of it is listed, and the next one is whole.
+func TestAKilledUploadIsNotListedAndTheNextIsComplete(t *testing.T) {
 	t.Parallel()
 	server, proxy := s3.Serve(t)
 	url := proxy.Place("test")
@@ -129,8 +129,8 @@ func TestAnUploadThatIsKilled(t *testing.T) {
 	}
 }
 
-// TestNoCheckpoints: whoever has none says so, and what can't be repaired by trying again is not tried again.
-func TestNoCheckpoints(t *testing.T) {
+// Whoever has none says so, and what can't be repaired by trying again is not tried again.
+func TestAnImpossibleCheckpointIsRefusedWithItsReason(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)
 	for name, x := range map[string]struct {

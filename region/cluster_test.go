@@ -109,7 +109,7 @@ func newClusters(t *testing.T, size, shards int, regions ...string) []*cluster {
 }
 
 // sample names the tests of whole nodes that also run without the long ones.
-var sample = []string{"TestJobs", "TestTwoRegions", "TestSelections", "TestWatch", "TestTableValues", "TestOwnedWritesAreRefused", "TestAnOldCopyOfAFolder"}
+var sample = []string{"TestJobsAreAppliedChangedOrRefusedAndRecreatedAsNewGenerations", "TestJobsAndRecordsOfOneRegionReachTheOther", "TestAScanReturnsOnlyTheSelectedRows", "TestAWatchSendsItsColumnsAndThenEachChangedRow", "TestWritesToEveryTableTypeCountOnceThroughAnyNode", "TestOwnedWritesAreRefused", "TestAnOldCopyOfAFolderIsPutAsideAndTheNodeRejoinsEmpty"}
 
 // newClustersWith starts one whose nodes have other options.
 func newClustersWith(t *testing.T, size, shards int, adjust func(*Options), regions ...string) []*cluster {

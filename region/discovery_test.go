@@ -16,9 +16,9 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// TestEveryNodeOfAnotherRegionIsReplaced: a region continues with another one whose configured addresses are all of nodes that
+// A region continues with another one whose configured addresses are all of nodes that
 // are gone, and so it does after a restart.
-func TestEveryNodeOfAnotherRegionIsReplaced(t *testing.T) {
+func TestARegionStillReachesAPeerWhoseNodesWereAllReplaced(t *testing.T) {
 	t.Parallel()
 	regions := newClustersWith(t, 1, 2, func(o *Options) { o.LearnEvery = 50 * time.Millisecond }, "a", "b")
 	a, b := regions[0], regions[1]

@@ -49,7 +49,7 @@ func (w *writer) write(ctx context.Context) error {
 
 // A minority of disks that are nearly full stops no writes; a majority does, with numbers and names, until there is room.
 // A leader that is one of the minority is replaced.
-func TestDisksOfFollowersCount(t *testing.T) {
+func TestOnlyAMajorityOfNearlyFullDisksStopsWrites(t *testing.T) {
 	t.Parallel()
 	var free [3]atomic.Uint64
 	const much, least = 1 << 40, 1 << 30

@@ -39,7 +39,7 @@ func (c *cluster) ready(i int) error {
 }
 
 // A node comes back under its name with an empty folder. It gets its votes back, and is ready no sooner.
-func TestANodeThatLostItsDisk(t *testing.T) {
+func TestANodeThatLostItsDiskIsReadyOnlyOnceItVotesAgain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 4)
 	c.carried(0, 3)
@@ -104,7 +104,7 @@ func (c *cluster) as(i int) config.Config {
 
 // A node comes back with an empty folder, and is stopped before the region has counted that: the number that the region has is of the folder
 // that is gone.
-func TestAFolderThatIsNotCountedYet(t *testing.T) {
+func TestANewFolderRestartedEarlyIsNotTakenForAnOldCopy(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 1)
 	o := c.as(1)
@@ -138,7 +138,7 @@ func TestAFolderThatIsNotCountedYet(t *testing.T) {
 }
 
 // A node is killed while it founds the region, and the others continue. It founds the rest when it is back: nobody else has a vote there.
-func TestANodeKilledWhileItFounds(t *testing.T) {
+func TestANodeKilledWhileFoundingFoundsTheRestOnRestart(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, 4)
 	for i := range 2 {
@@ -174,7 +174,7 @@ func TestANodeKilledWhileItFounds(t *testing.T) {
 }
 
 // A replica that is opened while the node runs takes part like those from its start.
-func TestAReplicaThatIsOpenedLater(t *testing.T) {
+func TestAReplicaOpenedWhileTheNodeRunsTakesPartLikeTheOthers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 2)
 	until(t, "be ready", func(context.Context) error { return c.ready(1) })

@@ -62,8 +62,8 @@ func owns(t *testing.T, at *cluster, shard int, owner string, regions ...string)
 	})
 }
 
-// TestFlip: a shard goes from one region to the other and back, by way of either. Both agree on who owns it, and on what they hold.
-func TestFlip(t *testing.T) {
+// A shard goes from one region to the other and back, by way of either. Both agree on who owns it, and on what they hold.
+func TestAFlipThereAndBackLeavesRegionsAgreedOnOwnerAndState(t *testing.T) {
 	t.Parallel()
 	regions := newClusters(t, 2, 2, "a", "b")
 	a, b := regions[0], regions[1]
@@ -151,9 +151,9 @@ func TestTheRegistryIsHandedOver(t *testing.T) {
 	}
 }
 
-// TestRegistriesMeetAgain: a region is lost before the other has taken a job that it had acknowledged. When it is back the job is
+// A region is lost before the other has taken a job that it had acknowledged. When it is back the job is
 // in both, if the new owner has entered nothing since; else it is in neither, nor is anything left of it.
-func TestRegistriesMeetAgain(t *testing.T) {
+func TestALostOwnersLastJobEndsUpInBothRegionsOrInNeither(t *testing.T) {
 	t.Parallel()
 	regions := newClusters(t, 1, 2, "a", "b")
 	a, b := regions[0], regions[1]

@@ -27,9 +27,9 @@ func TestANewDeploymentBeginsAtTheNewestFormat(t *testing.T) {
 	}
 }
 
-// TestAShardOfAnOlderCheckpointFollows: a checkpoint has the state of shard 0 as the last of all, so its note on the format may be ahead of
+// A checkpoint has the state of shard 0 as the last of all, so its note on the format may be ahead of
 // other shards.
-func TestAShardOfAnOlderCheckpointFollows(t *testing.T) {
+func TestAShardRestoredAtAnOlderFormatIsRaisedToShardZeros(t *testing.T) {
 	t.Parallel()
 	silent := listen(t, "127.0.0.1:0") // a region that is yet to come keeps the format down
 	t.Cleanup(func() { _ = silent.Close() })

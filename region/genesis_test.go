@@ -11,7 +11,7 @@ import (
 
 // Region a was restored, under a new number. A node of b that has lost its disk since begins its shards as the others of b did, with a's
 // first number: it replays their logs from there.
-func TestALostDiskAfterAnotherRegionWasRestored(t *testing.T) {
+func TestAWipedNodeMatchesItsPeersAfterAnotherRegionWasRestored(t *testing.T) {
 	t.Parallel()
 	regions := newClustersWith(t, 3, 2, func(o *Options) { o.CheckEvery = 100 * time.Millisecond }, "a", "b")
 	a, b := regions[0], regions[1]

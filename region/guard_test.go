@@ -175,7 +175,7 @@ func newGuarded(t *testing.T, s *issuer) *cluster {
 }
 
 // A method without a row is refused to everybody once TLS is on: give it one in region/access/methods.go.
-func TestEveryMethodHasARow(t *testing.T) {
+func TestEveryServedMethodHasAnAccessRule(t *testing.T) {
 	t.Parallel()
 	served := newCluster(t, 1, 1).nodes[0].node.server.Methods()
 	for _, method := range served {
@@ -215,8 +215,8 @@ func knock(t *testing.T, conn *grpc.ClientConn, method string, send bool) codes.
 	return status.Code(err)
 }
 
-// TestEveryMethodAsEveryRole calls what the server says that it serves. Who is refused is refused before a message is sent.
-func TestEveryMethodAsEveryRole(t *testing.T) {
+// This test calls what the server says that it serves. Who is refused is refused before a message is sent.
+func TestEveryMethodAdmitsOnlyItsRoles(t *testing.T) {
 	t.Parallel()
 	s := newIssuer(t, secure.Require)
 	type caller struct {
@@ -403,7 +403,7 @@ func TestAForwardedStreamIsCheckedFirst(t *testing.T) {
 	}
 }
 
-func TestPagesByRole(t *testing.T) {
+func TestMetricsAndProfilesAreServedOnlyToTheirRoles(t *testing.T) {
 	t.Parallel()
 	s := newIssuer(t, secure.Require)
 	person := func(deployment string, role secure.Role) string {
@@ -506,7 +506,7 @@ func TestHealthChecksAreBounded(t *testing.T) {
 }
 
 // A region that refuses this one's certificate is not lost.
-func TestARefusalIsAnAnswer(t *testing.T) {
+func TestARegionThatRefusesACertificateDoesNotCountAsLost(t *testing.T) {
 	t.Parallel()
 	s := newIssuer(t, secure.Require)
 	a := newGuarded(t, s).config.Nodes[0].GRPC

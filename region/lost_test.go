@@ -26,9 +26,9 @@ func (c *cluster) lose() Listeners {
 	return Listeners{listen(c.t, n.Raft), listen(c.t, n.GRPC), listen(c.t, n.HTTP)}
 }
 
-// TestWhoComesBackHasLostNothing: a region that is restored, and whose checkpoint holds only what the others hold as well, has nothing in
+// A region that is restored, and whose checkpoint holds only what the others hold as well, has nothing in
 // its ledger: neither a write nor the state that it came with.
-func TestWhoComesBackHasLostNothing(t *testing.T) {
+func TestARestoredRegionThatLostNoWriteHasAnEmptyLedger(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)
 	regions := newClusters(t, 1, 1, "a", "b", "c")

@@ -61,8 +61,8 @@ func (c *cluster) carried(at, active int) *watershedv1.Region {
 	return out
 }
 
-// TestANewNodeDeniesNothing: one that the region has yet to tell of its jobs and tables does not say that there are none.
-func TestANewNodeDeniesNothing(t *testing.T) {
+// One that the region has yet to tell of its jobs and tables does not say that there are none.
+func TestANewNodeDoesNotClaimThatJobsOrTablesAreMissing(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 1)
 	c.apply(0, toyJob)

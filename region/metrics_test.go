@@ -143,7 +143,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 }
 
 // Whoever leads, and however many replicas and regions have a record: it is counted once.
-func TestRecordsAddUp(t *testing.T) {
+func TestMetricsCountEachRecordOnceAcrossReplicasAndRegions(t *testing.T) {
 	t.Parallel()
 	clusters := newClusters(t, 3, 2, "a", "b")
 	applied := clusters[0].apply(0, toyJob)

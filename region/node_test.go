@@ -80,7 +80,7 @@ func (f *fakeLogs) Spans(_ context.Context, topics ...string) (map[log.Partition
 
 // A region of three nodes takes a job and what workers send, answers at both consistencies from every node, and goes on
 // when the node that leads is gone, and when it is back.
-func TestRegionOfThree(t *testing.T) {
+func TestARegionOfThreeServesFromEveryNodeAndOutlivesItsLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 2)
 	applied := c.apply(1, toyJob)
@@ -115,7 +115,7 @@ func TestRegionOfThree(t *testing.T) {
 }
 
 // A job that is applied where the registry is not owned reaches all regions, and what one region takes the other has.
-func TestTwoRegions(t *testing.T) {
+func TestJobsAndRecordsOfOneRegionReachTheOther(t *testing.T) {
 	t.Parallel()
 	regions := newClusters(t, 1, 2, "a", "b")
 	a, b := regions[0], regions[1]
@@ -157,7 +157,7 @@ func TestTwoRegions(t *testing.T) {
 	}
 }
 
-func TestSelections(t *testing.T) {
+func TestAScanReturnsOnlyTheSelectedRows(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 3)
 	applied := c.apply(0, toyJob)
@@ -218,7 +218,7 @@ func filter(text string, exact bool) []*watershedv1.KeyFilter {
 	return []*watershedv1.KeyFilter{{Name: "k", Value: v, Exact: exact}}
 }
 
-func TestWatch(t *testing.T) {
+func TestAWatchSendsItsColumnsAndThenEachChangedRow(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 2)
 	applied := c.apply(0, toyJob)
@@ -267,7 +267,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-func TestJobs(t *testing.T) {
+func TestJobsAreAppliedChangedOrRefusedAndRecreatedAsNewGenerations(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 2)
 	jobs := watershedv1.NewJobServiceClient(c.conn(0))

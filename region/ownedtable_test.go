@@ -30,7 +30,7 @@ func swap(value string, expect any) *watershedv1.WriteRequest {
 }
 
 // Owned tables are written and read through any node of any region, and each write counts once, with the answer that it had.
-func TestOwnedTables(t *testing.T) {
+func TestOwnedWritesCountOnceThroughAnyNodeOfAnyRegion(t *testing.T) {
 	t.Parallel()
 	all := newClusters(t, 2, 3, "a", "b")
 	for _, durability := range []string{"quorum", "region"} {

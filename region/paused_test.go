@@ -189,10 +189,10 @@ func (w *pausing) write(table string, reading int) (stopped, byItself bool) {
 	return stopped, byItself && here.get(0, key) != "taken"
 }
 
-// TestPausedAtEveryStep: the process of a region that owns a shard is paused past its lease between any two steps of a read or a write,
+// The process of a region that owns a shard is paused past its lease between any two steps of a read or a write,
 // and another region takes the shard over. When it goes on it answers by what it held only if it had found its lease good when it had
 // read the value, or had the write logged: then the answer was right at a moment of the call, and is only late.
-func TestPausedAtEveryStep(t *testing.T) {
+func TestAnOwnerPausedAtAnyStepAnswersOnlyWhatItsLeaseCovered(t *testing.T) {
 	t.Parallel()
 	w := &pausing{t: t}
 	clocks := map[string]*pausedClock{}

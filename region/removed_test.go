@@ -20,7 +20,7 @@ func (copyBehind) CopyEnd(_ context.Context, log crdt.Source, _ string) (int64, 
 }
 
 // A region is lost, owning everything, and removed by force. Its logs end where the others have come, who say what of their copies is given up.
-func TestARegionRemovedByForce(t *testing.T) {
+func TestAForcedRemovalSealsTheRegionsLogsAndSaysWhatIsLost(t *testing.T) {
 	t.Parallel()
 	cs := newClustersWith(t, 1, 2, func(o *Options) { o.Parts.Logs = copyBehind{o.Parts.Logs} }, "c", "a", "b")
 	lost := cs[0]

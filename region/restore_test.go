@@ -145,8 +145,8 @@ func TestARestoredRegionGoesOn(t *testing.T) {
 	}
 }
 
-// TestWhatIsNotRestored: each is refused in one line, and nothing is left of it.
-func TestWhatIsNotRestored(t *testing.T) {
+// Each is refused in one line, and nothing is left of it.
+func TestAWrongRestoreIsRefusedInOneLineAndLeavesNothing(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)
 	url := proxy.Place("test")
@@ -181,8 +181,8 @@ func TestWhatIsNotRestored(t *testing.T) {
 	}
 }
 
-// TestDataIsReplaced: what a node held is moved aside for a checkpoint, and stays where it is if none can be begun with.
-func TestDataIsReplaced(t *testing.T) {
+// What a node held is moved aside for a checkpoint, and stays where it is if none can be begun with.
+func TestOldDataIsMovedAsideOnlyIfACheckpointCanReplaceIt(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)
 	first, ports := prepareRegion(t, proxy.Place("test"), 1, 2, "n0")
@@ -211,8 +211,8 @@ func TestDataIsReplaced(t *testing.T) {
 	}
 }
 
-// TestARestoreThatIsCutShort is gone on with; nothing runs on half of it.
-func TestARestoreThatIsCutShort(t *testing.T) {
+// This test is gone on with; nothing runs on half of it.
+func TestAnInterruptedRestoreResumesAndNoNodeRunsOnHalfOfIt(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)
 	url := proxy.Place("test")
@@ -248,9 +248,9 @@ func TestARestoreThatIsCutShort(t *testing.T) {
 	second.expect(0, toyScan(0), []string{"1000 x n=1 s=2 r=1 false", "1000 y n=1 s=2 r=1 false"})
 }
 
-// TestAnotherCheckpointAfterAll: a restore finds its checkpoint damaged. Under the same number nothing else can be begun with, under the
+// A restore finds its checkpoint damaged. Under the same number nothing else can be begun with, under the
 // next one whatever is named, from the same folder.
-func TestAnotherCheckpointAfterAll(t *testing.T) {
+func TestSwitchingFromADamagedCheckpointNeedsANewMemberNumber(t *testing.T) {
 	t.Parallel()
 	server, proxy := s3.Serve(t)
 	url := proxy.Place("test")
@@ -345,9 +345,9 @@ func cutAfter(n int, passed *int, cancel func()) func(*http.Request) bool {
 	}
 }
 
-// TestTheRestComesFromPeers: a region of two that was wiped begins with an old checkpoint under a new number, which the
+// A region of two that was wiped begins with an old checkpoint under a new number, which the
 // other one is told of; what it had taken since, of its own sources too, it gets from there, and continues from it.
-func TestTheRestComesFromPeers(t *testing.T) {
+func TestARestoredRegionGetsWhatItsCheckpointLacksFromPeers(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)
 	url := proxy.Place("test")
@@ -389,8 +389,8 @@ func TestTheRestComesFromPeers(t *testing.T) {
 	}
 }
 
-// TestAStandbyFollows: what a standby has fetched while the region ran need not be fetched when it is gone.
-func TestAStandbyFollows(t *testing.T) {
+// What a standby has fetched while the region ran need not be fetched when it is gone.
+func TestARestoreFetchesNothingThatAStandbyAlreadyHas(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)
 	url := proxy.Place("test")

@@ -56,9 +56,9 @@ func roll(regions []*cluster) {
 	}
 }
 
-// TestFromPlainTextToANewAuthority takes two regions of three nodes to required TLS by rolling restarts, and on to another authority
+// This test takes two regions of three nodes to required TLS by rolling restarts, and on to another authority
 // without any, while both regions take writes. None fails, and each counts once.
-func TestFromPlainTextToANewAuthority(t *testing.T) {
+func TestNoWriteFailsWhileTLSIsTurnedOnAndTheAuthorityRotated(t *testing.T) {
 	t.Parallel()
 	s := newIssuer(t, secure.Unset)
 	ana := s.token("ana", secure.Operator)

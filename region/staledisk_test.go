@@ -66,7 +66,7 @@ func (c *cluster) startedAgain() (putBack func()) {
 
 // A node's folder is put back from a copy that was made before its last start. That is put aside, and the node comes back as one that lost
 // its disk.
-func TestAnOldCopyOfAFolder(t *testing.T) {
+func TestAnOldCopyOfAFolderIsPutAsideAndTheNodeRejoinsEmpty(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 2)
 	c.carried(0, 3)
@@ -166,9 +166,9 @@ func testAnOldCopyElectsNobody(t *testing.T, powerCut bool) {
 	}
 }
 
-// TestAnOldCopyIsTheBestThereIs: n0 is lost for good. n1 has an old copy of its folder and may not vote, so nobody leads. The operator writes 0
+// n0 is lost for good. n1 has an old copy of its folder and may not vote, so nobody leads. The operator writes 0
 // to the file "starts" of that folder, as docs/runbook.md says. Then n1 votes.
-func TestAnOldCopyIsTheBestThereIs(t *testing.T) {
+func TestAnOperatorCanLetAnOldCopyOfAFolderVote(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 2)
 	c.carried(0, 3)

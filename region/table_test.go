@@ -210,7 +210,7 @@ func erase() *watershedv1.WriteRequest {
 }
 
 // Every type of table is written and read through any node, and each write counts once.
-func TestTableValues(t *testing.T) {
+func TestWritesToEveryTableTypeCountOnceThroughAnyNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 4)
 	for _, x := range []struct {
@@ -246,7 +246,7 @@ func TestTableValues(t *testing.T) {
 	}
 }
 
-func TestTableScans(t *testing.T) {
+func TestTableScansReturnKeysInOrderFromTheStartUpToTheLimit(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 4)
 	s := scribe{c, "visits"}

@@ -67,7 +67,7 @@ func TestAWorkerThatHangsHoldsUpNoRead(t *testing.T) {
 }
 
 // All nodes learn of a watcher and of local reads, but not of linearizable ones.
-func TestFollowersAreKnown(t *testing.T) {
+func TestAllNodesLearnOfWatchersAndLocalReads(t *testing.T) {
 	for _, watches := range []bool{false, true} {
 		c := newCluster(t, 3, 1)
 		c.apply(0, toyJob)

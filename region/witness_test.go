@@ -11,9 +11,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// TestAReadTakesNoOldWord: a call that was sent on here, with its sender's word on who leads, may read in turn. That word is older
+// A call that was sent on here, with its sender's word on who leads, may read in turn. That word is older
 // than what it reads, and may be of another shard: without a majority there is no answer.
-func TestAReadTakesNoOldWord(t *testing.T) {
+func TestAForwardedReadDoesNotTrustItsSenderOnWhoLeads(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 1)
 	leader, _ := c.leader()

@@ -18,8 +18,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the files of expected outputs")
 
-// TestOutputs compares the output of every command, in every format, with its file in testdata/cli.
-func TestOutputs(t *testing.T) {
+// This test compares the output of every command, in every format, with its file in testdata/cli.
+func TestEveryCommandPrintsItsRecordedOutputInEveryFormat(t *testing.T) {
 	endpoint := (&fakeNode{}).serve(t)
 	dir := files(t, map[string]string{"surge.yaml": "surge\n", "same.yaml": "same\n", "bad.yaml": "bad\n", "other.yaml": "other\n"})
 	t.Chdir(dir)
@@ -54,7 +54,7 @@ func TestOutputs(t *testing.T) {
 }
 
 // While a command waits for a plan, it says what the plan waits for, but nothing that the answering node has not heard of yet.
-func TestWaitingForAPlan(t *testing.T) {
+func TestAWaitingCommandSaysWhatThePlanWaitsFor(t *testing.T) {
 	endpoint := (&fakeNode{}).serve(t)
 	for command, want := range map[string]string{
 		"node drain us-east-1":                                "plan 0 of 0 is done, node us-east-2 does not answer; it goes on\n",
@@ -111,7 +111,7 @@ func TestEventsIn1970AreWarnedOf(t *testing.T) {
 	}
 }
 
-func TestQueryAsks(t *testing.T) {
+func TestQueryFlagsBecomeTheScanRequest(t *testing.T) {
 	n := &fakeNode{}
 	t.Setenv(endpointVariable, "127.0.0.1:1,"+n.serve(t)) // nobody listens on the first
 	_, stderr, code := watershed(t, "query", "surge", "--key", "cell=a=b", "--key", "vip=", "--from", "1970-01-01T00:00:01Z",
@@ -131,7 +131,7 @@ func TestQueryAsks(t *testing.T) {
 	}
 }
 
-func TestAQueryThatIsCutShort(t *testing.T) {
+func TestAQueryThatIsCutShortPrintsItsRowsAndFails(t *testing.T) {
 	endpoint := (&fakeNode{cut: true}).serve(t)
 	for _, f := range []string{"jsonl", "json", "table"} {
 		out, stderr, code := watershed(t, "query", "surge", "--output", f, "--endpoint", endpoint)
@@ -173,7 +173,7 @@ func (s *signals) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func TestWatchUntilInterrupted(t *testing.T) {
+func TestWatchPrintsChangesUntilItIsInterrupted(t *testing.T) {
 	n := &fakeNode{watching: func(out watershedv1.StateService_WatchServer) error {
 		<-out.Context().Done()
 		return nil
@@ -206,7 +206,7 @@ func TestWatchUntilInterrupted(t *testing.T) {
 	}
 }
 
-func TestWatchEnds(t *testing.T) {
+func TestWatchOutlivesACutButFailsWhenTheJobIsGone(t *testing.T) {
 	cuts := 0
 	n := &fakeNode{watching: func(watershedv1.StateService_WatchServer) error {
 		if cuts++; cuts == 1 {
@@ -225,7 +225,7 @@ func TestWatchEnds(t *testing.T) {
 	}
 }
 
-func TestValidateHere(t *testing.T) {
+func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
 	t.Setenv(endpointVariable, "")
 	dir := files(t, map[string]string{
 		"ok.yaml": editsJob, "bad.yaml": strings.Replace(editsJob, "format", "fromat", 1),
@@ -248,7 +248,7 @@ func TestValidateHere(t *testing.T) {
 	}
 }
 
-func TestWrongUsage(t *testing.T) {
+func TestWrongUsageIsRefusedWithWhatIsWrong(t *testing.T) {
 	t.Setenv(endpointVariable, "")
 	tests := []struct{ args, says string }{
 		{"query", "takes 1 argument"},
@@ -295,7 +295,7 @@ func TestWrongUsage(t *testing.T) {
 	}
 }
 
-func TestMissingFiles(t *testing.T) {
+func TestAMissingJobFileIsNamedInTheError(t *testing.T) {
 	for _, args := range [][]string{{"job", "validate", "none.yaml"}, {"job", "apply", "none.yaml", "--endpoint", "h:1"}} {
 		if out, stderr, code := watershed(t, args...); code != 1 || len(out) > 0 || !strings.Contains(stderr, "none.yaml") {
 			t.Errorf("%q: status %d, %s%s", args, code, out, stderr)
@@ -324,7 +324,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 	check()
 }
 
-func TestVersionAndCompletion(t *testing.T) {
+func TestVersionAndCompletionScriptsArePrinted(t *testing.T) {
 	if out, stderr, code := watershed(t, "--version"); code != 0 || !bytes.Contains(out, []byte(version().Version)) {
 		t.Errorf("--version: status %d, %s%s", code, out, stderr)
 	}

@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestDemo(t *testing.T) {
+func TestTheDemoEndsWithEqualRowsDespiteItsFaults(t *testing.T) {
 	long.Test(t, "the demo takes half a minute")
 	t.Setenv(commandVar, "1")
 	t.Setenv("TMPDIR", t.TempDir())
@@ -67,7 +67,7 @@ func TestDemoIsInterrupted(t *testing.T) {
 	}
 }
 
-func TestDemoUsage(t *testing.T) {
+func TestDemoAndDevRefuseWrongArguments(t *testing.T) {
 	for _, args := range [][]string{{"--duration", "1s"}, {"--rate", "1"}, {"--output", "xml"}, {"now"}} {
 		out, stderr, status := watershed(t, append([]string{"demo"}, args...)...)
 		if status != statusUsage || len(out) > 0 || stderr == "" {

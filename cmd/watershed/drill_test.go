@@ -8,7 +8,7 @@ import (
 )
 
 // A wrong file is refused with all its problems before anything starts.
-func TestDrillUsage(t *testing.T) {
+func TestAWrongDrillIsRefusedBeforeAnythingStarts(t *testing.T) {
 	file := func(text string) string {
 		name := filepath.Join(t.TempDir(), "d.yaml")
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {

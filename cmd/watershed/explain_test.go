@@ -9,9 +9,9 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// TestWhyWindowsAreOpen: the sources with the lowest time are listed with their reason. Idle ones are listed only if nobody
+// The sources with the lowest time are listed with their reason. Idle ones are listed only if nobody
 // can know that they are idle.
-func TestWhyWindowsAreOpen(t *testing.T) {
+func TestSourcesThatHoldWindowsOpenAreListedWithTheirReason(t *testing.T) {
 	source := func(region string, partition int32, at, end int64) *watershedv1.JobSource {
 		return &watershedv1.JobSource{LogEnd: end, Point: &watershedv1.SourcePoint{Region: region, Topic: "rides", Partition: partition, Offset: 4, WatermarkMs: at}}
 	}
@@ -54,9 +54,9 @@ func TestWhyWindowsAreOpen(t *testing.T) {
 	}
 }
 
-// TestTheSourcesRegionSaysWhy: the answering region does not know why another region's source has more records. The command
+// The answering region does not know why another region's source has more records. The command
 // asks that region, even if its own windows wait for something else.
-func TestTheSourcesRegionSaysWhy(t *testing.T) {
+func TestASourcesOwnRegionIsAskedWhyItLags(t *testing.T) {
 	source := func(region string, at int64, waits string) *watershedv1.JobSource {
 		return &watershedv1.JobSource{LogEnd: -1, Waits: waits, Point: &watershedv1.SourcePoint{Region: region, Topic: "rides", WatermarkMs: at}}
 	}

@@ -55,7 +55,7 @@ func (n *fakeNode) Force(_ context.Context, in *watershedv1.ForceRequest) (*wate
 }
 
 // If two operators flip to the same region at once, neither gets an error.
-func TestFlipOfAllThatOthersDidToo(t *testing.T) {
+func TestTwoFlipsOfAllShardsToOneRegionBothSucceed(t *testing.T) {
 	endpoint := (&fakeNode{}).serve(t)
 	if _, stderr, code := watershed(t, "owner", "flip", "--to", "ap-south", "--all", "--endpoint", endpoint); code != 0 {
 		t.Errorf("status %d: %s", code, stderr)
@@ -67,7 +67,7 @@ func TestFlipOfAllThatOthersDidToo(t *testing.T) {
 }
 
 // A force of all shards skips those whose owner answers, and continues after one that can't be forced.
-func TestForceOfAll(t *testing.T) {
+func TestForceOfAllShardsSkipsLiveOwnersAndGoesOnAfterAFailure(t *testing.T) {
 	for _, x := range []struct {
 		lost   []uint32
 		code   int

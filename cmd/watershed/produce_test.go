@@ -32,7 +32,7 @@ func devFolder(t *testing.T, address string) string {
 }
 
 // The lines of a file go to the topic's partitions in turn, so that all sources advance and windows close.
-func TestProduce(t *testing.T) {
+func TestProduceSpreadsLinesOverPartitionsInTurn(t *testing.T) {
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(3, "orders"))
 	if err != nil {
 		t.Fatal(err)

@@ -178,7 +178,7 @@ func TestRunReadsStandardInput(t *testing.T) {
 	}
 }
 
-func TestRunFails(t *testing.T) {
+func TestRunFailsWithAReasonOnBadJobsAndInputs(t *testing.T) {
 	whole := zipped(t, strings.Repeat(edit1, 1000))
 	dir := files(t, map[string]string{
 		"job.yaml": editsJob, "ok.jsonl": edit1, "cut.jsonl.gz": whole[:len(whole)-9],
@@ -285,9 +285,9 @@ func TestRunSaysWhyNothingIsCounted(t *testing.T) {
 	}
 }
 
-// TestRunStrict: with --strict, the command prints the rows and then fails if any event is missing. --stats has the reasons.
+// With --strict, the command prints the rows and then fails if any event is missing. --stats has the reasons.
 // --output json is one array.
-func TestRunStrict(t *testing.T) {
+func TestStrictRunPrintsItsRowsAndFailsIfAnEventIsMissing(t *testing.T) {
 	dir := files(t, map[string]string{"job.yaml": editsJob, "half.jsonl": edit1 + "{}\n", "in.jsonl": edit1 + edit2})
 	out, stderr, status := watershed(t, "run", "--job", dir+"/job.yaml", "--input", "edits="+dir+"/half.jsonl", "--strict", "--stats", dir+"/s")
 	if status != 1 || string(out) != row1 || !strings.Contains(stderr, "--strict: 1 of 2 events are not in the rows") {
@@ -306,7 +306,7 @@ func TestRunStrict(t *testing.T) {
 	}
 }
 
-func TestHelp(t *testing.T) {
+func TestHelpHasExamplesAndAMistypedCommandGetsASuggestion(t *testing.T) {
 	for _, args := range [][]string{nil, {"--help"}, {"run", "--help"}} {
 		out, stderr, status := watershed(t, args...)
 		if status != 0 || stderr != "" || !bytes.Contains(out, []byte("Examples:")) {

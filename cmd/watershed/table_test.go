@@ -130,7 +130,7 @@ func (n *fakeNode) ScanTable(in *watershedv1.ScanTableRequest, out watershedv1.S
 	return out.Send(&watershedv1.ScanTableResponse{Values: tableValues[2:], End: true})
 }
 
-func TestTableWrites(t *testing.T) {
+func TestTableCommandsSendTheirOperationOrSayWhyNot(t *testing.T) {
 	n := &fakeNode{}
 	endpoint := n.serve(t)
 	for command, want := range map[string]string{
@@ -172,7 +172,7 @@ func TestTableWrites(t *testing.T) {
 	}
 }
 
-func TestAScanOfATableThatIsCutShort(t *testing.T) {
+func TestATableScanThatIsCutShortPrintsItsRowsAndFails(t *testing.T) {
 	endpoint := (&fakeNode{cut: true}).serve(t)
 	out, stderr, code := watershed(t, "table", "scan", "visits", "--output", "jsonl", "--endpoint", endpoint)
 	if want := "watershed: scan visits: the answer was cut short: the node broke off its answer\n"; code != 1 || stderr != want || strings.Count(string(out), "\n") != 2 {

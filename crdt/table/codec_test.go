@@ -44,7 +44,7 @@ func init() {
 	}
 }
 
-func TestNewerIsRefused(t *testing.T) {
+func TestANewerEncodingIsRefusedWithBothVersions(t *testing.T) {
 	for name, decode := range decoders {
 		_, err := decode([]byte{version + 1, 0, 0, 0})
 		both := fmt.Sprintf("version %d, this build reads %d", version+1, version)
@@ -54,7 +54,7 @@ func TestNewerIsRefused(t *testing.T) {
 	}
 }
 
-func TestOpRoundTrip(t *testing.T) {
+func TestAnOperationDecodesAsItWasEncoded(t *testing.T) {
 	forAllTypes(t, func(t *rapid.T, h history) {
 		for _, o := range h.ops {
 			b := o.Append(nil)
@@ -93,7 +93,7 @@ func genTips() *rapid.Generator[Tips] {
 	})
 }
 
-func TestTipsRoundTrip(t *testing.T) {
+func TestTipsDecodeAsTheyWereEncoded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := genTips().Draw(t, "marks")
 		if got, err := DecodeTips(m.Append(nil)); err != nil || !reflect.DeepEqual(got, m) {
@@ -102,8 +102,8 @@ func TestTipsRoundTrip(t *testing.T) {
 	})
 }
 
-// TestMalformed: what is not the one form of its content is refused, whatever has made it.
-func TestMalformed(t *testing.T) {
+// What is not the one form of its content is refused, whatever has made it.
+func TestNonCanonicalEncodingsAreRefused(t *testing.T) {
 	nonce := "\x00\x00\x00\x00\x00\x00\x00\x01"
 	id := "\x05" + nonce + "\x01"
 	stamp := "\x80\x80\xa0\x03" + id

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-func TestAdmit(t *testing.T) {
+func TestSessionsRecognizeRetriesAndRefuseWhatExceedsTheirLimits(t *testing.T) {
 	s := new(Sessions)
 	l := Limits{MaxAhead: 10, Open: 2, Gaps: 2}
 	a, b, late := SessionID{2000, 1}, SessionID{2005, 1}, SessionID{2500, 1}
@@ -106,7 +106,7 @@ func TestSessionsHoldWhatWasAdded(t *testing.T) {
 	})
 }
 
-func TestClock(t *testing.T) {
+func TestTheClockRisesAndNeverRunsTooFarAhead(t *testing.T) {
 	c := Clock{MaxAhead: 100}
 	next := func(now int64, want Time) {
 		t.Helper()
@@ -159,7 +159,7 @@ func TestRefusalsNameWhatIsTaken(t *testing.T) {
 	}
 }
 
-func TestValidate(t *testing.T) {
+func TestOnlyWellFormedOperationsOfATablesTypeAreValid(t *testing.T) {
 	session := SessionID{500, 1}
 	id, other := ID{session, 2}, ID{session, 1}
 	at := TimeAt(600)
@@ -201,7 +201,7 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-func TestTips(t *testing.T) {
+func TestAnActorsTipAdvancesWithItsOperationsAndClosings(t *testing.T) {
 	m := Tips{}
 	if got, err := m.Begin(3, 50); err != nil || got != (Tip{Position: 1, Closed: 50}) {
 		t.Fatal(got, err)
@@ -234,7 +234,7 @@ func TestTips(t *testing.T) {
 }
 
 // The tips of a drawn actor that no longer writes go when every region has passed all that it took.
-func TestTipsOfDrawnActors(t *testing.T) {
+func TestARetiredActorsTipIsDroppedOnceEveryRegionPassedIt(t *testing.T) {
 	a, b := ActorOf(3, 1<<16), ActorOf(3, 0)
 	if a.Member() != 3 || !a.Drawn() || !b.Drawn() || Actor(3).Drawn() || ActorOf(3, 1<<63) == a {
 		t.Fatal(a, b)
@@ -260,7 +260,7 @@ func TestTipsOfDrawnActors(t *testing.T) {
 }
 
 // Sessions that are stored one by one come back as they were.
-func TestSessionsOneByOne(t *testing.T) {
+func TestSessionsStoredOneByOneComeBackUnchanged(t *testing.T) {
 	var s Sessions
 	s.Raise(50)
 	for _, id := range []ID{{SessionID{100, 1}, 1}, {SessionID{100, 1}, 2}, {SessionID{100, 1}, 5}, {SessionID{70, 9}, 3}} {
@@ -289,7 +289,7 @@ func TestSessionsOneByOne(t *testing.T) {
 	}
 }
 
-func TestTypeOf(t *testing.T) {
+func TestAValuesTypeIsRecognizedFromItsEncoding(t *testing.T) {
 	for _, of := range []Type{TypeCounter, TypeUpDown, TypeRegister, TypeSet, TypeLWWSet} {
 		got, ok := TypeOf(New(of, 3).Append(nil))
 		if _, err := Decode(got, New(of, 3).Append(nil)); !ok || err != nil || got != of && of != TypeCounter {

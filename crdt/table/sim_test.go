@@ -13,16 +13,16 @@ import (
 	"testing"
 )
 
-var simSeeds = flag.String("sim.seeds", "0:150", "first and one past the last seed of TestSimulation")
+var simSeeds = flag.String("sim.seeds", "0:150", "first and one past the last seed of TestSimulatedRegionsConvergeThroughRetriesCutsAndRestores")
 
-// TestSimulation plays deployments step by step from a seed: sessions that retry in other regions, also after their end;
+// This test plays deployments step by step from a seed: sessions that retry in other regions, also after their end;
 // regions that are cut off for weeks and go on writing, some of them removed meanwhile; that lose their disks and come back
 // from an old copy or from nothing, or are started from old disks and don't know; with clocks that are wrong; logs that are cut short, so that state travels instead. At
 // every step a value must read as the operations that its copy holds say. Once all is healed, all regions must hold the
 // same bytes, and all operations that were acknowledged, but for those lost with a region's disks or its removal.
 //
-//	go test ./crdt/table -run TestSimulation -sim.seeds 0:5000
-func TestSimulation(t *testing.T) {
+//	go test ./crdt/table -run TestSimulatedRegionsConvergeThroughRetriesCutsAndRestores -sim.seeds 0:5000
+func TestSimulatedRegionsConvergeThroughRetriesCutsAndRestores(t *testing.T) {
 	lo, hi, _ := strings.Cut(*simSeeds, ":")
 	from, err1 := strconv.Atoi(lo)
 	to, err2 := strconv.Atoi(hi)

@@ -50,8 +50,8 @@ func TestValueIsAFunctionOfOperations(t *testing.T) {
 	})
 }
 
-// TestJoinLaws: joins of copies, of whatever part and folded however far, are those of their operations.
-func TestJoinLaws(t *testing.T) {
+// Joins of copies, of whatever part and folded however far, are those of their operations.
+func TestJoinIsIdempotentCommutativeAndAssociative(t *testing.T) {
 	forAllTypes(t, func(t *rapid.T, h history) {
 		a, b, c := h.genReplica().Draw(t, "a"), h.genReplica().Draw(t, "b"), h.genReplica().Draw(t, "c")
 		before := b.bytes()
@@ -114,8 +114,8 @@ func TestDeltaJoinIsStateJoin(t *testing.T) {
 	})
 }
 
-// TestEmptyIsNew: a value that says it is empty may be dropped, and joins meet the same in its place.
-func TestEmptyIsNew(t *testing.T) {
+// A value that says it is empty may be dropped, and joins meet the same in its place.
+func TestAnEmptyValueJoinsAsANewOneDoes(t *testing.T) {
 	forAllTypes(t, func(t *rapid.T, h history) {
 		x, y := h.genReplica().Draw(t, "x"), h.genReplica().Draw(t, "y")
 		if !x.value.Empty(x.sessions.Floor()) {
@@ -129,8 +129,8 @@ func TestEmptyIsNew(t *testing.T) {
 	})
 }
 
-// TestObservedRemove: what a remove has not observed stays, and what it has observed goes also where it comes later.
-func TestObservedRemove(t *testing.T) {
+// What a remove has not observed stays, and what it has observed goes also where it comes later.
+func TestARemoveTakesOnlyTheInsertsItObserved(t *testing.T) {
 	at := func(s uint64, n uint64) ID { return ID{SessionID{1, s}, n} }
 	first := &Op{ID: at(1, 1), Kind: Insert, Data: []byte("e")}
 	unseen := &Op{ID: at(2, 1), Kind: Insert, Data: []byte("e")}
@@ -187,7 +187,7 @@ func TestRemovalIsKeptUntilEveryRegionPassed(t *testing.T) {
 	}
 }
 
-func TestSum(t *testing.T) {
+func TestASumStaysExactBeyond64Bits(t *testing.T) {
 	var s Sum
 	for range 3 {
 		s = s.plus(sumOf(1<<63 - 1))
@@ -218,7 +218,7 @@ func TestSum(t *testing.T) {
 	}
 }
 
-func TestParseType(t *testing.T) {
+func TestOnlyTheNamesOfCRDTTypesParseAsTypes(t *testing.T) {
 	for _, of := range allTypes {
 		if got, ok := ParseType(of.String()); !ok || got != of {
 			t.Errorf("%s parses as %s", of, got)

@@ -37,8 +37,8 @@ func TestReaderTakesWhatWasAppended(t *testing.T) {
 	}
 }
 
-// TestReaderRefuses: what is cut short, above its bound, not in its shortest form or left over is an error that stays.
-func TestReaderRefuses(t *testing.T) {
+// What is cut short, above its bound, not in its shortest form or left over is an error that stays.
+func TestMalformedInputFailsAReaderForGood(t *testing.T) {
 	other, base := errors.New("other"), errors.New("base")
 	for name, c := range map[string]struct {
 		b    string

@@ -13,7 +13,7 @@ func place(hands bool) Topology {
 }
 
 // What can't be played in a deployment is refused before the first step, by its place in the file.
-func TestCheck(t *testing.T) {
+func TestAnUnplayableStepIsRefusedWithItsPlaceInTheFile(t *testing.T) {
 	for _, c := range []struct {
 		step  string
 		hands bool
@@ -53,7 +53,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestBroken(t *testing.T) {
+func TestRepairsListOnlyWhatIsStillBroken(t *testing.T) {
 	var b Faults
 	says := func(want string) {
 		t.Helper()
@@ -82,7 +82,7 @@ func TestBroken(t *testing.T) {
 
 const second = time.Second
 
-func TestHistoryWaits(t *testing.T) {
+func TestAWaitIsChargedToTheStepThatCausedIt(t *testing.T) {
 	h := &History{}
 	h.Wait(0, 9*second) // before any step: nobody's fault
 	h.Begin(Step{Verb: Kill}, 10*second)
@@ -101,7 +101,7 @@ func TestHistoryWaits(t *testing.T) {
 }
 
 // A series of any length holds every event, in bounded space.
-func TestSeries(t *testing.T) {
+func TestASeriesHoldsEveryEventInBoundedSpace(t *testing.T) {
 	var s Series
 	const events = 50_000
 	for i := range events {
@@ -116,7 +116,7 @@ func TestSeries(t *testing.T) {
 	}
 }
 
-func TestCounts(t *testing.T) {
+func TestCountsFindLostDoubledAndDivergedWrites(t *testing.T) {
 	var c Count
 	c.Values([]Ack{Acknowledged, Acknowledged, Acknowledged, Unknown, Unknown, Refused, Refused, Differs},
 		[]byte{Present, InLedger, 0, 0, InLedger, 0, Present, Present})
@@ -160,7 +160,7 @@ func played(t *testing.T) (*Drill, *History) {
 }
 
 // Each expectation that does not hold fails the drill, and so does a step that failed or was not played.
-func TestJudge(t *testing.T) {
+func TestAnUnmetExpectationOrAFailedStepFailsTheDrill(t *testing.T) {
 	good := func() Findings { return Findings{Counts: []Count{{Acknowledged: 5}}, Complete: second} }
 	d, h := played(t)
 	if r := d.Judge(time.Now(), h, good()); !r.OK || len(r.Checks) != 6 || r.Steps[1].Waited != 1000 {
@@ -193,7 +193,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestPage(t *testing.T) {
+func TestTheReportPageIsSelfContainedAndEscapesText(t *testing.T) {
 	d, h := played(t)
 	h.Steps[1].Err = "<i>no</i>"
 	h.WritersOf("values", "silent")

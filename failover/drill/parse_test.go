@@ -27,7 +27,7 @@ expect: {recover: 5s, divergence: 3, complete: 20s}
 commands: {kill: "ssh $NODE reboot"}
 `
 
-func TestParse(t *testing.T) {
+func TestParseReadsTheStepsOfADrillFile(t *testing.T) {
 	d, err := Parse("all.yaml", []byte(whole))
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestAMalformedDrillIsRefusedWithLineAndColumn(t *testing.T) {
 	const steps = "name: x\nsteps:\n"
 	for _, c := range []struct{ text, want string }{
 		{"", "1:1: the file is empty; expected name and steps"},
@@ -108,7 +108,7 @@ func shipped(t testing.TB) map[string][]byte {
 	return out
 }
 
-func TestShippedDrills(t *testing.T) {
+func TestShippedDrillsParseAndExpectRecovery(t *testing.T) {
 	for name, text := range shipped(t) {
 		d, err := Parse(name, text)
 		if err != nil {
@@ -122,7 +122,7 @@ func TestShippedDrills(t *testing.T) {
 }
 
 // The file that the documentation shows is one.
-func TestDocumentedDrill(t *testing.T) {
+func TestTheDrillInTheDocumentationParses(t *testing.T) {
 	text, err := os.ReadFile("../../docs/operations/drills.md")
 	if err != nil {
 		t.Fatal(err)

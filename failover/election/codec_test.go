@@ -90,7 +90,7 @@ func comeBack[T any](t *testing.T, want T, raw []byte, decode func([]byte) (T, e
 	}
 }
 
-func TestEncodingsComeBack(t *testing.T) {
+func TestEncodedValuesDecodeToThemselves(t *testing.T) {
 	for _, r := range exampleRecords() {
 		comeBack(t, r, r.AppendTo(nil), DecodeRecord)
 	}
@@ -107,7 +107,7 @@ func TestEncodingsComeBack(t *testing.T) {
 	}
 }
 
-func TestDecodersRefuse(t *testing.T) {
+func TestDecodersRefuseMalformedInput(t *testing.T) {
 	w := func(change func(*Write)) []byte {
 		x := exampleWrite()
 		change(&x)

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// TestPauses holds the machine, with its default settings and a tick of 100 ms, to how long a shard may be without an owner:
+// This test holds the machine, with its default settings and a tick of 100 ms, to how long a shard may be without an owner:
 // two round trips and 200 ms for a planned flip, 3 s for a takeover. Nothing but messages takes time here.
-func TestPauses(t *testing.T) {
+func TestFlipsAndTakeoversEndWithinTheirTimeBounds(t *testing.T) {
 	for _, shape := range [][]Role{{Data, Data, Data}, {Data, Data, Witness}} {
 		for _, trip := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 150 * time.Millisecond} {
 			var flips, takeovers []time.Duration

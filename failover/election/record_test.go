@@ -27,9 +27,9 @@ func modelWrite(log []entry, prev int) Write {
 	return w
 }
 
-// TestRecordAgainstEntries compares a Record, which knows the shape of its log alone, with lists of entries: owners begin
+// This test compares a Record, which knows the shape of its log alone, with lists of entries: owners begin
 // epochs behind any entry that is not confirmed of any log there is, and their writes reach the member in any order.
-func TestRecordAgainstEntries(t *testing.T) {
+func TestARecordAgreesWithAFullListOfEntries(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := Found(1, NewConfig(Data, Data))
 		held := []entry{{0, true}}
@@ -117,7 +117,7 @@ func TestNothingConfirmedIsCutOff(t *testing.T) {
 
 // An owner that is alone begins an epoch whenever its nodes are started, and keeps its log for whoever was left out. However often that is, it can
 // take others in again.
-func TestAnOwnerThatIsStartedOften(t *testing.T) {
+func TestALoneOwnerCanAddMembersAfterManyRestarts(t *testing.T) {
 	now, r := time.Duration(0), Found(1, NewConfig(Data, Data))
 	start := func(events ...Event) {
 		s := Lead(r, Default(), 1, now)
@@ -143,7 +143,7 @@ func TestAnOwnerThatIsStartedOften(t *testing.T) {
 }
 
 // A region that is forced, put back to disks from before that, and forced again writes nothing under an entry id of the first time.
-func TestAForceThatWasForgotten(t *testing.T) {
+func TestAForceRepeatedFromOldDisksReusesNoEntryID(t *testing.T) {
 	var entryIDs []EntryID
 	for _, leap := range []uint64{3, 7} {
 		s, out := Lead(Found(1, NewConfig(Data, Data)), Default(), 1, 0).Step(Force{Remove: []MemberID{2}, Leap: leap}, time.Minute)
@@ -183,7 +183,7 @@ func TestStepLeavesItsStateAlone(t *testing.T) {
 	}
 }
 
-func TestSettings(t *testing.T) {
+func TestValidateNamesTheSettingThatIsOutOfRange(t *testing.T) {
 	if err := Default().Validate(); err != nil {
 		t.Fatal(err)
 	}
@@ -209,9 +209,9 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// TestNeed holds the numbers of copies against their reason: whoever can win an election has, or is voted for by, one of
+// This test holds the numbers of copies against their reason: whoever can win an election has, or is voted for by, one of
 // those that hold what is confirmed.
-func TestNeed(t *testing.T) {
+func TestEveryElectionQuorumOverlapsEveryWriteQuorum(t *testing.T) {
 	for data := 1; data <= 5; data++ {
 		for witnesses := range 3 {
 			for behind := range data {
@@ -256,9 +256,9 @@ func count(c Config, mask int, of func(Member) bool) (n int) {
 	return n
 }
 
-// TestFoundOwned: the first owner leads at once, and serves when the others have granted it a lease; they claim nothing
+// The first owner leads at once, and serves when the others have granted it a lease; they claim nothing
 // meanwhile.
-func TestFoundOwned(t *testing.T) {
+func TestTheFirstOwnerLeadsAtOnceButServesOnlyWithALease(t *testing.T) {
 	c := NewConfig(Data, Data)
 	c.Members[0].Region, c.Members[1].Region = "a", "b"
 	if m, ok := c.Member("b"); !ok || m.ID != 2 {

@@ -11,10 +11,10 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// TestScenarios plays testdata/scenarios/*.txt. Regions are named by the number that they had first. Every step prints what is to be
+// This test plays testdata/scenarios/*.txt. Regions are named by the number that they had first. Every step prints what is to be
 // done, in order: notes, commands, messages, grants. The commands are those of scenario.run. To write what the machine
-// prints into the files: go test ./failover/election -run TestScenarios -rewrite
-func TestScenarios(t *testing.T) {
+// prints into the files: go test ./failover/election -run TestScenariosPrintTheirRecordedSteps -rewrite
+func TestScenariosPrintTheirRecordedSteps(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		sc := &scenario{set: Default()}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {

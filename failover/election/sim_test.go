@@ -18,8 +18,8 @@ import (
 )
 
 var (
-	simSeeds = flag.String("sim.seeds", defaultSeeds(), "first and one past the last seed of TestSimulation")
-	simTrace = flag.Bool("sim.trace", false, "print every event of TestSimulation; for one seed")
+	simSeeds = flag.String("sim.seeds", defaultSeeds(), "first and one past the last seed of TestNoTwoRegionsServeAtOnceUnderSimulatedFaults")
+	simTrace = flag.Bool("sim.trace", false, "print every event of TestNoTwoRegionsServeAtOnceUnderSimulatedFaults; for one seed")
 )
 
 // defaultSeeds is a sample, or what a seeded bug is searched in: the rarest are seen in one of some ten thousand schedules.
@@ -30,13 +30,13 @@ func defaultSeeds() string {
 	return "0:8000"
 }
 
-// TestSimulation plays schedules of two to five regions, each from a seed: messages lost, repeated and late, cuts, clocks
+// This test plays schedules of two to five regions, each from a seed: messages lost, repeated and late, cuts, clocks
 // that drift to the margin, pauses, crashes that keep the record alone, deposed leaders that continue, flips, forces, members
 // that come and go and are restored from old disks, and writes of both durabilities. After every event no two regions may
 // serve, and no rule that sim_check_test.go lists may be broken.
 //
-//	go test ./failover/election -run TestSimulation -sim.seeds 17:18 -sim.trace
-func TestSimulation(t *testing.T) {
+//	go test ./failover/election -run TestNoTwoRegionsServeAtOnceUnderSimulatedFaults -sim.seeds 17:18 -sim.trace
+func TestNoTwoRegionsServeAtOnceUnderSimulatedFaults(t *testing.T) {
 	lo, hi, _ := strings.Cut(*simSeeds, ":")
 	from, err1 := strconv.Atoi(lo)
 	to, err2 := strconv.Atoi(hi)
@@ -60,7 +60,7 @@ func TestSimulation(t *testing.T) {
 				if err := simulate(uint64(seed), stats); err != nil {
 					lock.Lock()
 					if failed++; failed <= 5 {
-						t.Errorf("seed %d: %v\nalone: go test ./failover/election -run TestSimulation -sim.seeds %d:%d -sim.trace",
+						t.Errorf("seed %d: %v\nalone: go test ./failover/election -run TestNoTwoRegionsServeAtOnceUnderSimulatedFaults -sim.seeds %d:%d -sim.trace",
 							seed, err, seed, seed+1)
 					}
 					lock.Unlock()

@@ -32,7 +32,7 @@ var (
 	someConflict = conflict{entryID: entryID(1, 2), by: 9, flags: flagBefore | flagSettled, reason: "r", payload: []byte("p"), before: []byte("b")}
 )
 
-func TestEncodings(t *testing.T) {
+func TestEncodedValuesDecodeToThemselves(t *testing.T) {
 	for _, op := range someOps {
 		got, err := DecodeOp(op.Append(nil))
 		if err != nil || !reflect.DeepEqual(got, op) {

@@ -20,7 +20,7 @@ func (c *counted) Get(key []byte) ([]byte, error) {
 }
 
 // What an installed state holds is struck out, and what was struck out long ago costs nothing.
-func TestAnInstallReviewsWhatTheLedgerKeeps(t *testing.T) {
+func TestAnInstallStrikesWhatItHoldsFromTheLedger(t *testing.T) {
 	s := store{}
 	id := func(n uint64) ID { return ID{Session: Session{Born: int64(n), Nonce: 1}, Sequence: 1} }
 	const ever, kept = 1000, 3

@@ -11,13 +11,13 @@ import (
 )
 
 var (
-	schedules = flag.Int("owned.schedules", 120, "how many schedules TestSimulation plays")
+	schedules = flag.Int("owned.schedules", 120, "how many schedules TestRegionsMatchTheModelThroughSimulatedTakeovers plays")
 	firstSeed = flag.Uint64("owned.seed", 1, "the first one's seed")
 )
 
-// TestSimulation lets three regions take, lose and take over one log at random, with clients that try again wherever they
+// This test lets three regions take, lose and take over one log at random, with clients that try again wherever they
 // like, and holds every region to the model after every command.
-func TestSimulation(t *testing.T) {
+func TestRegionsMatchTheModelThroughSimulatedTakeovers(t *testing.T) {
 	for i := range *schedules {
 		seed := *firstSeed + uint64(i)
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -28,7 +28,7 @@ func TestSimulation(t *testing.T) {
 			w.settle()
 		})
 		if !ok {
-			t.Fatalf("replay with: go test ./failover/ownedtable -run TestSimulation -owned.schedules 1 -owned.seed %d", seed)
+			t.Fatalf("replay with: go test ./failover/ownedtable -run TestRegionsMatchTheModelThroughSimulatedTakeovers -owned.schedules 1 -owned.seed %d", seed)
 		}
 	}
 }

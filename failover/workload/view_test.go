@@ -6,7 +6,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-func TestView(t *testing.T) {
+func TestAViewHasTheLeastWatermarkAndOffsetsOfItsShards(t *testing.T) {
 	point := func(region string, offset int64, counted uint64) *watershedv1.SourcePoint {
 		return &watershedv1.SourcePoint{Region: region, Topic: "t", Offset: offset, Counts: []uint64{counted, 0, 0, 0, 0}}
 	}

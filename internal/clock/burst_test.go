@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestBurst(t *testing.T) {
+func TestABurstRunsItsStepsWhenAllHaveArrivedOrTimeIsUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var steps atomic.Int32
 		step := func() { steps.Add(1) }

@@ -146,7 +146,7 @@ var semantics = []struct{ src, want string }{
 	{`1e400`, `?float`},
 }
 
-func TestSemantics(t *testing.T) {
+func TestExpressionsGiveTheirSpecifiedValuesAndErrors(t *testing.T) {
 	for _, c := range semantics {
 		got := evaluate(c.src)
 		ok := got == c.want
@@ -177,14 +177,14 @@ func TestTextsStayBounded(t *testing.T) {
 	}
 }
 
-// TestUnicodeTables: lower, upper and trim go by them. Where they change, their functions are new versions.
-func TestUnicodeTables(t *testing.T) {
+// Lower, upper and trim go by them. Where they change, their functions are new versions.
+func TestTheUnicodeVersionIsTheOneThatFunctionsPin(t *testing.T) {
 	if unicode.Version != "15.0.0" {
 		t.Errorf("Unicode %s: raise the versions of lower, upper and trim, and this test", unicode.Version)
 	}
 }
 
-func TestCanonOfEqualExpressions(t *testing.T) {
+func TestOnlyEquivalentExpressionsShareACanonicalForm(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
 		same bool
@@ -293,8 +293,8 @@ func BenchmarkEval(b *testing.B) {
 	}
 }
 
-// TestExpressionVersions: what a running job has pinned keeps its meaning, and what is new has the right one.
-func TestExpressionVersions(t *testing.T) {
+// What a running job has pinned keeps its meaning, and what is new has the right one.
+func TestPinnedExpressionVersionsKeepTheirMeaning(t *testing.T) {
 	bindings["raw9"], bindings["raw10"], bindings["raw007"] = crdt.Raw("9"), crdt.Raw("10"), crdt.Raw("007")
 	bindings["rawTRUE"], bindings["rawFalse"], bindings["rawy"] = crdt.Raw("TRUE"), crdt.Raw("False"), crdt.Raw("y")
 	bindings["grouped"], bindings["grouped2"] = crdt.Raw("9,000"), crdt.Raw("10,000")

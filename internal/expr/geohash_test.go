@@ -51,8 +51,8 @@ func FuzzGeohash(f *testing.F) {
 	})
 }
 
-// TestGeohashOnBoundaries tries places on, just below and just above boundaries of cells, where rounding shows.
-func TestGeohashOnBoundaries(t *testing.T) {
+// This test tries places on, just below and just above boundaries of cells, where rounding shows.
+func TestGeohashIsExactAtTheBoundariesOfCells(t *testing.T) {
 	for i := int64(0); i < 20000; i++ {
 		k := i * 53687 % (1 << 30)
 		lat, lon := -90+180*float64(k)/(1<<30), -180+360*float64((1<<30)-k)/(1<<30)

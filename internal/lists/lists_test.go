@@ -8,7 +8,7 @@ import (
 
 func odd(n int) bool { return n%2 == 1 }
 
-func TestLoops(t *testing.T) {
+func TestListHelpersGiveWhatPlainLoopsWould(t *testing.T) {
 	list := []int{2, 3, 4, 5}
 	if got := Map(list, strconv.Itoa); !slices.Equal(got, []string{"2", "3", "4", "5"}) {
 		t.Errorf("Map: %q", got)
@@ -27,7 +27,7 @@ func TestLoops(t *testing.T) {
 	}
 }
 
-func TestEmptyLists(t *testing.T) {
+func TestAnEmptyListGivesNilAndSatisfiesAll(t *testing.T) {
 	none := []int{}
 	if _, ok := Find(none, odd); ok || Map(none, odd) != nil || Filter(none, odd) != nil || !All(none, odd) {
 		t.Error("an empty list has an element, gives a result that is not nil, or fails All")

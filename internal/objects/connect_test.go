@@ -33,7 +33,7 @@ func answers(look func(*http.Request)) http.Handler {
 }
 
 // A private authority is trusted where AWS_CA_BUNDLE names it.
-func TestCABundle(t *testing.T) {
+func TestTheAuthorityInAWSCABundleIsTrusted(t *testing.T) {
 	server := httptest.NewTLSServer(answers(func(*http.Request) {}))
 	defer server.Close()
 	bundle := filepath.Join(t.TempDir(), "ca.pem")
@@ -49,7 +49,7 @@ func TestCABundle(t *testing.T) {
 }
 
 // AWS_ENDPOINT_URL names a server as ?endpoint= does: the bucket is a part of the path, and no region is needed.
-func TestEndpointOfTheEnvironment(t *testing.T) {
+func TestAnEndpointFromTheEnvironmentIsPathStyleAndNeedsNoRegion(t *testing.T) {
 	var path string
 	server := httptest.NewServer(answers(func(r *http.Request) { path = r.URL.Path }))
 	defer server.Close()
@@ -60,7 +60,7 @@ func TestEndpointOfTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestNoRegion(t *testing.T) {
+func TestAMissingRegionIsAOneLineError(t *testing.T) {
 	environment(t, "AWS_REGION=", "AWS_DEFAULT_REGION=", "AWS_CONFIG_FILE="+filepath.Join(t.TempDir(), "none"))
 	s := open(t, Options{Location: Location{Bucket: "b"}, Attempts: 1}) // it asks nobody, for lack of a name
 	if _, _, err := s.Get(t.Context(), "k", 10); !errors.Is(err, ErrRegion) || strings.Contains(err.Error(), "\n") {
@@ -102,7 +102,7 @@ func TestCredentialsAreRenewed(t *testing.T) {
 }
 
 // Older servers want Content-MD5 where objects are removed; and bodies carry no other checksum where the environment says so.
-func TestChecksums(t *testing.T) {
+func TestDeletesCarryContentMD5AndBodiesNoUnwantedChecksum(t *testing.T) {
 	said := map[string]http.Header{}
 	server := httptest.NewServer(answers(func(r *http.Request) { said[r.Method] = r.Header }))
 	defer server.Close()

@@ -132,9 +132,9 @@ func TestARealServerKeepsTheContract(t *testing.T) {
 	t.Logf("%d requests", passed)
 }
 
-// TestFaultsOfAServer: busy and broken answers are tried again, a dead server is an error in time, and it is used again
+// Busy and broken answers are tried again, a dead server is an error in time, and it is used again
 // when it is back; what it held when it was killed is whole.
-func TestFaultsOfAServer(t *testing.T) {
+func TestServerFaultsAreRetriedAndADeadServerFailsInTime(t *testing.T) {
 	server, proxy := s3.Serve(t)
 	s := open(t, Options{
 		Location: Location{Bucket: s3.Bucket, Endpoint: proxy.URL()}, PartBytes: 5 << 20, Attempts: 3, Within: 2 * time.Second,
@@ -178,8 +178,8 @@ func TestFaultsOfAServer(t *testing.T) {
 	}
 }
 
-// TestAFlippedByteOfAServer: what its disk has damaged is not taken for an answer that did not come.
-func TestAFlippedByteOfAServer(t *testing.T) {
+// What its disk has damaged is not taken for an answer that did not come.
+func TestADamagedObjectIsNotTakenForAMissingAnswer(t *testing.T) {
 	server, proxy := s3.Serve(t)
 	s := open(t, Options{Location: Location{Bucket: s3.Bucket, Endpoint: proxy.URL()}, Attempts: 2})
 	if err := s.Upload(t.Context(), "a", strings.NewReader("whole"), 5); err != nil {
@@ -216,7 +216,7 @@ func TestAnUnfinishedUploadIsRemoved(t *testing.T) {
 	}
 }
 
-func TestABucketThatIsNotThereAndWrongCredentials(t *testing.T) {
+func TestAMissingBucketAndWrongCredentialsHaveTheirOwnErrors(t *testing.T) {
 	_, proxy := s3.Serve(t)
 	other := open(t, Options{Location: Location{Bucket: "nothing-here", Endpoint: proxy.URL()}, Attempts: 2})
 	if _, err := other.Create(t.Context(), "a", nil); !errors.Is(err, ErrBucket) {
@@ -229,8 +229,8 @@ func TestABucketThatIsNotThereAndWrongCredentials(t *testing.T) {
 	}
 }
 
-// TestWhatServersSay: each answer is told in our words.
-func TestWhatServersSay(t *testing.T) {
+// Each answer is told in our words.
+func TestServerErrorCodesMapToOurErrors(t *testing.T) {
 	for name, x := range map[string]struct {
 		status int
 		code   string
@@ -265,7 +265,7 @@ func TestWhatServersSay(t *testing.T) {
 	}
 }
 
-func TestNoCredentials(t *testing.T) {
+func TestMissingCredentialsAreReportedAsSuch(t *testing.T) {
 	for _, e := range s3.Environment() {
 		name, value, _ := strings.Cut(e, "=")
 		t.Setenv(name, value)
@@ -279,7 +279,7 @@ func TestNoCredentials(t *testing.T) {
 	}
 }
 
-func TestParseLocation(t *testing.T) {
+func TestOnlyWellFormedS3LocationsParse(t *testing.T) {
 	for text, want := range map[string]Location{
 		"s3://b":      {Bucket: "b"},
 		"s3://b/p/q/": {Bucket: "b", Prefix: "p/q"},

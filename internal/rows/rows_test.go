@@ -126,7 +126,7 @@ var golden = []event{
 	{at: -1, who: crdt.Float(0.5), v: 7}, {at: 130_250, who: crdt.Text("a"), v: 8}, {at: 130_249, who: crdt.Text("\"\u00e9\n"), v: 9},
 }
 
-func TestGoldenRows(t *testing.T) {
+func TestRowsOfEveryWindowKindPrintAsRecorded(t *testing.T) {
 	for _, c := range []struct{ window, rest, want string }{
 		{"{tumbling: 1m}", "", `
 {"window_start":"1969-12-31T23:59:00Z","window_end":"1970-01-01T00:00:00Z","key":{"who":0.5},"n":1,"total":7}
@@ -155,7 +155,7 @@ func TestGoldenRows(t *testing.T) {
 	}
 }
 
-func TestOtherForms(t *testing.T) {
+func TestRevisionsAndRetractionsPrintAsRecorded(t *testing.T) {
 	j := rowsJob(t, "{tumbling: 1m}", "having: n > 1")
 	var out []string
 	err := j.Rows(rows.Span{From: 0, To: 60_000, Horizon: crdt.MinTime, Hidden: true}, rows.MergeStreams(store(t, j, golden, 2, nil)...),
@@ -185,7 +185,7 @@ func TestOtherForms(t *testing.T) {
 	}
 }
 
-func TestRowsFail(t *testing.T) {
+func TestBadCellsAndFailingStreamsEndRowsWithTheirError(t *testing.T) {
 	j := rowsJob(t, "{tumbling: 1m}", "")
 	cell := crdt.NewCell(j.Schema()).AppendTo(nil)
 	null := crdt.Null().AppendKey(nil)
@@ -307,9 +307,9 @@ func collect(t testing.TB, j *job.Job, span rows.Span, s rows.Stream) []oneRow {
 	return out
 }
 
-// TestRowsAsDefined compares rows with the windows' definition: all of them, by spans of window ends, by single keys,
+// This test compares rows with the windows' definition: all of them, by spans of window ends, by single keys,
 // and above a horizon.
-func TestRowsAsDefined(t *testing.T) {
+func TestRowsAgreeWithTheDefinitionOfTheirWindows(t *testing.T) {
 	jobs := []*job.Job{rowsJob(t, "{tumbling: 10ms}", ""), rowsJob(t, "{hopping: 50ms, every: 10ms}", ""),
 		rowsJob(t, "{hopping: 10ms, every: 10ms}", ""), rowsJob(t, "{session: 10ms}", ""), rowsJob(t, "{tumbling: 10ms, offset: 3ms}", ""),
 		rowsJob(t, "{hopping: 25ms, every: 10ms, offset: 1ms}", ""), rowsJob(t, "{cumulative: 40ms, every: 10ms, offset: 15ms}", "")}

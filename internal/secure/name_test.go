@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestNames(t *testing.T) {
+func TestOnlyWellFormedSPIFFENamesParseAndPrintBack(t *testing.T) {
 	for uri, want := range map[string]Name{
 		"spiffe://example.org/watershed/prod/us-east/node":           {"example.org", "prod", "us-east", Node, ""},
 		"spiffe://example.org/watershed/prod/us-east/node/us-east-1": {"example.org", "prod", "us-east", Node, "us-east-1"},
@@ -55,7 +55,7 @@ func uris(t *testing.T, list ...string) (out []*url.URL) {
 	return out
 }
 
-func TestNamesOfCertificates(t *testing.T) {
+func TestACertificateMapsToOneNameOrIsRefusedWithTheReason(t *testing.T) {
 	const sa = "spiffe://prod.example.org/ns/rides/sa/watershed"
 	names := Names{Trust: "t", Deployment: "d", Rules: []Rule{{URI: sa, Role: Node, Region: "r"}}}
 	if n, err := names.Of(uris(t, "spiffe://t/watershed/d/r/node/n1")); err != nil || n.Name != "n1" {
@@ -78,7 +78,7 @@ func TestNamesOfCertificates(t *testing.T) {
 }
 
 // A certificate without a name stands for every node of its region, and for none of another.
-func TestWhoIsMeant(t *testing.T) {
+func TestAnUnnamedNodeCertificateMatchesOnlyNodesOfItsRegion(t *testing.T) {
 	node := Name{"t", "d", "r", Node, "n1"}
 	for _, x := range []struct {
 		is, want Name

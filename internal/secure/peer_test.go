@@ -36,7 +36,7 @@ func (l knowing) Accept() (net.Conn, error) {
 }
 
 // Who calls is known in the tap handle, before the message is read, and in the handler.
-func TestPeerOfACall(t *testing.T) {
+func TestACallsPeerIsKnownBeforeItsMessageIsRead(t *testing.T) {
 	who := Peer{Name: Name{"t", "d", "r", Node, "n1"}}
 	var seen []Peer
 	see := func(ctx context.Context) {
@@ -70,7 +70,7 @@ func TestPeerOfACall(t *testing.T) {
 	}
 }
 
-func TestPeerOfAPage(t *testing.T) {
+func TestAnHTTPHandlerKnowsItsPeer(t *testing.T) {
 	who := Peer{Plain: true, Remote: "somewhere"}
 	var seen Peer
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { seen, _ = PeerOf(r.Context()) }))
@@ -88,7 +88,7 @@ func TestPeerOfAPage(t *testing.T) {
 	}
 }
 
-func TestModes(t *testing.T) {
+func TestOnlyTheFourTLSModesParse(t *testing.T) {
 	for _, s := range []string{"off", "accept", "prefer", "require"} {
 		if m, err := ParseMode(s); err != nil || string(m) != s {
 			t.Errorf("%s: %q, %v", s, m, err)

@@ -2,7 +2,7 @@ package strict
 
 import "testing"
 
-func TestDurations(t *testing.T) {
+func TestDurationsParseAndPrintInUnitsUpToDays(t *testing.T) {
 	for s, want := range map[string]int64{"0": 0, "0s": 0, "5s": 5000, "1h30m": 5_400_000, "7d": 604_800_000, "1d12h": 129_600_000,
 		"1.5s": 1500, "36500d": 3_153_600_000_000, "1000us": 1} {
 		if got, err := ParseDuration(s); err != nil || got != want {

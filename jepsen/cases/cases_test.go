@@ -102,7 +102,7 @@ func checkRows(t *testing.T, rows []byte, n int64, member string, want float64) 
 	}
 }
 
-func TestEveryFateIsMet(t *testing.T) {
+func TestTheCasesCoverEveryOutcomeOfARecord(t *testing.T) {
 	for name, met := range map[string]func(s oracle.Stats) bool{
 		"rides-surge":             func(s oracle.Stats) bool { return s.Filtered > 0 && s.Late > 0 && s.Invalid == 0 },
 		"rides-poisoned":          func(s oracle.Stats) bool { return min(s.Filtered, s.Late, s.Implausible, s.Invalid) > 9 },
@@ -143,7 +143,7 @@ func TestEveryFateIsMet(t *testing.T) {
 }
 
 // Worked out by hand from the steps in sessionEdges.
-func TestSessionEdges(t *testing.T) {
+func TestTheSessionEdgeCaseGivesTheRowsWorkedOutByHand(t *testing.T) {
 	c, err := Named("rides-sessions-edges")
 	if err != nil {
 		t.Fatal(err)
@@ -225,7 +225,7 @@ func TestSplitKeepsEveryRecordInOrder(t *testing.T) {
 	}
 }
 
-func TestWriteFiles(t *testing.T) {
+func TestWrittenFilesHoldACasesJobAndInputs(t *testing.T) {
 	for _, name := range []string{"fares-csv", "rides-surge"} {
 		c, err := Named(name)
 		if err != nil {
@@ -271,7 +271,7 @@ func TestWriteFiles(t *testing.T) {
 	}
 }
 
-func TestDataDir(t *testing.T) {
+func TestMissingOrBrokenDataFilesAreErrors(t *testing.T) {
 	t.Setenv("WATERSHED_DATA", filepath.Join(t.TempDir(), "none"))
 	if _, err := DataDir(); !errors.Is(err, ErrNoData) {
 		t.Errorf("a folder that isn't there gave %v", err)

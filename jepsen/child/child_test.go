@@ -18,7 +18,7 @@ func TestTailKeepsTheEnd(t *testing.T) {
 	}
 }
 
-func TestStopKillsWhoDoesNotListen(t *testing.T) {
+func TestStopKillsAChildThatIgnoresItsSignal(t *testing.T) {
 	p, err := Start(exec.Command("sh", "-c", "trap '' TERM; echo; while :; do sleep 0.01; done"))
 	if err != nil {
 		t.Fatal(err)

@@ -48,9 +48,9 @@ func (l *singleNodeRegion) write(regions ...*singleNodeRegion) {
 	}
 }
 
-// TestRegionsAreAdded: one that holds data and a witness come to two that run, as docs/operations/regions.md says. The first takes over what
+// One that holds data and a witness come to two that run, as docs/operations/regions.md says. The first takes over what
 // there is, its own records count in all of them, and it can own shards; with the witness there are four that vote, until it goes again.
-func TestRegionsAreAdded(t *testing.T) {
+func TestAnAddedRegionCatchesUpAndAnAddedWitnessVotes(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	kafka, cl := broker(t, "")

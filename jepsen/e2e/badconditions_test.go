@@ -95,7 +95,7 @@ func TestNodeWaitsForABrokerThatIsDown(t *testing.T) {
 	awaitRows(t, counted("a", 3), "--endpoint", n.grpc)
 }
 
-func TestJobOfATopicThatIsNotThere(t *testing.T) {
+func TestApplyingAJobSaysThatItsTopicDoesNotExist(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	cluster, cl := broker(t, "")
@@ -164,7 +164,7 @@ func throw(t *testing.T, address string, garbage []byte) {
 
 // Two nodes of three are killed: what must be linearizable is refused within a bound and as UNAVAILABLE, local reads go
 // on and say how stale they are, and everything comes back with the majority.
-func TestShardWithoutAMajority(t *testing.T) {
+func TestAShardWithoutAMajorityServesOnlyLocalReads(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east, "--shards", "2", "--nodes", "3")

@@ -79,9 +79,9 @@ func (h *host) find(to *host) {
 	h.ip("neigh", "del", to.address, "dev", "eth0")
 }
 
-// TestLeaderCutOffOneWay cuts a leader off from its followers in one direction: they no longer hear it, or it no longer
+// This test cuts a leader off from its followers in one direction: they no longer hear it, or it no longer
 // hears them. In both cases another one leads while the first one still runs and the cut lasts.
-func TestLeaderCutOffOneWay(t *testing.T) {
+func TestALeaderCutOffOneWayIsReplaced(t *testing.T) {
 	build := binary(t)
 	hosts, bridge := hosts(t, 3)
 	cluster, cl := brokerWith(t, kfake.NumBrokers(1), kfake.ListenFn(func(network, _ string) (net.Listener, error) {

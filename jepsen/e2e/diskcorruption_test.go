@@ -130,9 +130,9 @@ func (r *corruptRegion) damage() (shard int, file string) {
 	return 0, ""
 }
 
-// TestARottenDisk flips bytes below a node that is down: in a table of a shard, in its terms and votes, in its log. It says
+// This test flips bytes below a node that is down: in a table of a shard, in its terms and votes, in its log. It says
 // what and where, the region serves on, and the replica is rebuilt, or the node replaced, by the commands of the runbook.
-func TestARottenDisk(t *testing.T) {
+func TestACorruptDiskIsReportedAndRepairedByTheRunbook(t *testing.T) {
 	t.Parallel()
 	build := binary(t)
 	cluster, cl := broker(t, "")

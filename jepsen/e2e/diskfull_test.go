@@ -71,9 +71,9 @@ func onSmallDisk(t *testing.T, more string) (n *node, disk string, cl *kgo.Clien
 	return n, disk, cl
 }
 
-// TestADiskThatFillsUp: below the floor a node refuses writes with the numbers and answers reads; when there is room it goes
+// Below the floor a node refuses writes with the numbers and answers reads; when there is room it goes
 // on by itself, with everything.
-func TestADiskThatFillsUp(t *testing.T) {
+func TestANearlyFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 	t.Parallel()
 	n, disk, cl := onSmallDisk(t, "")
 	produceEvents(t, cl, "a", 10)
@@ -103,9 +103,9 @@ func TestADiskThatFillsUp(t *testing.T) {
 	}
 }
 
-// TestADiskWithoutAnyRoom: with a floor that is too low the disk takes nothing more in the middle of a write. The node ends and says why,
+// With a floor that is too low the disk takes nothing more in the middle of a write. The node ends and says why,
 // does not start as long as that is so, and then has everything that it ever answered, once.
-func TestADiskWithoutAnyRoom(t *testing.T) {
+func TestAFullDiskEndsTheNodeAndLosesNothing(t *testing.T) {
 	t.Parallel()
 	n, disk, cl := onSmallDisk(t, "store: {min_free: 1B}\n")
 	produceEvents(t, cl, "a", 10)

@@ -25,7 +25,7 @@ func writeDrill(t testing.TB, steps, expect string) string {
 
 // A running deployment is drilled through its API, and with a hand over its processes and links; what can't hold is told, and
 // what an interrupt leaves broken is mended.
-func TestDrill(t *testing.T) {
+func TestADrillReportsWhatFailsAndMendsWhatItBroke(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "2")
 	flip := writeDrill(t, "  - load: {values: quorum, counters: true}\n  - wait: {until: written}\n  - flip: "+west+"\n  - wait: {until: written}\n",

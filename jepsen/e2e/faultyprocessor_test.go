@@ -26,7 +26,7 @@ import (
 const (
 	// faultLogEnv makes a process the faulty processor, and names the file in which it notes a letter for each fault.
 	faultLogEnv = "FAULT_LOG"
-	// processorFaultsEnv is how many faults TestFrailProcessorsInTwoRegions goes on for, if not 20.
+	// processorFaultsEnv is how many faults TestTwoRegionsAgreeThoughTheirProcessorsFail goes on for, if not 20.
 	processorFaultsEnv = "WATERSHED_PROCESSOR_FAULTS"
 )
 
@@ -174,9 +174,9 @@ func (x *numberWriter) await(endpoint string) (shown string) {
 	return shown
 }
 
-// TestFrailProcessorsInTwoRegions: processors are killed, hang, run out of memory and answer rubbish, and some records always end them. Both regions
+// Processors are killed, hang, run out of memory and answer rubbish, and some records always end them. Both regions
 // come to the rows that the function gives by hand, and to the same invalid records. A verdict waits for a region that is away.
-func TestFrailProcessorsInTwoRegions(t *testing.T) {
+func TestTwoRegionsAgreeThoughTheirProcessorsFail(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	want, err := strconv.Atoi(os.Getenv(processorFaultsEnv))

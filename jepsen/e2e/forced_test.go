@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// TestForceAfterTheOwnerWentOnAlone: the owner continues with the witness while the other region is down, and is lost when that one comes
+// The owner continues with the witness while the other region is down, and is lost when that one comes
 // back. The other one lacks confirmed writes, and is forced: which is refused while the owner lives, says what it costs, and does not need
 // the witness to be out of the way. The witness comes back by itself, and what was lost is in the ledger.
-func TestForceAfterTheOwnerWentOnAlone(t *testing.T) {
+func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 	t.Parallel()
 	const tie = "tie"
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--witness", tie, "--nodes", "1", "--shards", "1")
@@ -52,9 +52,9 @@ func TestForceAfterTheOwnerWentOnAlone(t *testing.T) {
 	})
 }
 
-// TestBothSidesAreForced: operators force both sides of a cut, which they never should. When it is healed one of them owns the shard, and
+// Operators force both sides of a cut, which they never should. When it is healed one of them owns the shard, and
 // what clients wrote on the other is in the ledger.
-func TestBothSidesAreForced(t *testing.T) {
+func TestForcingBothSidesLeavesOneOwnerAndALedger(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "1")
 	d.mustTable(east, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))

@@ -49,8 +49,8 @@ func firstRecord(t *testing.T, d *deployment, topic string) *kgo.Record {
 	return nil
 }
 
-// TestFormatsPage runs the commands of docs/guides/formats.md. Then the topic's schema changes, and a consumer reads the rows.
-func TestFormatsPage(t *testing.T) {
+// This test runs the commands of docs/guides/formats.md. Then the topic's schema changes, and a consumer reads the rows.
+func TestTheFormatsPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	registry := cmp.Or(os.Getenv(realRegistry), fakeRegistry(t))
 	page := openPage(t, "guides/formats.md", "", "REGISTRY="+registry)

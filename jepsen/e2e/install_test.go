@@ -12,9 +12,9 @@ import (
 
 const module = "github.com/watershed-db/watershed"
 
-// TestGoInstall installs the module by its name, as a user does who has no checkout, and runs the job of the README. The
+// This test installs the module by its name, as a user does who has no checkout, and runs the job of the README. The
 // repository stands in for the one on GitHub, and the module cache for the proxy.
-func TestGoInstall(t *testing.T) {
+func TestGoInstallGivesABinaryThatRunsTheREADMEsJob(t *testing.T) {
 	t.Parallel()
 	long.Test(t, "it builds everything once more")
 	root, err := filepath.Abs("../..")

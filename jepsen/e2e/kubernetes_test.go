@@ -67,8 +67,8 @@ func oneRegion(t *testing.T) *statefulSet {
 	return newStatefulSet(t, "base", t.TempDir(), map[string]string{"kafka.example.org:9092": kafka.ListenAddrs()[0], "shards: 8": "shards: 3"})
 }
 
-// TestAStatefulSetLives: docs/operations/kubernetes.md, under writes.
-func TestAStatefulSetLives(t *testing.T) {
+// docs/operations/kubernetes.md, under writes.
+func TestAStatefulSetIsInstalledScaledAndUpdatedUnderWrites(t *testing.T) {
 	t.Parallel()
 	s := oneRegion(t)
 	p := s.pods
@@ -122,8 +122,8 @@ func TestAStatefulSetLives(t *testing.T) {
 	whole(p...)
 }
 
-// TestANodeMoves: docs/runbook.md. Nobody but an operator changes a node's addresses: a process with a copy of its configuration evicts nobody.
-func TestANodeMoves(t *testing.T) {
+// docs/runbook.md. Nobody but an operator changes a node's addresses: a process with a copy of its configuration evicts nobody.
+func TestOnlyAnOperatorChangesANodesAddresses(t *testing.T) {
 	t.Parallel()
 	s := oneRegion(t)
 	p := s.pods[:3]
@@ -202,8 +202,8 @@ func TestNoPodFoundsARegionThatWasThere(t *testing.T) {
 	s.logs(p[0], "has run as member 2")
 }
 
-// TestTwoStatefulSetsMeet: deploy/kubernetes/two-regions. One pod of each region stands for its load balancer.
-func TestTwoStatefulSetsMeet(t *testing.T) {
+// deploy/kubernetes/two-regions. One pod of each region stands for its load balancer.
+func TestTwoStatefulSetsFormOneDeployment(t *testing.T) {
 	t.Parallel()
 	outside := map[string]string{"shards: 8": "shards: 3"}
 	desk := t.TempDir()

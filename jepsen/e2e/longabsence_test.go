@@ -11,9 +11,9 @@ import (
 	"github.com/watershed-db/watershed/proto/client"
 )
 
-// TestARegionThatWasAwayForLong: what the other one has written to tables meanwhile no longer stands in its log. The region gets a copy of
+// What the other one has written to tables meanwhile no longer stands in its log. The region gets a copy of
 // all tables instead, which takes nothing from what it has written itself.
-func TestARegionThatWasAwayForLong(t *testing.T) {
+func TestARegionLongAwayGetsACopyOfTablesAndKeepsItsWrites(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "1", "--log-bytes", "64KiB")
 	for _, x := range []string{"visits counter", "mottos register", "tags set"} {

@@ -12,11 +12,11 @@ import (
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
-// TestAllRegionsAreLost: two regions and a witness are gone with their disks, and are restored as docs/operations/restore.md says; their Kafkas are left. The first
+// Two regions and a witness are gone with their disks, and are restored as docs/operations/restore.md says; their Kafkas are left. The first
 // one continues alone, which is refused while another region answers, and emits again. The second one is taken in, keeps aside what only its checkpoint
 // has, and emits as well when it owns the shards: above the rows that it had sent by epochs which the first one's checkpoint knows nothing of. A new
 // witness is taken in.
-func TestAllRegionsAreLost(t *testing.T) {
+func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	_, proxy := s3.Serve(t)

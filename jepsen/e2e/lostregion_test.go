@@ -61,7 +61,7 @@ func (k *loadedDeployment) taken(region string, i, n int) {
 
 // A topic is deleted and recreated: its source stops, and continues with the new one when it is sealed, in both regions. No record
 // is counted twice or left out, nor are those that its region had not read and another one has a copy of.
-func TestATopicThatIsMadeAgain(t *testing.T) {
+func TestARecreatedTopicResumesWhenSealedAndCountsOnce(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--shards", "2", "--nodes", "1", "--mirror")

@@ -41,9 +41,9 @@ type mirrored struct {
 
 const mirroredTopic, mirroredPartitions = "rides", 3
 
-// TestMirrorIsKilled: a mirror is killed again and again, or paused until another one is at its work, while transactions are
+// A mirror is killed again and again, or paused until another one is at its work, while transactions are
 // written, committed or aborted. What the copy's reader brings is the origin, hash by hash, and the copy holds no record twice.
-func TestMirrorIsKilled(t *testing.T) {
+func TestAKilledMirrorCopiesEachRecordOnce(t *testing.T) {
 	t.Parallel()
 	b := binary(t)
 	var addrs []string
@@ -59,8 +59,8 @@ func TestMirrorIsKilled(t *testing.T) {
 	m.killed(b, 6, nil)
 }
 
-// TestMirrorIsKilledOnRealKafka is the same on real brokers, which are killed as well.
-func TestMirrorIsKilledOnRealKafka(t *testing.T) {
+// This test is the same on real brokers, which are killed as well.
+func TestAKilledMirrorCopiesEachRecordOnceOnRealKafka(t *testing.T) {
 	if os.Getenv("CI_SHORT") == "1" || !kafka.Asked() {
 		t.Skipf("real Kafka is left out: it is not asked for by %s=1", kafka.FlagEnv)
 	}
@@ -87,9 +87,9 @@ func TestMirrorIsKilledOnRealKafka(t *testing.T) {
 	})
 }
 
-// TestMirrorOfALostRegion: a region's Kafka dies, and a mirror that has never reached it brings what another region's copy holds, and
+// A region's Kafka dies, and a mirror that has never reached it brings what another region's copy holds, and
 // the rest when it is back.
-func TestMirrorOfALostRegion(t *testing.T) {
+func TestALostRegionsLogIsMirroredFromAnotherCopy(t *testing.T) {
 	t.Parallel()
 	bin := binary(t)
 	data := t.TempDir()
@@ -371,9 +371,9 @@ func committed(t *testing.T, c *client.Client, p log.Partition) (out []log.Recor
 	return out
 }
 
-// TestDevMirrors: with --mirror each region has a copy of what the other's jobs read, and what was written while they were cut
+// With --mirror each region has a copy of what the other's jobs read, and what was written while they were cut
 // apart once they are joined.
-func TestDevMirrors(t *testing.T) {
+func TestDevWithMirrorCopiesEachRegionsTopicsToTheOther(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "job.yaml")

@@ -33,8 +33,8 @@ func prometheusProgram(t *testing.T, name string) string {
 	return path
 }
 
-// TestAlertsFire plays the alerts' own tests.
-func TestAlertsFire(t *testing.T) {
+// This test plays the alerts' own tests.
+func TestTheAlertRulesPassTheirOwnTests(t *testing.T) {
 	promtool := prometheusProgram(t, "promtool")
 	for _, args := range [][]string{{"check", "config", "prometheus.yaml"}, {"test", "rules", "alerts_test.yaml"}} {
 		cmd := exec.Command(promtool, args...)
@@ -84,8 +84,8 @@ window: {tumbling: 1s}
 emit: {sinks: [{kafka: {topic: rows}}]}
 `
 
-// TestWhatIsWatchedIsThere has every expression of the alerts and of the dashboard find series in what a deployment shows.
-func TestWhatIsWatchedIsThere(t *testing.T) {
+// This test has every expression of the alerts and of the dashboard find series in what a deployment shows.
+func TestEveryAlertAndDashboardQueryFindsSeries(t *testing.T) {
 	program := prometheusProgram(t, "prometheus")
 	binary(t)
 	_, proxy := s3.Serve(t)

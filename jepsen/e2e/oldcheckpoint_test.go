@@ -7,9 +7,9 @@ import (
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
-// TestACheckpointOfTheRelease: a region that the release has run is gone with its disk. The present build begins with the checkpoint that the
+// A region that the release has run is gone with its disk. The present build begins with the checkpoint that the
 // release has written, has all that was acknowledged before it, and reads on from there.
-func TestACheckpointOfTheRelease(t *testing.T) {
+func TestACheckpointOfTheReleaseIsRestoredByThisBuild(t *testing.T) {
 	t.Parallel()
 	old := buildOf(t, 1)
 	_, proxy := s3.Serve(t)

@@ -11,7 +11,7 @@ import (
 
 // Values of an owned table are written and read through any region, before, over and after a flip; a write that is tried
 // again after it, in the region that owns now, counts once.
-func TestOwnedTablesOverAFlip(t *testing.T) {
+func TestOwnedTablesServeThroughAFlipAndRetriesCountOnce(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "2")
 	d.mustTable(west, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))

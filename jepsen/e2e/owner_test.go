@@ -15,7 +15,7 @@ import (
 // Ownership of two regions while records flow: handed over as planned, to a region that does not exist, and to one that is cut
 // off, which leaves the owner as it is; then the owner region is killed, and the other one is made the owner by force. The lost
 // one comes back as a new member. The rows in the sinks are those of a query, and each region has written its own epochs alone.
-func TestOwnershipMoves(t *testing.T) {
+func TestSinksStayRightThroughFlipsAndAForcedTakeover(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	var loads []*caseLoad

@@ -68,15 +68,15 @@ window: {tumbling: 1s}
 // pipeKillsEnv is how many nodes the tests of pipes kill, if not two.
 const pipeKillsEnv = "WATERSHED_PIPE_KILLS"
 
-// TestAPipeThroughKills: processors and nodes are killed while a pipe runs, and its function is changed. Each record's rows are in the topic once,
+// Processors and nodes are killed while a pipe runs, and its function is changed. Each record's rows are in the topic once,
 // in order, and a job behind the pipe has them all and none late.
-func TestAPipeThroughKills(t *testing.T) {
+func TestAPipeWritesEachRowOnceThroughKills(t *testing.T) {
 	t.Parallel()
 	pipeThroughKills(t)
 }
 
-// TestAPipeOnRealKafka is the same as a series, which jepsen/processors.sh runs.
-func TestAPipeOnRealKafka(t *testing.T) {
+// This test is the same as a series, which jepsen/processors.sh runs.
+func TestAPipeWritesEachRowOnceOnRealKafka(t *testing.T) {
 	if os.Getenv(pipeKillsEnv) == "" {
 		t.Skipf("a series of its own: %s is how many nodes it kills", pipeKillsEnv)
 	}

@@ -30,8 +30,8 @@ func started(t *testing.T, shards int, more string, zones ...string) (c *cluster
 	}
 }
 
-// TestAReplicationOfFive bears the loss of two nodes at once.
-func TestAReplicationOfFive(t *testing.T) {
+// This test bears the loss of two nodes at once.
+func TestFiveReplicasSurviveTheLossOfTwoNodes(t *testing.T) {
 	t.Parallel()
 	c, traffic := started(t, 2, "replication: 5\n", "", "", "", "", "")
 	for s, voters := range c.voters() {
@@ -48,8 +48,8 @@ func TestAReplicationOfFive(t *testing.T) {
 	traffic("two of five killed")
 }
 
-// TestAReplicationOfOne moves the only replica of every shard to another node.
-func TestAReplicationOfOne(t *testing.T) {
+// This test moves the only replica of every shard to another node.
+func TestAShardsOnlyReplicaMovesToAnotherNode(t *testing.T) {
 	t.Parallel()
 	c, traffic := started(t, 4, "replication: 1\n", "")
 	traffic("alone")
@@ -159,8 +159,8 @@ func interrupted(t *testing.T, args ...string) {
 	}
 }
 
-// TestMoreReplicasThanNodes are refused with both numbers before a data folder is made.
-func TestMoreReplicasThanNodes(t *testing.T) {
+// This test are refused with both numbers before a data folder is made.
+func TestMoreReplicasThanNodesAreRefused(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	c := &cluster{deployment: &deployment{t: t}, kafka: "127.0.0.1:1", shards: 2, more: "replication: 5\n"}

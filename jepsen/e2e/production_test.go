@@ -172,8 +172,8 @@ func firstDayHosts(t *testing.T) (hosts []string) {
 	return hosts
 }
 
-// TestAFirstDayInProduction runs docs/operations/production.md. Each machine is a folder and a loopback address.
-func TestAFirstDayInProduction(t *testing.T) {
+// This test runs docs/operations/production.md. Each machine is a folder and a loopback address.
+func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	x := newTerminal(t, "operations/production.md")
 	if _, err := exec.LookPath("curl"); err != nil {
@@ -253,8 +253,8 @@ func TestAFirstDayInProduction(t *testing.T) {
 	}
 }
 
-// TestTheSecurityPage runs the commands of docs/operations/security.md, and has a node that runs meanwhile use what they make.
-func TestTheSecurityPage(t *testing.T) {
+// This test runs the commands of docs/operations/security.md, and has a node that runs meanwhile use what they make.
+func TestTheSecurityPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	x := newTerminal(t, "operations/security.md")
 	x.run(x.blocks("Certificates")...)

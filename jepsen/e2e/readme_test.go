@@ -14,12 +14,12 @@ import (
 // shellBlock matches the commands of a page.
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
-// elsewhere are commands of the README that other tests run: TestGoInstall, TestDemo, and the suite itself.
+// elsewhere are commands of the README that other tests run: TestGoInstallGivesABinaryThatRunsTheREADMEsJob, TestTheDemoEndsWithEqualRowsDespiteItsFaults, and the suite itself.
 var elsewhere = regexp.MustCompile(`^(go install |go run ./cmd/watershed demo$|go test |jepsen/suite\.sh)`)
 
-// TestREADME runs the commands of the README as they are printed, one block after the other, in a clean folder that holds
+// This test runs the commands of the README as they are printed, one block after the other, in a clean folder that holds
 // the examples. `dev` runs beside what comes behind it, as in a terminal of its own.
-func TestREADME(t *testing.T) {
+func TestTheREADMERunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	root, err := filepath.Abs("../..")
 	if err != nil {

@@ -48,7 +48,7 @@ func realKafkaOf(ctx context.Context, t *testing.T, regions ...string) (brokers 
 }
 
 // The two regions once more on two real brokers: a broker and the leader that emits are killed in the middle.
-func TestTwoRegionsOnRealKafka(t *testing.T) {
+func TestTwoRegionsAgreeThroughKillsOnRealKafka(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	brokers, flags := realKafka(ctx, t)

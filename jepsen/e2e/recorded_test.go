@@ -54,14 +54,14 @@ func (m *foldDeployment) piped(region string, records []foldEvent) {
 	sameLines(m.t, "the pipe's topic", got, want)
 }
 
-func TestRecordedOnRealKafka(t *testing.T) {
+func TestRecordedFoldsCountOnceOnRealKafka(t *testing.T) {
 	recordedSeries(t)
 	_, flags := realKafkaOf(t.Context(), t, east)
 	foldsInOneRegion(t, flags...)
 }
 
 // One record ends the processor of a fold and of a pipe each time. Both pass it over, and nothing else.
-func TestRecordedPastADeadlyRecord(t *testing.T) {
+func TestRecordedFoldAndPipeSkipOnlyTheRecordThatCrashesThem(t *testing.T) {
 	recordedSeries(t)
 	m := startMixing(t, "]", []string{east}, "--nodes", "1", "--pipe", writeJob(t, numbersPipe))
 	own := m.logs[east]
@@ -80,7 +80,7 @@ func TestRecordedPastADeadlyRecord(t *testing.T) {
 }
 
 // A region is lost with its disks, and goes on from a checkpoint. The fold sends the rows since then again, and the pipe writes none twice.
-func TestRecordedThroughARestore(t *testing.T) {
+func TestRecordedFoldResendsAfterARestoreAndPipeDoesNot(t *testing.T) {
 	recordedSeries(t)
 	_, proxy := s3.Serve(t)
 	kafka, _ := broker(t, "")
@@ -124,7 +124,7 @@ func TestRecordedThroughARestore(t *testing.T) {
 
 // The owner folds on with the witness and is lost; the other region, which has none of that, is forced. In the history that stands each event is
 // folded once.
-func TestRecordedThroughAForce(t *testing.T) {
+func TestRecordedFoldTakesEachEventOnceThroughAForce(t *testing.T) {
 	recordedSeries(t)
 	m := startMixing(t, "], unreachable: {partial: 1s}", []string{east, west}, "--nodes", "1", "--witness", "witness")
 	m.round(0, east, west)
@@ -157,7 +157,7 @@ func TestRecordedThroughAForce(t *testing.T) {
 
 // A topic is made again under a fold and a pipe, and sealed. Another region has a copy of records that its own has not read: the fold gets them,
 // and the pipe, which runs in its own region alone, does not.
-func TestRecordedThroughASeal(t *testing.T) {
+func TestRecordedFoldGetsASealedLogsRestAndPipeDoesNot(t *testing.T) {
 	recordedSeries(t)
 	m := startMixing(t, "]", []string{east, west}, "--nodes", "1", "--mirror", "--pipe", writeJob(t, numbersPipe))
 	own := m.logs[east]

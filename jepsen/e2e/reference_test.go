@@ -70,8 +70,8 @@ func (r *reference) run(special func(line string) bool) map[string]string {
 	return said
 }
 
-// TestJobsAndTablesPages: the examples of both pages are a job and a table, and their commands work on them.
-func TestJobsAndTablesPages(t *testing.T) {
+// The examples of both pages are a job and a table, and their commands work on them.
+func TestTheJobsAndTablesPagesRunAsPrinted(t *testing.T) {
 	t.Parallel()
 	jobs := openPage(t, "reference/jobs.md", "job.yaml")
 	jobs.file("requests.jsonl", `{"ts":1709629200000,"fare":3.5,"lat":40.74,"lon":-73.98}`+"\n")
@@ -104,8 +104,8 @@ func TestJobsAndTablesPages(t *testing.T) {
 	})
 }
 
-// TestOwnershipPage follows the page: a flip, a region that stands still, a force, and the region that comes back.
-func TestOwnershipPage(t *testing.T) {
+// This test follows the page: a flip, a region that stands still, a force, and the region that comes back.
+func TestTheOwnershipPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "try"), "--regions", "us-east,eu-west", "--nodes", "1", "--shards", "2") // as it says
 	r := openPage(t, "operations/ownership.md", "", "WATERSHED_ENDPOINT="+d.Regions[west].GRPC[0])
@@ -140,8 +140,8 @@ func TestOwnershipPage(t *testing.T) {
 	})
 }
 
-// TestDrillsPage plays the drills that the page plays.
-func TestDrillsPage(t *testing.T) {
+// This test plays the drills that the page plays.
+func TestTheDrillsOfTheDrillsPagePass(t *testing.T) {
 	t.Parallel()
 	r := openPage(t, "operations/drills.md", "")
 	for line, said := range r.run(nil) {

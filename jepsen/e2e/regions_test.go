@@ -221,7 +221,7 @@ func TestTwoRegionsAgreeThroughFaults(t *testing.T) {
 }
 
 // Two regions that can't reach each other learn all of each other through a third one.
-func TestThroughAThirdRegion(t *testing.T) {
+func TestRegionsCutApartConvergeThroughAThird(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	const south = "sa-south"

@@ -69,7 +69,7 @@ var badRuns = []badRun{
 	{name: "an argument too many", args: "--job JOB --input events=IN more", status: 2},
 }
 
-func TestRunRefuses(t *testing.T) {
+func TestRunRefusesBadInputAndWritesNoStats(t *testing.T) {
 	binary(t)
 	for _, b := range badRuns {
 		t.Run(b.name, func(t *testing.T) {
@@ -124,7 +124,7 @@ func (b badRun) write(t *testing.T, dir string) string {
 	return strings.NewReplacer("JOB", job, "IN", in, "DIR", dir).Replace(args)
 }
 
-func TestWrongCommandLines(t *testing.T) {
+func TestWrongCommandLinesExitWithStatusTwo(t *testing.T) {
 	for _, line := range []string{"rum", "--nope", "run --help --nope", "version extra"} {
 		t.Run(line, func(t *testing.T) {
 			watershed(t, nil, strings.Fields(line)...).refused(t, 2)

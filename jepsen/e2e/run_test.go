@@ -95,7 +95,7 @@ func TestRunPrintsWhatTheOracleSays(t *testing.T) {
 	}
 }
 
-func TestRunOverTwoRegions(t *testing.T) {
+func TestRunOverTwoRegionsPrintsWhatTheOracleSays(t *testing.T) {
 	binary(t)
 	for _, c := range cases.All() {
 		if c.Large {

@@ -30,7 +30,7 @@ const (
 // killedSinks starts the other sinks of the series, by name. A function returns nil, and logs why, where its server can't run here.
 var killedSinks = map[string]func(t *testing.T) *killedSink{}
 
-// killedSink is a sink of the job that TestSinksThroughKills runs.
+// killedSink is a sink of the job that TestEverySinkGetsEachRowVersionOnceThroughKills runs.
 type killedSink struct {
 	item   string           // of emit.sinks, in flow style
 	target string           // as `dev --target` takes it; "" for none
@@ -75,7 +75,7 @@ emit: {sinks: [SINKS]}
 
 // A job writes to all kinds of sinks while events come, late ones too. At random moments a node, a shard's leader, the broker or a
 // sink's server is killed with SIGKILL. A reader of any sink sees each version of a row once, and the last one is the oracle's.
-func TestSinksThroughKills(t *testing.T) {
+func TestEverySinkGetsEachRowVersionOnceThroughKills(t *testing.T) {
 	binary(t)
 	seed, _ := strconv.ParseUint(os.Getenv(sinkSeedEnv), 10, 64)
 	random := rand.New(rand.NewPCG(seed, 1))

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestAnOwnerWithOldDisks: a region is started from a copy of its disks that was made when it owned a table. Both regions read what was written
+// A region is started from a copy of its disks that was made when it owned a table. Both regions read what was written
 // since, whoever owns the table.
-func TestAnOwnerWithOldDisks(t *testing.T) {
+func TestAnOwnerStartedFromOldDisksLosesNoLaterWrite(t *testing.T) {
 	t.Parallel()
 	for name, since := range map[string]func(d *deployment){
 		// Its epoch still stands. What the other region holds of it tells that it has forgotten something, and that one takes over.

@@ -115,7 +115,7 @@ func (d *deployment) awaitValue(region, table, key, want string) {
 
 // Every region writes while they are cut apart; then they agree, and nothing is lost or counted twice: also what is tried
 // again in the other region, in whatever order it comes there.
-func TestTablesWrittenInBothRegions(t *testing.T) {
+func TestTablesWrittenOnBothSidesOfACutConverge(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "4")
 	for _, x := range []string{"visits counter", "stock updown", "mottos register", "tags set", "marks lww-set"} {

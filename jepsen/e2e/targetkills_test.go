@@ -24,7 +24,7 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// The sinks beside Kafka, for TestSinksThroughKills.
+// The sinks beside Kafka, for TestEverySinkGetsEachRowVersionOnceThroughKills.
 func init() {
 	killedSinks["postgres"] = func(t *testing.T) *killedSink { return killedTable(t, "append") }
 	killedSinks["postgres-upsert"] = func(t *testing.T) *killedSink { return killedTable(t, "upsert") }
@@ -166,7 +166,7 @@ func killedWebhook(t *testing.T) *killedSink {
 }
 
 // Two regions write to the same targets. One hands the shards over, and takes them back by force while the two are cut off.
-func TestSinksThatRegionsShare(t *testing.T) {
+func TestSharedSinksStayRightThroughAFlipAndAForce(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	sinks, flags := map[string]*killedSink{}, []string{"--nodes", "1", "--shards", "2"}

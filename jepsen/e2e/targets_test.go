@@ -76,7 +76,7 @@ func awaitShown(t *testing.T, d *deployment, words string) {
 	})
 }
 
-func TestPostgresPage(t *testing.T) {
+func TestThePostgresPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	server := postgres.Serve(t)
 	if _, err := exec.LookPath("psql"); err != nil {
@@ -89,7 +89,7 @@ func TestPostgresPage(t *testing.T) {
 	awaitTwoMinutes(t, read)
 }
 
-func TestFilesPage(t *testing.T) {
+func TestTheFilesPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	d, read := tryIt(t, "guides/files.md")
 	typo := writeJob(t, strings.Replace(eventJob, "{global: true}", "{tumbling: 1m}\nemit: {sinks: [{files: {target: leak}}]}", 1))
@@ -103,7 +103,7 @@ func TestFilesPage(t *testing.T) {
 }
 
 // The endpoint is down at first, and then refuses one row for good.
-func TestWebhookPage(t *testing.T) {
+func TestTheWebhookPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
 	down, refused, rides := true, "", 0

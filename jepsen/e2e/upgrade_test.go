@@ -52,9 +52,9 @@ func upgradeSays(r *threeNodes) (inForce int, knows []int) {
 	return inForce, knows
 }
 
-// TestRollingUpgrade: docs/upgrade.md, as an operator follows it while events and writes continue. It takes a region to the next build node by node, one
+// docs/upgrade.md, as an operator follows it while events and writes continue. It takes a region to the next build node by node, one
 // node back and forward again, and raises the format: until then both builds work side by side, and from then on the older one says why it can't.
-func TestRollingUpgrade(t *testing.T) {
+func TestARollingUpgradeWorksUnderEventsAndWrites(t *testing.T) {
 	t.Parallel()
 	old := binary(t)
 	_, newest := formatCommits(t)

@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// takeoversEnv is how often a region is killed by TestTwoRegionsAndAWitness; what the log of the test ends with is then how long
+// takeoversEnv is how often a region is killed by TestAWitnessLetsTheOtherRegionTakeOverWithoutLoss; what the log of the test ends with is then how long
 // writes waited. Default: once.
 const takeoversEnv = "E2E_TAKEOVERS"
 
-// TestTwoRegionsAndAWitness: with a witness the other one of two regions takes over by itself when the owner is killed, and no
+// With a witness the other one of two regions takes over by itself when the owner is killed, and no
 // acknowledged write is lost. Without the witness all continues, and it is said that nobody could take over.
-func TestTwoRegionsAndAWitness(t *testing.T) {
+func TestAWitnessLetsTheOtherRegionTakeOverWithoutLoss(t *testing.T) {
 	t.Parallel()
 	const tie = "tie"
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--witness", tie, "--nodes", "1", "--shards", "2")

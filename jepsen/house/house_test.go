@@ -289,7 +289,7 @@ func allows(entry, room string) bool {
 	return entry == room
 }
 
-func TestBannedImports(t *testing.T) {
+func TestNoPackageHasABannedImport(t *testing.T) {
 	pure := []string{"internal/sinks", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
@@ -321,7 +321,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 	}
 }
 
-func TestThePureRoomsReadNoClock(t *testing.T) {
+func TestPurePackagesReadNoClock(t *testing.T) {
 	pure := []string{"internal/sinks", "crdt", "crdt/table", "processor", "processor/job", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
@@ -365,7 +365,7 @@ func TestFilesAndFunctionsAreShort(t *testing.T) {
 	}
 }
 
-func TestNoSleepInTests(t *testing.T) {
+func TestNoTestSleeps(t *testing.T) {
 	for _, s := range sources(t) {
 		if !s.test() {
 			continue

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestKillAndRestart(t *testing.T) {
+func TestAKilledBrokerRestartsWithItsAddressAndRecords(t *testing.T) {
 	if !Asked() {
 		t.Skipf("real brokers are not asked for: set %s=1", FlagEnv)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // Every saved history is found to be what the folder that it lies in says.
-func TestSavedHistories(t *testing.T) {
+func TestSavedGoodHistoriesPassAndBadOnesFail(t *testing.T) {
 	for _, kind := range []string{"good", "bad"} {
 		files, err := filepath.Glob(filepath.Join("testdata", kind, "*.jsonl"))
 		if err != nil || len(files) < 5 {
@@ -56,8 +56,8 @@ func TestAViolationIsSaved(t *testing.T) {
 	}
 }
 
-// TestAHistory decides about the history in the file that WATERSHED_HISTORY_FILE names: one that a run has kept.
-func TestAHistory(t *testing.T) {
+// This test decides about the history in the file that WATERSHED_HISTORY_FILE names: one that a run has kept.
+func TestTheHistoryNamedInTheEnvironmentIsLinearizable(t *testing.T) {
 	file := os.Getenv("WATERSHED_HISTORY_FILE")
 	if file == "" {
 		t.Skip("no history is named")

@@ -72,7 +72,7 @@ func row(start, end, rest string) string {
 	return fmt.Sprintf(`{"window_start":"1970-01-01T00:%sZ","window_end":"1970-01-01T00:%sZ",%s}`, start, end, rest)
 }
 
-func TestWindows(t *testing.T) {
+func TestWindowsGiveTheRowsWorkedOutByHand(t *testing.T) {
 	for _, x := range []expectation{
 		{
 			name: "tumbling with late, null key and absent key",
@@ -168,7 +168,7 @@ func TestWindows(t *testing.T) {
 	}
 }
 
-func TestAggregates(t *testing.T) {
+func TestAggregatesGiveTheValuesWorkedOutByHand(t *testing.T) {
 	job := `
 sources:
   - topic: t
@@ -251,7 +251,7 @@ window: {global: true}
 	}
 }
 
-func TestSourcesAndExpressions(t *testing.T) {
+func TestTwoSourcesWithExpressionsGiveTheRowsWorkedOutByHand(t *testing.T) {
 	job := `
 sources:
   - topic: a
@@ -367,7 +367,7 @@ func TestAsideNamesRecords(t *testing.T) {
 	}
 }
 
-func TestDecodeRefuses(t *testing.T) {
+func TestMalformedJSONIsRefused(t *testing.T) {
 	in := &source{format: "json"}
 	for _, text := range []string{``, `[]`, `7`, `{"a":1`, `{"a":1,}`, `{"a":01}`, `{"a":NaN}`, "{\"a\":\"\xff\"}",
 		`{"a":1,"a":1}`, `{"a":1,"\u0061":1}`, `{"a":{"b":1,"b":2}}`, `{"a":[{"b":1,"b":2}]}`, `{"a":"\ud800"}`,
@@ -413,7 +413,7 @@ func TestNumbersPrintAsEncodingJSON(t *testing.T) {
 	}
 }
 
-func TestGeohash(t *testing.T) {
+func TestGeohashMatchesWellKnownExamples(t *testing.T) {
 	for _, x := range []struct {
 		lat, lon float64
 		n        int
@@ -437,7 +437,7 @@ func TestGeohash(t *testing.T) {
 	}
 }
 
-func TestNewRefuses(t *testing.T) {
+func TestNewRefusesUnknownExpressionsAndInvalidJobs(t *testing.T) {
 	if _, err := New([]byte(strings.Replace(jsonSource, "sum(v)", "sum(v + 1)", 1)+"window: {global: true}"),
 		nil); !errors.Is(err, ErrNoExpr) {
 		t.Errorf("an unknown expression gave %v", err)
@@ -473,7 +473,7 @@ func TestImportsNothingOfTheProduct(t *testing.T) {
 }
 
 // A time in seconds means the millisecond that is written, not the float just below it.
-func TestFloatTimes(t *testing.T) {
+func TestFractionalSecondsGiveTheMillisecondThatWasWritten(t *testing.T) {
 	in := source{timeUnit: time.Second}
 	if ms, ok := in.when(MakeFloat(1442018952.942)); !ok || ms != 1442018952942 {
 		t.Errorf("%d, %v", ms, ok)

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestTablesPage holds docs/reference/tables.md to the parser: its example is a table, and its tables have the fields and types that are taken.
-func TestTablesPage(t *testing.T) {
+// This test holds docs/reference/tables.md to the parser: its example is a table, and its tables have the fields and types that are taken.
+func TestTheTablesPageAgreesWithTheParser(t *testing.T) {
 	text, err := os.ReadFile("../../docs/reference/tables.md")
 	if err != nil {
 		t.Fatal(err)

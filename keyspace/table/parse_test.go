@@ -15,7 +15,7 @@ ttl: 24h
 value: {max_bytes: 1024}
 `
 
-func TestParse(t *testing.T) {
+func TestValidTableFilesParseWithTheirDefaults(t *testing.T) {
 	for src, want := range map[string]Def{
 		drivers: {"drivers", Owned, Quorum, 86_400_000, 1024},
 		"\ufeffname: a\ntype: owned\ndurability: region\n":    {"a", Owned, Region, 0, 65536},
@@ -37,7 +37,7 @@ func TestParse(t *testing.T) {
 }
 
 // Each replaces a line of the file; errors stand at their place.
-func TestMistakes(t *testing.T) {
+func TestAMistakeInATableFileIsReportedAtItsPlace(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"name: drivers", "name: Drivers", `1:7: name is "Drivers"; expected a name of lower-case letters, digits and dashes, at most 63`},
 		{"name: drivers", "", `2:1: the table lacks "name"; expected a name of`},
@@ -75,7 +75,7 @@ func TestMistakes(t *testing.T) {
 }
 
 // What a file means does not depend on how it is written; everything else it says is part of it.
-func TestMeaning(t *testing.T) {
+func TestATablesMeaningDependsOnItsSettingsAndNotTheirSpelling(t *testing.T) {
 	d, err := Parse("", []byte(drivers))
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-func TestCheck(t *testing.T) {
+func TestInvalidTableDefinitionsAreRefused(t *testing.T) {
 	for _, bad := range []Def{
 		{}, {"a", Owned, 0, 0, 1}, {"a", Owned, 3, 0, 1}, {"a", Set, Quorum, 0, 1}, {"a", Set, 0, 1000, 1}, {"a", 6, 0, 0, 1},
 		{"a", Owned, Quorum, 999, 1}, {"a", Owned, Quorum, maxTTL + 1, 1}, {"a", Set, 0, 0, 0}, {"a", Set, 0, 0, MaxValueBytes + 1},
@@ -23,7 +23,7 @@ func TestCheck(t *testing.T) {
 }
 
 // Equal keys of two tables, and of one that was made again, lie where each table's id says; the spread is even.
-func TestShardOf(t *testing.T) {
+func TestKeysSpreadEvenlyOverShardsByTheirTablesID(t *testing.T) {
 	const shards = 8
 	var counts [shards]int
 	moved := 0

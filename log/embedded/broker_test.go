@@ -60,7 +60,7 @@ func startChild(t *testing.T, dir string, port int) (*exec.Cmd, string) {
 	return cmd, strings.TrimSpace(line)
 }
 
-func TestSurvivesKill(t *testing.T) {
+func TestAcknowledgedRecordsSurviveAKill(t *testing.T) {
 	dir, port := t.TempDir(), port.For(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -125,7 +125,7 @@ func TestSecondBrokerIsRefused(t *testing.T) {
 	b.Close()
 }
 
-func TestDataFolderThatCannotBeMade(t *testing.T) {
+func TestStartFailsIfTheDataFolderCannotBeMade(t *testing.T) {
 	file := t.TempDir() + "/file"
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)

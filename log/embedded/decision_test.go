@@ -11,7 +11,7 @@ import (
 )
 
 // A transaction whose decision can't be kept is not committed. The decisions after it are kept again.
-func TestADecisionThatCannotBeKept(t *testing.T) {
+func TestATransactionIsNotCommittedUnlessItsDecisionIsStored(t *testing.T) {
 	b, err := Start(Config{DataDir: t.TempDir(), NoSync: true})
 	if err != nil {
 		t.Fatal(err)

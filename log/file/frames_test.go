@@ -117,8 +117,8 @@ func FuzzFrames(f *testing.F) {
 	})
 }
 
-// TestShortTexts goes through every text of up to seven of the bytes that matter.
-func TestShortTexts(t *testing.T) {
+// This test goes through every text of up to seven of the bytes that matter.
+func TestEveryShortCSVTextIsSplitIntoTheRightRecords(t *testing.T) {
 	const alphabet = "a,\"\n"
 	for length := range 8 {
 		text := make([]byte, length)
@@ -164,7 +164,7 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-func TestSharedData(t *testing.T) {
+func TestTheSharedDataFilesAreReadWithoutError(t *testing.T) {
 	for path, want := range map[string]int{
 		"../../../shared/data/wiki-edits.jsonl.gz":                39199,
 		"../../../shared/data/uber-pickups-2014-04-B02512.csv.gz": 0,

@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-// TestManyAtATime: Read and Keep give the records and lines that Next gives one by one, and what was kept stays as it is.
-func TestManyAtATime(t *testing.T) {
+// Read and Keep give the records and lines that Next gives one by one, and what was kept stays as it is.
+func TestReadingInBatchesGivesWhatNextGives(t *testing.T) {
 	r, kept := rand.New(rand.NewPCG(1, 2)), 0
 	parts := []string{"\n", "\n", "\n", "\r\n", "a,b", "{}", ",", " ", "\r", "a longer text", `"`, `,"x"`, strings.Repeat("y", 70)}
 	for range 2000 {

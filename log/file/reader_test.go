@@ -80,7 +80,7 @@ func open(t testing.TB, path string, options Options) *Reader {
 	return r
 }
 
-func TestFrames(t *testing.T) {
+func TestFilesAreSplitIntoTheSameRecordsAtAnyBatchSize(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		format  Format
@@ -135,7 +135,7 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-func TestHeaderAndTimes(t *testing.T) {
+func TestTheHeaderIsSetApartAndRecordsGetTheGivenTime(t *testing.T) {
 	at := time.Date(2015, 9, 12, 0, 46, 58, 771e6, time.UTC)
 	r := open(t, write(t, "f.csv", []byte("\xef\xbb\xbf\"Date/Time\",Lat\r\n1,2\n3,4\n")), Options{Format: CSV, RecordTime: at})
 	if got := string(r.Header()); got != `"Date/Time",Lat` {
@@ -164,7 +164,7 @@ func TestHeaderAndTimes(t *testing.T) {
 	}
 }
 
-func TestLargeRecords(t *testing.T) {
+func TestOversizedRecordsAreMarkedAndTheBufferStaysBounded(t *testing.T) {
 	huge := strings.Repeat("x", 20<<20)
 	content := `{"a":1}` + "\n" + huge + "\n" + `{"a":2}` + "\n" + huge[:DefaultMaxRecord] + "\r\n" + `{"a":3}`
 	r := open(t, write(t, "f.jsonl", []byte(content)), Options{})
@@ -190,7 +190,7 @@ func TestLargeRecords(t *testing.T) {
 	}
 }
 
-func TestBrokenOff(t *testing.T) {
+func TestADamagedGzipFileFailsAfterItsReadableRecords(t *testing.T) {
 	var lines bytes.Buffer
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for i := range 50_000 {
@@ -267,7 +267,7 @@ func TestReadErrorComesBehindTheRecords(t *testing.T) {
 	}
 }
 
-func TestClose(t *testing.T) {
+func TestCloseIsIdempotentAndEndsReading(t *testing.T) {
 	for name, content := range map[string][]byte{"f": []byte("a\nb\n"), "f.gz": zip(t, bytes.Repeat([]byte("abc\n"), 1e6))} {
 		r := open(t, write(t, name, content), Options{})
 		if _, err := r.Next(); err != nil {
@@ -284,7 +284,7 @@ func TestClose(t *testing.T) {
 	}
 }
 
-func TestStdin(t *testing.T) {
+func TestStandardInputIsReadPlainOrGzippedAndLeftOpen(t *testing.T) {
 	stdin := os.Stdin
 	defer func() { os.Stdin = stdin }()
 	for _, content := range [][]byte{[]byte("a\nb\n"), zip(t, []byte("a\nb\n"))} {
@@ -306,7 +306,7 @@ func TestStdin(t *testing.T) {
 	}
 }
 
-func TestNoAllocationPerRecord(t *testing.T) {
+func TestReadingDoesNotAllocatePerRecord(t *testing.T) {
 	content := bytes.Repeat([]byte("{\"a\":1,\"b\":\"some text\"}\n"), 100_000)
 	path := write(t, "f", content)
 	dst := make([]log.Record, 256)

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-func TestValues(t *testing.T) {
+func TestJSONValuesAreRecordsHoweverTheyAreSpreadOverLines(t *testing.T) {
 	for name, c := range map[string]struct {
 		content string
 		want    []string // value and its lines
@@ -70,7 +70,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoText(t *testing.T) {
+func TestABinaryFileIsRefusedWithTheNameOfItsFormat(t *testing.T) {
 	for _, x := range foreign {
 		_, err := Open(write(t, "f.csv", []byte(x.magic+strings.Repeat("\x00", 20))), Options{Format: CSV})
 		if !errors.Is(err, ErrNotText) || !strings.Contains(err.Error(), x.what) {
@@ -79,7 +79,7 @@ func TestWhatIsNoText(t *testing.T) {
 	}
 }
 
-func TestZstdAndEncodings(t *testing.T) {
+func TestZstdAndUTF16FilesAreDecoded(t *testing.T) {
 	const text = "h\nZürich\nBern\n"
 	packer, err := zstd.NewWriter(nil)
 	if err != nil {
@@ -120,8 +120,8 @@ func TestZstdAndEncodings(t *testing.T) {
 	}
 }
 
-// TestDialectFrames: where a record of a CSV file ends depends on how its fields are written.
-func TestDialectFrames(t *testing.T) {
+// Where a record of a CSV file ends depends on how its fields are written.
+func TestTheCSVDialectDecidesWhereARecordEnds(t *testing.T) {
 	for _, c := range []struct {
 		framing Framing
 		content string

@@ -33,7 +33,7 @@ func (c *cluster) largeBatches(t *testing.T, topic string, partitions int32, rou
 }
 
 // Behind a load balancer, brokers share an address. A fetch from one of them must not release what another one has sent.
-func TestBrokersBehindOneAddress(t *testing.T) {
+func TestBrokersBehindOneAddressDoNotReleaseEachOthersResponses(t *testing.T) {
 	const brokers = 3
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.MaxVersions(kversion.V3_9_0()))
 	check(t, "start a broker", err)

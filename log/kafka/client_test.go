@@ -97,7 +97,7 @@ type writer func([]byte) (int, error)
 
 func (w writer) Write(p []byte) (int, error) { return w(p) }
 
-func TestSASL(t *testing.T) {
+func TestSASLAcceptsTheRightPasswordAndNeverShowsAWrongOne(t *testing.T) {
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(),
 		kfake.Superuser("SCRAM-SHA-256", "app", "hunter2"), kfake.Superuser("PLAIN", "app", "hunter2"))
 	if err != nil {
@@ -145,7 +145,7 @@ func TestSASL(t *testing.T) {
 	}
 }
 
-func TestConfigValidate(t *testing.T) {
+func TestAnInvalidConfigIsRefusedWithoutShowingItsPassword(t *testing.T) {
 	good := kafka.Config{Brokers: []string{"localhost:9092"}}
 	for name, c := range map[string]struct {
 		change func(*kafka.Config)
@@ -221,8 +221,8 @@ func TestProducerOutlivesItsBroker(t *testing.T) {
 	}
 }
 
-// TestPooledRecordsStay polls compressed batches in small portions, and checks that no record changes before the next poll.
-func TestPooledRecordsStay(t *testing.T) {
+// This test polls compressed batches in small portions, and checks that no record changes before the next poll.
+func TestPooledRecordsDoNotChangeBeforeTheNextPoll(t *testing.T) {
 	t.Parallel()
 	b, err := embedded.Start(embedded.Config{})
 	if err != nil {
@@ -282,7 +282,7 @@ func TestPollEndsWithItsContext(t *testing.T) {
 }
 
 // A password is replaced, in the cluster and in its file, while a client is running.
-func TestAPasswordThatChanges(t *testing.T) {
+func TestARunningClientPicksUpARotatedPassword(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "password")
 	port := 0
 	start := func(password string) *kfake.Cluster {
@@ -348,7 +348,7 @@ func selfSigned(t *testing.T, file string) tls.Certificate {
 }
 
 // A certificate authority is replaced, in the cluster and in its file, while a client is running.
-func TestACertificateThatChanges(t *testing.T) {
+func TestARunningClientPicksUpARotatedCertificateAuthority(t *testing.T) {
 	file, port := filepath.Join(t.TempDir(), "ca.pem"), 0
 	start := func() *kfake.Cluster {
 		t.Helper()
@@ -380,7 +380,7 @@ func TestACertificateThatChanges(t *testing.T) {
 }
 
 // A topic that this client may not look at says so, and does not affect the answers about other topics.
-func TestATopicThatIsForbidden(t *testing.T) {
+func TestAForbiddenTopicIsReportedAndAffectsNoOther(t *testing.T) {
 	may := func(topic string, what kmsg.ACLOperation) kfake.ACL {
 		return kfake.ACL{Resource: kmsg.ACLResourceTypeTopic, Name: topic, Pattern: kmsg.ACLResourcePatternTypeLiteral, Operation: what, Allow: true}
 	}

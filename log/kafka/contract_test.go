@@ -121,14 +121,14 @@ func testContract(t *testing.T, addrs []string) {
 	}
 }
 
-func TestContractEmbedded(t *testing.T) {
+func TestTheEmbeddedBrokerKeepsTheLogContract(t *testing.T) {
 	b, err := embedded.Start(embedded.Config{})
 	check(t, "start a broker", err)
 	t.Cleanup(b.Close)
 	testContract(t, b.Addrs())
 }
 
-func TestContractReal(t *testing.T) {
+func TestARealBrokerKeepsTheLogContract(t *testing.T) {
 	b := realBroker(t, t.TempDir(), map[string]string{"log.retention.ms": "-1"}) // the records' times are of 1970
 	testContract(t, []string{b.Addr()})
 }

@@ -96,7 +96,7 @@ func testCursorsApart(t *testing.T, c *cluster) {
 }
 
 // Where a cluster forbids that old cursors are removed, they are as new as the others.
-func TestOldCursorsThatStay(t *testing.T) {
+func TestOldCursorsThatCannotBeRemovedAreKeptUpToDate(t *testing.T) {
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, "start a broker", err)
 	t.Cleanup(fake.Close)
@@ -141,7 +141,7 @@ func TestOldCursorsAreRemovedLater(t *testing.T) {
 }
 
 // If somebody deletes the topic, rows continue, with their cursors beside them, until it is made again.
-func TestTheTopicOfCursorsIsDeleted(t *testing.T) {
+func TestCommitsGoOnAfterTheCursorTopicIsDeleted(t *testing.T) {
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, "start a broker", err)
 	t.Cleanup(fake.Close)

@@ -17,7 +17,7 @@ import (
 )
 
 // Clusters before Kafka 4, and those that were upgraded from them, have version 1 of the transaction protocol.
-func TestTheFirstTransactionProtocolReal(t *testing.T) {
+func TestTransactionsWorkWithProtocolOneOnARealBroker(t *testing.T) {
 	b := realBroker(t, t.TempDir(), nil)
 	c := newCluster(t, []string{b.Addr()})
 	const safeDowngrade = 2
@@ -41,7 +41,7 @@ type restartable struct {
 	stop, start func(t *testing.T)
 }
 
-func TestCutLogEmbedded(t *testing.T) {
+func TestATruncatedLogIsDetectedOnTheEmbeddedBroker(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	config := embedded.Config{DataDir: dir, Ports: []int{port.For(t)}}
@@ -59,7 +59,7 @@ func TestCutLogEmbedded(t *testing.T) {
 		}})
 }
 
-func TestCutLogReal(t *testing.T) {
+func TestATruncatedLogIsDetectedOnARealBroker(t *testing.T) {
 	dir := t.TempDir()
 	b := realBroker(t, dir, nil)
 	testCutLog(t, restartable{addr: b.Addr(), dir: filepath.Join(dir, "data"),

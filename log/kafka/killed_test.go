@@ -53,7 +53,7 @@ func committed(t *testing.T, c *cluster, topic string) []string {
 
 // If a broker is killed during a commit, it has committed everything or nothing when it runs again, and another kill does not
 // change that.
-func TestEmbeddedKilledWhileItCommits(t *testing.T) {
+func TestAnEmbeddedBrokerKilledInACommitKeepsAllOrNothing(t *testing.T) {
 	start := func(t *testing.T, dir string) *cluster {
 		t.Helper()
 		b, err := embedded.Start(embedded.Config{DataDir: dir, NoSync: true})

@@ -42,7 +42,7 @@ func TestATokenIsReadForEachLogin(t *testing.T) {
 }
 
 // The environment decides who a node is to AWS, and the broker's name decides the AWS region.
-func TestIAMLogin(t *testing.T) {
+func TestAnIAMLoginUsesTheEnvironmentsKeysAndTheBrokersRegion(t *testing.T) {
 	none := filepath.Join(t.TempDir(), "none")
 	for name, value := range map[string]string{
 		"AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": none, "AWS_SHARED_CREDENTIALS_FILE": none, "AWS_PROFILE": "",

@@ -24,7 +24,7 @@ var notes = map[string]MirrorMakerCopy{
 	`["a",{"cluster":"` + strings.Repeat("x", maxNoteKey) + `","partition":0,"topic":"t"}]`: {},
 }
 
-func TestNotes(t *testing.T) {
+func TestOnlyWellFormedMirrorMakerOffsetKeysParse(t *testing.T) {
 	for key, want := range notes {
 		if got, ok := parseNoteKey([]byte(key)); got != want || ok != (want != MirrorMakerCopy{}) {
 			t.Errorf("%.100s: %+v, %v", key, got, ok)
@@ -43,8 +43,8 @@ func FuzzNote(f *testing.F) {
 	})
 }
 
-// TestCopies: of what MirrorMaker has noted the topics that it still copies are told, by whatever partition, and others are not read.
-func TestCopies(t *testing.T) {
+// Of what MirrorMaker has noted the topics that it still copies are told, by whatever partition, and others are not read.
+func TestOnlyTopicsThatMirrorMakerStillCopiesAreListed(t *testing.T) {
 	b, err := embedded.Start(embedded.Config{})
 	if err != nil {
 		t.Fatal(err)

@@ -73,7 +73,7 @@ func fitsAndIsRead(t *testing.T, c *cluster, topic string, positions []log.Posit
 }
 
 // With a consumer quota, a broker may send nothing for a while. That says nothing about the log.
-func TestConsumerQuota(t *testing.T) {
+func TestAThrottledConsumerStillVerifiesAndReadsItsLog(t *testing.T) {
 	b := realBroker(t, t.TempDir(), nil)
 	c := newCluster(t, []string{b.Addr()})
 	topic := c.topic(t, 1)
@@ -93,7 +93,7 @@ func TestConsumerQuota(t *testing.T) {
 }
 
 // If remote storage takes longer than a broker waits, the broker sends nothing. That says nothing about the log.
-func TestRemoteStorage(t *testing.T) {
+func TestSlowRemoteStorageIsNotTakenForAChangedLog(t *testing.T) {
 	b := realBroker(t, t.TempDir(), map[string]string{
 		"remote.log.storage.system.enable":                         "true",
 		"remote.log.storage.manager.class.name":                    "org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
@@ -146,7 +146,7 @@ func TestRemoteStorage(t *testing.T) {
 
 // A client learns whether a topic exists that it may not look at, and gets the reason. A user can log in with a password, and
 // with a token that is renewed in its file.
-func TestLoginsAndRights(t *testing.T) {
+func TestPasswordsAndTokensLogInAndMissingRightsAreExplained(t *testing.T) {
 	b := startReal(t, real.Options{DataDir: t.TempDir(), Users: map[string]string{"app": "hunter2"}})
 	admin := newCluster(t, []string{b.Addr()})
 	for _, topic := range []string{"open", "read", "closed"} {

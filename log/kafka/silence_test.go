@@ -62,7 +62,7 @@ var answers = map[string]struct {
 }
 
 // An answer without records says nothing about the log: the client asks until records come, and no source stops.
-func TestSilenceProvesNothing(t *testing.T) {
+func TestAnEmptyFetchIsRetriedAndStopsNoSource(t *testing.T) {
 	for name, how := range answers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -104,7 +104,7 @@ func TestSilenceProvesNothing(t *testing.T) {
 }
 
 // A single answer that a log begins after what was read may be wrong: no source stops because of one answer.
-func TestWhereALogBeginsIsAskedAgain(t *testing.T) {
+func TestOneAnswerThatALogBeginsLaterStopsNoSource(t *testing.T) {
 	t.Parallel()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {

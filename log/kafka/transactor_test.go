@@ -95,7 +95,7 @@ func (c *cluster) wantOutput(t *testing.T, tr *kafka.Transactor, topic, cursor s
 }
 
 // With an early cursor, nothing is left to do after the records but to end the transaction.
-func TestTheRequestsOfATransaction(t *testing.T) {
+func TestAnEarlyCursorLeavesOnlyEndTxnAfterTheRecords(t *testing.T) {
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, "start a broker", err)
 	t.Cleanup(fake.Close)
@@ -151,7 +151,7 @@ func testTransactorTakesLargeRecords(t *testing.T, c *cluster) {
 
 // Whichever request of a commit fails, and whether or not the cluster had executed it, the records exist exactly if the cursor
 // does.
-func TestACommitThatFailsAnywhere(t *testing.T) {
+func TestAFailedCommitLeavesRecordsExactlyIfItLeavesTheCursor(t *testing.T) {
 	for order, early := range map[string]bool{"cursor last": false, "cursor first": true} {
 		t.Run("protocol 1, "+order, func(t *testing.T) {
 			failAnywhere(t, kversion.V3_9_0(), early, kmsg.AddPartitionsToTxn, kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn)
@@ -216,7 +216,7 @@ func failAnywhere(t *testing.T, versions *kversion.Versions, early bool, request
 }
 
 // A coordinator that does not answer delays a writer only as long as allowed, and one that refuses the writer says so.
-func TestACoordinatorThatHangsOrRefuses(t *testing.T) {
+func TestAHungCoordinatorTimesOutAndARefusalIsReported(t *testing.T) {
 	t.Parallel()
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, "start a broker", err)

@@ -154,9 +154,9 @@ func TestReaderFindsPositionsByOrigin(t *testing.T) {
 	}
 }
 
-// TestACommittedEndThatWentBack: a new leader of the copy does not know yet what is committed. The last entry is not read from
+// A new leader of the copy does not know yet what is committed. The last entry is not read from
 // it, since the mirror would find the one before, and copy the last one again.
-func TestACommittedEndThatWentBack(t *testing.T) {
+func TestTheLastEntryIsNotReadFromACommittedEndThatWentBack(t *testing.T) {
 	client := dial(t)
 	c := NewCopies(client, origin.Region)
 	if _, err := client.CreateTopic(t.Context(), Topic(origin.Region, origin.Topic), origin.Index+1, 1, nil); err != nil {
@@ -194,9 +194,9 @@ func TestProgressIsToldOnce(t *testing.T) {
 	}
 }
 
-// TestAnotherProgramsCopy: records that MirrorMaker 2 writes under the name of a copy are not a copy. The reader finds that
+// Records that MirrorMaker 2 writes under the name of a copy are not a copy. The reader finds that
 // out without reading all of them, and a mirror adds nothing to them. A few records of other programs do not harm a copy.
-func TestAnotherProgramsCopy(t *testing.T) {
+func TestMirrorMakersCopyIsNeitherReadNorExtended(t *testing.T) {
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	p := log.Partition{Topic: "rides"}

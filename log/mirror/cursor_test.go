@@ -75,7 +75,7 @@ func TestCursorReadsTheOrigin(t *testing.T) {
 	})
 }
 
-func TestCursorStops(t *testing.T) {
+func TestACursorStopsWhereACopyDoesNotFitItsOrigin(t *testing.T) {
 	made, elsewhere := origin, origin
 	made.TopicID[0]++
 	elsewhere.Region = "eu-west"

@@ -28,8 +28,8 @@ func marked(o Origin, m Progress) log.Record {
 	return log.Record{Headers: []crdt.Header{{Key: OriginHeader, Value: o.Append(nil)}, {Key: MarkHeader, Value: m.Append(nil)}}}
 }
 
-// TestEntriesComeBack: what a mirror writes is read back unchanged, whatever headers the record has.
-func TestEntriesComeBack(t *testing.T) {
+// What a mirror writes is read back unchanged, whatever headers the record has.
+func TestMirroredEntriesAreReadBackUnchanged(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := log.Record{Offset: rapid.Int64Range(0, math.MaxInt64-1001).Draw(t, "offset"),
 			Timestamp: rapid.OneOf(rapid.Int64(), rapid.Just(log.NoTimestamp)).Draw(t, "timestamp"), Value: []byte("v")}
@@ -58,7 +58,7 @@ func TestEntriesComeBack(t *testing.T) {
 	})
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestMalformedOriginsPlacesAndMarksAreRefused(t *testing.T) {
 	for _, text := range []string{"", "1", "1 a/b/3", "1 a/b/3 00 0", "1 A/b/3 " + zeroID + " 0", "1 a//3 " + zeroID + " 0",
 		"1 a/b/-3 " + zeroID + " 0", "1 a/b/3 " + zeroID + " -1", "1 a/b/3 " + zeroID + " 0 ", "1 a/b/c/3 " + zeroID + " 0",
 		"2 a/b/3 " + zeroID + " 0", "01 a/b/3 " + zeroID + " 0"} {
@@ -115,7 +115,7 @@ func FuzzEntry(f *testing.F) {
 	})
 }
 
-func TestTopicOfACopy(t *testing.T) {
+func TestACopyIsNamedAfterItsOriginsRegionAndTopic(t *testing.T) {
 	if got := Topic("us-east", "rides"); got != "us-east.rides" {
 		t.Error(got)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestRegionsThatWaitAreTold: metrics and health page list regions that could not be reached yet, and no others.
-func TestRegionsThatWaitAreTold(t *testing.T) {
+// Metrics and health page list regions that could not be reached yet, and no others.
+func TestUnreachedRegionsShowInMetricsAndHealth(t *testing.T) {
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	runs, _ := a.mirrorTo(t, b, nil)
 	waits := New(Config{From: NewCluster("ap-south"), To: "eu-west", Logger: hclog.NewNullLogger()})
@@ -44,8 +44,8 @@ func TestRegionsThatWaitAreTold(t *testing.T) {
 	}
 }
 
-// TestWhatWasNeverLevelLagsToo: a topic that can't be copied from the start lags for as long as the mirror runs.
-func TestWhatWasNeverLevelLagsToo(t *testing.T) {
+// A topic that can't be copied from the start lags for as long as the mirror runs.
+func TestATopicThatNeverCaughtUpLagsSinceTheMirrorStarted(t *testing.T) {
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	m, _ := a.mirrorTo(t, b, nil, "missing")
 	await(t, "the topic to be tried", func() bool { return len(m.Status()) == 1 })

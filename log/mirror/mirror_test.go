@@ -204,9 +204,9 @@ func (r *region) committed(t *testing.T, p log.Partition) (n int) {
 	return n
 }
 
-// TestCopyIsTheOrigin: transactions, some of them aborted, are written while mirrors stop and start, and while two run at the
+// Transactions, some of them aborted, are written while mirrors stop and start, and while two run at the
 // same time. The copy has each committed record once.
-func TestCopyIsTheOrigin(t *testing.T) {
+func TestACopyHasEachCommittedRecordOnce(t *testing.T) {
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	const partitions = 2
@@ -232,8 +232,8 @@ func TestCopyIsTheOrigin(t *testing.T) {
 	}
 }
 
-// TestNothingGoesRound: mirrors in both directions do not copy copies, even if they are told to.
-func TestNothingGoesRound(t *testing.T) {
+// Mirrors in both directions do not copy copies, even if they are told to.
+func TestMirrorsInBothDirectionsDoNotCopyCopies(t *testing.T) {
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 1)
@@ -260,9 +260,9 @@ func TestNothingGoesRound(t *testing.T) {
 	}
 }
 
-// TestTopicMadeAgain: if a topic is deleted and created again, only its own copy stops. When the mirror gets the new id, the
+// If a topic is deleted and created again, only its own copy stops. When the mirror gets the new id, the
 // copy continues with the new topic, and both can be read.
-func TestTopicMadeAgain(t *testing.T) {
+func TestARecreatedTopicStopsOnlyItsCopyUntilItsNewIDIsGiven(t *testing.T) {
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	old, other := log.Partition{Topic: "rides"}, log.Partition{Topic: "pings"}
@@ -313,8 +313,8 @@ func TestTopicMadeAgain(t *testing.T) {
 	}
 }
 
-// TestCopyMadeAnew: if a copy's topic is deleted, the running mirror creates it again from what the origin holds.
-func TestCopyMadeAnew(t *testing.T) {
+// If a copy's topic is deleted, the running mirror creates it again from what the origin holds.
+func TestADeletedCopyIsRebuiltFromItsOrigin(t *testing.T) {
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 1)
@@ -329,8 +329,8 @@ func TestCopyMadeAnew(t *testing.T) {
 	a.wantCopy(t, b, p)
 }
 
-// TestPartitionsFollow: partitions that are added to the origin during copying are copied too.
-func TestPartitionsFollow(t *testing.T) {
+// Partitions that are added to the origin during copying are copied too.
+func TestPartitionsAddedToTheOriginAreCopiedToo(t *testing.T) {
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 1)
@@ -352,8 +352,8 @@ func TestPartitionsFollow(t *testing.T) {
 	}
 }
 
-// TestWhatStandsInACopyBinds: a mirror continues a copy only while the origin is the log that was copied.
-func TestWhatStandsInACopyBinds(t *testing.T) {
+// A mirror continues a copy only while the origin is the log that was copied.
+func TestACopyContinuesOnlyFromTheLogThatWasCopied(t *testing.T) {
 	t.Parallel()
 	a := newRegion(t, "us-east")
 	p := log.Partition{Topic: "rides"}
@@ -394,8 +394,8 @@ func TestWhatStandsInACopyBinds(t *testing.T) {
 	}
 }
 
-// TestLargeRecords: a copy accepts what the origin accepts, even if the origin compresses it to less than the copy does.
-func TestLargeRecords(t *testing.T) {
+// A copy accepts what the origin accepts, even if the origin compresses it to less than the copy does.
+func TestACopyAcceptsRecordsAsLargeAsItsOriginDoes(t *testing.T) {
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	if _, err := a.Client.CreateTopic(t.Context(), "rides", 1, 1, map[string]string{"max.message.bytes": "2000000"}); err != nil {
 		t.Fatal(err)

@@ -48,7 +48,7 @@ func (r *damagedReader) Poll(ctx context.Context, limit int) ([]log.Batch, error
 }
 
 // A partition that can't be read does not hold up the others of its topic, and is retried later.
-func TestAPartitionThatCannotBeReadRestsAlone(t *testing.T) {
+func TestAnUnreadablePartitionIsRetriedAndHoldsUpNoOther(t *testing.T) {
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 2)

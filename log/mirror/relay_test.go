@@ -117,9 +117,9 @@ func TestACopyGoesOnFromAnother(t *testing.T) {
 	}
 }
 
-// TestCopiesOfTwoHistories: a copy does not continue from another one that has a different record at its end. It says so until
+// A copy does not continue from another one that has a different record at its end. It says so until
 // the origin is back and decides.
-func TestCopiesOfTwoHistories(t *testing.T) {
+func TestACopyDoesNotContinueFromOneOfAnotherHistory(t *testing.T) {
 	t.Parallel()
 	a, b, c := newRegion(t, "us-east"), newRegion(t, "eu-west"), newRegion(t, "ap-south")
 	p := log.Partition{Topic: "rides"}

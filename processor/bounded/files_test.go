@@ -22,9 +22,9 @@ func salesJob(format, time string, options ...string) string {
 		"    aggregates: {orders: count(), total: sum(amount), most: max(amount)}\n" + strings.Join(append(options, ""), "\n") + "window: {tumbling: 1h}\n"
 }
 
-// TestFilesAsPeopleBringThem: what is unambiguous is read. What is ambiguous is refused or left out, with the value and the
+// What is unambiguous is read. What is ambiguous is refused or left out, with the value and the
 // setting to declare.
-func TestFilesAsPeopleBringThem(t *testing.T) {
+func TestUnambiguousFilesAreReadAndAmbiguousOnesExplained(t *testing.T) {
 	ms, plain := "{field: ts, unit: ms}", salesJob("csv", "time")
 	replaced := func(old, new string) string { return strings.ReplaceAll(salesCSV, old, new) }
 	lines := strings.SplitAfter(salesCSV, "\n")
@@ -140,8 +140,8 @@ func readFile(t *testing.T, cfg Config) (rows, told string) {
 	return strings.Join(out, ", "), strings.Join(append(said, r.Warnings()...), "\n")
 }
 
-// TestKinds: reasons that differ only in their values are of one kind.
-func TestKinds(t *testing.T) {
+// Reasons that differ only in their values are of one kind.
+func TestReasonsThatDifferOnlyInValuesAreOfOneKind(t *testing.T) {
 	first := kindOf(`sum(a): "1,5" is no number at byte 7`)
 	if kindOf(`sum(a): "x \" y" is no number at byte 1234`) != first || kindOf(`sum(b): "1,5" is no number at byte 7`) == first {
 		t.Error(first)

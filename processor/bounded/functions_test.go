@@ -48,7 +48,7 @@ func (e even) Call(_ context.Context, p *job.Process, asked *sheet.Sheet) (*shee
 	return sheet.NewAnswer(halves.Fields, asked.Rows, halves.Columns, rows, refusals)
 }
 
-func TestFunctions(t *testing.T) {
+func TestARunCountsAFunctionsRowsAndReportsItsFailures(t *testing.T) {
 	var text strings.Builder
 	for i := range 10_000 {
 		fmt.Fprintf(&text, "{\"ts\":%d,\"n\":%d}\n", i, i)

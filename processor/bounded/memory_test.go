@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// TestMemoryAddsUp: whatever runs a shard is given, each of their slots comes out once, in order, with all that was added to it.
-func TestMemoryAddsUp(t *testing.T) {
+// Whatever runs a shard is given, each of their slots comes out once, in order, with all that was added to it.
+func TestEachSlotInMemoryComesOutOnceInOrderWithItsSum(t *testing.T) {
 	schema := &crdt.Schema{Ops: []crdt.Op{crdt.OpRecords, crdt.OpSum}}
 	rapid.Check(t, func(t *rapid.T) {
 		m, want := NewMemory(), make(map[string]*crdt.Cell)

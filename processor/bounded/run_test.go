@@ -187,7 +187,7 @@ func TestCancelledRunStops(t *testing.T) {
 	}
 }
 
-func TestHeaders(t *testing.T) {
+func TestAHeaderThatDiffersFromTheDeclaredColumnsIsRefused(t *testing.T) {
 	cfg := Config{
 		Job: parse(t, `
 name: pickups
@@ -221,7 +221,7 @@ window: {global: true}
 	}
 }
 
-func TestParseInput(t *testing.T) {
+func TestOnlyWellFormedInputArgumentsParse(t *testing.T) {
 	for s, want := range map[string]Input{
 		"rides=a.jsonl": {DefaultRegion, "rides", "a.jsonl"}, "us-east/rides=-": {"us-east", "rides", "-"},
 		"rides=a=b": {DefaultRegion, "rides", "a=b"},

@@ -64,7 +64,7 @@ func TestOnlyASchemaIsAnAnswer(t *testing.T) {
 	}
 }
 
-func TestReferencesAndRotatedPasswords(t *testing.T) {
+func TestReferencesAreResolvedAndARotatedPasswordIsUsed(t *testing.T) {
 	pages := map[string]string{
 		"/schemas/ids/1":             `{"schema":"{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"m\",\"type\":\"x.M\"}]}","references":[{"name":"x.M","subject":"money","version":2}]}`,
 		"/subjects/money/versions/2": `{"schema":"{\"type\":\"record\",\"name\":\"x.M\",\"fields\":[{\"name\":\"cents\",\"type\":\"long\"}]}"}`,

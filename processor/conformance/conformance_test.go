@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 
 type record struct{ N int64 }
 
-func TestAFunctionThatDependsOnMoreThanItsRecord(t *testing.T) {
+func TestAFunctionThatDependsOnMoreThanItsRecordFails(t *testing.T) {
 	var failed []string
 	err := conformance.Run(context.Background(), []string{os.Args[0]}, func(r conformance.Result) {
 		if r.Err != nil {
@@ -36,7 +36,7 @@ func TestAFunctionThatDependsOnMoreThanItsRecord(t *testing.T) {
 	}
 }
 
-func TestAProgramThatIsNoProcessor(t *testing.T) {
+func TestAProgramThatDoesNotServeFailsWithItsStatusAndOutput(t *testing.T) {
 	var failed []string
 	err := conformance.Run(context.Background(), []string{"sh", "-c", "echo no such module; exit 3"}, func(r conformance.Result) {
 		failed = append(failed, r.Err.Error())

@@ -9,7 +9,7 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-func TestAnswersThatDoNotFit(t *testing.T) {
+func TestMalformedAnswersAreRefusedWithTheReason(t *testing.T) {
 	f := &processorv1.Function{Gives: []*processorv1.Field{{Name: "n", Type: processorv1.Type_TYPE_INT}}}
 	request := &processorv1.MapRequest{Count: 3}
 	good := &processorv1.MapResponse{Count: 3, Gives: []*processorv1.Column{{Ints: []int64{1, 0}, Nulls: []uint32{1}}}, Rows: []uint32{2, 0, 0},

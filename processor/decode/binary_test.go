@@ -188,7 +188,7 @@ func binaryCase(t testing.TB, i int) (*Binary, *Row, []byte) {
 	return d, row, written(t, writer, schema.AppendHeader(nil, writer.Format, 7, []int{0}), c.object)
 }
 
-func TestRecordsOfSchemas(t *testing.T) {
+func TestRecordsAreDecodedByTheirWritersAndReadersSchemas(t *testing.T) {
 	for i, c := range binaryCases {
 		d, row, record := binaryCase(t, i)
 		for range 2 {
@@ -221,7 +221,7 @@ func TestADescriptorIsItsText(t *testing.T) {
 	}
 }
 
-func TestRecordsThatDoNotFitTheirFraming(t *testing.T) {
+func TestRecordsThatDoNotFitTheirFramingAreRefused(t *testing.T) {
 	avro, protobuf := schemaOf(t, a(`"int"`)), schemaOf(t, `int32 a=1; message In {string a=1;}`)
 	nulls := schemaOf(t, a(`{"type":"array","items":"null"}`))
 	ids := knownIDs{1: {Schema: avro}, 2: {Schema: protobuf}, 3: {Refusal: "is a JSON Schema"}, 4: {Schema: nulls}}

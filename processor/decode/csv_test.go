@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-func TestCSVFields(t *testing.T) {
+func TestCSVFieldsDecodeAsTheirColumnsTypes(t *testing.T) {
 	columns := []Column{{"Date/Time", TextColumn}, {"n", IntColumn}, {"f", FloatColumn}, {"b", BoolColumn}, {"raw", Untyped}}
 	wanted := []string{"raw", "Date/Time", "n", "f", "b"}
 	tests := []struct{ name, in, want string }{
@@ -48,7 +48,7 @@ func TestCSVFields(t *testing.T) {
 	}
 }
 
-func TestCSVMalformed(t *testing.T) {
+func TestMalformedCSVRecordsAreRefused(t *testing.T) {
 	tests := []struct{ name, in string }{
 		{"too few", "1,2"},
 		{"too many", "1,2,true,x,"},
@@ -74,7 +74,7 @@ func TestCSVMalformed(t *testing.T) {
 	}
 }
 
-func TestCSVColumns(t *testing.T) {
+func TestMissingAndDuplicateCSVColumnsAreRefused(t *testing.T) {
 	two := []Column{{"a", IntColumn}, {"b", TextColumn}}
 	if _, err := NewCSV(two, []string{"c"}); !errors.Is(err, ErrColumns) {
 		t.Errorf("wanted column that is not there: %v", err)

@@ -47,7 +47,7 @@ func decoded(t testing.TB, layout Layout, record string) string {
 	return strings.Join(out, " ")
 }
 
-func TestDelimited(t *testing.T) {
+func TestFieldsAreSplitAsTheirDialectSays(t *testing.T) {
 	semicolon, tab := Dialect{Separator: ';'}, Dialect{Separator: '\t'}
 	loose, escape := Dialect{Loose: true}, Dialect{Escape: '\\'}
 	both := Dialect{Loose: true, Escape: '\\'}
@@ -91,7 +91,7 @@ func TestDelimited(t *testing.T) {
 	}
 }
 
-func TestRecognize(t *testing.T) {
+func TestAFilesHeaderAndSeparatorAreRecognized(t *testing.T) {
 	sales := Known{Wanted: []string{"time", "shop", "amount"}, Skip: -1}
 	with := func(change func(*Known)) Known { k := sales; change(&k); return k }
 	for name, c := range map[string]struct {
@@ -133,7 +133,7 @@ func TestRecognize(t *testing.T) {
 	}
 }
 
-func TestDecimals(t *testing.T) {
+func TestAmbiguousOrMixedDecimalSeparatorsAreReported(t *testing.T) {
 	for _, c := range []struct {
 		comma   bool // semicolons separate
 		numbers string

@@ -21,7 +21,7 @@ func clockOf(t testing.TB, unit, layout, name string) *Clock {
 	return c
 }
 
-func TestClock(t *testing.T) {
+func TestAClockReadsTimesByItsLayoutAndZone(t *testing.T) {
 	iso, zurich, day := clockOf(t, "", "", ""), clockOf(t, "", "", "Europe/Zurich"), clockOf(t, "", "02.01.2006 15:04", "Europe/Zurich")
 	named := clockOf(t, "", "2006-01-02 15:04:05 MST", "")
 	for _, c := range []struct {

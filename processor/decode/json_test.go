@@ -31,7 +31,7 @@ func newJSON(t testing.TB, wanted ...string) *JSON {
 	return d
 }
 
-func TestJSONFields(t *testing.T) {
+func TestWantedJSONFieldsDecodeToTheirValues(t *testing.T) {
 	long := strings.Repeat("x", 300)
 	tests := []struct {
 		name, in string
@@ -69,7 +69,7 @@ func TestJSONFields(t *testing.T) {
 	}
 }
 
-func TestJSONMalformed(t *testing.T) {
+func TestMalformedJSONIsRefusedWithAShortError(t *testing.T) {
 	many := func(last string) string {
 		var s strings.Builder
 		for i := range 100 {
@@ -128,7 +128,7 @@ func TestJSONMalformed(t *testing.T) {
 }
 
 // What a decoder has seen before does not show.
-func TestJSONShapes(t *testing.T) {
+func TestEarlierRecordsDoNotAffectHowJSONIsDecoded(t *testing.T) {
 	d := newJSON(t, wantedJSON...)
 	row := NewRow(len(wantedJSON))
 	for i, tt := range []struct{ in, want string }{
@@ -152,7 +152,7 @@ func TestJSONShapes(t *testing.T) {
 	}
 }
 
-func TestJSONWanted(t *testing.T) {
+func TestEmptyAndDuplicateJSONPathsAreRefused(t *testing.T) {
 	for _, wanted := range [][][]string{{{}}, {{"a"}, {"a"}}, {{"a", "b"}, {"a", "b"}}} {
 		if _, err := NewJSON(wanted); err == nil {
 			t.Errorf("%q accepted", wanted)

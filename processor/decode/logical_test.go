@@ -147,7 +147,7 @@ func TestAFlawedSchemaKeepsItsGoodDefaults(t *testing.T) {
 	}
 }
 
-func TestProtobufAsJavaReadsIt(t *testing.T) {
+func TestProtobufIsReadAsJavaReadsIt(t *testing.T) {
 	const lacking = `syntax = "proto3"; import "far.proto"; message R { far.In g = 1; }`
 	for _, c := range []struct {
 		writer, reader []string
@@ -172,7 +172,7 @@ func TestProtobufAsJavaReadsIt(t *testing.T) {
 	}
 }
 
-func TestANestedMessageBehindAMap(t *testing.T) {
+func TestAMessageIndexBehindAMapIsResolvedOrReportedAsAmbiguous(t *testing.T) {
 	s := schemaOf(t, `map<string, string> m = 1; message X { int32 a = 1; } message Y { int32 a = 2; }`)
 	for _, c := range []struct {
 		index         int

@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// TestPlainIsValue: what plain takes, value takes alike.
-func TestPlainIsValue(t *testing.T) {
+// What plain takes, value takes alike.
+func TestTheFastJSONValuePathAgreesWithTheGeneralOne(t *testing.T) {
 	taken, fast, slow := 0, newJSON(t, "a"), newJSON(t, "a")
 	rapid.Check(t, func(t *rapid.T) {
 		in := []byte(rapid.OneOf(rapid.StringMatching(`-?[0-9]{0,9}[.eE]?[0-9+-]{0,9}`), rapid.StringMatching(`"[a-z0-9\\"é\x00-\x20]{0,40}"`)).Draw(t, "value"))
@@ -31,7 +31,7 @@ func TestPlainIsValue(t *testing.T) {
 	}
 }
 
-func TestPlainTakesWhatIsUsual(t *testing.T) {
+func TestTheFastJSONValuePathTakesCommonValues(t *testing.T) {
 	d, more := newJSON(t, "a"), `,"city":"berlin"}`
 	d.row = NewRow(1)
 	for in, want := range map[string]crdt.Value{

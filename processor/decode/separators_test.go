@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestSimpleRecordsAgainstTheScan: what simple takes, scan takes alike.
-func TestSimpleRecordsAgainstTheScan(t *testing.T) {
+// What simple takes, scan takes alike.
+func TestTheVectorizedCSVPathAgreesWithTheScanner(t *testing.T) {
 	needsVectors(t)
 	r, taken := rand.New(rand.NewPCG(1, 2)), 0
 	usual := []string{"", "", "1", "-12.5", "1767225598462", " 7 ", "NULL", "a text of more than thirty-two bytes", "\r"}

@@ -72,8 +72,8 @@ func needsVectors(t testing.TB) {
 	}
 }
 
-// TestTemplatesAgainstTheScanner: other values, a changed byte, an early end, and whatever lies behind the record.
-func TestTemplatesAgainstTheScanner(t *testing.T) {
+// Other values, a changed byte, an early end, and whatever lies behind the record.
+func TestTemplatesAgreeWithTheScanner(t *testing.T) {
 	needsVectors(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, wanted := range [][]string{wantedJSON, {"a", "user.id", "user.home.city", "b.c.d"}, {"other"}} {
@@ -120,7 +120,7 @@ func FuzzTemplate(f *testing.F) {
 }
 
 // Where every record has another shape, few are compared in vain; where one shape comes back, it is learned.
-func TestTemplatesPause(t *testing.T) {
+func TestTemplatesPauseWhileShapesVaryAndLearnOneThatStays(t *testing.T) {
 	needsVectors(t)
 	d, row, tried := newJSON(t, "a"), NewRow(1), 0
 	const records = 20_000

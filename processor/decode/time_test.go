@@ -22,7 +22,7 @@ func layout(t testing.TB, l, zone string) *TimeFormat {
 	return mustTime(t, f, err)
 }
 
-func TestTimes(t *testing.T) {
+func TestTimesParseByTheirFormatOrAreRefused(t *testing.T) {
 	rfc := &TimeFormat{}
 	const day = "2006-01-02 15:04:05"
 	tests := []struct {
@@ -91,7 +91,7 @@ func TestTimes(t *testing.T) {
 	}
 }
 
-func TestTimeFormatsRefused(t *testing.T) {
+func TestInvalidTimeUnitsLayoutsAndZonesAreRefused(t *testing.T) {
 	if _, err := UnitTime("min"); err == nil {
 		t.Error("unit min accepted")
 	}
@@ -153,7 +153,7 @@ func BenchmarkTime(b *testing.B) {
 }
 
 // Seconds written to the millisecond are that millisecond, though hardly any of them is a float.
-func TestSecondsToTheMillisecond(t *testing.T) {
+func TestFractionalSecondsGiveTheMillisecondThatWasWritten(t *testing.T) {
 	f := unit(t, "s")
 	for ms := int64(minEventTime + 1); ms < maxEventTime; ms += 7_654_321_987 {
 		v, err := f.Parse(crdt.Float(float64(ms) / 1000))

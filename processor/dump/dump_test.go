@@ -50,7 +50,7 @@ func all(r *Reader) (out string) {
 	}
 }
 
-func TestFiles(t *testing.T) {
+func TestContainersAndLengthPrefixedFilesAreReadUpToAnyDamage(t *testing.T) {
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
 	if _, err := io.WriteString(z, "\x01a"); errors.Join(err, z.Close()) != nil {

@@ -38,7 +38,7 @@ func readBack(r *Rows, record []byte) ([]byte, error) {
 	return protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
 }
 
-func TestLibrariesReadRows(t *testing.T) {
+func TestStandardLibrariesReadTheEncodedRows(t *testing.T) {
 	j, err := job.Parse("job", []byte(`{name: j, window: {tumbling: 1s}, derive: {busy: "n > 1"},
 sources: [{topic: t, format: json, time: t, key: [user.id, 2nd], aggregates: {n: count(), total: sum(x), mean: avg(x)}}]}`))
 	if err != nil {

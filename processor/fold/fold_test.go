@@ -335,7 +335,7 @@ func TestRowsDoNotDependOnHowStepsAreCut(t *testing.T) {
 	}
 }
 
-func TestWhatTimeDidNotWaitForIsFoldedOnce(t *testing.T) {
+func TestEventsBehindTheWatermarkAreFoldedOnce(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		all, s := logs(rng), newShard(t, rng)

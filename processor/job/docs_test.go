@@ -32,8 +32,8 @@ func documented(t *testing.T, page, heading string) []string {
 	return names
 }
 
-// TestJobsPage holds docs/reference/jobs.md to the parser: its example is a job, and each table has the fields that are taken, and no others.
-func TestJobsPage(t *testing.T) {
+// This test holds docs/reference/jobs.md to the parser: its example is a job, and each table has the fields that are taken, and no others.
+func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
 	text, err := os.ReadFile("../../docs/reference/jobs.md")
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ sources:
 fold: {call: cards.watch, version: 1, gives: {alert: text}}
 `
 
-func TestMistakesInAFold(t *testing.T) {
+func TestMistakesInAFoldAreRefusedWithTheReason(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"fold:", "window: {tumbling: 1m}\nfold:", `a job with a fold has no "window"`},
 		{"fold:", "having: alert\nfold:", `a job with a fold has no "having"`},
@@ -37,7 +37,7 @@ func TestMistakesInAFold(t *testing.T) {
 	}
 }
 
-func TestWhatAFoldMeans(t *testing.T) {
+func TestAFoldsMeaningHasItsVersionAndInputsButNotItsInterval(t *testing.T) {
 	j, err := job.Parse("job.yaml", []byte(foldFile))
 	if err != nil {
 		t.Fatal(err)

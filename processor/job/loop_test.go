@@ -6,7 +6,7 @@ import (
 )
 
 // A job that reads what it writes is told so. It can't run where its rows count again.
-func TestJobsThatReadWhatTheyWrite(t *testing.T) {
+func TestAJobThatReadsItsOwnOutputIsWarnedOrRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		time, key, more string
 		endless         bool

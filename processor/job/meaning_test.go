@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestDiff changes the sample in one place at a time: what of it is a new meaning, and what changes in place.
-func TestDiff(t *testing.T) {
+// This test changes the sample in one place at a time: what of it is a new meaning, and what changes in place.
+func TestDiffTellsANewMeaningFromAChangeInPlace(t *testing.T) {
 	a := mustParse(t, sample)
 	for _, c := range []struct{ old, new, meaning, inPlace string }{
 		// spelling
@@ -59,8 +59,8 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-// TestMeaningIsStored: the registry keeps the hash, so that one file must give one hash in every version.
-func TestMeaningIsStored(t *testing.T) {
+// The registry keeps the hash, so that one file must give one hash in every version.
+func TestTheHashOfAJobsMeaningNeverChanges(t *testing.T) {
 	const want = "9dc9a6447c14eb7d3074e3f35243b68aa6acd55b926554b2a3e5cc3c6481f47f"
 	if got := fmt.Sprintf("%x", mustParse(t, sample).Meaning()); got != want {
 		t.Errorf("the meaning of the sample is %s: every job that runs would need a new generation", got)

@@ -183,8 +183,8 @@ var mistakes = []mistake{
 	{"side output with a bad topic", "", "window:", "side_outputs: {late: {topic: ..}}\nwindow:", `8:30: side_outputs.late.topic is ".."`, 0},
 }
 
-// TestMistakesPeopleMake: what is wrong in the way of another language, an editor or a chat says what it is, where, and what to write.
-func TestMistakesPeopleMake(t *testing.T) {
+// What is wrong in the way of another language, an editor or a chat says what it is, where, and what to write.
+func TestCommonMistakesAreReportedWithTheirPlaceAndFix(t *testing.T) {
 	file := func(key, where, aggregates string) string {
 		return "name: s\nsources:\n  - topic: s\n    format: json\n    time: ts\n    key: " + key + "\n    where: " + where +
 			"\n    aggregates: " + aggregates + "\nwindow: {global: true}\n"

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestTargetsThatTwoJobsShare(t *testing.T) {
+func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 	places := map[string]string{"db/t": "h:5432/d", "env:D/t": "h:5432/d", "lake/a/b": "/data", "pond/b": "/data/a"}
 	place := func(s Sink) string { return places[s.Target()] }
 	const table = "{postgres: {target: db, table: t}}"

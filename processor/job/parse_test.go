@@ -57,7 +57,7 @@ func mustParse(t testing.TB, src string) *Job {
 	return j
 }
 
-func TestSample(t *testing.T) {
+func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 	j := mustParse(t, sample)
 	if j.Name != "surge" || j.Lateness != 60_000 || j.Retention != 129_600_000 || j.MaxSession != j.Retention ||
 		j.Window != (keyspace.Window{Kind: keyspace.Tumbling, Size: 30_000}) {
@@ -100,7 +100,7 @@ func TestSample(t *testing.T) {
 	}
 }
 
-func TestDefaults(t *testing.T) {
+func TestAMinimalJobGetsTheDefaults(t *testing.T) {
 	j := mustParse(t, minimal)
 	in := j.Inputs[0]
 	if j.Lateness != 0 || j.Retention != 7*86_400_000 || j.MaxSession != j.Retention || in.Bound != 0 ||
@@ -135,7 +135,7 @@ sources:
 window: {global: true}
 `
 
-func TestCSV(t *testing.T) {
+func TestACSVSourceHasTypedColumnsAndNeedsThemForATopic(t *testing.T) {
 	j := mustParse(t, csvJob)
 	in := j.Inputs[0]
 	if in.Format != CSV || len(in.Columns) != 5 || in.Columns[3] != (Column{"ok", Boolean}) {
@@ -157,8 +157,8 @@ func TestCSV(t *testing.T) {
 const csvColumns = `    columns: {"Date/Time": text, who: text, fare: float, ok: bool, n: int}
 `
 
-// TestMistakes holds a failing case for every rule: what is replaced in which job, by what, and the error.
-func TestMistakes(t *testing.T) {
+// This test holds a failing case for every rule: what is replaced in which job, by what, and the error.
+func TestEveryBrokenRuleIsReportedAtItsPlace(t *testing.T) {
 	for _, c := range mistakes {
 		t.Run(c.name, func(t *testing.T) {
 			base := minimal
@@ -180,7 +180,7 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-func TestCasesOfTheHarness(t *testing.T) {
+func TestEveryJobFileOfTheHarnessParses(t *testing.T) {
 	files, _ := filepath.Glob("../../jepsen/cases/testdata/*.yaml")
 	if len(files) == 0 {
 		t.Fatal("no job files: this test looks in the wrong place")
@@ -228,7 +228,7 @@ window:`
 	}
 }
 
-func TestKeyFields(t *testing.T) {
+func TestKeyFieldsAreThoseThatAKeyCannotDoWithout(t *testing.T) {
 	for key, want := range map[string]string{
 		`[who]`: "[1]", `{a: "x + y"}`: "[1 2]", `{a: "x ?? y"}`: "[]", `{a: "coalesce(x, 'none')", b: x}`: "[1]",
 		`{a: "(x ?? 1) + y"}`: "[2]", `{a: "1"}`: "[]",

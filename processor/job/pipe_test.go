@@ -17,7 +17,7 @@ to: {topic: scored}
 
 func changedPipe(old, with string) []byte { return []byte(strings.Replace(pipeFile, old, with, 1)) }
 
-func TestWrongPipes(t *testing.T) {
+func TestMistakesInAPipeAreRefusedWithTheReason(t *testing.T) {
 	for _, c := range []struct{ old, with, want string }{
 		{"topic: scored", "topic: payments", "5:13: to.topic is payments, which the pipe reads or writes already"},
 		{"to: {topic: scored}", "", `lacks "to"`},
@@ -46,8 +46,8 @@ func TestWrongPipes(t *testing.T) {
 	}
 }
 
-// TestWhatAPipeMayChange: everything but its topics and its format.
-func TestWhatAPipeMayChange(t *testing.T) {
+// Everything but its topics and its format.
+func TestAPipeMayChangeAllButItsTopicsAndFormat(t *testing.T) {
 	first, err := ParsePipe("p.yaml", []byte(pipeFile))
 	if err != nil {
 		t.Fatal(err)
@@ -75,8 +75,8 @@ func TestWhatAPipeMayChange(t *testing.T) {
 	}
 }
 
-// TestPipesPage: the example of docs/guides/pipes.md is a pipe.
-func TestPipesPage(t *testing.T) {
+// The example of docs/guides/pipes.md is a pipe.
+func TestTheExampleOfThePipesPageParses(t *testing.T) {
 	text, err := os.ReadFile("../../docs/guides/pipes.md")
 	if err != nil {
 		t.Fatal(err)

@@ -33,7 +33,7 @@ func fieldNames(fields []Field) string {
 	return strings.Join(names, " ")
 }
 
-func TestProcess(t *testing.T) {
+func TestAFunctionTakesTheRecordsFieldsAndItsResultsHideThem(t *testing.T) {
 	in := mustParse(t, zonesJob).Inputs[0]
 	f := in.Process
 	if f.Call() != "zones.zone" || f.Version != 3 || len(f.Takes) != 4 || fmt.Sprint(f.Gives) != "[{zone text} {fare float}]" {
@@ -60,7 +60,7 @@ func TestProcess(t *testing.T) {
 	}
 }
 
-func TestJobsPinProcess(t *testing.T) {
+func TestAJobWithAFunctionPinsItsVersions(t *testing.T) {
 	pins := fmt.Sprint(mustParse(t, zonesJob).Builtins())
 	for _, want := range []string{"{process 1}", "{function.float 1}", "{function.int 1}", "{function.string 1}"} {
 		if !strings.Contains(pins, want) {
@@ -72,7 +72,7 @@ func TestJobsPinProcess(t *testing.T) {
 	}
 }
 
-func TestProcessMistakes(t *testing.T) {
+func TestMistakesInAProcessBlockAreReportedAtTheirPlace(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"zones.zone", "zone", `8:13: sources[0].process.call is "zone"; expected processor.function`},
 		{"zones.zone", "zones.zone.x", `8:13: sources[0].process.call is "zones.zone.x"`},

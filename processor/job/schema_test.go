@@ -57,8 +57,8 @@ func rideMeaning(t *testing.T, replace ...string) string {
 	return fmt.Sprintf("%.8x", j.Meaning())
 }
 
-// TestWhatOfASchemaIsMeaning: what the schema says about the fields that the job reads, and nothing else. Running jobs have stored the hashes.
-func TestWhatOfASchemaIsMeaning(t *testing.T) {
+// What the schema says about the fields that the job reads, and nothing else. Running jobs have stored the hashes.
+func TestOnlyTheSchemaFieldsThatAJobReadsArePartOfItsMeaning(t *testing.T) {
 	bare := []string{"framing: confluent", "framing: none"}
 	for _, c := range []struct {
 		base            []string
@@ -84,7 +84,7 @@ func TestWhatOfASchemaIsMeaning(t *testing.T) {
 	}
 }
 
-func TestMistakesAboutSchemas(t *testing.T) {
+func TestMistakesAboutSchemasAreReportedAtTheirPlace(t *testing.T) {
 	for want, replace := range map[string][]string{
 		`job.yaml:9:29: the schema has no field "fares" (did you mean`: {"sum(fare)", "sum(fares)"},
 		`job.yaml:6:13: sources[0].schema: there is no file "no.avsc"`: {"ride.avsc", "no.avsc"},
@@ -109,8 +109,8 @@ func TestMistakesAboutSchemas(t *testing.T) {
 	}
 }
 
-// TestBundle: however a job is written, its schemas travel in it.
-func TestBundle(t *testing.T) {
+// However a job is written, its schemas travel in it.
+func TestAJobCarriesItsSchemasHoweverItIsWritten(t *testing.T) {
 	want := rideMeaning(t)
 	braces := `{"name":"rides","window":{"tumbling":"1m"},"sources":[{"topic":"rides","format":"avro","framing":"confluent","schema":"ride.avsc",
 		"time":"at","key":["city"],"aggregates":{"fares":"sum(fare)"}}]}`

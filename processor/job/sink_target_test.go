@@ -13,7 +13,7 @@ func withSink(key, sink string) []byte {
 		"window: {tumbling: 1m}, emit: {sinks: [%s]}}", key, sink)
 }
 
-func TestSinksWithTargets(t *testing.T) {
+func TestSinksParseToTheirTargetsOrAreRefusedWithoutSecrets(t *testing.T) {
 	for sink, want := range map[string]string{
 		"{postgres: {dsn: 'env:D', table: t}}":                                     "env:D/t {Database: DSN:env:D Schema: Table:t Append:false}",
 		"{postgres: {target: db, table: s.T, mode: append}}":                       "db/s.T {Database:db DSN: Schema:s Table:T Append:true}",
@@ -51,7 +51,7 @@ func TestSinksWithTargets(t *testing.T) {
 	}
 }
 
-func TestNamesThatCannotBeColumns(t *testing.T) {
+func TestNamesThatCannotBeColumnsAreRefused(t *testing.T) {
 	for _, c := range [][3]string{
 		{"epoch", "{postgres: {target: db, table: t}}", `the column "epoch" twice`},
 		{strings.Repeat("k", 64), "{postgres: {target: db, table: t}}", "can't have a column"},
@@ -64,7 +64,7 @@ func TestNamesThatCannotBeColumns(t *testing.T) {
 }
 
 // DuckDB reads the day of the file's folder for a column Window_Day, and takes a column Revision for the row's revision.
-func TestColumnsOfFilesThatDifferInCase(t *testing.T) {
+func TestFileColumnsThatDifferOnlyInCaseAreWarnedOf(t *testing.T) {
 	for _, c := range [][3]string{
 		{"Revision", "{files: {target: lake}}", `"Revision" and "revision"`},
 		{"Window_Day", "{files: {target: lake}}", `"Window_Day" and "window_day"`},
@@ -85,7 +85,7 @@ func TestColumnsOfFilesThatDifferInCase(t *testing.T) {
 	}
 }
 
-func TestWhichSinksTakeAFold(t *testing.T) {
+func TestSinksThatCannotTakeAFoldsRowsAreRefused(t *testing.T) {
 	for _, c := range [][3]string{
 		{"alert", "{postgres: {target: db, table: t}}", "can't take the rows of a fold"},
 		{"alert", "{files: {target: lake}}", "can't take the rows of a fold"},
@@ -102,7 +102,7 @@ func TestWhichSinksTakeAFold(t *testing.T) {
 }
 
 // Each kind's page has the fields that are taken, and no others.
-func TestPagesOfSinks(t *testing.T) {
+func TestEachSinksPageListsExactlyTheFieldsThatParse(t *testing.T) {
 	for _, kind := range []string{"postgres", "files", "webhook"} {
 		page, err := os.ReadFile("../../docs/guides/" + kind + ".md")
 		if err != nil {

@@ -37,9 +37,9 @@ derive: {double: "price * 2", above: "price > 10", seven: "code == 7", text: 'si
 having: "price > least"
 `
 
-// TestUntypedResults: what first and last keep of a column without a type, and what a key is, stay the texts that were written,
+// What first and last keep of a column without a type, and what a key is, stay the texts that were written,
 // and are numbers where derive and having compute with them.
-func TestUntypedResults(t *testing.T) {
+func TestUntypedResultsStayTextsAndComputeAsNumbers(t *testing.T) {
 	for pins, want := range map[string]string{
 		"": `"most":"99.5","least":"1101.25","price":"1101.25","size":"7","double":null,"above":null,"seven":false,"text":true,"again":"1101.25","more":null`,
 		"new": `"most":1101.25,"least":99.5,"price":"1101.25","size":"7","double":2202.5,"above":true,"seven":true,"text":true,` +

@@ -43,7 +43,7 @@ func TestOffsetAndZoneAreMeaning(t *testing.T) {
 	}
 }
 
-func TestWhatAWindowNeedsToBeSent(t *testing.T) {
+func TestEmittingSessionsAndGlobalWindowsPinsAVersionOrWarns(t *testing.T) {
 	const sinks = "emit: {sinks: [{kafka: {topic: out}}]}"
 	for _, c := range []struct{ window, rest, pin, warning string }{
 		{"{session: 1m}", "", "", ""},

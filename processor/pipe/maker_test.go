@@ -75,7 +75,7 @@ side_outputs: {invalid: {topic: bad}}
 	return out.String(), at.Counts
 }
 
-func TestMessagesOfJSON(t *testing.T) {
+func TestJSONRecordsBecomeMessagesWithTheKeptFields(t *testing.T) {
 	got, counts := made(t, `format: json, where: "n != 9 and $key == 'key' and $headers.h == '1' and $timestamp == 77 and $partition == 3"`, "[big, pos.lat, list, gone]",
 		`{"n":2,"big":123456789012345678901234.50,"pos":{"lat":1.10,"lon":2},"list":[1, {"a":null}],"other":1}`,
 		`{"n":0}`, `{"n":9}`, `{"n":-1}`, `{"n":`, `{"n":1,"pos":7}`, `{"n":1,"pos":{}}`)
@@ -99,7 +99,7 @@ func TestRowsAreHandedOnInParts(t *testing.T) {
 	}
 }
 
-func TestMessagesOfCSV(t *testing.T) {
+func TestCSVRecordsBecomeJSONMessagesOrGoAside(t *testing.T) {
 	got, counts := made(t, `format: csv, columns: {"a.b": text, n: int, f: float}`, `["a.b", f]`, `"x,""y",1,2.5`, `x,1,no`)
 	want := `out/3 77 key {"a.b":"x,\"y","f":2.5,"id":"east/in/0/3/10"} h=1 source=east/in/3 offset=10 row=0
 bad/-1 77 key x,1,no h=1 source=east/in/3 offset=12 reason=invalid: f, which is to be kep

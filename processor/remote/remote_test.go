@@ -29,7 +29,7 @@ func checkAll(t *testing.T, a *sheet.Answer, n int) {
 	}
 }
 
-func TestBatchesFromManyAtOnce(t *testing.T) {
+func TestConcurrentCallsEachGetTheirOwnAnswers(t *testing.T) {
 	p := start(t, Config{Processes: 2})
 	process := act(t)
 	var all sync.WaitGroup
@@ -56,8 +56,8 @@ func TestALongCallTellsHowFarItHasCome(t *testing.T) {
 	}
 }
 
-// TestNoAnswerIsFound: whatever keeps a record from its answer, the processor is replaced, other records get theirs, and the record is named.
-func TestNoAnswerIsFound(t *testing.T) {
+// Whatever keeps a record from its answer, the processor is replaced, other records get theirs, and the record is named.
+func TestARecordWithoutAnAnswerIsNamedAndItsProcessReplaced(t *testing.T) {
 	for what, want := range map[string]string{"die": "exit status 9: goodbye", "hang": "the deadline has passed: 1s", "rubbish": "does not fit its batch"} {
 		t.Run(what, func(t *testing.T) {
 			p := start(t, Config{Deadline: time.Second})
@@ -105,7 +105,7 @@ func TestAPythonWithoutThePackageIsToldHowToInstallIt(t *testing.T) {
 	}
 }
 
-func TestAProcessorThatDoesNotStart(t *testing.T) {
+func TestAProcessorThatDoesNotStartIsDownWithTheReason(t *testing.T) {
 	p := start(t, Config{Env: []string{"START=never"}})
 	if _, err := p.Call(t.Context(), act(t), records(1, nil)); !errors.Is(err, ErrDown) || !strings.HasSuffix(err.Error(), "exit status 3: no such module") {
 		t.Error(err)
@@ -122,8 +122,8 @@ func TestAProcessorThatDoesNotStart(t *testing.T) {
 	}
 }
 
-// TestAProcessorThatDoesNotStartAgain is told of, though it has served.
-func TestAProcessorThatDoesNotStartAgain(t *testing.T) {
+// This test is told of, though it has served.
+func TestAProcessorThatDoesNotRestartIsDownWithTheReason(t *testing.T) {
 	p := start(t, Config{Env: []string{"ONCE=" + filepath.Join(t.TempDir(), "once")}})
 	if _, err := p.Call(t.Context(), act(t), records(3, nil)); err != nil {
 		t.Fatal(err)
@@ -135,8 +135,8 @@ func TestAProcessorThatDoesNotStartAgain(t *testing.T) {
 	}
 }
 
-// TestAnotherFunction: what the job and the processor say of a function must agree.
-func TestAnotherFunction(t *testing.T) {
+// What the job and the processor say of a function must agree.
+func TestAFunctionThatDiffersFromTheJobsIsRefused(t *testing.T) {
 	p := start(t, Config{})
 	process := *act(t)
 	for want, change := range map[string]func(){
@@ -211,8 +211,8 @@ func TestOutputIsBounded(t *testing.T) {
 	}
 }
 
-// TestTwice: an answer that depends on the batch, the order, what came before or the time zone is found, and the record is named.
-func TestTwice(t *testing.T) {
+// An answer that depends on the batch, the order, what came before or the time zone is found, and the record is named.
+func TestANondeterministicAnswerIsFoundAndItsRecordNamed(t *testing.T) {
 	both := Twice{start(t, Config{Env: []string{"TZ=UTC"}}), start(t, Config{Env: []string{"TZ=Asia/Tokyo"}})}
 	a, err := both.Call(t.Context(), act(t), records(1000, map[int]string{5: "same"}))
 	if err != nil {
@@ -236,8 +236,8 @@ func TestTwice(t *testing.T) {
 	}
 }
 
-// TestSet: each function is asked where it is, whichever of the processors that is; processors that have just been started are waited for.
-func TestSet(t *testing.T) {
+// Each function is asked where it is, whichever of the processors that is; processors that have just been started are waited for.
+func TestASetRoutesEachCallToTheProcessorOfItsFunction(t *testing.T) {
 	set := Set{start(t, Config{Env: []string{"START=never"}}), start(t, Config{})}
 	if err := set.Check(t.Context(), act(t)); err != nil {
 		t.Fatal(err)

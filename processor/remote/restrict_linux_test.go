@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
-// TestAProcessGivesWay: it runs at low priority, the kernel ends it first, and what takes more memory than it may have ends it alone.
-func TestAProcessGivesWay(t *testing.T) {
+// It runs at low priority, the kernel ends it first, and what takes more memory than it may have ends it alone.
+func TestAProcessRunsAtLowPriorityAndRunsOutOfMemoryAlone(t *testing.T) {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("the race detector takes more memory than the process may have")
 	}

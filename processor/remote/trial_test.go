@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
-// TestWhoIsAtFault: a record is proved to end the processor only where fresh processes answer another one.
-func TestWhoIsAtFault(t *testing.T) {
+// A record is proved to end the processor only where fresh processes answer another one.
+func TestARecordIsBlamedOnlyIfFreshProcessesAnswerAnother(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		before   int // records that are answered first
@@ -59,8 +59,8 @@ func TestWhoIsAtFault(t *testing.T) {
 	}
 }
 
-// TestWhichEventIsPassedOver: only one that ends fresh processes which answer another one, and does not say that a service is at fault.
-func TestWhichEventIsPassedOver(t *testing.T) {
+// Only one that ends fresh processes which answer another one, and does not say that a service is at fault.
+func TestOnlyAnEventThatCrashesHealthyProcessesIsSkipped(t *testing.T) {
 	j, err := job.Parse("job.yaml", []byte(`{name: acts, sources: [{topic: acts, format: json, time: {field: ts}, key: [k], takes: {what: text}}],
   fold: {call: tests.acts, version: 1, gives: {said: text}}}`))
 	if err != nil {
@@ -92,8 +92,8 @@ func TestWhichEventIsPassedOver(t *testing.T) {
 	}
 }
 
-// TestWhatANodeTellsOfItsProcessors: the functions by the signatures that jobs have, and why processes end.
-func TestWhatANodeTellsOfItsProcessors(t *testing.T) {
+// The functions by the signatures that jobs have, and why processes end.
+func TestANodeReportsItsFunctionsAndWhyProcessesEnded(t *testing.T) {
 	var mu sync.Mutex
 	var causes []string
 	set := Set{start(t, Config{Env: []string{"ONCE=" + t.TempDir() + "/once"}, Ended: func(cause string) {
@@ -117,8 +117,8 @@ func TestWhatANodeTellsOfItsProcessors(t *testing.T) {
 	}
 }
 
-// TestAProcessorThatEndsAtOnce counts as one that does not start, so that it is started again after growing pauses, and gets no sources.
-func TestAProcessorThatEndsAtOnce(t *testing.T) {
+// This test counts as one that does not start, so that it is started again after growing pauses, and gets no sources.
+func TestAProcessorThatEndsAtOnceCountsAsDown(t *testing.T) {
 	p := start(t, Config{Env: []string{"START=briefly"}})
 	for lives := 0; lives < 20; lives++ {
 		p.mu.Lock()

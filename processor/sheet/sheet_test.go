@@ -21,7 +21,7 @@ func randomRow(r *rand.Rand) []crdt.Value {
 	return row
 }
 
-func TestWhatGoesInComesOut(t *testing.T) {
+func TestASheetGivesBackTheValuesAppendedToIt(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	s := New(fields)
 	var rows [][]crdt.Value
@@ -97,7 +97,7 @@ func TestAnswersDoNotShowTheirBatches(t *testing.T) {
 	}
 }
 
-func TestBrokenAnswers(t *testing.T) {
+func TestAnswersOfTheWrongShapeAreRefused(t *testing.T) {
 	column := func(n int) []Column { return []Column{{Floats: make([]float64, n)}} }
 	gives := []Field{{"f", Float}}
 	for name, c := range map[string]struct {

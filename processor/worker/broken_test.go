@@ -84,7 +84,7 @@ func TestWhatWasReadOfABrokenLogIsTaken(t *testing.T) {
 }
 
 // A log was cut to an end that is below one shard's point, and above another's. New records do not pass for the lost ones.
-func TestALogThatWasCutBetweenShards(t *testing.T) {
+func TestNewRecordsOfATruncatedLogDoNotPassForTheLostOnes(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(20, event)

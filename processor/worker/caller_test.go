@@ -191,8 +191,8 @@ func (b *bench) hasTimeToFlush() {
 	})
 }
 
-// TestHalfAComparisonIsDropped: what a function has answered before it fell silent is not flushed where it may differ from what a shard has taken.
-func TestHalfAComparisonIsDropped(t *testing.T) {
+// What a function has answered before it fell silent is not flushed where it may differ from what a shard has taken.
+func TestUnverifiedAnswersOfAFunctionThatFellSilentAreNotFlushed(t *testing.T) {
 	t.Parallel()
 	f := &twice{}
 	b := oneAhead(t, f)
@@ -212,9 +212,9 @@ func TestHalfAComparisonIsDropped(t *testing.T) {
 	b.await("they go on with the old code", func() bool { return b.everywhereAt(6000) })
 }
 
-// TestAnotherAnswerIsFoundFirst: the sources of a worker whose function answers differently than the one before wait before any shard has taken
+// The sources of a worker whose function answers differently than the one before wait before any shard has taken
 // something of that, and go on when it answers as before.
-func TestAnotherAnswerIsFoundFirst(t *testing.T) {
+func TestAChangedFunctionIsDetectedBeforeAnyShardTakesItsRows(t *testing.T) {
 	t.Parallel()
 	f := &twice{}
 	b := oneAhead(t, f)
@@ -239,8 +239,8 @@ func TestAnotherAnswerIsFoundFirst(t *testing.T) {
 	b.await("they go on with the old code", func() bool { return b.everywhereAt(6000) })
 }
 
-// TestWhereALogLeadsTheFunction: a later mark is met only with the same records and the same answers.
-func TestWhereALogLeadsTheFunction(t *testing.T) {
+// A later mark is met only with the same records and the same answers.
+func TestAMarkIsVerifiedOnlyByTheSameRecordsAndAnswers(t *testing.T) {
 	b := newBench(t, 1)
 	f := &twice{}
 	b.file, b.functions = askingJob, f

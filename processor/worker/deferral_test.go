@@ -58,7 +58,7 @@ func TestSourcesThatComeFromAnotherRegionHoldUpNoOther(t *testing.T) {
 }
 
 // Sources of a lost region are read from the copy of their log, and never count as idle.
-func TestALostRegionsSources(t *testing.T) {
+func TestALostRegionsSourcesAreReadFromTheCopyAndNeverIdle(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(200, event)
@@ -89,7 +89,7 @@ func TestALostRegionsSources(t *testing.T) {
 }
 
 // A region was lost before every shard had heard of a new source. Its other sources are worked.
-func TestALostRegionsSourceThatAShardLacks(t *testing.T) {
+func TestALostRegionsSourceThatAShardLacksHoldsUpNoOther(t *testing.T) {
 	b := newBench(t, 2)
 	b.produce(200, event)
 	var lost []Source
@@ -112,7 +112,7 @@ func TestALostRegionsSourceThatAShardLacks(t *testing.T) {
 	})
 }
 
-func TestWhatALogLeadsTo(t *testing.T) {
+func TestOnlyAMarkThatTheLogLeadsToIsVerified(t *testing.T) {
 	b := newBench(t, 1)
 	b.produce(100, event)
 	b.start()

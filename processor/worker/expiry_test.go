@@ -151,7 +151,7 @@ func TestARecordOfSeveralRowsExpiresOnce(t *testing.T) {
 	}
 }
 
-func TestTheCursorOfExpiredRecords(t *testing.T) {
+func TestTheCursorOfExpiredRecordsDecodesBackAndStaysShort(t *testing.T) {
 	record := func(shard int, offset, time, horizon int64) *sideRecord {
 		return &sideRecord{offset: offset, expired: processor.Expired{Time: time, Shards: []processor.Horizon{{Shard: shard, Time: horizon}}}}
 	}

@@ -69,7 +69,7 @@ func TestAShardThatLacksLessThanAllIsTakenBack(t *testing.T) {
 }
 
 // A task's last report about a source disappears when another worker takes over the source, or when the source is stopped.
-func TestATaskTellsOfWhatItWorks(t *testing.T) {
+func TestATaskReportsOnlyTheSourcesThatItStillReads(t *testing.T) {
 	f := bareFeeder(t)
 	gone, stopped := crdt.Source{Topic: "events"}, crdt.Source{Topic: "events", Partition: 1}
 	f.mu.sources[stopped], f.mu.stopped[stopped] = Source{ID: stopped}, "its log does not fit"

@@ -111,9 +111,9 @@ func (g *gatherer) flush(s *gathered) {
 	s.size, s.oldest, s.live = 0, -1, -1
 }
 
-// TestGathering: whatever the logs bring, batches keep within their bounds, and a record from the end of a log waits no longer
+// Whatever the logs bring, batches keep within their bounds, and a record from the end of a log waits no longer
 // than it would without any gathering.
-func TestGathering(t *testing.T) {
+func TestBatchesStayBoundedAndDoNotDelayTheEndOfALog(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const ms = time.Millisecond
 		g := &gatherer{t: t, interval: rapid.SampledFrom([]time.Duration{ms, 10 * ms, 40 * ms, 400 * ms}).Draw(t, "interval"),
@@ -151,8 +151,8 @@ func TestGathering(t *testing.T) {
 	})
 }
 
-// TestABacklogGathers: if one log has all the records, and more than can be read at once, shards are flushed once a second.
-func TestABacklogGathers(t *testing.T) {
+// If one log has all the records, and more than can be read at once, shards are flushed once a second.
+func TestABacklogIsFlushedOnceASecond(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := &gatherer{t: t, interval: 40 * time.Millisecond, memory: 256 << 20, logs: []*played{{backlog: 1 << 30, sizes: []int{100}}, {}}}
 		for range 4 {
@@ -198,8 +198,8 @@ func TestATaskYieldsToTheRowsOfAWindow(t *testing.T) {
 	}
 }
 
-// TestUnseenRecordsGatherLonger: only while nobody but served reads would see them, and while memory lasts.
-func TestUnseenRecordsGatherLonger(t *testing.T) {
+// Only while nobody but served reads would see them, and while memory lasts.
+func TestRecordsThatNobodyWaitsForAreBatchedLonger(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for name, change := range map[string]func(k *task){
 		"":                       func(*task) {},

@@ -156,7 +156,7 @@ func (s *simSource) begin(committed bool) {
 }
 
 // Times at which a single record makes the difference.
-func TestWhatVouchesForAnIdleSource(t *testing.T) {
+func TestASourceIsIdleOnlyIfItsLogsEndConfirmsIt(t *testing.T) {
 	start := time.Unix(1_000_000, 0)
 	sec := func(n int) time.Time { return start.Add(time.Duration(n) * time.Second) }
 	for name, c := range map[string]struct {
@@ -194,8 +194,8 @@ func TestWhatVouchesForAnIdleSource(t *testing.T) {
 	}
 }
 
-// TestWhyASourceIsWaitedFor: a log that receives records while it is asked does not have an open transaction.
-func TestWhyASourceIsWaitedFor(t *testing.T) {
+// A log that receives records while it is asked does not have an open transaction.
+func TestALogThatStillGrowsIsNotBlamedOnAnOpenTransaction(t *testing.T) {
 	start := time.Unix(1_000_000, 0)
 	for name, c := range map[string]struct {
 		taken      int64

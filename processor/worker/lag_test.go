@@ -10,7 +10,7 @@ import (
 )
 
 // The lag is summed over a topic's partitions. Markers that were read don't count, and logs with an unknown end are left out.
-func TestLagOfATopic(t *testing.T) {
+func TestATopicsLagIsSummedOverPartitionsWithAKnownEnd(t *testing.T) {
 	source := func(partition int32) crdt.Source {
 		return crdt.Source{Region: "a", Topic: "events", Partition: partition}
 	}

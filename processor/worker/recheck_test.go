@@ -11,7 +11,7 @@ import (
 )
 
 // A stopped source continues by itself when its log fits again, but only if it fits the most advanced shard.
-func TestALogThatFitsAgain(t *testing.T) {
+func TestAStoppedSourceResumesWhenItsLogFitsTheFurthestShard(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 2)
 	source, other := b.sources[0].ID, b.sources[1].ID
@@ -71,7 +71,7 @@ func TestALogThatFitsAgain(t *testing.T) {
 }
 
 // The log has to fit the least advanced shard too: otherwise its source would continue, and be stopped again at once.
-func TestALogThatFitsTheFurthestShardAlone(t *testing.T) {
+func TestASourceStaysStoppedUnlessItsLogFitsTheLastShardToo(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(10, event)

@@ -31,7 +31,7 @@ func TestOutletsEndWithTheirJob(t *testing.T) {
 }
 
 // Two deployments with the same name, on one cluster, both write their side outputs, even for the same sources.
-func TestTwoDeploymentsPutAside(t *testing.T) {
+func TestTwoDeploymentsOfOneNameBothWriteTheirSideOutputs(t *testing.T) {
 	b := newBench(t, 1)
 	for _, round := range []int64{1, 2} {
 		for _, suffix := range []string{"-0a", "-0b"} {
@@ -57,7 +57,7 @@ func TestTwoDeploymentsPutAside(t *testing.T) {
 
 // If all records go to side outputs, they are read as fast as they are written there, without waiting until shards hear of
 // progress.
-func TestOnlyInvalidRecords(t *testing.T) {
+func TestInvalidRecordsAreReadAsFastAsTheyGoAside(t *testing.T) {
 	b := newBench(t, 2)
 	b.empty, b.file = time.Hour, strings.Replace(jobFile, "idle_after: 1s", "idle_after: 1h", 1)
 	b.start()

@@ -608,7 +608,7 @@ func TestARegionThatIsFullLosesNothing(t *testing.T) {
 	b.await("everything is there", func() bool { return b.everywhereAt(500) && b.counted() == 1000 })
 }
 
-func TestBearable(t *testing.T) {
+func TestASlowShardIsWaitedForInProportionToTheOthers(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
 		others []time.Duration
@@ -690,8 +690,8 @@ func TestFlushesGetFewerWhereTheyTakeLong(t *testing.T) {
 	}
 }
 
-// TestOneSlowFlush: records wait longer if flushes keep taking long, but not after a single hiccup of a disk.
-func TestOneSlowFlush(t *testing.T) {
+// Records wait longer if flushes keep taking long, but not after a single hiccup of a disk.
+func TestOneSlowFlushDoesNotDelayTheNext(t *testing.T) {
 	const ms = time.Millisecond
 	var l target
 	for i, c := range []struct{ took, want time.Duration }{
@@ -704,8 +704,8 @@ func TestOneSlowFlush(t *testing.T) {
 	}
 }
 
-// TestFlushesMeet: two workers that flushed at different times flush next at the same moment.
-func TestFlushesMeet(t *testing.T) {
+// Two workers that flushed at different times flush next at the same moment.
+func TestWorkersAlignTheirNextFlush(t *testing.T) {
 	const ms = time.Millisecond
 	next := func(flushed time.Duration) time.Duration {
 		return flushed + untilSlot(time.Unix(1000, 0).Add(flushed), 40*ms)

@@ -43,7 +43,7 @@ func TestAnotherEndpointAnswers(t *testing.T) {
 }
 
 // Whoever waits is told so, once a call, and only where the wait is long.
-func TestASlowCallIsTold(t *testing.T) {
+func TestASlowCallIsReportedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := world{}
 		n := w.start(t, a)
@@ -196,7 +196,7 @@ func TestACallEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestJobs(t *testing.T) {
+func TestJobCallsReturnTheNodesAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := world{}
 		w.start(t, a)

@@ -50,7 +50,7 @@ func collect(s *Scan) (revisions []uint64) {
 	return revisions
 }
 
-func TestScan(t *testing.T) {
+func TestAScanIsRetriedBeforeItsFirstRowAndCutShortAfterIt(t *testing.T) {
 	summary := &watershedv1.ScanSummary{Shards: []*watershedv1.ShardState{{Shard: 1}}}
 	tests := []struct {
 		name       string
@@ -102,7 +102,7 @@ func TestScan(t *testing.T) {
 }
 
 // A scan that has begun may take longer than the client is patient; one that does not begin ends.
-func TestScanPatience(t *testing.T) {
+func TestPatienceBoundsOnlyTheStartOfAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := world{}
 		n := w.start(t, a)
@@ -214,7 +214,7 @@ func TestWatchOutlivesAnOutage(t *testing.T) {
 	})
 }
 
-func TestWatchEnds(t *testing.T) {
+func TestAWatchEndsIfItsJobIsDeletedOrItNeverBegins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := world{}
 		n := w.start(t, a)

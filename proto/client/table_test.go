@@ -81,7 +81,9 @@ func (n *node) GetValue(_ context.Context, in *watershedv1.GetValueRequest) (*wa
 	return n.called().value(in)
 }
 
-func counters(region string) *fakeTables { return &fakeTables{region: region, kind: "counter", shards: 1} }
+func counters(region string) *fakeTables {
+	return &fakeTables{region: region, kind: "counter", shards: 1}
+}
 
 func (w world) tabled(t *testing.T, address string, x *fakeTables) *node {
 	n := w.start(t, address)
@@ -133,7 +135,7 @@ func TestWritesAreNumbered(t *testing.T) {
 }
 
 // A write that goes to another region keeps its name there; the next one has a session of that region.
-func TestAWriteGoesToAnotherRegion(t *testing.T) {
+func TestAWriteKeepsItsSessionAndNumberInAnotherRegion(t *testing.T) {
 	w, east, west := world{}, counters("east"), counters("west")
 	n := w.tabled(t, a, east)
 	w.tabled(t, b, west)
@@ -153,7 +155,7 @@ func TestAWriteGoesToAnotherRegion(t *testing.T) {
 	expectNames(t, west, "1/1", "101/1")
 }
 
-func TestOutcomes(t *testing.T) {
+func TestAWritesOutcomeIsUnknownOnlyIfATryMayHaveApplied(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer  func(n int) error
 		unknown bool
@@ -333,7 +335,7 @@ func TestNoTwoWritesHaveOneNumber(t *testing.T) {
 }
 
 // What replaces something is stamped above what was read, and carries what was observed, the same in every try.
-func TestStampsAndObserved(t *testing.T) {
+func TestAWriteIsStampedAboveWhatWasReadAndAlikeInEveryTry(t *testing.T) {
 	for _, kind := range []string{"register", "lww-set", "set"} {
 		t.Run(kind, func(t *testing.T) {
 			w, x := world{}, &fakeTables{region: "east", kind: kind, shards: 1}

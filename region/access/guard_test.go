@@ -274,7 +274,7 @@ func TestBadFilesLeaveTheOldOnesInForce(t *testing.T) {
 	}
 }
 
-func TestTheEndOfANodesCertificate(t *testing.T) {
+func TestAnExpiredNodeCertificateIsWarnedOfAndThenRefused(t *testing.T) {
 	t.Parallel()
 	authority := newAuthority(t)
 	a, b := start(t, authority, "a"), prepare(t, authority, "b", lasting(-9*day, -6*day-12*time.Hour))
@@ -295,7 +295,7 @@ func TestTheEndOfANodesCertificate(t *testing.T) {
 	must(t, standing.list())
 }
 
-func TestClocksApart(t *testing.T) {
+func TestARefusalForClockSkewSaysToCompareTheClocks(t *testing.T) {
 	t.Parallel()
 	authority := newAuthority(t)
 	a, b := prepare(t, authority, "a", lasting(-day, day)).start(), start(t, authority, "b")
@@ -307,7 +307,7 @@ func TestClocksApart(t *testing.T) {
 	b.logs("a connection was refused", "compare the clocks")
 }
 
-func TestAnAuthorityIsTakenOutTooEarly(t *testing.T) {
+func TestRemovingAnAuthorityEarlyLocksOutPeersUntilTheyAreReissued(t *testing.T) {
 	t.Parallel()
 	old, next := newAuthority(t), newAuthority(t)
 	a, b := start(t, old, "a"), prepare(t, old, "b", lasting(-day, day))
@@ -328,7 +328,7 @@ func TestAnAuthorityIsTakenOutTooEarly(t *testing.T) {
 	eventually(t, standing.list)
 }
 
-func TestAnotherRegionAnswers(t *testing.T) {
+func TestANodeOfAnotherRegionThanTheOneDialedIsRefused(t *testing.T) {
 	t.Parallel()
 	authority := newAuthority(t)
 	a, b := start(t, authority, "a"), start(t, authority, "b")

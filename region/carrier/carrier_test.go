@@ -33,7 +33,7 @@ func (f *fleet) add() {
 }
 
 // A plan goes on whoever carries it: here each look is made by whoever leads then, and shard 0 changes hands over the way.
-func TestAPlanChangesHands(t *testing.T) {
+func TestAPlanIsFinishedThoughShardZeroChangesLeaders(t *testing.T) {
 	f := newFleet(t, 4)
 	first := f.settle()
 	if first.Plan != f.table.Plan || len(first.Nodes) != 3 {
@@ -74,7 +74,7 @@ func TestAPlanChangesHands(t *testing.T) {
 }
 
 // A carrier that lost shard 0 in the middle of a plan makes one step more, and writes one table more: neither counts.
-func TestADeposedCarrierComesTooLate(t *testing.T) {
+func TestADeposedCarrierChangesNeitherGroupsNorTheTable(t *testing.T) {
 	f := newFleet(t, 4)
 	f.settle()
 	f.add()
@@ -140,7 +140,7 @@ func TestADeposedCarrierComesTooLate(t *testing.T) {
 }
 
 // A leader that lacks room on its disk hands its shards on, and gets none while it does.
-func TestAShortNodeLeadsNothing(t *testing.T) {
+func TestANodeLowOnDiskLeadsNothing(t *testing.T) {
 	f := newFleet(t, 3)
 	f.settle()
 	short := f.leader(1).id
@@ -155,7 +155,7 @@ func TestAShortNodeLeadsNothing(t *testing.T) {
 }
 
 // What is observed: who answers, who leads at the newest term, and who is up with it.
-func TestObserve(t *testing.T) {
+func TestObserveReportsLiveNodesLeadersAndCurrentReplicas(t *testing.T) {
 	f := newFleet(t, 4)
 	table := f.settle()
 	lead := f.leader(0)
@@ -177,7 +177,7 @@ func TestObserve(t *testing.T) {
 }
 
 // A node that founded nothing writes no table, and a region without one is not changed.
-func TestWithoutATable(t *testing.T) {
+func TestARegionWithoutAPlacementTableIsNotChanged(t *testing.T) {
 	f := newFleet(t, 3)
 	lead := f.leader(0)
 	lead.carrier.o.Founding = nil
@@ -202,7 +202,7 @@ func TestWithoutATable(t *testing.T) {
 }
 
 // Run ends with its leadership, and carries a plan out without being asked.
-func TestRun(t *testing.T) {
+func TestRunCarriesOutPlansUnaskedAndEndsWithItsLeadership(t *testing.T) {
 	f := newFleet(t, 4)
 	for _, n := range f.nodes {
 		n.local.Get(0).Lead(n.carrier.Run)
@@ -218,7 +218,7 @@ func TestRun(t *testing.T) {
 	})
 }
 
-func TestRemovedAndLayout(t *testing.T) {
+func TestRemovedNodesAreListedAndLeftOutOfTheLayout(t *testing.T) {
 	table := &placement.Table{
 		Nodes: []placement.Node{
 			{ID: "a", GRPC: "a:1", Raft: "a:2", State: placement.Active}, {ID: "b", State: placement.Removed},

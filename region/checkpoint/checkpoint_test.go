@@ -139,8 +139,8 @@ func TestADeposedUploaderReplacesNothing(t *testing.T) {
 
 func onlyErr[T any](_ T, err error) error { return err }
 
-// TestAFailureAtAnyCall: whichever call fails, the checkpoints in the bucket are complete, and the next round catches up.
-func TestAFailureAtAnyCall(t *testing.T) {
+// Whichever call fails, the checkpoints in the bucket are complete, and the next round catches up.
+func TestCheckpointsStayCompleteWhicheverCallFails(t *testing.T) {
 	for at := 0; ; at++ {
 		w := newWorld(t, new(objects.Memory), 2, "n1", "n2")
 		k := w.keeper("n1", Policy{Keep: 1})
@@ -231,7 +231,7 @@ func TestNothingThatIsNeededIsRemoved(t *testing.T) {
 	})
 }
 
-func TestRetention(t *testing.T) {
+func TestCheckpointsExpireByCountAndAgeButTheNewestStays(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	var cuts []kept
 	for i := range 6 {
@@ -256,8 +256,8 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// TestSweep: expired cuts go, with everything that only they needed. A savepoint keeps what it needs until it is deleted.
-func TestSweep(t *testing.T) {
+// Expired cuts go, with everything that only they needed. A savepoint keeps what it needs until it is deleted.
+func TestASweepRemovesWhatOnlyExpiredCheckpointsNeeded(t *testing.T) {
 	w := newWorld(t, new(objects.Memory), 1, "n1")
 	k := w.keeper("n1", Policy{Keep: 1})
 	ctx := t.Context()
@@ -318,9 +318,9 @@ func TestADamagedCheckpointExpires(t *testing.T) {
 	}
 }
 
-// TestABucketThatIsEmptied: the bucket is filled again, at once if the uploader was asked to look, and after a while if
+// The bucket is filled again, at once if the uploader was asked to look, and after a while if
 // nothing changes.
-func TestABucketThatIsEmptied(t *testing.T) {
+func TestAnEmptiedBucketIsFilledAgain(t *testing.T) {
 	w := newWorld(t, new(objects.Memory), 2, "n1")
 	k := w.keeper("n1", Policy{})
 	ctx := t.Context()
@@ -351,8 +351,8 @@ func TestABucketThatIsEmptied(t *testing.T) {
 	}
 }
 
-// TestWhosePrefix: nobody writes below the prefix of another deployment, number of shards or history.
-func TestWhosePrefix(t *testing.T) {
+// Nobody writes below the prefix of another deployment, number of shards or history.
+func TestNobodyWritesUnderThePrefixOfAnotherDeploymentOrHistory(t *testing.T) {
 	store := new(objects.Memory)
 	w := newWorld(t, store, 2, "n1", "n2")
 	ctx := t.Context()
@@ -392,8 +392,8 @@ func TestWhosePrefix(t *testing.T) {
 	}
 }
 
-// TestChoose tests what a region may be restored from.
-func TestChoose(t *testing.T) {
+// This test tests what a region may be restored from.
+func TestARestoreTakesOnlyAFittingCheckpointTheSameOnEveryNode(t *testing.T) {
 	w := newWorld(t, new(objects.Memory), 2, "n1")
 	k := w.keeper("n1", Policy{Keep: 9})
 	ctx := t.Context()
@@ -447,8 +447,8 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-// TestATornCheckpoint: a torn checkpoint is found out, and the one before it is offered.
-func TestATornCheckpoint(t *testing.T) {
+// A torn checkpoint is found out, and the one before it is offered.
+func TestATornCheckpointIsDetectedAndTheOneBeforeIsOffered(t *testing.T) {
 	ctx := context.Background()
 	for name, x := range map[string]struct {
 		prefix string
@@ -545,7 +545,7 @@ func (w *world) overwrite(key, content string) {
 	}
 }
 
-func TestNamesOfSavepoints(t *testing.T) {
+func TestReservedOrMalformedSavepointNamesAreInvalid(t *testing.T) {
 	for name, want := range map[string]bool{
 		"a": true, "before-v2.1_x": true, "": false, "1": false, "latest": false, "a/b": false, "a b": false, "..": false,
 		strings.Repeat("x", 63): true, strings.Repeat("x", 64): false, "ä": false,
@@ -584,8 +584,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// TestADownloadThatBreaksOff: a download that breaks off is retried.
-func TestADownloadThatBreaksOff(t *testing.T) {
+// A download that breaks off is retried.
+func TestADownloadThatBreaksOffIsRetried(t *testing.T) {
 	w := newWorld(t, new(objects.Memory), 1, "n1")
 	w.writeAll(2)
 	must(t, 0, onlyErr(w.keeper("n1", Policy{}).Checkpoint(t.Context())))
@@ -624,8 +624,8 @@ func TestAStoreWithoutConditionsIsRefused(t *testing.T) {
 	}
 }
 
-// TestAStoreThatForbidsDeletes: checkpoints are still made, and a region can begin with the newest one. Unneeded objects stay.
-func TestAStoreThatForbidsDeletes(t *testing.T) {
+// Checkpoints are still made, and a region can begin with the newest one. Unneeded objects stay.
+func TestCheckpointsWorkInAStoreThatForbidsDeletes(t *testing.T) {
 	w := newWorld(t, new(objects.Memory), 2, "n1")
 	w.store.Hook = func(method, key string) error {
 		if method == "Delete" {
@@ -648,9 +648,9 @@ func TestAStoreThatForbidsDeletes(t *testing.T) {
 	}
 }
 
-// TestAStoreWhoseClockIsOff: the store's clock is off by hours, or is corrected while checkpoints are made. The configured
+// The store's clock is off by hours, or is corrected while checkpoints are made. The configured
 // number of checkpoints stays, all complete, and unneeded objects go.
-func TestAStoreWhoseClockIsOff(t *testing.T) {
+func TestRetentionHoldsWhenTheStoresClockIsOff(t *testing.T) {
 	for name, off := range map[string]func(round int) time.Duration{
 		"behind":                     func(int) time.Duration { return -10 * time.Hour },
 		"ahead":                      func(int) time.Duration { return 10 * time.Hour },

@@ -133,7 +133,7 @@ func wantFields(t *testing.T, v reflect.Value, doc any, path string) {
 }
 
 // What Parse read can be written and read again.
-func TestMarshalRoundTrip(t *testing.T) {
+func TestAMarshalledConfigParsesToItself(t *testing.T) {
 	for _, file := range []string{small, small + "processors: [{command: [x], env: {A: b, N: 1}}]\n",
 		strings.Replace(small, "kafka: {", `kafka: {sasl: {mechanism: oauthbearer, token: "env:T", extensions: {cluster: c1}}, `, 1)} {
 		c, err := Parse("n.yaml", []byte(file))
@@ -154,7 +154,7 @@ func TestMarshalRoundTrip(t *testing.T) {
 	}
 }
 
-func TestRules(t *testing.T) {
+func TestAWrongConfigIsRefusedWithItsPlaceAndReason(t *testing.T) {
 	two := strings.Replace(small, "  - {name: a, member: 1}\n", "  - {name: a, member: 1}\n  - {name: b, member: 2, grpc: [\"h:1\"]}\n", 1)
 	for name, x := range map[string]struct{ file, old, with, want string }{
 		"empty file":            {"", "", "", "n.yaml:1:1: the file is empty"},

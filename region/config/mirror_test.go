@@ -20,7 +20,7 @@ origins:
 topics: [t]
 `
 
-func TestMirrorMarshalRoundTrip(t *testing.T) {
+func TestAMarshalledMirrorConfigParsesToItself(t *testing.T) {
 	m, err := ParseMirror("m.yaml", []byte(smallMirror))
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func TestMirrorMarshalRoundTrip(t *testing.T) {
 	}
 }
 
-func TestMirrorRules(t *testing.T) {
+func TestAWrongMirrorConfigIsRefusedWithItsPlaceAndReason(t *testing.T) {
 	for name, x := range map[string]struct{ old, with, want string }{
 		"empty file":       {smallMirror, "", "m.yaml:1:1: the file is empty; expected a mirror's configuration"},
 		"unknown field":    {"region: b", "region: b\nnode: n", `m.yaml:3:1: unknown field "node"`},

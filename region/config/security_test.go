@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSecurity(t *testing.T) {
+func TestIncompleteTLSAndAccessSettingsAreRefused(t *testing.T) {
 	const tls = "tls: {mode: accept, ca: a, cert: b, key: c}\n"
 	for _, more := range []string{tls, "tls: {mode: off}\n", tls + "access: {names: [{name: 'spiffe://a/b', role: reader}]}\n"} {
 		if _, err := Parse("n.yaml", []byte(small+more)); err != nil {
@@ -29,7 +29,7 @@ func TestSecurity(t *testing.T) {
 
 var oneToken = "tokens:\n  - {name: ana, role: reader, until: 2030-01-31, sha256: " + strings.Repeat("ab", 32) + "}\n"
 
-func TestTokens(t *testing.T) {
+func TestMalformedTokenFilesAreRefused(t *testing.T) {
 	if held, err := ParseTokens("t.yaml", []byte(oneToken)); err != nil || held.Tokens[0].Until.Year() != 2030 {
 		t.Errorf("%+v, %v", held, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 )
 
-func TestTargets(t *testing.T) {
+func TestSinkTargetsAreParsedAndInlineCredentialsRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"postgres:db=env:DSN":               "map[postgres:[{db map[dsn:env:DSN]}] webhook:[{hook map[url:env:URL]}]]",
 		"files:lake=/srv/a=b":               "{lake map[url:/srv/a=b]}",

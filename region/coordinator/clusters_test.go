@@ -15,7 +15,7 @@ import (
 )
 
 // Two regions that read one Kafka count every record twice: that begins with no job, and one that runs is warned of it.
-func TestOneKafkaForTwoRegions(t *testing.T) {
+func TestTwoRegionsOnOneKafkaRefuseNewJobsAndWarnRunningOnes(t *testing.T) {
 	f := newFixture(t, "b", "c")
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 1, LogAppendTime: true})
 	clusters := map[crdt.RegionID]string{"b": "ours", "c": ""}

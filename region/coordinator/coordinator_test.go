@@ -273,7 +273,7 @@ func TestLackingDropsOnlyWhatIsDeleted(t *testing.T) {
 	}
 }
 
-func TestTopicsThatCannotBeRead(t *testing.T) {
+func TestMissingCompactedOrRecreatedTopicsAreWarnedOfAndNotRead(t *testing.T) {
 	f := newFixture(t)
 	id := f.apply("")
 	f.run()
@@ -389,7 +389,7 @@ func (s *fakeSession) awaitSources(t *testing.T, want int) []string {
 	}
 }
 
-func TestWork(t *testing.T) {
+func TestALeaderSplitsSourcesAmongItsOwnDeploymentsWorkers(t *testing.T) {
 	f := newFixture(t)
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 4})
 	id := f.apply("")
@@ -553,7 +553,7 @@ func TestNothingIsAssignedByWhoDoesNotLead(t *testing.T) {
 
 // A source goes on that was stopped, once its worker has found that the log fits again. While the older build may still read the registry,
 // where another region has another history of it, or when a seal was proposed, it stays stopped.
-func TestAStoppedSourceGoesOn(t *testing.T) {
+func TestAStoppedSourceResumesOnceItsLogFitsAgain(t *testing.T) {
 	f := newFixture(t)
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 3})
 	id := f.apply("")

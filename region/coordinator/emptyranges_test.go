@@ -49,7 +49,7 @@ func TestHowFarALogWasReadIsKept(t *testing.T) {
 	}
 }
 
-func TestReadings(t *testing.T) {
+func TestEmptyOffsetRangesAreMergedFromWorkersAndStored(t *testing.T) {
 	at := func(p int32) crdt.Source { return crdt.Source{Region: "a", Topic: "t", Partition: p} }
 	task := func(generation byte, input uint16, p int32) Task {
 		s := at(p)
@@ -84,7 +84,7 @@ func TestReadings(t *testing.T) {
 }
 
 // A note has room for so many logs; the rest are done without.
-func TestReadingsOfMoreLogsThanANoteHolds(t *testing.T) {
+func TestEmptyRangesOfTooManyLogsAreCutToFitTheNote(t *testing.T) {
 	var list []emptyRange
 	for p := range int32(50_000) {
 		list = append(list, emptyRange{crdt.Source{Region: "a", Topic: "a-topic-with-a-long-name", Partition: p}, 1 << 40, 1<<40 + 1})
@@ -98,8 +98,8 @@ func TestReadingsOfMoreLogsThanANoteHolds(t *testing.T) {
 	}
 }
 
-// TestReaches: how far logs go is told without anybody who reads them, and what lies behind a last record counts as read.
-func TestReaches(t *testing.T) {
+// How far logs go is told without anybody who reads them, and what lies behind a last record counts as read.
+func TestLogEndsAreReportedWithoutAReader(t *testing.T) {
 	f := newFixture(t)
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	id := f.apply("")

@@ -50,8 +50,8 @@ func TestSourcesGoWhereTheirFunctionIs(t *testing.T) {
 	check("a worker that does not tell", other, "f 2", "[c old]")
 }
 
-// TestAssignAmong: a task goes to one of its candidates, none of them has two tasks fewer than its worker, and nothing moves the next time.
-func TestAssignAmong(t *testing.T) {
+// A task goes to one of its candidates, none of them has two tasks fewer than its worker, and nothing moves the next time.
+func TestTasksAreBalancedAmongTheirCandidatesAndStayPut(t *testing.T) {
 	workers := []string{"a", "b", "c", "d"}
 	rapid.Check(t, func(t *rapid.T) {
 		var tasks []Task

@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// TestCopiedTopicsAreTold goes by the topics that MirrorMaker 2 (4.3.1) makes in the cluster that it copies to, and by its notes there.
-func TestCopiedTopicsAreTold(t *testing.T) {
+// This test goes by the topics that MirrorMaker 2 (4.3.1) makes in the cluster that it copies to, and by its notes there.
+func TestTopicsThatMirrorMakerCopiesAreWarnedOf(t *testing.T) {
 	maker := []string{"heartbeats", "mm2-configs.us-east.internal", "mm2-offsets.us-east.internal", "mm2-status.us-east.internal",
 		"us-east.checkpoints.internal", "us-east.heartbeats", "rides"}
 	from := []string{"us-east"}

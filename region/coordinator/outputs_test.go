@@ -11,7 +11,7 @@ import (
 )
 
 // What a job writes to is looked at like what it reads.
-func TestOutputsThatCantBeWritten(t *testing.T) {
+func TestOutputTopicsThatCannotBeWrittenAreWarnedOf(t *testing.T) {
 	j, err := job.Parse("job", jobFile("emit: {sinks: [{kafka: {topic: rows}}]}\nside_outputs: {late: {topic: late}, invalid: {topic: events-bad}}\n"))
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestOutputsThatCantBeWritten(t *testing.T) {
 }
 
 // A job that would count its own rows again and again is refused. One that runs already continues.
-func TestAJobThatReadsItsOwnRows(t *testing.T) {
+func TestANewJobThatReadsItsOwnRowsIsRefused(t *testing.T) {
 	file := strings.Replace(string(jobFile("emit: {sinks: [{kafka: {topic: events}}]}\n")), "time: {field: ts, unit: ms}", "time: window_end", 1)
 	j, err := job.Parse("job", []byte(strings.Replace(file, "key: {k: k}", "key: {k: n}", 1)))
 	if err != nil {

@@ -25,8 +25,8 @@ process: {call: a.b, version: 1, takes: {n: int}, gives: {m: int}}}`, from, to))
 	return p
 }
 
-// TestUpstreams: a job's source waits for every pipe on the way to its partition, and for no other.
-func TestUpstreams(t *testing.T) {
+// A job's source waits for every pipe on the way to its partition, and for no other.
+func TestASourceWaitsOnlyForThePipesUpstreamOfIt(t *testing.T) {
 	pipes := []livePipe{pipeOf(t, 1, "a", "b", 1), pipeOf(t, 2, "b", "c", 2), pipeOf(t, 3, "new", "d", 0)}
 	of := func(id byte, topic string, partition int32) Task {
 		return Task{crdt.GenerationID{id}, crdt.Source{Topic: topic, Partition: partition}}
@@ -51,8 +51,8 @@ func TestUpstreams(t *testing.T) {
 	}
 }
 
-// TestAPipeHasNoHeir: of a lost region's sources only those of jobs are continued.
-func TestAPipeHasNoHeir(t *testing.T) {
+// Of a lost region's sources only those of jobs are continued.
+func TestALostRegionsPipesAreNotTakenOver(t *testing.T) {
 	f, p := newFixture(t, "b"), pipeOf(t, 1, "events", "out", 0)
 	id, source := f.apply(""), crdt.Source{Region: "b", Topic: "events"}
 	f.propose(&shard.Raise{Format: shard.Format})

@@ -12,7 +12,7 @@ import (
 
 // Sources of a region that can't be reached are worked by the first region that is left, after a while, and by the next one
 // where they come no further.
-func TestHeirs(t *testing.T) {
+func TestSourcesOfAnUnreachableRegionGoToTheFirstRegionLeft(t *testing.T) {
 	const after = 10 * time.Second
 	task := Task{Source: crdt.Source{Region: "c", Topic: "events"}}
 	type look struct {
@@ -49,7 +49,7 @@ func TestHeirs(t *testing.T) {
 }
 
 // Where the copy is of no use the source is tried again later.
-func TestAnHeirWithoutACopy(t *testing.T) {
+func TestATakenOverSourceWithoutAUsableCopyIsRetriedLater(t *testing.T) {
 	const after = 10 * time.Second
 	task, now := Task{Source: crdt.Source{Region: "b", Topic: "events"}}, time.Unix(1000, 0)
 	h := newTakeover("a", after)
@@ -70,7 +70,7 @@ func TestAnHeirWithoutACopy(t *testing.T) {
 }
 
 // A log that is about to be sealed is taken from its copy at once, though its region is there; until it is sealed.
-func TestUnfinishedLogs(t *testing.T) {
+func TestALogAboutToBeSealedIsReadFromItsCopyAtOnce(t *testing.T) {
 	log := crdt.Source{Region: "b", Topic: "events"}
 	f := newFixture(t)
 	f.propose(&shard.Note{Name: FinishNote, Value: crdt.AppendSource(nil, log)})
@@ -93,7 +93,7 @@ func TestUnfinishedLogs(t *testing.T) {
 
 // Of a log that the shards take no more of nothing is worked in its region's place, though that can't be reached: what is refused
 // there would hold up the region's other sources.
-func TestAHeldLogHasNoHeir(t *testing.T) {
+func TestALogHeldForASealIsNotTakenOver(t *testing.T) {
 	f := newFixture(t, "b")
 	id := f.apply("")
 	f.propose(&shard.AddGeneration{ID: id, Name: "toy", File: jobFile("")})
@@ -112,7 +112,7 @@ func TestAHeldLogHasNoHeir(t *testing.T) {
 
 // The copy of a log that was made again may still be that of the old one. Until the region itself has taken a record of the new one
 // nothing tells them apart.
-func TestANewIncarnationHasNoHeirAtFirst(t *testing.T) {
+func TestANewIncarnationIsNotTakenOverBeforeItsFirstRecord(t *testing.T) {
 	f := newFixture(t, "b")
 	id := f.apply("")
 	f.propose(&shard.AddGeneration{ID: id, Name: "toy", File: jobFile("")})

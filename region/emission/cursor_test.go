@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
-func TestCursorText(t *testing.T) {
+func TestACursorParsesFromItsTextAndANewerVersionIsRefused(t *testing.T) {
 	for _, c := range []cursor{{}, {Epoch: 1<<40 + 3, Member: 3, N: 5, Index: 1 << 50}, {N: 1, Bounded: true, End: -20, Key: hashKey([]byte("k"))},
 		{N: 2, Behind: true}} {
 		got, err := parseCursor(c.String())
@@ -43,7 +43,7 @@ func FuzzParseCursor(f *testing.F) {
 }
 
 // What a leader does with what it finds in the sink, by the state of its outbox.
-func TestStand(t *testing.T) {
+func TestALeaderResumesOrStopsByTheSinksCursorAndItsOutbox(t *testing.T) {
 	m := newMachine(t)
 	st := m.State()
 	epoch, mine := uint64(st.Epoch()), st.Ownership().Incarnation

@@ -21,7 +21,7 @@ func (d *deposed) Linearizable(context.Context) error {
 }
 
 // Writing a cursor alone may take the right to write once more, from the next leader too: who is none any more sends nothing then.
-func TestALeaderThatIsDeposedAsItBegins(t *testing.T) {
+func TestALeaderDeposedAsItBeginsSendsNothing(t *testing.T) {
 	m, s := newMachine(t), &sink{}
 	m.advance("a", "x", 5, 15)
 	m.advance("b", "y", 6, 25)

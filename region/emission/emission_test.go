@@ -172,7 +172,7 @@ func (m *machine) rows() map[string]string {
 }
 
 // A region that was taken over from finds rows of the newer epoch in the sink, and writes nothing.
-func TestANewerEpochInTheSink(t *testing.T) {
+func TestARegionThatFindsANewerEpochInTheSinkWritesNothing(t *testing.T) {
 	m := newMachine(t)
 	theirs := cursor{Epoch: uint64(m.State().Epoch()) + 1<<16, Member: 2, N: 7, Index: 70}
 	s, registry := &sink{cursors: []string{theirs.String()}}, prometheus.NewRegistry()
@@ -195,7 +195,7 @@ func TestANewerEpochInTheSink(t *testing.T) {
 
 // The only region there is goes on above an epoch that nobody owns any more; one that may have another beside it does not, nor one whose
 // state is an old copy.
-func TestAnEpochThatNobodyOwns(t *testing.T) {
+func TestOnlyALoneRegionGoesOnAboveAnEpochThatNobodyOwns(t *testing.T) {
 	for name, c := range map[string]struct {
 		member  election.MemberID
 		refused error
@@ -349,7 +349,7 @@ func TestAnOwnerThatBeginsAnewSendsNothingAgain(t *testing.T) {
 }
 
 // A region that no quorum knows to be the owner sends nothing: the next owner might not know of it either.
-func TestAnOwnerThatNoQuorumKnowsOf(t *testing.T) {
+func TestAnOwnerThatNoQuorumKnowsOfSendsNothing(t *testing.T) {
 	m, s, registry := newMachine(t), &sink{}, prometheus.NewRegistry()
 	m.claim(m.State().Epoch().Next(1))
 	ctx, cancel := context.WithCancel(t.Context())

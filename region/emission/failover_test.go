@@ -12,7 +12,7 @@ import (
 )
 
 // A sink fails over to a copy that lacks its last batch. The rows go on, and the log tells of the loss, once.
-func TestASinkThatLosesABatch(t *testing.T) {
+func TestABatchThatASinkLosesIsLoggedOnceAndRowsGoOn(t *testing.T) {
 	m, s := newMachine(t), &sink{}
 	var log bytes.Buffer
 	ctx, cancel := context.WithCancel(t.Context())

@@ -296,7 +296,7 @@ func TestPlannedFlipsRepeatNothing(t *testing.T) {
 
 // A region that takes the shard over while the owner is cut off, and sends on, can't know what that has sent: versions may repeat. The
 // last of each row, by epoch first, is what the shard holds anyway, and what having hides is taken back.
-func TestTakeoversOfAnOwnerThatSendsOn(t *testing.T) {
+func TestLatestRowsAreRightThoughADeposedOwnerKeepsSending(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -353,7 +353,7 @@ func TestATakeoverTakesBackWhatHavingHides(t *testing.T) {
 
 // A sink that is down in the middle of a batch keeps neither the shard from being handed over, nor the other sink from getting each
 // version once from the next owner.
-func TestAFlipWithASinkThatIsDown(t *testing.T) {
+func TestASinkThatIsDownHoldsUpNeitherAFlipNorOtherSinks(t *testing.T) {
 	p := newPair(t, 0)
 	a, b := p.world.Region("a"), p.world.Region("b")
 	p.tables["a"].set(errors.New("no route"))

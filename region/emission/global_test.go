@@ -45,7 +45,7 @@ func TestAGlobalWindowSendsWhatHasChanged(t *testing.T) {
 	check(t, s, globalRows("x 2", "-x 3", "y 2", "x 5")...)
 }
 
-func TestAGlobalWindowCounts(t *testing.T) {
+func TestAGlobalWindowWithACountTriggerFiresEveryNRecords(t *testing.T) {
 	m, s := newMachineOf(t, withWindow("{global: true, count: 3}", "n != 7")), &sink{}
 	m.advance("a", "y", 5, 5)
 	defer start(m, s)()
@@ -106,7 +106,7 @@ func TestATriggerChangesInPlace(t *testing.T) {
 	check(t, s, globalRows("x 2", "x 3", "x 4")...)
 }
 
-func TestAGlobalWindowChangesHands(t *testing.T) {
+func TestAGlobalWindowsRowsStayRightThroughFlipsAndTakeovers(t *testing.T) {
 	for name, change := range map[string]func(*pair){"flips": (*pair).flip, "takeovers": (*pair).takeOver} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -163,7 +163,7 @@ func TestASinkThatHangsStopsNoOther(t *testing.T) {
 }
 
 // A sink that is added to a running job gets all windows, and the others get nothing again. One that is removed holds no window.
-func TestSinksComeAndGo(t *testing.T) {
+func TestAnAddedSinkGetsAllWindowsAndARemovedOneHoldsNone(t *testing.T) {
 	topic, rows := &sink{}, &sink{}
 	file := file + "retention: 10ms\n"
 	r := run(t, byOutlet{job.KafkaKind: topic, table: rows}, nil, file)
@@ -201,7 +201,7 @@ func TestSinksComeAndGo(t *testing.T) {
 }
 
 // A sink that refuses to be opened is counted under the reason for that.
-func TestWhyASinkRefuses(t *testing.T) {
+func TestASinkThatFailsToOpenIsCountedUnderItsReason(t *testing.T) {
 	for reason, err := range map[string]error{"sink": fmt.Errorf("%w: no column n", emit.ErrShape), "newer_epoch": &emit.EpochError{Epoch: 9<<16 | 2}} {
 		refusing := openerFunc(func(context.Context, emit.Spec) (emit.Outlet, error) { return nil, err })
 		r := run(t, byOutlet{table: refusing}, nil, withSinks(file, tableSink))

@@ -25,7 +25,7 @@ func TestCumulativeWindowsGoOutOneByOne(t *testing.T) {
 }
 
 // A plan is cut to about batchSlots rows, and always gets somewhere.
-func TestPlansAreCut(t *testing.T) {
+func TestPlansAreCutToABatchOfRowsAndAlwaysAdvance(t *testing.T) {
 	tumbling, session := keyspace.Window{Kind: keyspace.Tumbling, Size: 10}, keyspace.Window{Kind: keyspace.Session, Size: 10}
 	cumulative := keyspace.Window{Kind: keyspace.Cumulative, Size: 100, Every: 10}
 	for name, c := range map[string]struct {
@@ -57,7 +57,7 @@ func TestPlansAreCut(t *testing.T) {
 }
 
 // Without counting, a plan ends with the first window that has slots.
-func TestAPlanOfOneWindow(t *testing.T) {
+func TestAPlanWithoutCountingEndsAtTheFirstWindowWithSlots(t *testing.T) {
 	for _, c := range []struct {
 		window           keyspace.Window
 		from, slot, want int64

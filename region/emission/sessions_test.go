@@ -23,7 +23,7 @@ func withWindow(window, having string) string {
 	return strings.NewReplacer("{tumbling: 10ms}", window, "n != 3", having).Replace(file) + "allowed_lateness: 100ms\n"
 }
 
-func TestABridgeRetractsBothSessions(t *testing.T) {
+func TestARecordThatMergesTwoSessionsRetractsBoth(t *testing.T) {
 	t.Parallel()
 	m, s := newMachineOf(t, withWindow("{session: 10ms}", "true")), &sink{}
 	defer start(m, s)()
@@ -216,7 +216,7 @@ func (p *pair) checkOnce() {
 }
 
 // Through planned flips and writers that die, every session that was sent and is gone is retracted by its own bounds, once.
-func TestSessionsThroughFlips(t *testing.T) {
+func TestAReplacedSessionIsRetractedOnceThroughFlips(t *testing.T) {
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -235,7 +235,7 @@ func TestSessionsThroughFlips(t *testing.T) {
 }
 
 // After a takeover nobody knows the bounds of what the old owner has sent, and goes on sending. What overlaps them ranks above.
-func TestSessionsThroughTakeovers(t *testing.T) {
+func TestSessionsSentAfterATakeoverOutrankThoseTheyOverlap(t *testing.T) {
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

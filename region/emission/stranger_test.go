@@ -14,7 +14,7 @@ import (
 )
 
 // A leader from which someone takes the right to write, though it leads on, says so: also when it has got on in between.
-func TestAStrangerWritesByTheNameOfTheOutlet(t *testing.T) {
+func TestALeaderFencedByAnUnknownWriterReportsIt(t *testing.T) {
 	m, registry, taken := newMachine(t), prometheus.NewRegistry(), 0
 	s := &sink{tells: true, die: func(before bool) bool {
 		if !before || taken == strangerAfter {

@@ -100,7 +100,7 @@ func TestADiskKeepsRoomAndComesBack(t *testing.T) {
 	})
 }
 
-func TestStatFS(t *testing.T) {
+func TestStatFSReportsPlausibleSpace(t *testing.T) {
 	s, err := StatFS(t.TempDir())
 	if err != nil || s.Total == 0 || s.Free > s.Total {
 		t.Errorf("%+v, %v", s, err)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestJudge(t *testing.T) {
+func TestAClockIsDistrustedForAWhileAfterAStepButNotForDrift(t *testing.T) {
 	const bound = 10 * time.Millisecond
 	type reading struct {
 		now, wall, spread time.Duration
@@ -32,7 +32,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestSystemClock(t *testing.T) {
+func TestTheSystemClockIsMonotonicAndTrusted(t *testing.T) {
 	c := NewClock(time.Hour)
 	last := c.Now()
 	for range 1000 {

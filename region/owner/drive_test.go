@@ -112,9 +112,9 @@ func (w *threeRegions) flip(from, to crdt.RegionID) {
 	w.serves(to)
 }
 
-// TestAFlipUnderWrites: a write that is in progress when the shard is handed over is confirmed by the step that gives it up, and
+// A write that is in progress when the shard is handed over is confirmed by the step that gives it up, and
 // its client is told so. One that comes then waits until the new owner is known, and is told who that is.
-func TestAFlipUnderWrites(t *testing.T) {
+func TestAFlipConfirmsWritesUnderWayAndRedirectsLaterOnes(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
 	w.hold("c") // so that b confirms the write: nothing is handed over to who has not answered
@@ -146,8 +146,8 @@ func TestAFlipUnderWrites(t *testing.T) {
 	}
 }
 
-// TestReadsOfOneOwnership: what was read while the shard changed hands is not told, even if the region owns it again.
-func TestReadsOfOneOwnership(t *testing.T) {
+// What was read while the shard changed hands is not told, even if the region owns it again.
+func TestAReadThatSpansAChangeOfOwnerIsNotAnswered(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
 	if _, err := w.shards["b"].Read(); err == nil {
@@ -214,9 +214,9 @@ func TestAWriteWaitsForANewLeader(t *testing.T) {
 	})
 }
 
-// TestAStrangerIsAnswered: an owner whose number this region has not heard of yet is told what is lacking here. Otherwise the region
+// An owner whose number this region has not heard of yet is told what is lacking here. Otherwise the region
 // would never learn of it.
-func TestAStrangerIsAnswered(t *testing.T) {
+func TestAnOwnerWithAnUnknownMemberNumberIsAnswered(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
 	e := election.EpochOf(9, 77)
@@ -230,9 +230,9 @@ func TestAStrangerIsAnswered(t *testing.T) {
 	})
 }
 
-// TestPausedPastItsLease: a process that wakes after its lease answers nothing, reads nor writes, though no other region has
+// A process that wakes after its lease answers nothing, reads nor writes, though no other region has
 // taken the shard over.
-func TestPausedPastItsLease(t *testing.T) {
+func TestAnOwnerPausedPastItsLeaseAnswersNothing(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
 	w.setCut("a", true)
@@ -256,9 +256,9 @@ func TestPausedPastItsLease(t *testing.T) {
 	}
 }
 
-// TestLeadershipLostInBetween: a write whose command was applied though its leader never heard so has an unknown outcome, and
+// A write whose command was applied though its leader never heard so has an unknown outcome, and
 // a retry finds what became of it.
-func TestLeadershipLostInBetween(t *testing.T) {
+func TestARetryFindsTheOutcomeOfAWriteWhoseLeaderWasDeposed(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
 	for n := uint64(1); ; n++ { // the loss may hit a tick's command
@@ -280,8 +280,8 @@ func TestLeadershipLostInBetween(t *testing.T) {
 	}
 }
 
-// TestAClockThatJumps: the node hands its leadership on, says so, and answers nothing until its clock is trusted again.
-func TestAClockThatJumps(t *testing.T) {
+// The node hands its leadership on, says so, and answers nothing until its clock is trusted again.
+func TestANodeWhoseClockJumpsHandsOnLeadershipAndAnswersNothing(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
 	w.clocks["a"].setTrusted(false)
@@ -295,9 +295,9 @@ func TestAClockThatJumps(t *testing.T) {
 	w.serves("a")
 }
 
-// TestWhatWasCutOffWaitsNoMore: an owner that is cut off takes writes until as much waits to be confirmed as may. Another region
+// An owner that is cut off takes writes until as much waits to be confirmed as may. Another region
 // takes over, and what waited goes to the ledger. When the first one owns the shard again, it takes writes again.
-func TestWhatWasCutOffWaitsNoMore(t *testing.T) {
+func TestWritesMovedToTheLedgerNoLongerCountAgainstTheBound(t *testing.T) {
 	set := election.Default()
 	set.Lease, set.Longest = time.Minute, time.Minute // the owner serves throughout, by its own clock
 	w := startThree(t, set, time.Hour)
@@ -377,9 +377,9 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 	}
 }
 
-// TestStorm: messages between regions are lost, repeated and late, while the shard goes from one to the next. Each write expects what
+// Messages between regions are lost, repeated and late, while the shard goes from one to the next. Each write expects what
 // the one before has left, and is tried again until it is answered: none that was acknowledged is missing, and none counts twice.
-func TestStorm(t *testing.T) {
+func TestNoWriteIsLostOrDoubledUnderMessageFaultsAndOwnerChanges(t *testing.T) {
 	set := election.Default()
 	set.Resend, set.Flip = 20*time.Millisecond, 500*time.Millisecond
 	w := startThree(t, set, time.Hour)

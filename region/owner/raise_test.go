@@ -43,7 +43,7 @@ func TestOnlyTheLastRegionRaisesItsEpoch(t *testing.T) {
 
 // A region that is the only voter begins another epoch when a node leads for the first time since it was started: the disks may be an old copy,
 // and others may hold what the region wrote since. Later the node continues under the same epoch.
-func TestALoneOwnerBeginsAnew(t *testing.T) {
+func TestALoneOwnerBeginsANewEpochAfterARestart(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
 	a := w.shards["a"]

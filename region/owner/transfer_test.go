@@ -282,8 +282,8 @@ func TestAStateIsTakenOver(t *testing.T) {
 	})
 }
 
-// TestAnOwnerSweeps: what has expired is removed in all regions, and what is left of sessions when their life is over.
-func TestAnOwnerSweeps(t *testing.T) {
+// What has expired is removed in all regions, and what is left of sessions when their life is over.
+func TestAnOwnerRemovesExpiredValuesAndSessionsInAllRegions(t *testing.T) {
 	w := startThree(t, election.Default(), 100*time.Millisecond)
 	w.write(ownedtable.Op{Kind: ownedtable.Put, Time: time.Now().UnixMilli(), Table: ownedtable.TableID{0xff}, Key: []byte("k"), TTL: 50, ID: ownedtable.ID{Session: session(1), Sequence: 1}})
 	for _, name := range w.names {
@@ -302,8 +302,8 @@ func TestAnOwnerSweeps(t *testing.T) {
 	}
 }
 
-// TestNoStateOfAnotherHistory: an entry id that is not in the log is not handed out.
-func TestNoStateOfAnotherHistory(t *testing.T) {
+// An entry id that is not in the log is not handed out.
+func TestNoStateIsServedForAnEntryIDThatIsNotInTheLog(t *testing.T) {
 	w := startThree(t, election.Default(), time.Hour)
 	err := w.shards["a"].State(t.Context(), election.EntryID{Epoch: election.EpochOf(9, 2), Position: 1},
 		func(ownedtable.Digest, []byte) error { return nil })

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// TestWall: a clock that is far ahead of all others is not followed, also where it jumps between two words of others; one that
+// A clock that is far ahead of all others is not followed, also where it jumps between two words of others; one that
 // others are behind of alone is no reason to wait for long.
-func TestWall(t *testing.T) {
+func TestAWallClockFarAheadOfAllOthersIsNotFollowed(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	truth := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	for name, x := range map[string]struct {

@@ -15,7 +15,7 @@ import (
 )
 
 // A region that another one takes over from tells it what it has sent, however much has changed since.
-func TestAnAccountOfWhatWasSent(t *testing.T) {
+func TestAFormerOwnerTellsItsSuccessorWhatItHasSent(t *testing.T) {
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j := begin(t, w, "emit: {sinks: [{kafka: {topic: out}}]}")

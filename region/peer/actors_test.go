@@ -12,7 +12,7 @@ import (
 
 // A region whose disks may be old gives no numbers before every region that answers has told what it holds of them, however long that takes;
 // one that says nothing is not waited for.
-func TestNoNumbersBeforeThoseWhoAnswerHaveTold(t *testing.T) {
+func TestARegionNumbersNoWritesBeforeReachablePeersHaveReported(t *testing.T) {
 	t.Parallel()
 	const silence = 300 * time.Millisecond
 	w := peertest.New(t, peertest.Options{Vouched: true}, "a", "b")
@@ -41,7 +41,7 @@ func TestNoNumbersBeforeThoseWhoAnswerHaveTold(t *testing.T) {
 }
 
 // A region that nobody hears is not waited for longer than silence is told by.
-func TestNumbersWhileCutOff(t *testing.T) {
+func TestACutOffRegionNumbersWritesAfterTheSilenceTimeout(t *testing.T) {
 	w := peertest.New(t, peertest.Options{Vouched: true}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	ra := w.Region("a")

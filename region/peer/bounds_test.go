@@ -73,7 +73,7 @@ func TestWhatWaitsForPullersIsBounded(t *testing.T) {
 }
 
 // Regions that hold hardly anything back for each other converge anyway.
-func TestConvergenceWithShortQueues(t *testing.T) {
+func TestRegionsConvergeWithShortQueues(t *testing.T) {
 	queue := limit.New("peer_queue_bytes", "bytes", 1500, 10*time.Millisecond)
 	w := peertest.New(t, peertest.Options{Queue: queue}, "a", "b", "c")
 	w.Between("a", "b", (*peertest.Proxy).Cut)

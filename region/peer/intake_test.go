@@ -10,7 +10,7 @@ import (
 )
 
 // Messages that come while the first one is looked at must not hold up the stream.
-func TestFirstMessageAmongOthers(t *testing.T) {
+func TestMessagesBehindTheFirstDoNotHoldUpTheStream(t *testing.T) {
 	done := make(chan struct{})
 	in := newRequestQueue(nil)
 	in.list = []*peerv1.PullRequest{{Cursor: 7}}

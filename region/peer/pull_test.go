@@ -51,7 +51,7 @@ func TestTwoRegionsConverge(t *testing.T) {
 }
 
 // Two regions that cannot see each other converge through a third.
-func TestThroughAThirdRegion(t *testing.T) {
+func TestTwoRegionsConvergeThroughAThird(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b", "c")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j := begin(t, w)
@@ -87,7 +87,7 @@ func TestAnExpiryStaysInItsRegion(t *testing.T) {
 }
 
 // A cut that breaks connections, and one that swallows everything without a word, end without anything lost.
-func TestCutAndHeal(t *testing.T) {
+func TestNothingIsLostOverABrokenOrSilentLink(t *testing.T) {
 	for name, cut := range map[string]func(*peertest.Proxy){"broken": (*peertest.Proxy).Cut, "silent": (*peertest.Proxy).Silence} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -112,7 +112,7 @@ func TestCutAndHeal(t *testing.T) {
 }
 
 // What the log no longer holds comes as state: also a source that nothing is added to any more.
-func TestTruncatedLog(t *testing.T) {
+func TestWhatATruncatedLogLacksComesAsState(t *testing.T) {
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j := begin(t, w)
@@ -138,7 +138,7 @@ func TestTruncatedLog(t *testing.T) {
 }
 
 // A generation that a region learns of later does not hold up others, and misses nothing.
-func TestUnknownGeneration(t *testing.T) {
+func TestAGenerationLearnedLateMissesNothingAndHoldsUpNoOther(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j := begin(t, w)
 	late := peertest.NewJob(t, 2, peertest.File())
@@ -155,7 +155,7 @@ func TestUnknownGeneration(t *testing.T) {
 }
 
 // A source whose history differs is stopped, loudly, and the others continue.
-func TestMismatch(t *testing.T) {
+func TestASourceWhoseHistoryDiffersIsStoppedAndOthersGoOn(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b", "c")
 	j := begin(t, w)
 	a, c := peertest.Source("a", 0), peertest.Source("c", 0)
@@ -204,7 +204,7 @@ func TestUnconfirmedStateIsNotTaken(t *testing.T) {
 }
 
 // The registry travels from its owner through any region to all others.
-func TestRegistryThroughAThirdRegion(t *testing.T) {
+func TestTheRegistryTravelsThroughAThirdRegion(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b", "c")
 	w.Between("a", "c", (*peertest.Proxy).Cut)
 	j := peertest.NewJob(t, 1, peertest.File())
@@ -226,7 +226,7 @@ func TestRegistryThroughAThirdRegion(t *testing.T) {
 }
 
 // A job that needs a later format than the one in force waits for that, and records do not wait with it.
-func TestARegistryThatNeedsALaterFormat(t *testing.T) {
+func TestAJobWaitsForItsFormatWithoutHoldingUpRecords(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	ra, rb := w.Region("a"), w.Region("b")
 	j := begin(t, w)
@@ -303,7 +303,7 @@ func TestTheLeaderIsFollowed(t *testing.T) {
 }
 
 // However ways are cut and logs truncated, all regions end alike, and with every record once.
-func TestRandomCuts(t *testing.T) {
+func TestRegionsConvergeWithEveryRecordOnceAfterRandomCuts(t *testing.T) {
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 },
 		Timing: peer.Timing{Again: 100 * time.Millisecond, Patience: 200 * time.Millisecond}}, "a", "b", "c")
@@ -351,7 +351,7 @@ func TestRandomCuts(t *testing.T) {
 }
 
 // Sources and the records that follow them come in one batch: all of them fit.
-func TestSourcesAndTheirFirstRecords(t *testing.T) {
+func TestSourcesAndTheirFirstRecordsApplyFromOneBatch(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j := peertest.NewJob(t, 1, peertest.File())
@@ -371,7 +371,7 @@ func TestSourcesAndTheirFirstRecords(t *testing.T) {
 }
 
 // State is taken also while the peer continues: what it tells then moves faster than what it has told of its log.
-func TestStateUnderTraffic(t *testing.T) {
+func TestStateIsTakenWhileThePeerKeepsWriting(t *testing.T) {
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j := peertest.NewJob(t, 1, peertest.File())

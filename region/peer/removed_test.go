@@ -60,9 +60,9 @@ func TestARemovedRegionHearsOfIt(t *testing.T) {
 	}
 }
 
-// TestWhatARemovedRegionHad: a region is cut off, goes on writing to tables, and is removed. When it is reached again what it took counts in
+// A region is cut off, goes on writing to tables, and is removed. When it is reached again what it took counts in
 // all others, once, also what a client has tried again elsewhere in between.
-func TestWhatARemovedRegionHad(t *testing.T) {
+func TestWritesOfARemovedRegionCountOnceWhenItIsReachedAgain(t *testing.T) {
 	w := peertest.New(t, peertest.Options{Timing: peer.Timing{Apart: 50 * time.Millisecond}}, "a", "b", "c")
 	beginTables(t, w)
 	ra, rc := w.Region("a"), w.Region("c")
@@ -110,8 +110,8 @@ func (l late) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// TestTheNextLeaderOfWhatARemovedRegionHad: what an earlier leader has taken did not come too late when its session has ended since.
-func TestTheNextLeaderOfWhatARemovedRegionHad(t *testing.T) {
+// What an earlier leader has taken did not come too late when its session has ended since.
+func TestANewLeaderDoesNotCallARemovedRegionsTakenWritesTooLate(t *testing.T) {
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	beginTables(t, w)
@@ -161,8 +161,8 @@ func TestTheNextLeaderOfWhatARemovedRegionHad(t *testing.T) {
 	}
 }
 
-// TestLevelWhileAllGoOn: whether a region holds all that another one has is found out while a third one writes without a pause.
-func TestLevelWhileAllGoOn(t *testing.T) {
+// Whether a region holds all that another one has is found out while a third one writes without a pause.
+func TestARegionIsFoundCaughtUpWhileAThirdKeepsWriting(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b", "c")
 	beginTables(t, w)
 	ra, rb, one := w.Region("a"), w.Region("b"), newSession(1)

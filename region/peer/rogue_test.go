@@ -53,7 +53,7 @@ func (r *rogue) State(_ *peerv1.StateRequest, stream grpc.ServerStreamingServer[
 }
 
 // Whatever a peer says, it is not taken unless it is sound, and it is asked again.
-func TestRoguePeers(t *testing.T) {
+func TestUnsoundPeerMessagesAreNotTakenAndAreAskedForAgain(t *testing.T) {
 	b, j := lonelyReceiver(t)
 	a := peertest.Source("a", 0)
 	other := j.Step(a, "x", 0, 3, "k")

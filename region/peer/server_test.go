@@ -174,7 +174,7 @@ func TestCreditBoundsWhatIsSent(t *testing.T) {
 }
 
 // What the puller has told that it has is not sent to it, and what came from elsewhere is held back for a while.
-func TestFilterAndHold(t *testing.T) {
+func TestAPullerIsNotSentWhatItHasAndRelayedEntriesAreDelayed(t *testing.T) {
 	r, j := lonely(t, peer.Timing{Forward: 700 * time.Millisecond})
 	a, b := peertest.Source("a", 0), peertest.Source("b", 0)
 	r.Must(j.Step(b, "x", 0, 3, "k"), j.Step(a, "x", 0, 3, "k"), j.Step(a, "x", 3, 5, "k"))
@@ -198,7 +198,7 @@ func TestFilterAndHold(t *testing.T) {
 }
 
 // A state is not told to one whose points lie beyond it, or on no history known here.
-func TestStateConfirmsPoints(t *testing.T) {
+func TestNoStateGoesToAPullerThatIsAheadOrOnAnotherHistory(t *testing.T) {
 	r, j := lonely(t, peer.Timing{})
 	a := peertest.Source("a", 0)
 	r.Must(j.Step(a, "x", 0, 3, "k"), j.Step(a, "x", 3, 7, "k"))

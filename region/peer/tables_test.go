@@ -158,7 +158,7 @@ func TestTablesConverge(t *testing.T) {
 }
 
 // What the log no longer holds of tables comes as state, beside what the region has taken itself meanwhile.
-func TestTablesOfATruncatedLog(t *testing.T) {
+func TestTableWritesThatATruncatedLogLacksComeAsState(t *testing.T) {
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	beginTables(t, w)
 	awaitTables(t, w)
@@ -196,7 +196,7 @@ func TestTablesOfATruncatedLog(t *testing.T) {
 }
 
 // An operation whose stamp lies too far ahead waits until it does not any more, and so does what comes behind it.
-func TestTablesFarAhead(t *testing.T) {
+func TestATableOperationStampedFarAheadWaitsWithThoseBehindIt(t *testing.T) {
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	beginTables(t, w)

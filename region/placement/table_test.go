@@ -43,7 +43,7 @@ func TestLeadersAreSpread(t *testing.T) {
 	}
 }
 
-func TestWeights(t *testing.T) {
+func TestNodesHoldShardsInProportionToTheirWeights(t *testing.T) {
 	table, err := Found([]Node{node("a", "", 3), node("b", "", 1)}, 16, 1)
 	if err != nil || len(table.Of("a")) != 12 || len(table.Of("b")) != 4 {
 		t.Fatal(table, err)
@@ -74,7 +74,7 @@ func TestAJoiningNodeMovesNoMoreThanItsShare(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestUnsafeOrMeaninglessNodeChangesAreRefused(t *testing.T) {
 	table := three(t, 4)
 	o := Observed{Up: map[string]bool{"a": true, "b": true, "c": true}}
 	for _, voters := range table.Shards {

@@ -138,7 +138,7 @@ func TestIdleNodesProbeLess(t *testing.T) {
 }
 
 // The other one comes in where the first does not win, and none asks again at once.
-func TestTurns(t *testing.T) {
+func TestSurvivorsCampaignInTurnAndNoneRetriesAtOnce(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.run(time.Second)
 	w.silent["a"] = true
@@ -168,7 +168,7 @@ func TestLogAheadCampaignsFirst(t *testing.T) {
 	}
 }
 
-func TestOtherSurvivorStillHearsTheLeader(t *testing.T) {
+func TestNobodyCampaignsWhileAnotherFollowerHearsTheLeader(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.run(time.Second)
 	w.cut[[2]string{"a", "b"}] = true
@@ -176,7 +176,7 @@ func TestOtherSurvivorStillHearsTheLeader(t *testing.T) {
 	w.nobody("c hears the leader")
 }
 
-func TestLeaderThatHearsNobody(t *testing.T) {
+func TestALeaderThatHearsNobodyIsChallenged(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.run(time.Second)
 	w.cut[[2]string{"b", "a"}], w.cut[[2]string{"c", "a"}] = true, true
@@ -187,7 +187,7 @@ func TestLeaderThatHearsNobody(t *testing.T) {
 }
 
 // A candidate died before anybody heard of its election. The others don't wait to be brought to its term.
-func TestADeadCandidatesTerm(t *testing.T) {
+func TestSurvivorsCampaignWithoutWaitingForADeadCandidatesTerm(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.run(time.Second)
 	w.set("a", func(s *Candidacy) { s.Leads, s.Follows, s.Leader = false, true, "" })
@@ -202,7 +202,7 @@ func TestADeadCandidatesTerm(t *testing.T) {
 }
 
 // A candidate waits for votes, and the others leave it alone. When its disk hangs they don't: it can't store its own vote.
-func TestACandidateWhoseDiskHangs(t *testing.T) {
+func TestACandidateWhoseDiskHangsIsNotWaitedFor(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.run(time.Second)
 	w.silent["a"] = true
@@ -224,7 +224,7 @@ func TestACandidateWhoseDiskHangs(t *testing.T) {
 	}
 }
 
-func TestNeverHeardIsUnknown(t *testing.T) {
+func TestALeaderNeverHeardFromIsNotTakenForDead(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.silent["a"] = true
 	w.run(5 * time.Second)
@@ -255,7 +255,7 @@ func TestLateNodeGivesAFreshGrace(t *testing.T) {
 	}
 }
 
-func TestStalledDisk(t *testing.T) {
+func TestALeaderWhoseDiskHangsIsChallengedOnlyByAHealthyMajority(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.run(time.Second)
 	w.stalled["a"], w.stalled["b"] = true, true
@@ -268,7 +268,7 @@ func TestStalledDisk(t *testing.T) {
 	}
 }
 
-func TestLeaderThatStartedAgain(t *testing.T) {
+func TestALeaderThatForgotThatItLedStartsAnElection(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.run(time.Second)
 	w.set("a", func(s *Candidacy) { s.Leads, s.Follows, s.Leader = false, true, "" })
@@ -281,7 +281,7 @@ func TestLeaderThatStartedAgain(t *testing.T) {
 }
 
 // A follower may hear of its new leader before it hears a probe in which that one knows that it leads.
-func TestNewLeadersOldProbe(t *testing.T) {
+func TestANewLeadersOutdatedProbeStartsNoElection(t *testing.T) {
 	w := newWorld(t, "", 0)
 	w.set("a", func(s *Candidacy) { s.Leads, s.Follows = false, false })
 	w.run(100 * time.Millisecond)

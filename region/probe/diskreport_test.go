@@ -13,7 +13,7 @@ func sampleRoom() DiskReport {
 	return DiskReport{Identity: Identity("rides", "us-east"), Boot: 1 << 60, Sequence: 300, Node: "us-east-1", Free: 1 << 40, Floor: 1 << 30, Short: true}
 }
 
-func TestRoomRoundTrip(t *testing.T) {
+func TestADiskReportDecodesToItselfAndADamagedOneIsRefused(t *testing.T) {
 	want := sampleRoom()
 	raw := want.Append(nil)
 	if got, err := DecodeDiskReport(raw); err != nil || got != want {
@@ -37,7 +37,7 @@ func TestRoomRoundTrip(t *testing.T) {
 }
 
 // A build that does not know DiskReports must take none for a probe, and the other way round.
-func TestRoomsAreNoPackets(t *testing.T) {
+func TestDiskReportsAndProbesAreNotTakenForEachOther(t *testing.T) {
 	r, p := sampleRoom(), sample()
 	if _, err := Decode(r.Append(nil)); !errors.Is(err, ErrPacket) {
 		t.Errorf("a Room as a Packet: %v", err)
@@ -47,7 +47,7 @@ func TestRoomsAreNoPackets(t *testing.T) {
 	}
 }
 
-func TestRoomsAreWhatWasToldLast(t *testing.T) {
+func TestOnlyTheLatestDiskReportCountsUntilItExpires(t *testing.T) {
 	var r diskReports
 	now := time.Now()
 	tell := func(boot, sequence uint64, short bool) int64 {

@@ -281,7 +281,7 @@ func TestElectionsEnd(t *testing.T) {
 
 // On a busy machine every node's ticks come late, again and again. A leader that died is missed anyway, long before Raft's own timers
 // run out, and one that lives is left alone.
-func TestElectionsOnABusyMachine(t *testing.T) {
+func TestLateTicksNeitherHideADeadLeaderNorDeposeALiveOne(t *testing.T) {
 	for _, busy := range []time.Duration{150, 300, 600} {
 		for seed := range uint64(40) {
 			v := newVoting(seed, 10*time.Millisecond, "a", "b", "c")

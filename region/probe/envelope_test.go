@@ -60,7 +60,7 @@ func TestOnlySignedDatagramsCount(t *testing.T) {
 }
 
 // On the way to TLS, nodes that sign and nodes that don't hear each other.
-func TestSignedAndUnsignedSideBySide(t *testing.T) {
+func TestNodesThatSignAndNodesThatDoNotHearEachOther(t *testing.T) {
 	f := newFleetWith(t, func(o *Options) { o.Sign = o.Node == "a" }, "a", "b")
 	f.knows("a", "b")
 	f.knows("b", "a")

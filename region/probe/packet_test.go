@@ -21,7 +21,7 @@ func sample() Packet {
 	}
 }
 
-func TestPacketRoundTrip(t *testing.T) {
+func TestAnEncodedPacketDecodesToItself(t *testing.T) {
 	want := sample()
 	got, err := Decode(want.Append(nil))
 	if err != nil {

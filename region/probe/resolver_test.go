@@ -10,7 +10,7 @@ import (
 )
 
 // A name server that falls silent keeps no probe waiting, and the last address stays good.
-func TestASilentNameServer(t *testing.T) {
+func TestASilentNameServerDelaysNoProbeAndTheLastAddressStays(t *testing.T) {
 	var asked atomic.Int32
 	first := netip.MustParseAddrPort("192.0.2.1:7000")
 	n := resolver{peers: map[string]*address{}, resolve: func(ctx context.Context, name string) (netip.AddrPort, error) {

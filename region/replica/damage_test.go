@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-func TestWhatIsDamage(t *testing.T) {
+func TestCorruptStateCountsAsDamageButNewerStateDoesNot(t *testing.T) {
 	for _, c := range []struct {
 		err    error
 		damage bool

@@ -91,7 +91,7 @@ func add(t *testing.T) *shard.AddGeneration {
 	return &shard.AddGeneration{ID: crdt.GenerationID{15: 1}, Name: j.Name, File: j.File, Meaning: j.Meaning()}
 }
 
-func TestProposeAndReopen(t *testing.T) {
+func TestARepeatedCommandIsADuplicateEvenAfterARestart(t *testing.T) {
 	dir := t.TempDir()
 	c := add(t)
 	t.Run("first life", func(t *testing.T) {
@@ -144,7 +144,7 @@ func TestProposeRefusesWhatIsMalformed(t *testing.T) {
 }
 
 // A leader's task runs while it leads, and Close waits for it.
-func TestLead(t *testing.T) {
+func TestALeadersTaskRunsWhileItLeadsAndCloseWaitsForIt(t *testing.T) {
 	r := alone(t, t.TempDir())
 	var ended atomic.Bool
 	began := make(chan struct{})
@@ -168,7 +168,7 @@ func TestLead(t *testing.T) {
 	}
 }
 
-func TestObserve(t *testing.T) {
+func TestAnObserverHearsOfChangesUntilItStops(t *testing.T) {
 	r := alone(t, t.TempDir())
 	c := add(t)
 	propose(t, r, c)

@@ -14,7 +14,7 @@ import (
 )
 
 // A command of which one try may have applied is never told as refused, whatever a later try says.
-func TestDoubt(t *testing.T) {
+func TestACommandThatMayHaveAppliedIsNeverReportedAsRefused(t *testing.T) {
 	busy := &limit.Exhausted{What: "busy", Wait: time.Second}
 	owner := status.Error(codes.FailedPrecondition, "another region owns it")
 	for name, x := range map[string]struct {

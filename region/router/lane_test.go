@@ -30,7 +30,7 @@ func (n *laneless) Propose(_ context.Context, in *regionv1.ProposeRequest) (*reg
 	return &regionv1.ProposeResponse{Result: &regionv1.Result{Index: uint64(in.GetShard())}}, nil
 }
 
-func TestACallStandsInForALane(t *testing.T) {
+func TestAProposalFallsBackToAUnaryCallIfItsStreamIsRefused(t *testing.T) {
 	for code, streams := range map[codes.Code]int32{codes.Unimplemented: 1, codes.InvalidArgument: 3} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {

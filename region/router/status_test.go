@@ -91,7 +91,7 @@ func TestResultCrossesAConnection(t *testing.T) {
 	}
 }
 
-func TestDecodeResultRefuses(t *testing.T) {
+func TestDecodeResultRefusesMalformedResults(t *testing.T) {
 	g := make([]byte, 16)
 	for name, m := range map[string]*regionv1.Result{
 		"nothing":    nil,

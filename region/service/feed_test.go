@@ -37,7 +37,7 @@ func testFeed(ws ...*watch) *feed {
 }
 
 // A change goes to the watchers of its key.
-func TestAFeedTellsThoseWhoWant(t *testing.T) {
+func TestAChangeGoesOnlyToTheWatchersOfItsKey(t *testing.T) {
 	x, y, all := watcher("x"), watcher("y", "z"), watcher()
 	f := testFeed(x, y, all)
 	f.tell(t.Context(), &changes{rows: []*job.Row{{Key: []byte("x")}, {Key: []byte("q")}, {Key: []byte("x"), End: 1}}})

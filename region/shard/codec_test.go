@@ -74,7 +74,7 @@ func examples(tb testing.TB) []Command {
 		verdictExamples()[0], verdictExamples()[1], &PinMarks{id, "b", []MarkNumber{{s, 0}, {t, 70_000}}})...)...)
 }
 
-func TestEveryCommandComesBack(t *testing.T) {
+func TestEveryEncodedCommandDecodesToItself(t *testing.T) {
 	list := examples(t)
 	for k := KindAddGeneration; k < kindEnd; k++ {
 		c := list[k-KindAddGeneration]
@@ -105,7 +105,7 @@ func TestEveryCommandComesBack(t *testing.T) {
 }
 
 // An Advance with an Expiry needs its format, and other regions get the Advance of the first format.
-func TestAnAdvanceWithAnExpiry(t *testing.T) {
+func TestAnExpiryNeedsItsFormatAndIsNotSentToOtherRegions(t *testing.T) {
 	plain := examples(t)[KindAdvance-KindAddGeneration].(*Advance)
 	c := *plain
 	for _, c.Expiry = range []*crdt.Expiry{{Horizon: crdt.MinTime}, {Horizon: 10, Records: []uint64{300}}} {
@@ -131,7 +131,7 @@ func TestAnAdvanceWithAnExpiry(t *testing.T) {
 	}
 }
 
-func TestDecodeRefuses(t *testing.T) {
+func TestDecodeRefusesMalformedCommands(t *testing.T) {
 	id := registry.GenerationOf(1, 1)
 	s := sourceOf("a", 0)
 	p := crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)}

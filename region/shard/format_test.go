@@ -49,8 +49,8 @@ func readHeadOf(b []byte) error {
 	return r.Done()
 }
 
-// TestRaise: a format comes into force by a command, once, stays in the store, and never goes back.
-func TestRaise(t *testing.T) {
+// A format comes into force by a command, once, stays in the store, and never goes back.
+func TestARaisedFormatIsStoredAndNeverGoesBack(t *testing.T) {
 	cfg := &Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}
 	st := newState()
 	step := func(index uint64, c Command) (Writes, Result) {
@@ -121,8 +121,8 @@ func TestRaiseBeyondThisBuildStops(t *testing.T) {
 	}
 }
 
-// TestPinsOfAFormat: what a job pins of the newest format is refused until that is in force.
-func TestPinsOfAFormat(t *testing.T) {
+// What a job pins of the newest format is refused until that is in force.
+func TestPinsOfANewerFormatAreRefusedUntilItIsInForce(t *testing.T) {
 	j, err := job.Parse("job.yaml", jobFile("{tumbling: 10ms}"))
 	if err != nil {
 		t.Fatal(err)

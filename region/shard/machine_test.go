@@ -90,9 +90,9 @@ func TestAnUnknownCommandStopsTheReplica(t *testing.T) {
 	}
 }
 
-// TestTheChain: two replicas that hold different cells differ in their chains at the next
+// Two replicas that hold different cells differ in their chains at the next
 // command that touches them, and equal ones never do.
-func TestTheChain(t *testing.T) {
+func TestHashChainsDifferOnlyBetweenReplicasWhoseCellsDiffer(t *testing.T) {
 	var chains []crdt.Hash
 	for _, key := range []string{"k", "k", "l"} {
 		m := openMachine(t, twoRegions(), vfs.NewMem())
@@ -129,7 +129,7 @@ func TestOpenRefusesAnotherShardsState(t *testing.T) {
 	}
 }
 
-func TestConfigCheck(t *testing.T) {
+func TestAnInconsistentConfigIsRefused(t *testing.T) {
 	for name, c := range map[string]Config{
 		"self is no member":    {Self: "c", Regions: []crdt.RegionID{"a", "b"}, Shards: 1},
 		"regions out of order": {Self: "a", Regions: []crdt.RegionID{"b", "a"}, Shards: 1},
@@ -143,7 +143,7 @@ func TestConfigCheck(t *testing.T) {
 	}
 }
 
-func TestCheckpointAndRestore(t *testing.T) {
+func TestARestoreBringsBackTheCheckpointedStateAndIndex(t *testing.T) {
 	fs := vfs.NewMem()
 	m := openMachine(t, twoRegions(), fs)
 	defer closeMachine(t, m)
@@ -190,7 +190,7 @@ func TestSnapshotStandsStill(t *testing.T) {
 	}
 }
 
-func TestObserve(t *testing.T) {
+func TestAnObserverHearsOfAddedCellsAndOfRestores(t *testing.T) {
 	var seen []string
 	m, err := Open(Options{Config: twoRegions(), Store: openStore(t, vfs.NewMem()), Fatal: func(err error) { t.Error(err) },
 		Observe: func(c Change) {
@@ -260,7 +260,7 @@ func TestMarksAreBounded(t *testing.T) {
 	}
 }
 
-func TestValidate(t *testing.T) {
+func TestValidateRefusesCommandsThatDoNotFitTheJobOrShard(t *testing.T) {
 	cfg := Config{Self: "a", Regions: []crdt.RegionID{"a", "b"}, Shards: 4, Owner: true}
 	key := ""
 	for i := 0; ; i++ {

@@ -126,10 +126,10 @@ type fuzzer struct {
 	raw  [][]byte // the log: command i has index i+1
 }
 
-// TestRandomCommandsAndCrashes drives a shard with random commands. It must hold what the twin holds; and after a crash at
+// This test drives a shard with random commands. It must hold what the twin holds; and after a crash at
 // any moment, with any part of what was not synced lost, opening the store and replaying the log from its own index must
 // come to the same bytes, those of a replica that never crashed.
-func TestRandomCommandsAndCrashes(t *testing.T) {
+func TestReplayAfterACrashGivesTheBytesOfAReplicaThatNeverCrashed(t *testing.T) {
 	file := jobFile("{tumbling: 10ms}", "retention: 50ms", withSink)
 	j, err := job.ParsePinned("model", file, nil)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-func TestNotes(t *testing.T) {
+func TestANoteChangesOnlyAtItsExpectedRevision(t *testing.T) {
 	cfg := &Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}
 	st := newState()
 	do := func(c *Note, want Code) {

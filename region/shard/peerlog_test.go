@@ -11,7 +11,7 @@ import (
 )
 
 // What memory knows of the commands that others want is what the store does, and it says where it does not reach back.
-func TestLatestOuts(t *testing.T) {
+func TestRecentPeerEntriesInMemoryMatchTheStore(t *testing.T) {
 	fs := vfs.NewMem()
 	m := openMachine(t, twoRegions(), fs)
 	startJob(t, m)
@@ -51,7 +51,7 @@ func TestLatestOuts(t *testing.T) {
 	check(3)
 }
 
-func TestLatestOutsAreBounded(t *testing.T) {
+func TestRecentPeerEntriesAreBounded(t *testing.T) {
 	var o peerLog
 	for i := range uint64(5 * recentPeerEntries) {
 		o.put(PeerEntry{Index: i + 1, Kind: PeerAdvance})

@@ -232,8 +232,8 @@ func TestALeavingWitnessHoldsNothing(t *testing.T) {
 	}
 }
 
-// TestALeavingThatIsTakenBack: the entry by which a region leaves is lost with its owner, and the region takes records again.
-func TestALeavingThatIsTakenBack(t *testing.T) {
+// The entry by which a region leaves is lost with its owner, and the region takes records again.
+func TestARegionWhoseLeavingIsUndoneTakesRecordsAgain(t *testing.T) {
 	cfg := twoRegions()
 	cfg.Self, cfg.Owner = "b", false
 	entry := func(epoch, position uint64, op registry.EntryOp, name string) registry.Entry {

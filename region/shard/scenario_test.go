@@ -22,9 +22,9 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write what the scenarios print into their files")
 
-// TestScenarios plays testdata/*.txt: lines of commands, a line of dashes, what they print. The language is that of
+// This test plays testdata/*.txt: lines of commands, a line of dashes, what they print. The language is that of
 // scenario.run; lines that begin with # are comments.
-func TestScenarios(t *testing.T) {
+func TestScenariosPrintTheirRecordedStates(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) < 8 {
 		t.Fatalf("scenarios: %d files, %v", len(files), err)

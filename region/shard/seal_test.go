@@ -58,7 +58,7 @@ func sourceIn(a *args, origin, text string) crdt.Source {
 }
 
 // A log that goes on as another incarnation holds back what is settled only while something of it is to come.
-func TestWhatIsSettledAfterASeal(t *testing.T) {
+func TestASealedLogHoldsBackSettlingOnlyWhileRecordsAreToCome(t *testing.T) {
 	old := sourceOf("a", 0)
 	next := old
 	next.Incarnation = 1

@@ -16,14 +16,14 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// TestOwnerSimulation has two regions take records, late ones too, and each other's, of a job whose rows the shard's owner alone
+// This test has two regions take records, late ones too, and each other's, of a job whose rows the shard's owner alone
 // sends, and that hides every row of an even number of records. The shard is handed over as planned, in the middle of batches, between
 // crashes and replays. Then the sinks of both together hold every version of a row once, and last what the shard holds.
 //
 // With takeovers a region also becomes the owner behind a cut, and the former one sends on; it may own the shard again above an epoch
 // that it never took an entry of. Then versions are repeated, and the last one is still what the shard holds.
 // In half of the runs the job has two more sinks, which are down from beginning to end.
-func TestOwnerSimulation(t *testing.T) {
+func TestSinksEndWithTheShardsRowsThroughSimulatedOwnerChanges(t *testing.T) {
 	for _, takeovers := range []bool{false, true} {
 		for seed := range uint64(40) {
 			t.Run(fmt.Sprintf("takeovers=%v/%d", takeovers, seed), func(t *testing.T) {

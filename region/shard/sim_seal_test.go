@@ -15,13 +15,13 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/seals"
 )
 
-var sealSeeds = flag.String("sim.seal.seeds", "0:150", "first and one past the last seed of TestSealSimulation")
+var sealSeeds = flag.String("sim.seal.seeds", "0:150", "first and one past the last seed of TestSurvivingRecordsCountOnceThroughSimulatedSeals")
 
-// TestSealSimulation plays the deployments of TestSimulation with logs that are made again, or cut and written again, while everything else
+// This test plays the deployments of TestRegionsMatchTheirLogsAndConvergeUnderSimulatedFaults with logs that are made again, or cut and written again, while everything else
 // continues. Their sources are sealed: proposed by any region, by two at once, with answers that are lost, with and without the region whose
 // log it is. In the end every record that is still there is absorbed once, or lies where the seal says that some are given up, what a region
 // had taken when it agreed is there, and all regions hold the same.
-func TestSealSimulation(t *testing.T) {
+func TestSurvivingRecordsCountOnceThroughSimulatedSeals(t *testing.T) {
 	lo, hi, _ := strings.Cut(*sealSeeds, ":")
 	from, err1 := strconv.Atoi(lo)
 	to, err2 := strconv.Atoi(hi)
@@ -396,7 +396,7 @@ func (s *simSeals) compare(sh, y *simShard, theirs *Snapshot, now bool) (moved b
 	return moved
 }
 
-// finish ends all faults, has an operator seal what is left, drains, and demands what TestSealSimulation says.
+// finish ends all faults, has an operator seal what is left, drains, and demands what TestSurvivingRecordsCountOnceThroughSimulatedSeals says.
 func (s *simSeals) finish() {
 	w := s.w
 	w.down = -1

@@ -19,15 +19,15 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
-// TestTableSimulation plays a shard of tables that all regions write, over real Machines: sessions that retry in
+// This test plays a shard of tables that all regions write, over real Machines: sessions that retry in
 // other regions, cuts, crashes, logs that are cut short so that state travels and is broken off on its way, regions that
 // come back from an old checkpoint or from nothing as new members, or are started from old disks and write on, more than they have forgotten or
 // less; before, while and after format 2 comes into force. At every step values must read as the operations that
 // their region holds say; once all is healed, all regions hold the same bytes, and every acknowledged operation once, but
 // for those that were lost with a region's disks.
 //
-//	go test ./region/shard -run TestTableSimulation -sim.seeds 0:1000
-func TestTableSimulation(t *testing.T) {
+//	go test ./region/shard -run TestTablesReadAsTheirOperationsUnderSimulatedFaults -sim.seeds 0:1000
+func TestTablesReadAsTheirOperationsUnderSimulatedFaults(t *testing.T) {
 	lo, hi, _ := strings.Cut(*simSeeds, ":")
 	from, err1 := strconv.Atoi(lo)
 	to, err2 := strconv.Atoi(hi)

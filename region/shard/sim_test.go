@@ -17,15 +17,15 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-var simSeeds = flag.String("sim.seeds", "0:30", "first and one past the last seed of TestSimulation")
+var simSeeds = flag.String("sim.seeds", "0:30", "first and one past the last seed of TestRegionsMatchTheirLogsAndConvergeUnderSimulatedFaults")
 
-// TestSimulation plays whole deployments in memory: regions of real Machines over crashable file systems, logs and their
+// This test plays whole deployments in memory: regions of real Machines over crashable file systems, logs and their
 // mirrors, workers, anti-entropy and state joins, with crashes, zombies, takeovers, cuts, lost regions, truncated Raft
 // logs and rewritten source logs, step by step from a seed. It is the core model in Go: whatever happens, what a shard
 // holds must be what the logs' prefixes at its points say, and once faults end all regions hold the same.
 //
-//	go test ./region/shard -run TestSimulation -sim.seeds 0:1000
-func TestSimulation(t *testing.T) {
+//	go test ./region/shard -run TestRegionsMatchTheirLogsAndConvergeUnderSimulatedFaults -sim.seeds 0:1000
+func TestRegionsMatchTheirLogsAndConvergeUnderSimulatedFaults(t *testing.T) {
 	lo, hi, _ := strings.Cut(*simSeeds, ":")
 	from, err1 := strconv.Atoi(lo)
 	to, err2 := strconv.Atoi(hi)

@@ -38,7 +38,7 @@ func tableExamples() []Command {
 }
 
 // Commands that speak of drawn actors come back too, and are of the format that has them.
-func TestCommandsOfDrawnActors(t *testing.T) {
+func TestCommandsWithRandomActorIDsDecodeAndNeedTheirFormat(t *testing.T) {
 	drawn := table.ActorOf(2, 1<<63)
 	tips := table.Tips{1: {Position: 4, Closed: 5}, drawn: {Position: 1, Closed: 2, Latest: 3}}
 	op := tables.Op{Table: tabledef.ID(registry.GenerationOf(1, 2)), Type: table.TypeCounter, Key: keyOf("k"), Op: increment(1)}
@@ -69,7 +69,7 @@ func increment(sequence uint64) table.Op {
 	return table.Op{ID: table.ID{Session: table.SessionID{Born: 1000, Nonce: 7}, Sequence: sequence}, Kind: table.Increment, Amount: 1}
 }
 
-func TestDecodeRefusesTables(t *testing.T) {
+func TestDecodeRefusesMalformedTableCommands(t *testing.T) {
 	id := tabledef.ID(registry.GenerationOf(1, 1))
 	for name, raw := range map[string][]byte{
 		"a row without a table":   Encode(&tables.Chunk{Rows: []tables.Row{{Row: []byte("k"), Value: table.New(table.TypeSet, 0).Append(nil)}}}),

@@ -11,7 +11,7 @@ import (
 )
 
 // A job's tag is that of the command which began it, whatever becomes of the job, and stands in the store.
-func TestTags(t *testing.T) {
+func TestAJobKeepsTheTagOfTheCommandThatBeganIt(t *testing.T) {
 	cfg, fs := Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true}, vfs.NewCrashableMem()
 	m := openMachine(t, cfg, fs)
 	index, epoch := uint64(0), uint64(m.State().Epoch())

@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-func TestTheMajorityDecides(t *testing.T) {
+func TestTheMajorityDecidesWhoseHashChainIsRight(t *testing.T) {
 	a, b, c := crdt.Hash{1}, crdt.Hash{2}, crdt.Hash{3}
 	for _, test := range []struct {
 		name   string

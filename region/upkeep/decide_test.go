@@ -117,8 +117,8 @@ func (b *bench) pass(d time.Duration, heard ...int) {
 	}
 }
 
-// TestTakenBack: a generation whose entry the registry has lost is dropped, one that this node's copy has yet to hear of is not.
-func TestTakenBack(t *testing.T) {
+// A generation whose entry the registry has lost is dropped, one that this node's copy has yet to hear of is not.
+func TestAGenerationIsDroppedOnlyIfTheRegistryLostItsEntry(t *testing.T) {
 	b := newBench(t)
 	look := func() []shard.Command {
 		return b.d.Decide(&Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Registry: b.machine.State().Registry()})
@@ -132,7 +132,7 @@ func TestTakenBack(t *testing.T) {
 	}
 }
 
-func TestReach(t *testing.T) {
+func TestASilentRegionIsMarkedUnreachableAfterATimeout(t *testing.T) {
 	b := newBench(t)
 	if list := b.decide(); len(list) > 0 {
 		t.Fatalf("at first: %v", list)
@@ -164,7 +164,7 @@ func TestReach(t *testing.T) {
 }
 
 // A new leader counts a region as its predecessor left it until it knows better.
-func TestReachOfANewLeader(t *testing.T) {
+func TestANewLeaderKeepsItsPredecessorsViewOfWhoIsReachable(t *testing.T) {
 	b := newBench(t)
 	b.apply(&shard.Reach{Unreachable: []crdt.RegionID{"c"}})
 	b.peers[1].Connected = false
@@ -173,7 +173,7 @@ func TestReachOfANewLeader(t *testing.T) {
 	}
 }
 
-func TestPartialFiring(t *testing.T) {
+func TestPartialFiringLeavesOutASilentRegionUntilItIsBack(t *testing.T) {
 	b := newBench(t, "emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 5s}}")
 	b.pass(2*time.Second, 0)
 	b.settle()
@@ -220,7 +220,7 @@ func TestIdleFlagsAreCarriedOver(t *testing.T) {
 
 // A region that can be reached again is not found with flags from before: events that were written meanwhile would find
 // their windows gone.
-func TestIdleFlagsFromBeforeACut(t *testing.T) {
+func TestIdleFlagsFromBeforeACutDoNotAdvanceTheWatermark(t *testing.T) {
 	b := newBench(t)
 	a := peertest.Source("a", 0)
 	b.apply(b.job.Step(a, "x", 0, 50, "k"))
@@ -297,7 +297,7 @@ func TestHorizonWaitsForTheNextOwner(t *testing.T) {
 	}
 }
 
-func TestAbandonedCopies(t *testing.T) {
+func TestAStagedCopyIsGivenUpOnlyAfterNobodyFillsItForAWhile(t *testing.T) {
 	b := newBench(t)
 	b.apply(&shard.StageBegin{Generation: b.job.ID, Origin: "b"})
 	b.joining = true

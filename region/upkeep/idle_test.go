@@ -45,7 +45,7 @@ func TestLastWindowsCloseWhoeverFellSilentFirst(t *testing.T) {
 }
 
 // A region that can't be reached may have written more: it holds time, however silent the others are, unless the job continues without.
-func TestSilenceBesideALostRegion(t *testing.T) {
+func TestALostRegionHoldsTheWatermarkUnlessTheJobLeavesItOut(t *testing.T) {
 	for options, want := range map[string][2]int64{
 		"": {1000, 1000},
 		"emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 2s}}": {1000, 3000},

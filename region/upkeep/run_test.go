@@ -26,7 +26,7 @@ func newWorld(t *testing.T, names ...string) *peertest.World {
 }
 
 // Regions agree on a horizon, hold it while one of them is away, and on idle sources only while their region is there.
-func TestRegionsUpkeep(t *testing.T) {
+func TestRegionsAgreeOnHorizonAndIdleSourcesOnlyWhileConnected(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	j := peertest.NewJob(t, 1, peertest.File("retention: 1s"))
 	for _, r := range w.Regions {
@@ -66,7 +66,7 @@ func TestRegionsUpkeep(t *testing.T) {
 
 // A region that was away comes back with idle flags from before, of sources that may have been written to since: no window closes
 // by them, there or elsewhere, until its workers have told them again.
-func TestIdleFlagsOfARegionThatWasAway(t *testing.T) {
+func TestAReturningRegionsOldIdleFlagsCloseNoWindow(t *testing.T) {
 	steady := time.Hour
 	leave, back := make(chan struct{}), make(chan struct{})
 	w := peertest.New(t, peertest.Options{Vouched: true, Lead: func(ctx context.Context, r *peertest.Region) {
@@ -133,7 +133,7 @@ func TestIdleFlagsOfARegionThatWasAway(t *testing.T) {
 }
 
 // A leader that waits for a replica which doesn't answer was not away: its sources stay idle.
-func TestAReplicaThatDoesNotAnswer(t *testing.T) {
+func TestSourcesStayIdleWhileTheLeaderWaitsForASilentReplica(t *testing.T) {
 	var asked atomic.Int64
 	w := peertest.New(t, peertest.Options{Lead: func(ctx context.Context, r *peertest.Region) {
 		upkeep.Run(ctx, upkeep.Options{Replica: r.Replica, Peers: r.Shard, Every: 20 * time.Millisecond, UnreachableAfter: time.Second,

@@ -45,7 +45,7 @@ func (b *bench) increment(born int64) *tables.Write {
 
 // A shard writes under the region's number as soon as there is a table for it, and sessions end when they are old, not more
 // often than now and then.
-func TestBeginsAndCloses(t *testing.T) {
+func TestAShardBeginsWritingWithItsFirstTableAndClosesOldSessions(t *testing.T) {
 	b := newBench(t)
 	if list := b.tablesOf(); len(list) > 0 {
 		t.Fatalf("without any table: %v", list)
@@ -101,7 +101,7 @@ func TestNothingBeginsForOwnedTables(t *testing.T) {
 }
 
 // A copy of tables that nobody fills is given up after a while, and one that was adopted is merged.
-func TestCopyOfTables(t *testing.T) {
+func TestAnAbandonedCopyOfTablesIsDroppedAndAnAdoptedOneMerged(t *testing.T) {
 	b := newBench(t)
 	b.apply(&tables.Stage{})
 	b.joining = true

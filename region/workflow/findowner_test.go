@@ -17,7 +17,7 @@ import (
 )
 
 // A call follows the word of each region until one that owns the shard takes it, over the moment when none does.
-func TestSeekOwner(t *testing.T) {
+func TestACallFollowsRedirectsUntilAnOwnerTakesIt(t *testing.T) {
 	named := func(region crdt.RegionID) error {
 		return OwnerStatus(&owner.NotOwnerError{Owner: region, Epoch: election.EpochOf(3, 2)})
 	}

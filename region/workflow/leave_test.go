@@ -16,8 +16,8 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// TestWhatARegionLacks: another one is removed without a word only where each shard was found to hold all of it just now.
-func TestWhatARegionLacks(t *testing.T) {
+// Another one is removed without a word only where each shard was found to hold all of it just now.
+func TestARegionIsSafeToRemoveOnlyIfEveryShardHoldsAllOfIt(t *testing.T) {
 	lag := func(records int64, tables uint64, level int64) []*watershedv1.PeerLag {
 		return []*watershedv1.PeerLag{{Region: "c"}, {Region: "b", RecordsBehind: records, TablesBehind: tables, LevelMs: level}}
 	}
@@ -43,8 +43,8 @@ func TestWhatARegionLacks(t *testing.T) {
 	}
 }
 
-// TestWhatIsUntold: of a region that can't be asked, all may be lost that it took since another one held all of a shard.
-func TestWhatIsUntold(t *testing.T) {
+// Of a region that can't be asked, all may be lost that it took since another one held all of a shard.
+func TestASilentRegionMayLoseAllItTookSinceAPeerLastCaughtUp(t *testing.T) {
 	region := func(name string, levels ...int64) *watershedv1.Region {
 		r := &watershedv1.Region{Name: name}
 		for i, ms := range levels {
@@ -67,8 +67,8 @@ func TestWhatIsUntold(t *testing.T) {
 	}
 }
 
-// TestWhatIsUnread: a log that nobody reads may hold anything.
-func TestWhatIsUnread(t *testing.T) {
+// A log that nobody reads may hold anything.
+func TestUnreadRecordsAndLogsAreNamedAsPossibleLosses(t *testing.T) {
 	at := func(region string, offset int64) *watershedv1.SourcePoint {
 		return &watershedv1.SourcePoint{Region: region, Offset: offset}
 	}
@@ -95,8 +95,8 @@ func TestWhatIsUnread(t *testing.T) {
 	}
 }
 
-// TestWhatARemovalGaveUp: one that fails half way says what it has given up, as the next one finds those logs sealed.
-func TestWhatARemovalGaveUp(t *testing.T) {
+// One that fails half way says what it has given up, as the next one finds those logs sealed.
+func TestARemovalThatFailsHalfwaySaysWhatItGaveUp(t *testing.T) {
 	why := status.Error(codes.Unavailable, "nobody owns the registry")
 	for _, x := range []struct {
 		ended []string

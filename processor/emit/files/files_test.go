@@ -160,13 +160,13 @@ func contract(t *testing.T, format string, url func(*testing.T) string) {
 	}})
 }
 
-func TestContractInAFolder(t *testing.T) {
+func TestAFolderKeepsTheSinkContract(t *testing.T) {
 	for _, format := range []string{"parquet", "jsonl"} {
 		t.Run(format, func(t *testing.T) { contract(t, format, (*testing.T).TempDir) })
 	}
 }
 
-func TestInABucket(t *testing.T) {
+func TestABucketKeepsTheSinkContract(t *testing.T) {
 	_, proxy := s3.Serve(t)
 	n := 0
 	contract(t, "parquet", func(*testing.T) string {
@@ -190,7 +190,7 @@ func TestInABucket(t *testing.T) {
 }
 
 // Whichever right is missing, the sink says so. It goes on, with each row once, when it has those that the manual names.
-func TestABucketWithoutRights(t *testing.T) {
+func TestAMissingBucketRightIsReportedAndCostsNoRow(t *testing.T) {
 	server, proxy := s3.Serve(t)
 	all := []string{"s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"}
 	spec := emittest.Spec(t, counts, sink(""))
@@ -273,7 +273,7 @@ func (d *dying) Delete(ctx context.Context, keys []string) error {
 }
 
 // A batch over two hours is cut short at each of its writes. Its successor is in the same region, or is the next owner.
-func TestADeathAtEveryWrite(t *testing.T) {
+func TestACrashAtAnyWriteLosesAndRepeatsNoRow(t *testing.T) {
 	spec, batch := emittest.Spec(t, counts, sink("")), []job.Row{count(0, 1), count(10, 1)}
 	owner := spec
 	owner.Region, owner.Epoch = "b", 2<<16|2

@@ -69,7 +69,7 @@ timestamp[us, tz=UTC]
 }
 
 // The queries and the program of the manual run as they are printed.
-func TestThePageReadsTheFiles(t *testing.T) {
+func TestTheManualsExamplesReadTheFiles(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/guides/files.md")
 	if err != nil {
 		t.Fatal(err)

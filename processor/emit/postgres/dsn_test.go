@@ -22,7 +22,7 @@ import (
 )
 
 // Nodes share one connection to the server, and get it anew for each transaction.
-func TestThroughPgBouncerInTransactionMode(t *testing.T) {
+func TestRowsAreWrittenThroughPgBouncerInTransactionMode(t *testing.T) {
 	d := empty(t, server.Serve(t))
 	d.connectAs(d.server.Bouncer(t) + "?keepalives=1&tcp_user_timeout=9000")
 	spec := emittest.Spec(t, counts, out)
@@ -61,7 +61,7 @@ func (d *database) revoked() (certificate, list string) {
 	return certificate, list
 }
 
-func TestTheParametersOfLibpq(t *testing.T) {
+func TestLibpqParametersAreHonouredOrRefusedByName(t *testing.T) {
 	d := empty(t, server.Serve(t))
 	spec, url := emittest.Spec(t, counts, out), d.server.DSN()+"?"
 	d.connectAs(url + "requiressl=1")

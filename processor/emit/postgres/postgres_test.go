@@ -105,7 +105,7 @@ func (d *database) read(mode string) []emittest.Row {
 	return list
 }
 
-func TestContract(t *testing.T) {
+func TestPostgresKeepsTheSinkContract(t *testing.T) {
 	s := server.Serve(t)
 	for _, mode := range []string{"upsert", "append"} {
 		t.Run(mode, func(t *testing.T) {
@@ -127,7 +127,7 @@ const (
 
 func count(k string, n int64) job.Row { return emittest.Typed(0, 1, crdt.Text(k), crdt.Int(n)) }
 
-func TestBadDays(t *testing.T) {
+func TestTheSinkCopesWithOddRowsWrongTablesAndServerRefusals(t *testing.T) {
 	s := server.Serve(t)
 	for name, test := range map[string]func(*database){
 		"names and values": namesAndValues, "null keys": nullKeys, "wrong shape": wrongShape, "rows that do not fit": misfits,
@@ -339,7 +339,7 @@ func allAtOnce(d *database) {
 }
 
 // What was committed is there after the server was killed, even if its default is not to wait for the disk.
-func TestTheServerIsKilled(t *testing.T) {
+func TestCommittedRowsSurviveAKilledServer(t *testing.T) {
 	d := empty(t, server.Serve(t))
 	d.set("synchronous_commit", "off")
 	d.set("wal_writer_delay", "10s")
@@ -362,7 +362,7 @@ func TestTheServerIsKilled(t *testing.T) {
 }
 
 // A synchronous standby is promoted while a batch is open. The node finds it by the same DSN, and the cursor there tells what is left to send.
-func TestAFailover(t *testing.T) {
+func TestAfterAFailoverSendingResumesFromTheStandbysCursor(t *testing.T) {
 	d := empty(t, server.Serve(t))
 	primary, standby := d.server, d.server.Standby(t)
 	d.set("synchronous_standby_names", "standby")
@@ -399,7 +399,7 @@ func TestAFailover(t *testing.T) {
 	d.want("SELECT k FROM out ORDER BY k", "x\ny")
 }
 
-func TestWhichSecretsAJobMayName(t *testing.T) {
+func TestAJobMayNameOnlyListedSecrets(t *testing.T) {
 	listed, other := filepath.Join(t.TempDir(), "listed"), filepath.Join(t.TempDir(), "other")
 	const dsn = "postgres://u:secret-1@127.0.0.1:1/d"
 	if err := errors.Join(os.WriteFile(listed, []byte(dsn), 0o600), os.WriteFile(other, []byte(dsn), 0o600)); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 )
 
-func TestContract(t *testing.T) {
+func TestATopicKeepsTheSinkContract(t *testing.T) {
 	emittest.Run(t, "kafka", emittest.Sink{New: func(t *testing.T) emittest.Target {
 		k, addrs := newKafka(t)
 		return emittest.Target{

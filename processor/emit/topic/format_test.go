@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// TestRowsWithSchemas: nothing is written until the registry has taken the schema, and rows are read back whatever format the sink had then.
-func TestRowsWithSchemas(t *testing.T) {
+// Nothing is written until the registry has taken the schema, and rows are read back whatever format the sink had then.
+func TestRowsWaitForTheirSchemaToBeRegisteredAndAreReadBack(t *testing.T) {
 	k, _ := newKafka(t)
 	s := spec(t)
 	s.Sinks = []job.Sink{job.KafkaSink{Topic: "out", Format: job.Avro}}

@@ -71,7 +71,7 @@ func row(k int) []job.Row {
 }
 
 // Records and transactional ids are those of the first release.
-func TestRowsBecomeRecords(t *testing.T) {
+func TestRecordsAndTransactionalIDsKeepTheirReleasedForm(t *testing.T) {
 	k, addrs := newKafka(t)
 	s := spec(t, "out")
 	s.Tag = "-0a"

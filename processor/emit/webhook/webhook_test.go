@@ -134,7 +134,7 @@ func spec(t *testing.T, more string) emit.Spec {
 	return emittest.Spec(t, "key: [k], aggregates: {n: count()}", "{webhook: {target: hook"+more+"}}")
 }
 
-func TestContract(t *testing.T) {
+func TestAWebhookKeepsTheSinkContract(t *testing.T) {
 	emittest.Run(t, "webhook", emittest.Sink{AtLeastOnce: true, New: func(t *testing.T) emittest.Target {
 		r := receive(t)
 		return emittest.Target{Sink: "{webhook: {target: hook}}", Opener: r.opener, Read: func() (rows []emittest.Row) {
@@ -182,7 +182,7 @@ type steps struct{ atomic.Int64 }
 
 func (s *steps) Step() { s.Add(1) }
 
-func TestEachDeliveredRowIsAStep(t *testing.T) {
+func TestEachDeliveredRowCountsAsProgress(t *testing.T) {
 	r, counted := receive(t), new(steps)
 	spec := spec(t, "")
 	spec.Steps = counted
@@ -192,7 +192,7 @@ func TestEachDeliveredRowIsAStep(t *testing.T) {
 	}
 }
 
-func TestDeadLetters(t *testing.T) {
+func TestARowThatIsRefusedForGoodBecomesADeadLetter(t *testing.T) {
 	r := receive(t)
 	node, s := r.opener(), spec(t, ", dead_letters: {topic: dead, attempts: 4}")
 	r.refuse("flaky", 500)
@@ -215,7 +215,7 @@ func TestDeadLetters(t *testing.T) {
 }
 
 // A key may have many rows of a fold at one time. Each has its own idempotency key.
-func TestRowsOfAFold(t *testing.T) {
+func TestEachRowOfAFoldHasItsOwnIdempotencyKey(t *testing.T) {
 	r, s := receive(t), spec(t, "")
 	var err error
 	s.Job, err = job.Parse("fold.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: [k], takes: {x: float}}],
@@ -239,7 +239,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 	}
 }
 
-func TestRetryAfter(t *testing.T) {
+func TestRetryAfterIsHonouredWithinABound(t *testing.T) {
 	r := receive(t)
 	r.refuse("x", 429, "Retry-After", "120")
 	node := r.opener()
@@ -257,7 +257,7 @@ func TestRetryAfter(t *testing.T) {
 	}
 }
 
-func TestSecrets(t *testing.T) {
+func TestSecretsAreCheckedAndThenAuthorizeAndSignRequests(t *testing.T) {
 	r := receive(t)
 	key := []byte("a key of twenty-four bytes")
 	url := r.target["url"]

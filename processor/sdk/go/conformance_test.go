@@ -167,7 +167,7 @@ func TestWhatJSONChangesInAStateIsNamed(t *testing.T) {
 	}
 }
 
-func TestConformance(t *testing.T) {
+func TestTheGoSDKPassesTheConformanceChecks(t *testing.T) {
 	err := conformance.Run(context.Background(), []string{os.Args[0]}, func(r conformance.Result) {
 		if t.Logf("%s: %s: %s", r.Function, r.Check, r.Note); r.Err != nil {
 			t.Errorf("%s: %s: %v", r.Function, r.Check, r.Err)

@@ -135,7 +135,7 @@ func contents(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-func TestFolderAfterACrashAtFirstUse(t *testing.T) {
+func TestAFolderOpensAfterACrashAtFirstUse(t *testing.T) {
 	t.Parallel()
 	c := testConfig(t.TempDir())
 	if err := os.WriteFile(filepath.Join(c.Data, identityTemp), []byte("{"), 0o644); err != nil {

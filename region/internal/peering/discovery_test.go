@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// TestAddressesFile: what can't be used of it, or is of a member that was restored since, is not.
-func TestAddressesFile(t *testing.T) {
+// What can't be used of it, or is of a member that was restored since, is not.
+func TestDamagedAddressFilesAreRefusedAndOldMembersIgnored(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if book, err := readAddresses(dir); err != nil || len(book.Regions) != 0 {

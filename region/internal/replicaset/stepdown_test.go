@@ -22,7 +22,7 @@ func (s slowShard) StepDown() {
 }
 
 // Neither shards that are handed over slowly nor a part of the node that does not end keep the others here, shard 0 among them.
-func TestNothingKeepsLeadershipHere(t *testing.T) {
+func TestASlowHandoverOrAHungPartHoldsUpNoOtherHandover(t *testing.T) {
 	t.Parallel()
 	begun, release := make(chan keyspace.ShardID), make(chan struct{})
 	var all []slowShard

@@ -24,7 +24,7 @@ func playPlan(failed int) (steps []drill.Played, planned int) {
 }
 
 // A step that failed or did not run is reported as not run.
-func TestStepsThatDidNotRun(t *testing.T) {
+func TestFailedAndSkippedStepsAreReportedAsNotRun(t *testing.T) {
 	d, failed := newDrill(playPlan(-1))
 	if len(failed) > 0 || strings.Contains(fmt.Sprint(d.lines()), "not") || d.Cut != 2000 {
 		t.Errorf("%+v, %v", d, failed)
@@ -38,7 +38,7 @@ func TestStepsThatDidNotRun(t *testing.T) {
 	}
 }
 
-func TestWrap(t *testing.T) {
+func TestWrappedTextIsIndentedAndFitsEightyColumns(t *testing.T) {
 	text := strings.Repeat("four ", 40)
 	for i, line := range strings.Split(wrap(text, 10), "\n") {
 		if width := len(line); i == 0 && width > 70 || i > 0 && (width > 80 || !strings.HasPrefix(line, "          four")) {

@@ -49,7 +49,7 @@ func TestEveryOutcomeIsPlayed(t *testing.T) {
 }
 
 // A single event that is dropped or counted twice shows in the report.
-func TestOneEventMakesTheDifference(t *testing.T) {
+func TestOneDroppedOrDoubledEventShowsInTheReport(t *testing.T) {
 	want := play(t, all)
 	// An early request that is counted, and that does not decide its source's watermark.
 	target := -1
@@ -80,7 +80,7 @@ func TestOneEventMakesTheDifference(t *testing.T) {
 	}
 }
 
-func TestRowsThatDiffer(t *testing.T) {
+func TestAMissingExtraOrChangedRowIsOneDifference(t *testing.T) {
 	want := play(t, all).expect()
 	ids := sortedIDs(want)
 	for name, change := range map[string]func(map[rowID]string){
@@ -100,7 +100,7 @@ func TestRowsThatDiffer(t *testing.T) {
 }
 
 // Edge cases of the rule for late records.
-func TestLate(t *testing.T) {
+func TestTheModelJudgesEventsAtTheEdgesOfLateness(t *testing.T) {
 	p := markerPlace(0)
 	ride := func(at int64) event { return event{time: at, request: true, cell: p.cell, fare: 1} }
 	tally := newTally()
@@ -127,7 +127,7 @@ func TestLate(t *testing.T) {
 }
 
 // The generator uses the same constants as the job file.
-func TestJobFile(t *testing.T) {
+func TestTheJobFileAgreesWithTheGeneratorsConstants(t *testing.T) {
 	j, err := job.Parse("surge.yaml", surgeJob)
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +142,7 @@ func TestJobFile(t *testing.T) {
 	}
 }
 
-func TestGeohash(t *testing.T) {
+func TestGeohashMatchesKnownValues(t *testing.T) {
 	for want, at := range map[string][2]float64{"u4pruydqqvj": {57.64911, 10.40744}, "ezs42": {42.605, -5.603}, "s": {0, 0}} {
 		if got := geohash(at[0], at[1], len(want)); got != want {
 			t.Errorf("%v: %s, want %s", at, got, want)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestProbe(t *testing.T) {
+func TestTheProbeTimesEachMarkerOnceAndKeepsFaultsApart(t *testing.T) {
 	calm := true
 	p := newProbe("c", []string{"a"}, func() bool { return calm })
 	a := p.paths["a"]
@@ -33,7 +33,7 @@ func TestProbe(t *testing.T) {
 	}
 }
 
-func TestSummarise(t *testing.T) {
+func TestSummariseGivesTheMedianAndThe99thPercentile(t *testing.T) {
 	var sample []time.Duration
 	for i := range 101 {
 		sample = append(sample, time.Duration(100-i)*time.Millisecond)

@@ -230,7 +230,7 @@ func TestANodeThatDiesStaysDeadUntilItIsRestarted(t *testing.T) {
 }
 
 // A paused process does not answer until it is resumed; a killed one is gone.
-func TestOrders(t *testing.T) {
+func TestAPausedNodeAnswersOnceResumedAndAKilledOneIsGone(t *testing.T) {
 	dir := t.TempDir()
 	d := start(t, options(dir))
 	node := d.Endpoints().Regions["us-east"].HTTP[0]
@@ -260,7 +260,7 @@ func TestOrders(t *testing.T) {
 	}
 }
 
-func TestPortsStay(t *testing.T) {
+func TestARestartedDeploymentKeepsItsPorts(t *testing.T) {
 	dir := t.TempDir()
 	d := start(t, options(dir))
 	first := d.Endpoints()
@@ -295,7 +295,7 @@ func TestPortsStay(t *testing.T) {
 }
 
 // If a node ends before it is ready, the start fails with the node's last log line, and leaves nothing running.
-func TestANodeThatDoesNotStart(t *testing.T) {
+func TestANodeThatExitsEarlyFailsTheStartWithItsLastLogLine(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "eu-west", "eu-west-1"), 0o755); err != nil {
 		t.Fatal(err)
@@ -322,7 +322,7 @@ func TestANodeThatDoesNotStart(t *testing.T) {
 }
 
 // If a node is not ready in time, the start fails and says what the node is waiting for.
-func TestANodeThatWaits(t *testing.T) {
+func TestANodeThatIsNotReadyFailsTheStartWithWhatItWaitsFor(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "eu-west", "eu-west-1"), 0o755); err != nil {
 		t.Fatal(err)
@@ -339,7 +339,7 @@ func TestANodeThatWaits(t *testing.T) {
 }
 
 // If Kafka does not answer, the start says so long before it fails.
-func TestAKafkaThatIsWaitedFor(t *testing.T) {
+func TestASilentKafkaIsReportedBeforeTheStartFails(t *testing.T) {
 	t.Setenv(childVar, "1")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -388,7 +388,7 @@ func TestChildrenDieWithTheirParent(t *testing.T) {
 	start(t, options(dir)) // the folder is free again
 }
 
-func TestOptions(t *testing.T) {
+func TestWrongOptionsAreRefused(t *testing.T) {
 	t.Setenv(childVar, "1")
 	dir := t.TempDir()
 	for name, o := range map[string]Options{
@@ -428,7 +428,7 @@ func TestOptions(t *testing.T) {
 }
 
 // Nodes dial other regions through the links, and nodes of their own region directly.
-func TestNodeConfig(t *testing.T) {
+func TestNodesDialOnlyOtherRegionsThroughTheLinks(t *testing.T) {
 	dir := t.TempDir()
 	o := Options{Data: dir, Regions: []string{"a", "b", "c"}, Nodes: 3, Shards: 4, Kafka: map[string][]string{"b": {"k:1"}}}
 	l, err := openLayout(o)

@@ -86,7 +86,7 @@ func echoes(c net.Conn) error {
 	return err
 }
 
-func TestProxyCutAndHeal(t *testing.T) {
+func TestACutBreaksConnectionsAndAHealAdmitsNewOnes(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) }) // after all other clean-ups
 	p := newTestProxy(t, echo(t))
@@ -116,7 +116,7 @@ func timedOut(err error) bool {
 }
 
 // The proxy passes on the end of one direction while the other continues.
-func TestProxyPassesEndsOn(t *testing.T) {
+func TestProxyPassesOnAHalfClose(t *testing.T) {
 	p := newTestProxy(t, echo(t))
 	c := dial(t, p)
 	if _, err := c.Write([]byte("all of it")); err != nil {
@@ -130,7 +130,7 @@ func TestProxyPassesEndsOn(t *testing.T) {
 	}
 }
 
-func TestProxyWithoutTarget(t *testing.T) {
+func TestAProxyWithoutATargetBreaksItsConnections(t *testing.T) {
 	l, err := net.Listen("tcp", local(0))
 	if err != nil {
 		t.Fatal(err)
@@ -143,7 +143,7 @@ func TestProxyWithoutTarget(t *testing.T) {
 }
 
 // On a link with a delay everything arrives later, the end of a stream too.
-func TestProxyDelays(t *testing.T) {
+func TestProxyDelaysDataAndTheEndOfAStream(t *testing.T) {
 	const late = 30 * time.Millisecond
 	p := newLateProxy(t, echo(t), late)
 	c := dial(t, p)

@@ -12,7 +12,7 @@ import (
 )
 
 // ended finds the error of a stream after an assignment that nobody takes.
-func TestEndedBehindAnAssignment(t *testing.T) {
+func TestAStreamsErrorIsFoundBehindAnUnreadAssignment(t *testing.T) {
 	assignments, failed, broken := make(chan *regionv1.Assignment), make(chan error, 1), errors.New("broken")
 	go func() { // as receive does
 		assignments <- &regionv1.Assignment{}

@@ -93,7 +93,7 @@ func TestMalformedRowsAreRefused(t *testing.T) {
 	}
 }
 
-func TestTime(t *testing.T) {
+func TestTimesPrintAsRFC3339OrAsEmptyOrInfinityOutOfRange(t *testing.T) {
 	for ms, want := range map[int64]string{
 		crdt.MinTime: "", firstTime - 1: "", firstTime: "0001-01-01T00:00:00Z", 0: "1970-01-01T00:00:00Z", -1: "1969-12-31T23:59:59.999Z",
 		lastTime: "9999-12-31T23:59:59.999Z", lastTime + 1: "infinity", crdt.MaxTime: "infinity",
@@ -107,7 +107,7 @@ func TestTime(t *testing.T) {
 	}
 }
 
-func TestReflectsTheLeast(t *testing.T) {
+func TestAnAnswerReflectsTheLeastProgressOfItsShards(t *testing.T) {
 	point := func(input uint32, topic string, incarnation uint32, offset int64) *watershedv1.SourcePoint {
 		return &watershedv1.SourcePoint{Input: input, Region: "r", Topic: topic, Incarnation: incarnation, Offset: offset}
 	}
@@ -132,7 +132,7 @@ func TestReflectsTheLeast(t *testing.T) {
 	}
 }
 
-func TestFormats(t *testing.T) {
+func TestOnlyKnownFormatNamesAreAccepted(t *testing.T) {
 	var b bytes.Buffer
 	for s, want := range map[string]Format{"": Lines, "table": Table, "json": JSON, "jsonl": Lines} {
 		if f, err := ParseFormat(s, &b); err != nil || f != want {
@@ -154,7 +154,7 @@ func (f *full) Write([]byte) (int, error) {
 	return 0, errors.New("disk full")
 }
 
-func TestTables(t *testing.T) {
+func TestTablesAlignAndQuoteCellsAndReportWriteErrors(t *testing.T) {
 	var b bytes.Buffer
 	w := NewTable(&b, "A", "LONG")
 	w.Add("é\t", "")
@@ -185,7 +185,7 @@ func TestTables(t *testing.T) {
 	}
 }
 
-func TestBounds(t *testing.T) {
+func TestWindowBoundsAreClampedToPrintableYears(t *testing.T) {
 	for ms, want := range map[int64]string{firstTime - 1: "0001-01-01T00:00:00Z", 0: "1970-01-01T00:00:00Z", lastTime + 7000: "9999-12-31T23:59:59.999Z"} {
 		if got := bound(ms); got != want {
 			t.Errorf("%d: %s, want %s", ms, got, want)

@@ -74,7 +74,7 @@ func TestADamagedCopyStopsAlone(t *testing.T) {
 // Before a log is sealed its copies are read. If the copy has gone on with another topic, that is reported and not ignored. A
 // log that was cut and sealed continues in the same topic, also in a copy that was created again. If another region was lost
 // meanwhile, the topic may not be known.
-func TestACopyThatWentOnIsNotNone(t *testing.T) {
+func TestACopyThatWentOnWithAnotherTopicIsReportedNotIgnored(t *testing.T) {
 	same, other := log.TopicID{1}.String(), log.TopicID{2}.String()
 	for life, tries := range [][]struct {
 		incarnation uint32

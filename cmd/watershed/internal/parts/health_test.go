@@ -14,7 +14,7 @@ import (
 )
 
 // A cluster that was never reached does not answer, and neither does one that is gone.
-func TestWhetherKafkaAnswers(t *testing.T) {
+func TestAKafkaNeverReachedOrGoneIsReportedAsNotAnswering(t *testing.T) {
 	b, err := embedded.Start(embedded.Config{})
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 
 // If a node's login is refused, the node says so, and continues once it is accepted. It does not end, since others may need
 // its data.
-func TestALoginThatIsRefused(t *testing.T) {
+func TestANodeReportsARefusedLoginAndGoesOnOnceAccepted(t *testing.T) {
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "app", "hunter2"))
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 )
 
 // Only a single region without a set interval may gather records for longer.
-func TestWhoIsAlwaysFollowed(t *testing.T) {
+func TestOnlyALoneRegionWithoutAFlushIntervalMayBatchLonger(t *testing.T) {
 	single := config.Config{Regions: make([]config.Region, 1)}
 	several, set := config.Config{Regions: make([]config.Region, 2)}, single
 	set.Worker.FlushInterval = config.Duration(40 * time.Millisecond)

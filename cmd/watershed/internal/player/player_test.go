@@ -53,7 +53,7 @@ func play(t *testing.T, s *stage, steps string, o Options) (*Player, string, err
 	return p, strings.Join(s.told, ", "), err
 }
 
-func TestHands(t *testing.T) {
+func TestFaultsAreAppliedOnceAndRepairedAtTheEnd(t *testing.T) {
 	for _, c := range []struct{ name, steps, want string }{
 		{"what is broken is mended", "  - kill: a\n  - cut: [a, b]\n  - pause: b\n", "cut a b, heal a b, kill a-1, kill a-2, pause b-1, restart a-1, restart a-2, resume b-1"},
 		{"what is down is left alone", "  - kill: a-1\n  - kill: a\n  - restart: a\n", "kill a-1, kill a-2, restart a-1, restart a-2"},
@@ -66,7 +66,7 @@ func TestHands(t *testing.T) {
 }
 
 // An interrupted drill leaves nothing broken, except in a deployment that ends with it.
-func TestInterrupt(t *testing.T) {
+func TestAnInterruptedDrillRepairsADeploymentThatOutlivesIt(t *testing.T) {
 	const steps = "  - cut: [a, b]\n  - wait: 1h\n  - kill: a\n"
 	if _, told, err := play(t, &stage{}, steps, Options{}); told != "cut a b, heal a b" || !errors.Is(err, context.Canceled) {
 		t.Errorf("%s, %v", told, err)
@@ -77,7 +77,7 @@ func TestInterrupt(t *testing.T) {
 }
 
 // A failed step ends the drill. What can't be repaired is reported.
-func TestStepFails(t *testing.T) {
+func TestAFailedStepEndsTheDrillAndFailedRepairsAreReported(t *testing.T) {
 	p, told, err := play(t, &stage{fails: "kill b-1"}, "  - kill: b\n  - kill: a\n", Options{})
 	if told != "kill b-1, restart b-1" || err != nil {
 		t.Errorf("%s, %v", told, err)
@@ -91,7 +91,7 @@ func TestStepFails(t *testing.T) {
 	}
 }
 
-func TestCommands(t *testing.T) {
+func TestFaultCommandsGetTheirTargetsAsVariablesAndReportErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said")
 	t.Setenv("FILE", file)
 	inject := Commands(map[drill.Verb]string{drill.Kill: `echo "$NODE" >> "$FILE"`, drill.Cut: `echo "$REGION-$OTHER" >> "$FILE"; echo no way >&2; exit 3`})
@@ -106,7 +106,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-func TestJoined(t *testing.T) {
+func TestRegionsHaveJoinedOnlyWhenAllAgreeOnOwnerAndMembers(t *testing.T) {
 	view := func(region, owner string, members ...*watershedv1.OwnershipMember) *watershedv1.ShardOwnership {
 		return &watershedv1.ShardOwnership{Region: region, Owner: owner, Members: members}
 	}

@@ -103,8 +103,8 @@ func TestARowThatChangesWhileItIsSentIsSentAgain(t *testing.T) {
 	g.do("nothing is left to send", plan(3, 20))
 }
 
-// TestAnHeirSendsNothingBeforeItKnowsWhatWasSent: then it continues from there; without an account it sends everything.
-func TestAnHeirSendsNothingBeforeItKnowsWhatWasSent(t *testing.T) {
+// Then it continues from there; without an account it sends everything.
+func TestANewOwnerSendsNothingBeforeItKnowsWhatWasSent(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		g := newGeneration(t)
 		g.do("", func(s *Step) { s.Succeed("b", false, 2) })

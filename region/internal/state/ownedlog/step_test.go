@@ -55,8 +55,8 @@ func put(o State, key string) *Change {
 	return &Change{o.Revision, election.Command{Kind: election.Append, Write: w}, [][]byte{op.Append(nil)}}
 }
 
-// TestAChangeMeetsTheRecordOfItsForecast: at any other revision it is refused, and leaves nothing.
-func TestAChangeMeetsTheRecordOfItsForecast(t *testing.T) {
+// At any other revision it is refused, and leaves nothing.
+func TestAChangeMadeForAnotherRevisionIsRefusedAndLeavesNothing(t *testing.T) {
 	r := founder(t)
 	first, second := put(r.state, "k"), put(r.state, "l")
 	if s := apply(r, "", (*Step).Change, first); len(s.Answers) != 1 || s.Revision != 1 || s.Record.Last != first.Command.Write.Last {
@@ -81,8 +81,8 @@ func TestAWitnessHoldsNoEntries(t *testing.T) {
 	}
 }
 
-// TestARemovedRegionYields: what nobody confirmed leaves its log for the ledger, and nothing new comes.
-func TestARemovedRegionYields(t *testing.T) {
+// What nobody confirmed leaves its log for the ledger, and nothing new comes.
+func TestARemovedRegionMovesUnconfirmedEntriesToTheLedger(t *testing.T) {
 	r := founder(t)
 	apply(r, "", (*Step).Change, put(r.state, "k"))
 	r.home.Removed = true

@@ -9,7 +9,7 @@ import (
 )
 
 // Of what regions answer the furthest point counts; where one shard has come no further than another, in every region, that is said.
-func TestBallot(t *testing.T) {
+func TestASealEndsAtTheFurthestPointThatRegionsReport(t *testing.T) {
 	id, s := GenerationOf(1, 1), crdt.Source{Region: "a", Topic: "events"}
 	at := func(shard int, offset int64) ShardPoint {
 		return ShardPoint{keyspace.ShardID(shard), id, crdt.SourcePoint{Source: s, Point: crdt.Point{Offset: offset}}}

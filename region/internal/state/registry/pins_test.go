@@ -8,7 +8,7 @@ import (
 )
 
 // A build that has not got the built-ins that a job pins does not read the job's entry.
-func TestPinsOfAFormat(t *testing.T) {
+func TestAnOlderBuildCannotReadAJobEntryWithNewerPins(t *testing.T) {
 	entry := func(pins []job.Pinned) Entry {
 		return Entry{Epoch: 1 << 17, Position: 1, Op: JobAdded, Name: "count", Pinned: pins}
 	}

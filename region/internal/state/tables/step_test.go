@@ -99,8 +99,8 @@ func refused(m *shard, w *Write) Refusal {
 	return s.Refusal
 }
 
-// TestWhyAWriteIsRefused: each reason has its case, and what was refused leaves nothing.
-func TestWhyAWriteIsRefused(t *testing.T) {
+// Each reason has its case, and what was refused leaves nothing.
+func TestARefusedWriteHasItsReasonAndLeavesNothing(t *testing.T) {
 	for want, change := range map[Refusal]func(m *shard, w *Write){
 		RefusedOperation: func(_ *shard, w *Write) { w.Op.Kind = table.Increment },
 		RefusedAhead:     func(_ *shard, w *Write) { w.Op.ID.Session.Born = 3000 },

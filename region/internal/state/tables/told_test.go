@@ -8,7 +8,7 @@ import (
 )
 
 // Of each id a shard knows whether the table is live, was dropped, or is one that it has yet to be told of.
-func TestWhatAShardKnowsOfTables(t *testing.T) {
+func TestAShardTellsLiveDroppedAndUnknownTablesApart(t *testing.T) {
 	told := newShard(t, clicks, tags).state.Told
 	for position, want := range map[uint64]string{1: "true false", 2: "true false", 3: "false true", 9: "false true", 10: "false false"} {
 		id := tabledef.IDOf(1, position)
