@@ -7,6 +7,7 @@
 //     sinks.Kinds, with the shard format that is not released yet. Job files, pins, a node's targets and dev --target follow.
 //  2. Write an Opener in a subpackage, and give it a row in newOpeners of cmd/watershed/internal/parts.
 //  3. Call emittest.Run from the subpackage's tests. Tests fail while this call or the opener's row is missing.
+//  4. Show its target in deploy/node.yaml, and give it a page in docs/guides.
 package emit
 
 import (

@@ -24,7 +24,7 @@ func TestSinkTargetsAreParsedAndInlineCredentialsRefused(t *testing.T) {
 		"webhook:hook=https://h/p":          `its name is "hook" again`,
 		"webhook:a b=https://h/p":           `its name is "a b"`,
 		"lake=./lake":                       "want KIND:NAME=PLACE",
-		"https://h/p?token=hush":            "KIND is postgres, files or webhook",
+		"https://h/p?token=hush":            "where KIND is postgres, files",
 	} {
 		targets := Targets{"webhook": {{"hook", sinks.Target{"url": "env:URL"}}}}
 		err := targets.Add(text)
