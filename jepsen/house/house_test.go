@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -188,9 +189,20 @@ func (s source) room() string { return filepath.ToSlash(filepath.Dir(s.path)) }
 
 func (s source) test() bool { return strings.HasSuffix(s.path, "_test.go") }
 
-// sources parses every Go file of the tree that is written by hand.
+// sources returns every Go file of the tree that is written by hand. Tests share them, and change none.
 func sources(t *testing.T) []source {
 	t.Helper()
+	out, err := parseTree()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(out) < 10 {
+		t.Fatalf("found %d Go files: this test looks in the wrong place", len(out))
+	}
+	return out
+}
+
+var parseTree = sync.OnceValues(func() ([]source, error) {
 	const root = "../.."
 	var out []source
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -212,14 +224,8 @@ func sources(t *testing.T) []source {
 		out = append(out, source{filepath.ToSlash(rel), fset, file})
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(out) < 10 {
-		t.Fatalf("found %d Go files: this test looks in the wrong place", len(out))
-	}
-	return out
-}
+	return out, err
+})
 
 func (s source) imports() []string {
 	var out []string
