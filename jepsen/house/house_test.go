@@ -189,7 +189,7 @@ func (s source) room() string { return filepath.ToSlash(filepath.Dir(s.path)) }
 
 func (s source) test() bool { return strings.HasSuffix(s.path, "_test.go") }
 
-// sources returns every Go file of the tree that is written by hand. Tests share them, and change none.
+// sources returns every Go file of the tree that is written by hand. Tests share the syntax trees.
 func sources(t *testing.T) []source {
 	t.Helper()
 	out, err := parseTree()
@@ -199,7 +199,7 @@ func sources(t *testing.T) []source {
 	if len(out) < 10 {
 		t.Fatalf("found %d Go files: this test looks in the wrong place", len(out))
 	}
-	return out
+	return slices.Clone(out)
 }
 
 var parseTree = sync.OnceValues(func() ([]source, error) {
