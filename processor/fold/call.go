@@ -33,7 +33,7 @@ type Part struct {
 	Touched int64 // the place of the key's last event before these
 }
 
-func (p *Part) firstTimer() int64 { return (&Held{Timers: p.Timers}).firstTimer() }
+func (p *Part) firstTimer() int64 { return (&Held{Timers: p.Timers, Touched: p.Touched}).firstTimer() }
 
 // begin returns the time of the part's first timer or event.
 func (p *Part) begin() int64 {
