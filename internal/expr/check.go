@@ -276,8 +276,11 @@ func (c *check) call(at int, n *ast.CallNode) *Node {
 		return c.fail(at, oneOf, "a call of what is no function")
 	}
 	name, given := id.Value, len(n.Arguments)
+	if given > MaxArguments {
+		return c.fail(at, fmt.Sprintf("at most %d arguments", MaxArguments), "%s with %d arguments", strict.Shorten(name), given)
+	}
 	if name == coalesceName {
-		if given < 1 || given > MaxArguments {
+		if given < 1 {
 			return c.fail(at, "coalesce(x, y, ...)", "coalesce with %d arguments", given)
 		}
 		return firstOf(at, name, lists.Map(n.Arguments, c.node))

@@ -137,6 +137,7 @@ var semantics = []struct{ src, want string }{
 	{`t.lower()`, `?a call of what is no function`}, {`abs()`, `?abs with 0 arguments; expected abs(x)`},
 	{`abs(1, 2)`, `?abs with 2 arguments`}, {`geohash(1, 2)`, `?geohash with 2 arguments`}, {`geohash(1, 2, 13)`, `?length 13`},
 	{`geohash(1, 2, 0)`, `?expr:15: a geohash of length 0`}, {`coalesce()`, `?coalesce with 0 arguments`},
+	{"coalesce(" + strings.Repeat("1, ", 16) + "1)", `?at most 16 arguments`},
 	{`i in t`, `?the right of in is no list`}, {`"a" - 1`, `?expr:1: the left of - is a text; expected a number`},
 	{`1 + true`, `?the right of + is true or false`}, {`!"a"`, `?what ! negates is a text`}, {`"a" && true`, `?the left of &&`},
 	{`1 < "a"`, `?< between a number and a text`}, {`lower(1)`, `?argument 1 of lower is a number; expected a text`},

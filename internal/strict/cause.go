@@ -45,6 +45,8 @@ func (r *Reader) cause(line int, message string) (Error, bool) {
 	switch {
 	case strings.Contains(message, "mapping values are not allowed") && strings.Contains(value, ": "):
 		return at(line, column(row), fmt.Sprintf("quotes around it, %s: %q", Shorten(key), Shorten(value)), "a colon and a space stand inside a value")
+	case strings.Contains(message, "did not find expected ','") && strings.Contains(value, "?"):
+		return at(line, 1+slices.Index(row, '?'), "quotes around the whole expression", "YAML ends a value in braces or brackets at a question mark")
 	case strings.Contains(message, "cannot start any token") && value != "" && strings.IndexByte("@`%", value[0]) >= 0:
 		return at(line, column(row)+len([]rune(key))+2, fmt.Sprintf("quotes around it, %s: %q", Shorten(key), Shorten(value)), "a value begins with %c", value[0])
 	}

@@ -213,6 +213,7 @@ func TestCommonMistakesAreReportedWithTheirPlaceAndFix(t *testing.T) {
 			"4:6: the line is indented by 5 spaces, deeper than the one above it, which has its value already; expected 4 spaces"},
 		{"name:\u00a0s\nsources: []\n", "1:6: a no-break space, which only looks like a space; expected a space"},
 		{"```yaml\nname: s\n```\n", "1:1: the line ``` belongs to Markdown; expected the file without that line"},
+		{"name: s\nderive: {x: a ? 1 : 0}\n", `2:15: YAML ends a value in braces or brackets at a question mark; expected quotes around the whole expression`},
 		{"name: s\nwhere: a > 1: 2\n", `2:1: a colon and a space stand inside a value; expected quotes around it, where: "a > 1: 2"`},
 		{"name: s\nsources:\n  - topic: s\n    where: \"a > 1\" and b\n",
 			"4:12: text stands behind the closing quote; expected quotes around the whole value"},
