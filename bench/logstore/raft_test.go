@@ -16,7 +16,7 @@ import (
 type noopFSM struct{}
 
 func (noopFSM) Apply(*raft.Log) any                 { return nil }
-func (noopFSM) Snapshot() (raft.FSMSnapshot, error) { return nothing{}, nil }
+func (noopFSM) Snapshot() (raft.FSMSnapshot, error) { return noopFSM{}, nil }
 func (noopFSM) Restore(r io.ReadCloser) error       { return r.Close() }
 func (noopFSM) Persist(s raft.SnapshotSink) error   { return s.Close() }
 func (noopFSM) Release()                            {}

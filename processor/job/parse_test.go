@@ -138,7 +138,7 @@ window: {global: true}
 func TestACSVSourceHasTypedColumnsAndNeedsThemForATopic(t *testing.T) {
 	j := mustParse(t, csvJob)
 	in := j.Inputs[0]
-	if in.Format != CSV || len(in.Columns) != 5 || in.Columns[3] != (Column{"ok", Boolean}) {
+	if in.Format != CSV || len(in.Columns) != 5 || in.Columns[3] != (Column{Name: "ok", Type: Boolean}) {
 		t.Errorf("%+v", in)
 	}
 	if want := []Field{{Name: "Date/Time", Type: Text, Number: false}, {Name: "who", Type: Text, Number: false}, {Name: "fare", Type: Float, Number: true}}; !reflect.DeepEqual(in.Fields, want) {
