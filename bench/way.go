@@ -118,13 +118,14 @@ func (w *way) open(j *job.Job, text []byte, dir string, shards, replicas int) er
 			if err != nil {
 				return err
 			}
-			m.Apply(1, shard.Encode(&shard.AddGeneration{ID: id, Name: j.Name, File: text}))
-			m.Apply(2, shard.Encode(&shard.AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: w.source, Point: first}}}))
+			m.Apply(1, shard.Encode(&shard.Raise{Format: shard.Format}))
+			m.Apply(2, shard.Encode(&shard.AddGeneration{ID: id, Name: j.Name, File: text}))
+			m.Apply(3, shard.Encode(&shard.AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: w.source, Point: first}}}))
 			all = append(all, m)
 		}
 		w.replicas = append(w.replicas, all)
 	}
-	w.index = 2
+	w.index = 3
 	_, err := w.feed.Add(w.source, processor.DeclaredLayout(&j.Inputs[0]), points)
 	return err
 }
