@@ -101,8 +101,8 @@ func TestAnOlderNodeGetsTheWholeSnapshot(t *testing.T) {
 	}
 }
 
-// It sends a snapshot so slowly that the log is cut far past it meanwhile, but for what is kept
-// for that member: it is sent one snapshot and no other.
+// The leader sends a snapshot slowly, and takes newer ones meanwhile. It keeps the log entries that the lagging member
+// needs after that snapshot, so the member needs no second one.
 func TestTheLogIsRetainedWhileASlowSnapshotIsSent(t *testing.T) {
 	c, behind := lag(t, func(cfg *Config) { cfg.SnapshotRate = 400 << 10 }, (*cluster).start)
 	leader := c.leader()

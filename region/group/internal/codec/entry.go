@@ -42,7 +42,7 @@ func PutEntry(dst []byte, entry *raft.Log) {
 	copy(dst[entryHeaderSize+n:], entry.Data)
 }
 
-// DecodeEntry fills entry, but for its index, with copies of what value holds.
+// DecodeEntry decodes value into entry, and copies its bytes. The caller sets the index.
 func DecodeEntry(value []byte, entry *raft.Log) error {
 	if len(value) < entryHeaderSize {
 		return fmt.Errorf("%w log entry: %d bytes", ErrCorrupt, len(value))
