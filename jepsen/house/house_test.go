@@ -159,6 +159,7 @@ var may = map[string][]string{
 
 	"jepsen":              {},
 	"jepsen/oracle":       {},
+	"jepsen/versions":     {},
 	"jepsen/cases":        {"jepsen/oracle"},
 	"jepsen/history":      {"failover/drill", "failover/workload", "proto", "proto/client"},
 	"jepsen/linear":       {"jepsen/history"},
