@@ -1,0 +1,33 @@
+// Package verdict names what Watershed promises, and collects what checkers find of each promise.
+package verdict
+
+// Promise is an invariant that a checker can find broken.
+type Promise struct {
+	Name string `json:"name"`
+	Says string `json:"says"`
+}
+
+// The promises. docs/operations/partition-tests.md says how each is checked.
+var (
+	Answers      = Promise{"answers", "an answer has exactly the records below the points that it carries"}
+	Complete     = Promise{"complete", "a row that is marked complete lacks no record that it must hold"}
+	Accounts     = Promise{"accounts", "each record is counted, filtered, late, implausible or invalid, and only one of these"}
+	Monotonic    = Promise{"monotonic", "points, rows and watermarks never go back for a session, whichever node answers"}
+	Convergence  = Promise{"convergence", "all replicas and regions hold the same at the same points"}
+	Output       = Promise{"output", "a sink gets each version of a row once and in order, and ends with the right rows"}
+	Functions    = Promise{"functions", "each record takes effect once in a function, a fold or a pipe"}
+	Durable      = Promise{"durable", "no acknowledged write, job or table is lost"}
+	Linearizable = Promise{"linearizable", "owned tables behave like one copy"}
+	OneOwner     = Promise{"one-owner", "no region serves a shard after a later owner has"}
+	Ledger       = Promise{"ledger", "a write that a takeover drops is in the divergence ledger, and no other is"}
+	Retries      = Promise{"retries", "a write counts once, in whichever region it is retried"}
+	CRDTs        = Promise{"crdts", "counters, sets and registers end as their writes say"}
+	Processes    = Promise{"processes", "no node crashes, races, or outgrows its memory"}
+	Service      = Promise{"service", "service continues while a majority is well"}
+	Drain        = Promise{"drain", "when the faults end, everything catches up by itself"}
+	Upgrade      = Promise{"upgrade", "nodes change builds one by one, and the format rises, under load"}
+)
+
+// Promises lists all promises, in the order of reports.
+var Promises = []Promise{Answers, Complete, Accounts, Monotonic, Convergence, Output, Functions, Durable, Linearizable, OneOwner, Ledger,
+	Retries, CRDTs, Processes, Service, Drain, Upgrade}
