@@ -1,0 +1,123 @@
+// Package stage is where one schedule plays: the deployment, its servers, and the records of what happens. Workloads get all they
+// need from it.
+package stage
+
+import (
+	"context"
+	"hash/fnv"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/network"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/proto/client"
+)
+
+// Stage is safe for concurrent use once the nodes run.
+type Stage struct {
+	Schedule schedule.Schedule
+	Dir      string // for files that nodes write or read; it is removed in the end
+	Cluster  *cluster.Cluster
+	Network  *network.Network
+	Journal  *journal.Journal
+	Verdicts *verdict.Book
+	Machine  *Machine
+
+	// Postgres is the connection string of a superuser, and Bucket the URL of a prefix in S3. Each is "" if the schedule has no such
+	// server. Nodes find the first in the variable PostgresEnv. They and this process have the bucket's credentials.
+	Postgres, Bucket string
+	// Targets are `targets` of the nodes' configuration, by their kind, such as "files". Kind.New may add to them.
+	Targets map[string][]map[string]any
+	// Formats are the shard formats that are in force at the start and at the end. They differ if there is an upgrade.
+	Formats [2]int
+
+	mu       sync.Mutex
+	cleanups []func()
+}
+
+// PostgresEnv is the variable in which nodes find Stage.Postgres.
+const PostgresEnv = "JEPSEN_POSTGRES"
+
+// Cleanup has Close call a function.
+func (s *Stage) Cleanup(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cleanups = append(s.cleanups, f)
+}
+
+// Close calls the functions given to Cleanup, the last one first.
+func (s *Stage) Close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range slices.Backward(s.cleanups) {
+		f()
+	}
+	s.cleanups = nil
+}
+
+// Random returns the random numbers that the schedule's seed has for a purpose.
+func (s *Stage) Random(purpose string) *rand.Rand {
+	h := fnv.New64a()
+	h.Write([]byte(purpose))
+	return rand.New(rand.NewPCG(s.Schedule.Seed, h.Sum64()))
+}
+
+// Client returns a client of some nodes, until the stage closes.
+func (s *Stage) Client(of cluster.Nodes, options ...client.Option) (*client.Client, error) {
+	c, err := s.Cluster.Client(of, options...)
+	if err == nil {
+		s.Cleanup(func() { _ = c.Close() }) // nothing depends on it any more
+	}
+	return c, err
+}
+
+// Logged reports whether any node has logged a text so far.
+func (s *Stage) Logged(text string) bool {
+	return slices.ContainsFunc(s.Cluster.Nodes(), func(n *cluster.Node) bool {
+		log, _ := os.ReadFile(n.LogFile()) // a node that never ran has none
+		return strings.Contains(string(log), text)
+	})
+}
+
+// Keep saves a file that helps to understand a violation. It stays beside the report if the schedule fails.
+func (s *Stage) Keep(name string, content []byte) error {
+	dir := filepath.Join(s.Dir, KeptFolder)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, name), content, 0o644)
+}
+
+// KeptFolder is where Keep saves files, below Stage.Dir.
+const KeptFolder = "kept"
+
+// Apply applies a file of a job, a pipe or a table by one of the client's methods, and waits until every region knows it by show:
+//
+//	stage.Apply(ctx, s, name, file, (*client.Client).ApplyJob, (*client.Client).ShowJobBriefly)
+func Apply[A, S any](ctx context.Context, s *Stage, name, file string, apply func(*client.Client, context.Context, string, []byte) (A, error),
+	show func(*client.Client, context.Context, string) (S, error)) error {
+	for i, r := range s.Cluster.DataRegions() {
+		c, err := s.Cluster.Client(r.Nodes)
+		if err != nil {
+			return err
+		}
+		if i == 0 {
+			_, err = apply(c, ctx, name+".yaml", []byte(file))
+		}
+		if err == nil {
+			err = Retry(ctx, func() error { _, err := show(c, ctx, name); return err })
+		}
+		_ = c.Close() // it has nothing under way
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

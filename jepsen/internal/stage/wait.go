@@ -1,0 +1,76 @@
+package stage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+)
+
+const (
+	// stuckAfter is how long a wait may see no change on a machine with time to spare.
+	stuckAfter = 45 * time.Second
+	// giveUpAfter bounds a wait, however busy the machine is and whatever changes.
+	giveUpAfter = 4 * time.Minute
+	// tryWithin bounds one try.
+	tryWithin = 30 * time.Second
+)
+
+// Mismatch is an error with the records that show it.
+type Mismatch struct {
+	Summary string
+	Records []string
+}
+
+func (m *Mismatch) Error() string { return m.Summary }
+
+// Eventually tries until try returns nil, and reports whether it has. Otherwise it records a finding of the promise, with try's last
+// error. That is a violation if the error's text has not changed for a long time in which the machine was not busy. Slow is not
+// wrong: in all other cases the promise is undecided.
+func (s *Stage) Eventually(ctx context.Context, p verdict.Promise, what string, try func(context.Context) error) bool {
+	pause := clock.Backoff{First: 200 * time.Millisecond, Last: 3 * time.Second}
+	begin := s.Journal.Now()
+	last, changed := "", begin
+	for {
+		within, cancel := context.WithTimeout(ctx, tryWithin)
+		err := try(within)
+		cancel()
+		if err == nil {
+			return true
+		}
+		now := s.Journal.Now()
+		if err.Error() != last {
+			last, changed = err.Error(), now
+		}
+		var m *Mismatch
+		if !errors.As(err, &m) {
+			m = new(Mismatch)
+		}
+		switch {
+		case ctx.Err() != nil: // the test is abandoned
+			return false
+		case s.Machine.Spare(changed, now) > stuckAfter:
+			s.Verdicts.Violated(p, fmt.Sprintf("%s: unchanged for %.0f s: %v", what, (now-changed).Seconds(), err), m.Records...)
+			return false
+		case now-begin > giveUpAfter, s.violated() && now-begin > tryWithin: // after a violation the verdict is known
+			s.Verdicts.Undecided(p, fmt.Sprintf("%s: not within %.0f s, of which the machine had %.0f s to spare: %v", what,
+				(now-begin).Seconds(), s.Machine.Spare(begin, now).Seconds(), err), m.Records...)
+			return false
+		}
+		pause.Sleep(ctx)
+	}
+}
+
+func (s *Stage) violated() bool { return verdict.Worst(s.Verdicts.All()) == verdict.Violated }
+
+// Retry tries until try returns nil or ctx ends, and returns its last error.
+func Retry(ctx context.Context, try func() error) error {
+	for {
+		if err := try(); err == nil || !clock.Sleep(ctx, 100*time.Millisecond) {
+			return err
+		}
+	}
+}
