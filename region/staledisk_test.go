@@ -54,6 +54,15 @@ func (c *cluster) oldCopies(i int) []string {
 	return kept
 }
 
+// standing describes what decides whether a running node exchanges votes with n1.
+func (c *cluster) standing(i int) string {
+	n, id := c.nodes[i].node, c.config.Nodes[i].ID
+	own, _, err := datadir.ReadStarts(filepath.Join(c.dir, id))
+	count, known := n.admission.StartCount("n1")
+	return fmt.Sprintf("%s: its folder's number %d (%v), found stale %t, its count for n1 %d (known %t), voters %v, %+v, refused connections %v",
+		id, own, err, n.host.StaleDisk(), count, known, n.host.Group(0).Voters(), n.local.Get(0).Status(), n.host.Refused())
+}
+
 // startedAgain starts n1 once more, and returns what puts its folder back to how it was before that.
 func (c *cluster) startedAgain() (putBack func()) {
 	c.t.Helper()
@@ -137,7 +146,7 @@ func testAnOldCopyElectsNobody(t *testing.T, powerCut bool) {
 	until(t, "find the old copy", func(context.Context) error {
 		for _, i := range []int{1, 2} {
 			if c.nodes[i].node.local.Get(0).IsLeader() {
-				t.Fatalf("n%d leads without what was acknowledged", i)
+				t.Fatalf("n%d leads without what was acknowledged\n%s\n%s", i, c.standing(1), c.standing(2))
 			}
 		}
 		if !old.node.host.StaleDisk() {

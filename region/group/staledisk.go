@@ -92,12 +92,11 @@ func (c *staleDiskCheck) run() {
 	}
 }
 
-// ask asks one node, once.
+// ask asks one node, once. Only an answer clears it: a node also refuses the question for a moment when it starts or stops.
 func (c *staleDiskCheck) ask(id string) {
 	to := make(chan transport.TermAnswer, 1)
 	c.terms.Ask(raft.ServerID(id), transport.NodeWide, to)
 	answer := <-to
-	older := errors.Is(answer.Err, transport.ErrNotServed)
 	later := errors.Is(answer.Err, transport.ErrNotAsked) || answer.Err == nil && answer.Term == startCountUnknown
 	stale := answer.Err == nil && !later && answer.Term > 0 && c.cfg.Starts.IsStale(id, answer.Term) && !mutant.On("old-copy-votes")
 	if stale {
@@ -109,7 +108,7 @@ func (c *staleDiskCheck) ask(id string) {
 	if later {
 		return
 	}
-	c.mu.cleared[id] = !stale && (answer.Err == nil || older)
+	c.mu.cleared[id] = !stale && (answer.Err == nil || mutant.On("refusal-is-an-answer"))
 	c.mu.tried[id] = true
 }
 

@@ -1,8 +1,11 @@
 package group
 
 import (
+	"net"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
 // fixedStarts is a StartCounter whose counts never change.
@@ -27,6 +30,42 @@ func TestAStaleDiskGivesNoVoteToANodeThatItDoesNotKnow(t *testing.T) {
 	x := &c.configs[1]
 	x.HeartbeatTimeout, x.ElectionTimeout, x.LeaderLeaseTimeout = time.Hour, time.Hour, time.Hour // it asks for no votes itself
 	c.start(1)
+	c.start(0)
+	c.await("the old copy to be found", func() bool {
+		if c.nodes[0].group.IsLeader() {
+			t.Fatal("a member leads by the vote of an old copy")
+		}
+		return c.nodes[1].host.StaleDisk()
+	})
+}
+
+// A node that starts or stops has a listener, but nothing that answers questions. An old copy that asks it just then asks again later.
+func TestAStaleDiskGivesNoVoteToANodeThatRefusedItsQuestion(t *testing.T) {
+	c := newCluster(t, 2, nil)
+	c.propose("a")
+	for i := range c.nodes {
+		c.kill(i)
+		c.configs[i].Starts = fixedStarts{own: 1, of: map[string]uint64{"n0": 1, "n1": 2}}
+	}
+	n0 := c.configs[0]
+	l, err := net.Listen("tcp", n0.Members[0].Address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	starting := transport.NewListener(l, transport.ListenerConfig{
+		Deployment: n0.Deployment, Region: n0.Region, Node: n0.NodeID, Addresses: transport.NewAddressBook(), Logger: n0.Logger,
+	})
+	defer starting.Close()
+	x := &c.configs[1]
+	x.HeartbeatTimeout, x.ElectionTimeout, x.LeaderLeaseTimeout = time.Hour, time.Hour, time.Hour // it asks for no votes itself
+	c.start(1)
+	check := c.nodes[1].host.diskCheck
+	c.await("the question to be refused", func() bool {
+		check.mu.Lock()
+		defer check.mu.Unlock()
+		return check.mu.tried["n0"]
+	})
+	starting.Close()
 	c.start(0)
 	c.await("the old copy to be found", func() bool {
 		if c.nodes[0].group.IsLeader() {

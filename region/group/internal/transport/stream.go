@@ -41,7 +41,8 @@ func (r refusal) Error() string { return "refused: " + prefaceReply(r).String() 
 
 // The refusals that a caller can act on.
 var (
-	// ErrNotServed says that the shard does not run on the other node, or not yet. An older build says it of node-wide streams too.
+	// ErrNotServed says that the shard does not run on the other node, or not yet. Of a node-wide stream it says that the node
+	// starts or stops, or that its build lacks the stream.
 	ErrNotServed error = refusal(refusedShard)
 	// ErrUnknownKind says that the other node does not know such connections: it runs an older build.
 	ErrUnknownKind error = refusal(refusedFrame)

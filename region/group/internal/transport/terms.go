@@ -22,7 +22,7 @@ import (
 //	asks:     2 bytes, 1 to maxAsked: how many groups; for each, 4 bytes: its shard
 //	answers:  for each, 8 bytes: the term; 0 where the group doesn't run there
 //
-// The first frame names a shard that does not exist. A node of an older build refuses that, and Raft's own check is used. To a question
+// The first frame names a shard that does not exist. If a node refuses that, Raft's own check is used. To a question
 // about that shard a node answers what it has counted of the one that asks: how often it has started.
 const (
 	// NodeWide is that shard.
