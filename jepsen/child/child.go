@@ -21,14 +21,18 @@ type Process struct {
 
 // Start starts cmd. One thread starts it and waits for it and does nothing else: a process that dies with its parent dies
 // with the thread that started it.
-func Start(cmd *exec.Cmd) (*Process, error) {
+func Start(cmd *exec.Cmd) (*Process, error) { return StartWith(cmd, cmd.Start) }
+
+// StartWith is Start for a process that inherits something from its thread, such as a namespace. It calls start on that thread,
+// which must call cmd.Start and leave the thread as it was.
+func StartWith(cmd *exec.Cmd, start func() error) (*Process, error) {
 	dieWithParent(cmd)
 	p := &Process{cmd: cmd, done: make(chan struct{})}
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		err := cmd.Start()
+		err := start()
 		started <- err
 		if err == nil {
 			p.err = cmd.Wait()

@@ -54,8 +54,8 @@ type Network struct {
 
 // New returns a network whose only host is Clients. The seed decides the random part of each fault.
 //
-// Namespaces needs Linux, and a caller that has CAP_NET_ADMIN and CAP_SYS_ADMIN in an empty network namespace of its own.
-// Elsewhere New fails and changes nothing.
+// Namespaces needs Linux, /dev/net/tun, and a caller that has CAP_NET_ADMIN and CAP_SYS_ADMIN in a network namespace with no
+// route and no interface up but loopback. It brings loopback up there even if it fails later, so that Proxies can take over.
 func New(mode Mode, seed uint64) (*Network, error) {
 	life := newLifetime()
 	n := &Network{mode: mode, life: life, links: newLinks(life, seed), names: map[string]bool{Clients: true}}

@@ -2,7 +2,9 @@ package network
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"math"
 	"net/netip"
 	"os"
 	"strconv"
@@ -33,6 +35,11 @@ func owner(protocol string, peer, public netip.AddrPort, hosts map[int]string) s
 
 // inode returns the number of the socket that sends from peer to public, or "".
 func inode(protocol string, peer, public netip.AddrPort) string {
+	if protocol == "tcp" {
+		if number, ok := diagnose(peer, public); ok {
+			return strconv.FormatUint(uint64(number), 10)
+		}
+	}
 	local, remote := fmt.Sprintf(":%04X", peer.Port()), fmt.Sprintf(":%04X", public.Port())
 	for _, table := range []string{protocol, protocol + "6"} { // a socket of IPv6 can send IPv4 too
 		text, _ := os.ReadFile("/proc/net/" + table)
@@ -47,6 +54,36 @@ func inode(protocol string, peer, public netip.AddrPort) string {
 		}
 	}
 	return ""
+}
+
+// diagnose asks sock_diag(7) for the inode of a TCP socket. The table in /proc takes milliseconds to read, and can skip a row
+// while other sockets come and go.
+func diagnose(local, remote netip.AddrPort) (inode uint32, ok bool) {
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
+	if err != nil {
+		return 0, false
+	}
+	defer unix.Close(fd)
+	const requestSize, inodeAt = 56, 68 // of struct inet_diag_req_v2, and in struct inet_diag_msg
+	message := make([]byte, unix.SizeofNlMsghdr+requestSize, 1024)
+	binary.NativeEndian.PutUint32(message, uint32(len(message)))
+	binary.NativeEndian.PutUint16(message[4:], unix.SOCK_DIAG_BY_FAMILY)
+	binary.NativeEndian.PutUint16(message[6:], unix.NLM_F_REQUEST)
+	body := message[unix.SizeofNlMsghdr:cap(message)]
+	body[0], body[1] = unix.AF_INET, unix.IPPROTO_TCP
+	binary.BigEndian.PutUint16(body[8:], local.Port())
+	binary.BigEndian.PutUint16(body[10:], remote.Port())
+	copy(body[12:], local.Addr().Unmap().AsSlice())
+	copy(body[28:], remote.Addr().Unmap().AsSlice())
+	binary.NativeEndian.PutUint64(body[48:], math.MaxUint64) // any cookie
+	if _, err := unix.Write(fd, message); err != nil {
+		return 0, false
+	}
+	n, err := unix.Read(fd, message[:cap(message)])
+	if err != nil || n < unix.SizeofNlMsghdr+inodeAt+4 || binary.NativeEndian.Uint16(message[4:]) != unix.SOCK_DIAG_BY_FAMILY {
+		return 0, false
+	}
+	return binary.NativeEndian.Uint32(body[inodeAt:]), true
 }
 
 // holds reports whether a process has a file open.

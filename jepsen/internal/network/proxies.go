@@ -21,10 +21,15 @@ type proxies struct {
 
 	mu    sync.Mutex
 	hosts map[int]string // by the id of each running process that start has started
+	// listeners are the hosts by the addresses that they listen on. A socket that is bound to one outlives its process in the
+	// memory of a relay, so its host must be right even if that process has just been killed.
+	listeners map[netip.AddrPort]string
 }
 
 func newProxies(life *lifetime, links *links) *proxies {
-	return &proxies{life: life, links: links, streams: newStreams(life, links), hosts: map[int]string{}}
+	return &proxies{
+		life: life, links: links, streams: newStreams(life, links), hosts: map[int]string{}, listeners: map[netip.AddrPort]string{},
+	}
 }
 
 func (p *proxies) addHost(string) error { return nil }
@@ -32,14 +37,20 @@ func (p *proxies) addHost(string) error { return nil }
 func (p *proxies) hang(i *Impairment) { p.streams.hang(i) }
 
 func (p *proxies) addServer(name, target string) (string, error) {
-	public, err := reserve()
-	if err != nil {
-		return "", err
-	}
-	_, err = p.streams.listen(public, target, func(peer netip.AddrPort) direction {
-		return direction{p.sender("tcp", peer, public), name}
-	})
+	public, err := p.proxyTCP(name, target)
 	return public.String(), err
+}
+
+func (p *proxies) proxyTCP(host, target string) (public netip.AddrPort, err error) {
+	if public, err = reserve(); err != nil {
+		return public, err
+	}
+	l, err := net.Listen("tcp4", public.String())
+	if err != nil {
+		return public, err
+	}
+	p.streams.serve(l, target, func(peer netip.AddrPort) direction { return direction{p.sender("tcp", peer, public), host} })
+	return public, nil
 }
 
 func (p *proxies) port(host string) (string, string, error) {
@@ -47,19 +58,21 @@ func (p *proxies) port(host string) (string, string, error) {
 	if err != nil {
 		return "", "", err
 	}
-	public, err := p.addServer(host, listen.String())
+	public, err := p.proxyTCP(host, listen.String())
 	if err != nil {
 		return "", "", err
 	}
-	at := netip.MustParseAddrPort(public)
-	conn, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(at))
+	conn, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(public))
 	if err != nil {
 		return "", "", err
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.listeners[listen] = host
 	relayDatagrams(p.life, p.links, conn, listen, func(peer netip.AddrPort) direction {
-		return direction{p.sender("udp", peer, at), host}
+		return direction{p.sender("udp", peer, public), host}
 	})
-	return public, listen.String(), nil
+	return public.String(), listen.String(), nil
 }
 
 func (p *proxies) start(host string, cmd *exec.Cmd) (*child.Process, error) {
@@ -86,12 +99,12 @@ func (p *proxies) start(host string, cmd *exec.Cmd) (*child.Process, error) {
 // sender returns the host that owns the socket which sends from peer to public.
 func (p *proxies) sender(protocol string, peer, public netip.AddrPort) string {
 	p.mu.Lock()
-	hosts := maps.Clone(p.hosts)
+	host, hosts := p.listeners[peer], maps.Clone(p.hosts)
 	p.mu.Unlock()
-	if len(hosts) == 0 {
-		return Clients
+	if host == "" && len(hosts) > 0 {
+		host = owner(protocol, peer, public, hosts)
 	}
-	return cmp.Or(owner(protocol, peer, public, hosts), Clients)
+	return cmp.Or(host, Clients)
 }
 
 // hostOf returns the host of a process or of its nearest ancestor that has one, or "".

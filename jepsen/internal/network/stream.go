@@ -18,6 +18,8 @@ const (
 	maxChunks = 256
 	// retransmissionTimeout is how long a lost chunk stalls its stream: the least that Linux waits.
 	retransmissionTimeout = 200 * time.Millisecond
+	// connectTimeout is how long a new connection waits for a link that drops: about as long as Linux repeats a SYN.
+	connectTimeout = 2 * time.Minute
 )
 
 // streams forwards TCP connections, and does to their bytes what a link would do to their packets.
@@ -33,14 +35,8 @@ func newStreams(life *lifetime, links *links) *streams {
 	return &streams{life: life, links: links, open: map[*stream]bool{}}
 }
 
-// listen forwards the connections to an address to target, and returns the address that it is bound to. dialled tells between
-// which hosts a connection runs.
-func (s *streams) listen(at netip.AddrPort, target string, dialled func(peer netip.AddrPort) direction) (netip.AddrPort, error) {
-	config := net.ListenConfig{KeepAlive: -1}
-	l, err := config.Listen(s.life.ctx, "tcp4", at.String())
-	if err != nil {
-		return netip.AddrPort{}, err
-	}
+// serve forwards the connections of l to target. dialled tells between which hosts a connection runs.
+func (s *streams) serve(l net.Listener, target string, dialled func(peer netip.AddrPort) direction) {
 	s.life.own(l)
 	s.life.wg.Go(func() {
 		for s.life.ctx.Err() == nil {
@@ -54,7 +50,6 @@ func (s *streams) listen(at netip.AddrPort, target string, dialled func(peer net
 			})
 		}
 	})
-	return l.Addr().(*net.TCPAddr).AddrPort(), nil
 }
 
 func (s *streams) hang(i *Impairment) {
@@ -81,7 +76,10 @@ func (s *streams) forward(dialler *net.TCPConn, target string, d direction) {
 		delete(s.open, st)
 	}()
 
-	if !st.handshake(d) || !st.handshake(d.reverse()) {
+	giveUp := time.AfterFunc(connectTimeout, st.abort)
+	connected := st.handshake(d) && st.handshake(d.reverse())
+	giveUp.Stop()
+	if !connected {
 		return
 	}
 	conn, err := new(net.Dialer).DialContext(st.ctx, "tcp", target)
