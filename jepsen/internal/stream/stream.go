@@ -1,0 +1,176 @@
+// Package stream is what workloads of jobs share: events in a topic of each region, the tails of topics, and answers in the form
+// that the oracle prints.
+package stream
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/jepsen/oracle"
+)
+
+const (
+	tick = 100 * time.Millisecond
+	// maxFuture is more than event time gets ahead of the clock, at any speed.
+	maxFuture = 100 * 365 * 24 * time.Hour
+	// endWithin bounds the wait for the brokers in End.
+	endWithin = 2 * time.Minute
+
+	// EndGap is how many units the records of End lie after all others. It closes every window that is shorter.
+	EndGap = 60
+	// Forever is a retention, in units, that removes no window during a test.
+	Forever = 3600
+)
+
+// Where is the filter of Source.
+const Where = "k != '" + Skipped + "'"
+
+// Stream is a topic with events. It is safe for concurrent use.
+type Stream struct {
+	*Topic
+	// Unit is the event time that passes in a second of the clock. Jobs measure their windows in it.
+	Unit time.Duration
+
+	options Options
+	start   time.Time
+
+	ackMu sync.Mutex
+	acked map[place][]byte
+}
+
+// place is where a record is.
+type place struct {
+	source oracle.Source
+	offset int64
+}
+
+// New creates a topic with the schedule's number of partitions in all regions.
+func New(ctx context.Context, s *stage.Stage, topic string, o Options) (*Stream, error) {
+	t, err := NewTopic(ctx, s, topic, s.Schedule.Size.Partitions)
+	if err != nil {
+		return nil, err
+	}
+	o.Keys, o.Users = cmp.Or(o.Keys, 6), cmp.Or(o.Users, 20)
+	unit := time.Duration(max(s.Schedule.Size.Speed, 1)) * time.Second
+	return &Stream{Topic: t, Unit: unit, options: o, start: time.Now(), acked: map[place][]byte{}}, nil
+}
+
+// Now returns the event time in milliseconds.
+func (s *Stream) Now() int64 {
+	return s.start.UnixMilli() + int64(time.Since(s.start).Seconds()*float64(s.Unit.Milliseconds()))
+}
+
+// Span returns some units as a duration of a job file.
+func (s *Stream) Span(units float64) string {
+	return (time.Duration(units * float64(s.Unit))).Round(time.Millisecond).String()
+}
+
+// Source returns the section `sources` of a job that reads the stream. members are further lines of its one source:
+//
+//	s.Source("key: [k]", "aggregates: {n: count()}")
+func (s *Stream) Source(members ...string) string {
+	lines := append([]string{"sources:\n  - topic: " + s.Name, "format: json", "time: {field: ts, unit: ms}",
+		"out_of_orderness: " + s.Span(0.5), "max_future: " + maxFuture.String(), "idle_after: 5s", `where: "` + Where + `"`}, members...)
+	return strings.Join(lines, "\n    ") + "\n"
+}
+
+// Exprs returns what the oracle needs for the expressions of Source. The caller may add its own.
+func Exprs() map[string]oracle.Expr {
+	return map[string]oracle.Expr{Where: func(env func(string) oracle.Value) (oracle.Value, error) {
+		return oracle.MakeBool(env("k").Text != Skipped), nil
+	}}
+}
+
+// Run produces events in all regions until ctx ends. While a broker is away, its records wait in the producer.
+func (s *Stream) Run(ctx context.Context) {
+	size := s.stage.Schedule.Size
+	var generators []*generator
+	for _, region := range s.regions {
+		generators = append(generators, &generator{Options: s.options, region: region, random: s.stage.Random(s.Name + " in " + region),
+			unit: s.Unit, large: size.Value})
+	}
+	for range clock.Ticks(ctx, tick) {
+		for _, g := range generators {
+			for range g.due(float64(size.Rate) * tick.Seconds()) {
+				s.produce(g.region, g.random.IntN(s.partitions), g.next(s.Now()))
+			}
+		}
+	}
+}
+
+// produce does not wait. A record that fails is no loss: only what the logs hold is judged.
+func (s *Stream) produce(region string, partition int, value []byte) {
+	record := &kgo.Record{Topic: s.Name, Partition: int32(partition), Value: value}
+	s.clients[region].TryProduce(context.Background(), record, func(r *kgo.Record, err error) {
+		if err == nil {
+			s.ackMu.Lock()
+			defer s.ackMu.Unlock()
+			s.acked[place{s.source(region, partition), r.Offset}] = value
+		}
+	})
+}
+
+// End closes all windows, by a later record in each partition that Source filters, and returns the whole logs. Call it once, after
+// Run has returned. If a broker does not answer, or lacks what it has acknowledged, End records that the test is undecided.
+func (s *Stream) End(ctx context.Context) (logs []oracle.Partition, ok bool) {
+	within, cancel := context.WithTimeout(ctx, endWithin)
+	defer cancel()
+	err := s.end(within)
+	if err != nil && ctx.Err() == nil {
+		s.stage.Verdicts.Undecided(verdict.Drain, fmt.Sprintf("the records of %s are not known: %v", s.Name, err))
+	}
+	return s.Logs(), err == nil
+}
+
+func (s *Stream) end(ctx context.Context) error {
+	at := s.Now() + EndGap*s.Unit.Milliseconds()
+	for region, c := range s.clients {
+		var last []*kgo.Record
+		for p := range s.partitions {
+			e := Event{ID: fmt.Sprintf("%s-end-%d", region, p), TS: at, K: Skipped}
+			last = append(last, &kgo.Record{Topic: s.Name, Partition: int32(p), Value: e.bytes()})
+		}
+		// Flush ends with ctx, which ProduceSync does not while a request is under way.
+		var failed kgo.FirstErrPromise
+		for _, r := range last {
+			c.Produce(ctx, r, failed.Promise())
+		}
+		err := c.Flush(ctx)
+		if err == nil {
+			err = failed.Err()
+		}
+		if err != nil {
+			return fmt.Errorf("produce in %s: %w", region, err)
+		}
+	}
+	if err := stage.Retry(ctx, func() error { return s.CatchUp(ctx) }); err != nil {
+		return err
+	}
+	return s.holdsAcknowledged()
+}
+
+func (s *Stream) holdsAcknowledged() error {
+	held := map[place][]byte{}
+	for _, r := range s.Records() {
+		held[place{s.source(r.Region, r.Partition), r.Offset}] = r.Value
+	}
+	s.ackMu.Lock()
+	defer s.ackMu.Unlock()
+	for at, value := range s.acked {
+		if !bytes.Equal(held[at], value) {
+			return fmt.Errorf("the broker of %s has acknowledged %.60s at offset %d of partition %d, and holds %.60q there",
+				at.source.Region, value, at.offset, at.source.Partition, held[at])
+		}
+	}
+	return nil
+}
