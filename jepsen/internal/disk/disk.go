@@ -4,7 +4,8 @@
 // it until it is synced. The backing folder itself is never synced.
 //
 // The process that serves a Disk must not start a child whose binary or working directory is on it, and must not map its
-// files: Go holds a thread during both, which the answer may need.
+// files: Go holds a thread during both, which the answer may need. Beyond tests it should not use the mount at all: if it is
+// killed during such a call, it waits for its own answer and never ends.
 package disk
 
 import (
@@ -32,7 +33,7 @@ type Lost struct {
 }
 
 // Mount serves the folder backing at the folder at. It needs Linux, /dev/fuse and the right to mount, which a user namespace
-// gives. Until Close, files must be created, renamed and removed only through at.
+// gives. To read or change the backing folder directly, Close the disk first.
 func Mount(backing, at string) (*Disk, error) {
 	d := &Disk{backing: backing, at: at}
 	if err := d.mount(); err != nil {

@@ -2,6 +2,8 @@ package disk
 
 import (
 	"errors"
+	"io"
+	"log"
 	"os"
 	"strconv"
 	"syscall"
@@ -29,6 +31,9 @@ func (d *Disk) mount() error {
 		DisableXAttrs:            true, // else each write asks for one
 		DisableReadDirPlus:       true,
 		ExplicitDataCacheControl: true, // a write does not empty the file's cache
+
+		Logger:       log.New(io.Discard, "", 0),                   // it would report a forced unmount
+		PanicHandler: func(cause any) fuse.Status { panic(cause) }, // else a defect here would pass for a fault of the disk
 	})
 	hideDevices()
 	syscall.ForkLock.RUnlock()
