@@ -151,7 +151,10 @@ func TestPowerLossKeepsAPrefixOfTheOperationsOnFolders(t *testing.T) {
 			states = append(states, tree(t, d.at))
 		}
 		lost := powerLoss(t, d, seed)
-		if got, want := tree(t, d.at), states[len(states)-1-lost.Operations]; got != want || lost.Operations > 7 {
+		if lost.Operations > len(states)-2 {
+			t.Fatalf("seed %d: it undid an operation that was synced", seed)
+		}
+		if got, want := tree(t, d.at), states[len(states)-1-lost.Operations]; got != want {
 			t.Fatalf("seed %d: without %d operations it holds%s, not%s", seed, lost.Operations, got, want)
 		}
 	}

@@ -4,7 +4,9 @@
 // points the child's private copy of that function at a few instructions that ask the kernel and adjust the answer. No other
 // process is affected, and the clocks are right again when the child is started anew. It needs Linux on amd64.
 //
-// The kernel still measures the child's sleeps, so with a fast clock its timers fire late by that clock.
+// The kernel still measures the child's sleeps, so with a fast clock its timers fire late by that clock. A clock that the
+// child reads by a system call stays true. A node counts its leases by such a clock, so it sees a step or drift as a wall clock
+// that departs from it.
 package skew
 
 import (
