@@ -2,8 +2,6 @@ package disk
 
 import (
 	"errors"
-	"io"
-	"log"
 	"os"
 	"strconv"
 	"syscall"
@@ -11,6 +9,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
 )
 
@@ -32,7 +31,7 @@ func (d *Disk) mount() error {
 		DisableReadDirPlus:       true,
 		ExplicitDataCacheControl: true, // a write does not empty the file's cache
 
-		Logger:       log.New(io.Discard, "", 0),                   // it would report a forced unmount
+		Logger:       hclog.NewNullLogger().StandardLogger(nil),    // it would report a forced unmount
 		PanicHandler: func(cause any) fuse.Status { panic(cause) }, // else a defect here would pass for a fault of the disk
 	})
 	hideDevices()
