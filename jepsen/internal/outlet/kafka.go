@@ -1,0 +1,54 @@
+package outlet
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/stream"
+	"github.com/watershed-db/watershed/jepsen/versions"
+)
+
+// Kafka creates a topic for a job's rows in each region. It needs the brokers, so call it in a workload's Setup.
+func Kafka(ctx context.Context, s *stage.Stage, job Job) (Outlet, error) {
+	const partitions = 2
+	t, err := stream.NewTopic(ctx, s, job.Name+"-rows", partitions)
+	if err != nil {
+		return Outlet{}, err
+	}
+	return Outlet{Kind: "Kafka", Entry: "{kafka: {topic: " + t.Name + "}}", Reader: &topic{Topic: t}}, nil
+}
+
+type topic struct {
+	*stream.Topic
+	taken    int // records
+	contents Contents
+}
+
+// Read implements Reader.
+func (t *topic) Read(ctx context.Context) (Contents, error) {
+	if err := t.CatchUp(ctx); err != nil {
+		return Contents{}, err
+	}
+	for _, r := range t.Records()[t.taken:] {
+		t.take(r)
+	}
+	return t.contents, nil
+}
+
+func (t *topic) take(r stream.Record) {
+	t.taken++
+	place := fmt.Sprintf("%s/%d@%d at %.2f s", r.Region, r.Partition, r.Offset, r.Arrived.Seconds())
+	epoch, badEpoch := strconv.ParseUint(r.Headers["epoch"], 10, 64)
+	switch v, err := versions.Parse(r.Value, r.Headers["generation"], epoch); {
+	case badEpoch != nil:
+		t.contents.flaw("%s has no epoch: %v", place, r.Headers)
+	case err != nil:
+		t.contents.flaw("%s: %v", place, err)
+	case v.ID.Key != string(r.Key):
+		t.contents.flaw("%s has the key %s, and the row %s", place, r.Key, r.Value)
+	default:
+		t.contents.Versions = append(t.contents.Versions, Version{Version: v, Place: place, Region: r.Region})
+	}
+}

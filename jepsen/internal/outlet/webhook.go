@@ -1,0 +1,100 @@
+package outlet
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+)
+
+// failOneIn is how seldom an endpoint refuses a request, and how seldom it takes one and does not answer.
+const failOneIn = 100
+
+// Endpoint is the host "webhook". It serves the webhooks of any number of jobs, and fails now and then.
+type Endpoint struct {
+	mu     sync.Mutex
+	random *rand.Rand
+	jobs   map[string]*hook
+}
+
+// NewEndpoint serves until the stage closes. A stage has one at most.
+func NewEndpoint(s *stage.Stage) (*Endpoint, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	public, err := s.Network.AddServer("webhook", listener.Addr().String())
+	if err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+	e := &Endpoint{random: s.Random("webhook"), jobs: map[string]*hook{}}
+	server := &http.Server{Handler: e, ReadHeaderTimeout: time.Minute}
+	go func() { _ = server.Serve(listener) }() // it ends with Close
+	s.Cleanup(func() { _ = server.Close() })
+	addTarget(s, "webhook", "webhook", "http://"+public+"/rows")
+	return e, nil
+}
+
+// Webhook returns a job's sink at the endpoint.
+func (e *Endpoint) Webhook(job Job) Outlet {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	h := &hook{endpoint: e, bodies: map[string]string{}, keys: map[string]string{}}
+	e.jobs[job.Name] = h
+	return Outlet{Kind: "a webhook", Entry: "{webhook: {target: webhook}}", AtLeastOnce: true, Reader: h}
+}
+
+// ServeHTTP implements http.Handler.
+func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, err := io.ReadAll(r.Body)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch h, luck := e.jobs[r.Header.Get("Watershed-Job")], e.random.IntN(failOneIn); {
+	case err != nil || h == nil:
+		w.WriteHeader(http.StatusBadRequest)
+	case luck == 0:
+		w.WriteHeader(http.StatusServiceUnavailable)
+	default:
+		h.take(r.Header.Get("Idempotency-Key"), string(body))
+		if luck == 1 {
+			panic(http.ErrAbortHandler) // closes the connection
+		}
+	}
+}
+
+// hook is what an endpoint has taken for one job.
+type hook struct {
+	endpoint     *Endpoint
+	bodies, keys map[string]string // each by the other
+	contents     Contents
+}
+
+// take skips a request that it has had. docs/guides/webhook.md promises one key for each body.
+func (h *hook) take(key, body string) {
+	otherBody, keyKnown := h.bodies[key]
+	otherKey, bodyKnown := h.keys[body]
+	switch {
+	case keyKnown && otherBody == body:
+		return
+	case keyKnown:
+		h.contents.flaw("idempotency key %q has two bodies: %s and %s", key, otherBody, body)
+	case bodyKnown:
+		h.contents.flaw("one body has the idempotency keys %q and %q: %s", otherKey, key, body)
+	}
+	h.bodies[key], h.keys[body] = body, key
+	h.contents.add("request "+strconv.Itoa(len(h.contents.Versions)+1), []byte(body))
+}
+
+// Read implements Reader.
+func (h *hook) Read(context.Context) (Contents, error) {
+	h.endpoint.mu.Lock()
+	defer h.endpoint.mu.Unlock()
+	return h.contents, nil // later requests only append
+}
