@@ -128,7 +128,7 @@ var may = map[string][]string{
 	"cmd/watershed": {"processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
 		"cmd/watershed/...", "region/backup", "region/access", "internal/secure"},
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
-		"cmd/watershed/internal/output", "cmd/watershed/internal/player"},
+		"cmd/watershed/internal/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
 	"cmd/watershed/internal/dev":    {"processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
 	"cmd/watershed/internal/output": {"crdt", "proto"},
 	"cmd/watershed/internal/player": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},

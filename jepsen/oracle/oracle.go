@@ -1,6 +1,6 @@
 // Package oracle computes what Watershed must print for a job and its logs, slowly and obviously.
 //
-// It is the second opinion of the end-to-end tests, so it shares no code with the product: it imports the standard
+// It is the second opinion of the tests and the demo, so it shares no code with what it judges: it imports the standard
 // library and a YAML reader and nothing else. Where the product streams, it sorts; where the product accumulates, it
 // keeps every value and adds them up as rationals; where the product interprets an expression, it is handed a Go
 // function with the same meaning.
@@ -127,7 +127,7 @@ func (o *Oracle) Run(logs []Partition) (Result, error) {
 // points contributes none. With nil points it is Run.
 func (o *Oracle) RunTo(logs []Partition, points map[Source]int64) (Result, error) {
 	var res Result
-	var events []*event
+	var events []*Event
 	for input := range o.job.sources {
 		for _, part := range logs {
 			if part.Topic != o.job.sources[input].topic {
@@ -141,21 +141,31 @@ func (o *Oracle) RunTo(logs []Partition, points map[Source]int64) (Result, error
 			events = append(events, counted...)
 		}
 	}
-	for _, b := range o.job.buckets(events) {
-		row, shown, err := o.job.row(b)
-		if err != nil {
-			return Result{}, err
-		}
-		if shown {
-			res.Rows = append(res.Rows, row)
-		}
+	rows, err := o.Rows(events)
+	if err != nil {
+		return Result{}, err
 	}
-	res.Stats.Rows = int64(len(res.Rows))
+	res.Rows, res.Stats.Rows = rows, int64(len(rows))
 	return res, nil
 }
 
-// event is a record that counts for at least one window.
-type event struct {
+// Rows returns the rows of these events alone that `having` lets through, in the order in which they are printed.
+func (o *Oracle) Rows(events []*Event) ([]Row, error) {
+	var rows []Row
+	for _, b := range o.job.buckets(events) {
+		row, shown, err := o.job.row(b)
+		if err != nil {
+			return nil, err
+		}
+		if shown {
+			rows = append(rows, row)
+		}
+	}
+	return rows, nil
+}
+
+// Event is a record that counts for at least one window.
+type Event struct {
 	time   int64
 	source Source
 	offset int64
@@ -165,18 +175,20 @@ type event struct {
 	spans  []span // the windows it counts for; for a session, its own [t, t+gap)
 }
 
+// Time returns the event time in milliseconds since the epoch.
+func (e *Event) Time() int64 { return e.time }
+
 // before is the total order of records that first and last use.
-func (e *event) before(f *event) bool {
+func (e *Event) before(f *Event) bool {
 	a, b := e.source, f.source
 	return cmp.Or(cmp.Compare(e.time, f.time), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Region, b.Region),
 		cmp.Compare(a.Partition, b.Partition), cmp.Compare(e.offset, f.offset), cmp.Compare(a.Input, b.Input)) < 0
 }
 
 // read judges the records of one source in the order of its log.
-func (o *Oracle) read(src Source, part Partition, points map[Source]int64, res *Result) ([]*event, error) {
-	in := &o.job.sources[src.Input]
-	greatest, seen := int64(0), false
-	var counted []*event
+func (o *Oracle) read(src Source, part Partition, points map[Source]int64, res *Result) ([]*Event, error) {
+	reader := o.Reader(src, part.Columns)
+	var counted []*Event
 	for i, rec := range part.Records {
 		if i > 0 && rec.Offset <= part.Records[i-1].Offset {
 			return nil, fmt.Errorf("%s/%d: offset %d after %d", part.Topic, part.Number, rec.Offset,
@@ -186,105 +198,42 @@ func (o *Oracle) read(src Source, part Partition, points map[Source]int64, res *
 			break
 		}
 		res.Stats.Events++
-		aside := func(reason string, n *int64) {
-			*n++
-			res.Aside = append(res.Aside, Aside{Source: src, Offset: rec.Offset, Reason: reason})
+		e, reason := reader.Read(rec)
+		if e != nil {
+			counted = append(counted, e)
+		} else {
+			res.setAside(Aside{Source: src, Offset: rec.Offset, Reason: reason})
 		}
-		env, err := decode(in, part.Columns, rec.Value)
-		if err != nil {
-			aside("invalid", &res.Stats.Invalid)
-			continue
-		}
-		at, ok := in.when(env(in.timeField))
-		if !ok {
-			aside("invalid", &res.Stats.Invalid)
-			continue
-		}
-		if in.futureKnown && rec.LogTime != NoLogTime && at > rec.LogTime+in.maxFuture {
-			aside("implausible", &res.Stats.Implausible)
-			continue
-		}
-		if in.pastKnown && rec.LogTime != NoLogTime && at < rec.LogTime-in.maxPast {
-			aside("implausible", &res.Stats.Implausible)
-			continue
-		}
-		hadSeen, watermark := seen, greatest-in.outOfOrderness
-		if !seen || at > greatest {
-			greatest, seen = at, true
-		}
-		e, outcome := in.judge(env)
-		if outcome == "filtered" {
-			res.Stats.Filtered++
-			res.Filtered = append(res.Filtered, Aside{Source: src, Offset: rec.Offset, Reason: outcome})
-			continue
-		}
-		if outcome == "invalid" {
-			aside("invalid", &res.Stats.Invalid)
-			continue
-		}
-		for _, w := range o.job.window.spans(at) {
-			if o.job.window.kind == global || !hadSeen || w.end+o.job.lateness > watermark {
-				e.spans = append(e.spans, w)
-			}
-		}
-		if len(e.spans) == 0 {
-			aside("late", &res.Stats.Late)
-			continue
-		}
-		e.time, e.source, e.offset = at, src, rec.Offset
-		counted = append(counted, e)
 	}
 	return counted, nil
 }
 
-// judge takes a record through where, key and arguments; the outcome is "", "filtered" or "invalid".
-func (in *source) judge(env func(string) Value) (*event, string) {
-	if in.where != nil {
-		v, err := in.where(env)
-		switch {
-		case err != nil:
-			return nil, "invalid"
-		case v.Kind == Null || v.Kind == Absent || v.Kind == Bool && !v.Bool:
-			return nil, "filtered"
-		case v.Kind != Bool:
-			return nil, "invalid"
-		}
+// setAside lists and counts a record that is in no row.
+func (r *Result) setAside(a Aside) {
+	switch a.Reason {
+	case "filtered":
+		r.Stats.Filtered++
+		r.Filtered = append(r.Filtered, a)
+		return
+	case "late":
+		r.Stats.Late++
+	case "implausible":
+		r.Stats.Implausible++
+	case "invalid":
+		r.Stats.Invalid++
 	}
-	e := &event{}
-	for _, k := range in.key {
-		v, err := k.expr(env)
-		if err != nil || v.Kind == Absent || v.Kind == Other || !v.usable() {
-			return nil, "invalid"
-		}
-		e.key = append(e.key, v)
-		e.keyID += v.identity() + "\x00"
-	}
-	for _, a := range in.aggregates {
-		if a.arg == nil {
-			e.args = append(e.args, Value{Kind: Null})
-			continue
-		}
-		v, err := a.arg(env)
-		if err != nil {
-			return nil, "invalid"
-		}
-		if v, err = a.accept(v); err != nil {
-			return nil, "invalid"
-		}
-		e.args = append(e.args, v)
-	}
-	return e, ""
+	r.Aside = append(r.Aside, a)
 }
 
 // bucket is what one row is made of.
 type bucket struct {
 	span   span
 	key    []Value
-	events []*event
+	events []*Event
 }
 
 // buckets puts every event into its windows, and orders the windows as rows are ordered.
-func (j *job) buckets(events []*event) []*bucket {
+func (j *job) buckets(events []*Event) []*bucket {
 	var all []*bucket
 	if j.window.kind == session {
 		all = j.sessions(events)
@@ -316,8 +265,8 @@ func (j *job) buckets(events []*event) []*bucket {
 }
 
 // sessions sorts the events of every key by time and cuts where two neighbours are a gap or more apart.
-func (j *job) sessions(events []*event) []*bucket {
-	byKey := map[string][]*event{}
+func (j *job) sessions(events []*Event) []*bucket {
+	byKey := map[string][]*Event{}
 	for _, e := range events {
 		byKey[e.keyID] = append(byKey[e.keyID], e)
 	}

@@ -141,7 +141,10 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 	}
 	r.regions = r.target.Place.Data()
 	r.clients, r.brokers = map[string]*client.Client{}, map[string][]string{}
-	r.traffic = newTraffic(r.regions, partitions, o.Rate, uint64(time.Now().UnixNano()))
+	r.traffic, err = newTraffic(r.regions, partitions, o.Rate, uint64(time.Now().UnixNano()))
+	if err != nil {
+		return err
+	}
 	endpoints := r.deployment.Endpoints()
 	for _, name := range r.regions {
 		e := endpoints.Regions[name]
@@ -152,7 +155,7 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 		r.brokers[name] = e.Kafka
 	}
 	for i, region := range r.regions {
-		p := newProbe(markerPlace(i).cell, r.regions, r.faults.healthy)
+		p := newProbe(markerPlace(i).cell(), r.regions, r.faults.healthy)
 		r.probes = append(r.probes, p)
 		r.traffic.markers(region).probe = p
 	}

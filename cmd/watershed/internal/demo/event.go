@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+
+	"github.com/watershed-db/watershed/jepsen/oracle"
 )
 
-// The job file's settings, for the model and the generator.
+// The job file's settings, for the generator.
 const (
 	requestsTopic = "ride-requests"
 	pingsTopic    = "driver-pings"
@@ -22,29 +24,25 @@ const (
 	cellLetters = 6
 )
 
-// event is a record with its meaning. The model uses the meaning and never reads the record.
+// topics are those of the job's sources, in their order.
+var topics = []string{requestsTopic, pingsTopic}
+
+// event is a record to be sent.
 type event struct {
-	body []byte
-	time int64 // event time, ms
-
-	undecodable bool // not a valid record: it has no time
-	filtered    bool // refused by the job's where
-	invalid     bool // it has a time, but lacks something else
-
-	request bool // from a rider; otherwise a driver's ping
-	cell    string
-	fare    float64
-	driver  string
-	marker  bool // its time until a query shows it is measured
+	body   []byte
+	marker bool // its time until a query shows it is measured
 }
 
-// place is a spot and its cell.
-type place struct {
-	lat, lon float64
-	cell     string
-}
+func eventOf(format string, args ...any) event { return event{body: fmt.Appendf(nil, format, args...)} }
 
-func at(lat, lon float64) place { return place{lat, lon, geohash(lat, lon, cellLetters)} }
+// place is a spot on Earth.
+type place struct{ lat, lon float64 }
+
+// cell returns the key of the place's rows.
+func (p place) cell() string {
+	v, _ := oracle.Geohash(oracle.MakeFloat(p.lat), oracle.MakeFloat(p.lon), cellLetters) // it fails only off Earth
+	return v.Text
+}
 
 func (p place) json() string {
 	return `"lat":` + strconv.FormatFloat(p.lat, 'g', -1, 64) + `,"lon":` + strconv.FormatFloat(p.lon, 'g', -1, 64)
@@ -61,14 +59,14 @@ func city() []place {
 	var out []place
 	for i := range gridPlaces {
 		for k := range gridPlaces {
-			out = append(out, at(40.70+float64(i)*0.0055, -74.01+float64(k)*0.011))
+			out = append(out, place{40.70 + float64(i)*0.0055, -74.01 + float64(k)*0.011})
 		}
 	}
 	return out
 }
 
 // markerPlace is a spot in the sea that only a region's markers use.
-func markerPlace(region int) place { return at(5.0, -30.0+float64(region)) }
+func markerPlace(region int) place { return place{5.0, -30.0 + float64(region)} }
 
 // eventGenerator generates the events of one partition. Both regions serve the same city, so most rows have events of both.
 type eventGenerator struct {
@@ -109,52 +107,42 @@ func (s *eventGenerator) next(now int64) event {
 }
 
 func (s *eventGenerator) request(t int64, p place, cents int64) event {
-	e := event{time: t, request: true, cell: p.cell, fare: float64(cents) / 100}
-	fare := strconv.FormatFloat(e.fare, 'f', 2, 64)
-	switch where := p.json(); s.random.IntN(400) {
-	case 0:
-		e.undecodable = true
-		e.body = fmt.Appendf(nil, `{"ts":%d,"rider":`, t)
-		return e
-	case 1:
-		e.invalid = true // it has no cell
-		e.body = fmt.Appendf(nil, `{"ts":%d,"fare":%s}`, t, fare)
-		return e
-	case 2:
-		e.invalid, fare = true, `"free"`
-		e.body = fmt.Appendf(nil, `{"ts":%d,%s,"fare":%s}`, t, where, fare)
-		return e
-	case 3, 4, 5, 6:
-		e.filtered, e.fare, fare = true, 0, "0" // cancelled
+	fare := strconv.FormatFloat(float64(cents)/100, 'f', 2, 64)
+	switch s.random.IntN(400) {
+	case 0: // invalid: cut off
+		return eventOf(`{"ts":%d,"rider":`, t)
+	case 1: // invalid: it has no cell
+		return eventOf(`{"ts":%d,"fare":%s}`, t, fare)
+	case 2: // invalid: the fare is no number
+		return eventOf(`{"ts":%d,%s,"fare":"free"}`, t, p.json())
+	case 3, 4, 5, 6: // filtered: cancelled
+		fare = "0"
 	}
-	e.body = fmt.Appendf(nil, `{"ts":%d,"rider":"r%d",%s,"fare":%s}`, t, s.random.IntN(5_000), p.json(), fare)
-	return e
+	return eventOf(`{"ts":%d,"rider":"r%d",%s,"fare":%s}`, t, s.random.IntN(5_000), p.json(), fare)
 }
 
 func (s *eventGenerator) ping(t int64, p place) event {
-	e := event{time: t, cell: p.cell, driver: "d" + strconv.Itoa(s.random.IntN(drivers))}
-	if s.random.IntN(400) == 0 {
-		e.invalid = true
-		e.body = fmt.Appendf(nil, `{"ts":%d,"driver_id":%q}`, t, e.driver)
-		return e
+	driver := s.random.IntN(drivers)
+	if s.random.IntN(400) == 0 { // invalid: it has no cell
+		return eventOf(`{"ts":%d,"driver_id":"d%d"}`, t, driver)
 	}
-	e.body = fmt.Appendf(nil, `{"ts":%d,"driver_id":%q,%s}`, t, e.driver, p.json())
-	return e
+	return eventOf(`{"ts":%d,"driver_id":"d%d",%s}`, t, driver, p.json())
 }
 
 // mark returns the region's marker at now.
 func (s *eventGenerator) mark(now int64) event {
-	return event{time: now, request: true, cell: s.marker.cell, fare: 1, marker: true,
-		body: fmt.Appendf(nil, `{"ts":%d,"rider":"marker",%s,"fare":1.0}`, now, s.marker.json())}
+	e := eventOf(`{"ts":%d,"rider":"marker",%s,"fare":1.0}`, now, s.marker.json())
+	e.marker = true
+	return e
 }
 
 // closing returns an event that moves the watermark past all windows with events up to now, and that is not counted itself.
 func (s *eventGenerator) closing(now int64) event {
 	t := closingTime(now)
 	if s.requests {
-		return event{time: t, request: true, filtered: true, body: fmt.Appendf(nil, `{"ts":%d,%s,"fare":0}`, t, s.marker.json())}
+		return eventOf(`{"ts":%d,%s,"fare":0}`, t, s.marker.json())
 	}
-	return event{time: t, invalid: true, body: fmt.Appendf(nil, `{"ts":%d}`, t)}
+	return eventOf(`{"ts":%d}`, t)
 }
 
 // closingTime is the event time that closes all windows up to now.

@@ -67,7 +67,7 @@ const (
 )
 
 // sideTopics are the job's side outputs.
-var sideTopics = [outcomes]string{late: "surge-late", implausible: "surge-implausible", invalid: "surge-invalid"}
+var sideTopics = [...]string{late: "surge-late", implausible: "surge-implausible", invalid: "surge-invalid"}
 
 func (v *Report) problem(format string, args ...any) {
 	v.Problems = append(v.Problems, fmt.Sprintf(format, args...))
@@ -81,9 +81,8 @@ func (r *run) verify(ctx context.Context, closed int64) (*Report, error) {
 	if r.unmended != nil {
 		v.problem("drill: %v", r.unmended)
 	}
-	sent := r.traffic.total()
-	c := sent.counts
-	v.Events = Events{sent.events(), c[counted], c[filtered], c[late], c[implausible], c[invalid]}
+	c := r.traffic.counts(r.regions...)
+	v.Events = Events{c[counted] + c[filtered] + c[late] + c[implausible] + c[invalid], c[counted], c[filtered], c[late], c[implausible], c[invalid]}
 	if err := r.drain(ctx, closed); err != nil {
 		v.problem("%v", err)
 	}
@@ -92,7 +91,7 @@ func (r *run) verify(ctx context.Context, closed int64) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.check(sent.expect(), r.regions, got)
+	v.check(r.traffic.expected.rows, r.regions, got)
 	if err := r.checkSink(ctx, v, got[r.regions[0]]); err != nil {
 		return nil, err
 	}
@@ -139,21 +138,23 @@ func lacks(v workload.View, goal map[workload.SourceID]int64, closed int64) stri
 	return fmt.Sprintf("%d records, watermark %s of %s, cannot reach %d regions", n, instant(v.Watermark), instant(closed), len(v.Missing))
 }
 
+func instant(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+
 // balance compares a region's counts for every source with what was sent.
 func (r *run) balance(region string, v workload.View) error {
 	for _, s := range r.traffic.sources {
-		if got := v.Counts[s.id()]; got != s.tally.counts {
+		if got := v.Counts[s.id()]; got != s.counts {
 			return fmt.Errorf("%s counts %v of %s/%s/%d, which holds %v (counted, filtered, late, implausible, invalid)", region, got,
-				s.region, s.topic, s.partition, s.tally.counts)
+				s.region, s.topic, s.partition, s.counts)
 		}
 	}
 	return nil
 }
 
-func (r *run) readAll(ctx context.Context) (map[string]map[rowID]string, error) {
+func (r *run) readAll(ctx context.Context) (map[string]rowSet, error) {
 	ctx, cancel := context.WithTimeout(ctx, drainWithin)
 	defer cancel()
-	got := make(map[string]map[rowID]string, len(r.regions))
+	got := make(map[string]rowSet, len(r.regions))
 	for _, region := range r.regions {
 		// A read that breaks off is not an answer. On a slow machine it may take several tries.
 		err := workload.Await(ctx, "read the rows of "+region, func() (ok bool, err error) {
@@ -168,7 +169,7 @@ func (r *run) readAll(ctx context.Context) (map[string]map[rowID]string, error) 
 }
 
 // check compares each region's rows with the expected ones, and the regions with each other.
-func (v *Report) check(want map[rowID]string, regions []string, got map[string]map[rowID]string) {
+func (v *Report) check(want rowSet, regions []string, got map[string]rowSet) {
 	v.Rows, v.Windows, v.Alike = len(want), windows(want), true
 	for _, region := range regions {
 		d := compare(want, got[region])
@@ -188,7 +189,7 @@ func (v *Report) check(want map[rowID]string, regions []string, got map[string]m
 }
 
 // checkSink compares the result topics, written by the regions that owned the shards in turn, with the answer of a query.
-func (r *run) checkSink(ctx context.Context, v *Report, want map[rowID]string) error {
+func (r *run) checkSink(ctx context.Context, v *Report, want rowSet) error {
 	l, d, err := awaitSink(ctx, r.brokers, want)
 	if err != nil {
 		return err
@@ -205,14 +206,7 @@ func (r *run) checkSideOutputs(ctx context.Context, v *Report) {
 	ctx, cancel := context.WithTimeout(ctx, sinkWithin)
 	defer cancel()
 	for _, region := range r.regions {
-		var sent [outcomes]uint64
-		for _, s := range r.traffic.sources {
-			if s.region == region {
-				for i, n := range s.tally.counts {
-					sent[i] += n
-				}
-			}
-		}
+		sent := r.traffic.counts(region)
 		for what := late; what <= invalid; what++ {
 			topic, n := sideTopics[what], 0
 			err := workload.Await(ctx, "read "+topic, func() (ok bool, err error) {

@@ -18,24 +18,16 @@ func (s *source) id() workload.SourceID {
 }
 
 // rows reads every row of a region, in the format of `watershed query`.
-func rows(ctx context.Context, c *client.Client) (map[rowID]string, error) {
+func rows(ctx context.Context, c *client.Client) (rowSet, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*callWithin)
 	defer cancel()
-	out := map[rowID]string{}
+	out := rowSet{}
 	_, err := workload.Scan(ctx, c, &watershedv1.Selection{Job: jobName}, func(columns *watershedv1.Columns, row *watershedv1.Row) error {
 		line, err := output.NewRows(columns).AppendJSON(nil, row, false)
 		if err != nil {
 			return err
 		}
-		id, err := parseRow(line)
-		if err != nil {
-			return err
-		}
-		if _, twice := out[id]; twice {
-			return fmt.Errorf("%s came twice", line)
-		}
-		out[id] = string(line)
-		return nil
+		return out.add(line)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read rows: %w", err)

@@ -2,83 +2,49 @@ package demo
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
-// sinkLog is the content of the result topics: for every row, the version with the highest rank.
+// sinkLog is the content of the result topics.
 type sinkLog struct {
 	records int
-	rows    map[rowID]sinkRow
+	highest versions.Highest
 }
 
-type sinkRow struct {
-	generation string
-	epoch      uint64
-	text       string
-
-	Revision  uint64 `json:"revision"`
-	Complete  bool   `json:"complete"`
-	Retracted bool   `json:"retracted"`
-}
-
-// rank compares two versions of a row by generation, epoch, revision and complete.
-func (r sinkRow) rank(o sinkRow) int {
-	complete := func(b bool) int {
-		if b {
-			return 1
-		}
-		return 0
-	}
-	return cmp.Or(cmp.Compare(r.generation, o.generation), cmp.Compare(r.epoch, o.epoch), cmp.Compare(r.Revision, o.Revision),
-		cmp.Compare(complete(r.Complete), complete(o.Complete)))
-}
-
-func newSinkLog() *sinkLog { return &sinkLog{rows: map[rowID]sinkRow{}} }
+func newSinkLog() *sinkLog { return &sinkLog{highest: versions.Highest{}} }
 
 // take adds a record of the topic.
 func (l *sinkLog) take(rec *kgo.Record) error {
 	l.records++
-	id, err := parseRow(rec.Value)
+	header, _ := lists.Find(rec.Headers, func(h kgo.RecordHeader) bool { return h.Key == "epoch" })
+	epoch, err := strconv.ParseUint(string(header.Value), 10, 64)
+	if err != nil {
+		return fmt.Errorf("epoch of row %s: %w", rec.Value, err)
+	}
+	v, err := versions.Parse(rec.Value, "", epoch)
 	if err != nil {
 		return err
 	}
-	row := sinkRow{text: string(rec.Value)}
-	if err := json.Unmarshal(rec.Value, &row); err != nil {
-		return fmt.Errorf("row %s: %w", rec.Value, err)
-	}
-	for _, h := range rec.Headers {
-		switch h.Key {
-		case "generation":
-			row.generation = string(h.Value)
-		case "epoch":
-			row.epoch, err = strconv.ParseUint(string(h.Value), 10, 64)
-			if err != nil {
-				return fmt.Errorf("epoch of row %s: %w", rec.Value, err)
-			}
-		}
-	}
-	if old, ok := l.rows[id]; !ok || row.rank(old) >= 0 {
-		l.rows[id] = row
-	}
+	l.highest.Add(v)
 	return nil
 }
 
-// final returns the final rows.
-func (l *sinkLog) final() map[rowID]string {
-	out := make(map[rowID]string, len(l.rows))
-	for id, r := range l.rows {
-		if !r.Retracted {
-			out[id] = r.text
-		}
+// final returns the current rows.
+func (l *sinkLog) final() rowSet {
+	out := rowSet{}
+	for _, v := range versions.Current(slices.Collect(maps.Values(l.highest)), false) {
+		out[v.ID] = v.Text
 	}
 	return out
 }
@@ -132,7 +98,7 @@ func readTopic(ctx context.Context, brokers []string, topic string, next map[int
 
 // awaitSink reads the result topics from each region's brokers until the final rows are the wanted ones, or until that takes
 // too long.
-func awaitSink(ctx context.Context, brokers map[string][]string, want map[rowID]string) (*sinkLog, difference, error) {
+func awaitSink(ctx context.Context, brokers map[string][]string, want rowSet) (*sinkLog, difference, error) {
 	ctx, cancel := context.WithTimeout(ctx, sinkWithin)
 	defer cancel()
 	l := newSinkLog()

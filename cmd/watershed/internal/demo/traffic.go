@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/oracle"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -26,31 +28,37 @@ type source struct {
 	topic     string
 	partition int32
 	script    *eventGenerator
-	tally     *tally       // of the log's content; only the writer uses it until it has ended
-	written   atomic.Int64 // number of records in the log, which is the next offset
-	probe     *probe       // measures the region's markers; set in one source per region
+	reader    *oracle.Reader
+	counts    workload.Counts // of the log's records; only the writer uses it until it has ended
+	written   atomic.Int64    // number of records in the log, which is the next offset
+	probe     *probe          // measures the region's markers; set in one source per region
 }
 
 // traffic writes events to all regions' logs.
 type traffic struct {
-	sources []*source
-	rate    int // events per second, over all sources
+	sources  []*source
+	expected *expected
+	rate     int // events per second, over all sources
 }
 
 // newTraffic creates the sources: every partition of both topics in every region.
-func newTraffic(regions []string, partitions int32, rate int, seed uint64) *traffic {
-	t := &traffic{rate: rate}
+func newTraffic(regions []string, partitions int32, rate int, seed uint64) (*traffic, error) {
+	x, err := newExpected()
+	if err != nil {
+		return nil, err
+	}
+	t := &traffic{expected: x, rate: rate}
 	for i, region := range regions {
-		for _, topic := range []string{requestsTopic, pingsTopic} {
+		for _, topic := range topics {
 			for p := range partitions {
 				seed++
-				t.sources = append(t.sources, &source{
-					region: region, topic: topic, partition: p, script: newScript(seed, topic == requestsTopic, i), tally: newTally(),
-				})
+				s := &source{region: region, topic: topic, partition: p, script: newScript(seed, topic == requestsTopic, i)}
+				x.follow(s)
+				t.sources = append(t.sources, s)
 			}
 		}
 	}
-	return t
+	return t, nil
 }
 
 // markers returns the source that writes a region's markers.
@@ -60,7 +68,7 @@ func (t *traffic) markers(region string) *source {
 }
 
 // run writes until ctx ends, then closes all windows and returns the time up to which they are closed. brokers lists each
-// region's brokers. If it returns nil, every record is in its log once, in the order in which the tallies counted it.
+// region's brokers. If it returns nil, every record is in its log once, in the order in which the oracle read it.
 func (t *traffic) run(ctx context.Context, brokers map[string][]string, logger hclog.Logger) (closed int64, err error) {
 	logs, err := workload.DialLogs(ctx, brokers, logger)
 	if err != nil {
@@ -72,23 +80,23 @@ func (t *traffic) run(ctx context.Context, brokers map[string][]string, logger h
 	g, ctx := errgroup.WithContext(ctx)
 	for _, s := range t.sources {
 		rate := float64(t.rate) / float64(len(t.sources))
-		g.Go(func() error { return s.run(ctx, writing, logs[s.region], rate) })
+		g.Go(func() error { return t.feed(ctx, writing, s, logs[s.region], rate) })
 	}
 	if err := g.Wait(); err != nil {
 		return 0, fmt.Errorf("generate events: %w", err)
 	}
 	now := time.Now().UnixMilli()
 	for _, s := range t.sources {
-		if err := s.write(writing, logs[s.region], now, []event{s.script.closing(now)}); err != nil {
+		if err := t.write(writing, s, logs[s.region], now, []event{s.script.closing(now)}); err != nil {
 			return 0, fmt.Errorf("generate events: %w", err)
 		}
 	}
 	return closingTime(now) - bound, nil
 }
 
-// run writes rate events per second until ctx ends. It catches up after a slow log has held it up, with batches of at most
-// maxBatch.
-func (s *source) run(ctx, writing context.Context, p workload.Log, rate float64) error {
+// feed writes rate events per second to a source until ctx ends. It catches up after a slow log has held it up, with
+// batches of at most maxBatch.
+func (t *traffic) feed(ctx, writing context.Context, s *source, p workload.Log, rate float64) error {
 	var marked time.Time
 	for now, due := range workload.Due(ctx, rate, batchEvery, maxBatch) {
 		var batch []event
@@ -99,36 +107,52 @@ func (s *source) run(ctx, writing context.Context, p workload.Log, rate float64)
 			marked = now
 			batch = append(batch, s.script.mark(now.UnixMilli()))
 		}
-		if err := s.write(writing, p, now.UnixMilli(), batch); err != nil {
+		if err := t.write(writing, s, p, now.UnixMilli(), batch); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// write writes a batch to the log at the time now, and counts it.
-func (s *source) write(ctx context.Context, p workload.Log, now int64, batch []event) error {
-	messages := make([]log.Message, len(batch))
-	for i, e := range batch {
-		messages[i] = log.Message{Topic: s.topic, Partition: s.partition, Timestamp: now, Value: e.body}
-		if s.tally.take(e, now) == counted && e.marker {
-			s.probe.sent(windowEnd(e.time))
-		}
-	}
+// write writes a batch to a source's log at the time now, and adds it to what is expected.
+func (t *traffic) write(ctx context.Context, s *source, p workload.Log, now int64, batch []event) error {
+	messages := lists.Map(batch, func(e event) log.Message {
+		return log.Message{Topic: s.topic, Partition: s.partition, Timestamp: now, Value: e.body}
+	})
+	events := s.judge(now, batch)
 	if err := p.Produce(ctx, messages); err != nil {
 		return err
 	}
 	s.written.Add(int64(len(batch)))
-	return nil
+	return t.expected.add(s, events)
 }
 
-// total merges all tallies, once the writers have ended.
-func (t *traffic) total() *tally {
-	out := newTally()
-	for _, s := range t.sources {
-		out.merge(s.tally)
+// judge counts the outcomes of a batch that reaches the log at now, and returns the events that count for rows.
+func (s *source) judge(now int64, batch []event) (events []*oracle.Event) {
+	for i, e := range batch {
+		judged, reason := s.reader.Read(oracle.Record{Offset: s.written.Load() + int64(i), Value: e.body, LogTime: now})
+		s.counts[outcomeOf[reason]]++
+		if judged == nil {
+			continue
+		}
+		events = append(events, judged)
+		if e.marker {
+			s.probe.sent(windowEnd(judged.Time()))
+		}
 	}
-	return out
+	return events
+}
+
+// counts adds up the outcomes in some regions, once the writers have ended.
+func (t *traffic) counts(regions ...string) (sum workload.Counts) {
+	for _, s := range t.sources {
+		if slices.Contains(regions, s.region) {
+			for i, n := range s.counts {
+				sum[i] += n
+			}
+		}
+	}
+	return sum
 }
 
 // written returns the number of records in a region's log.
