@@ -83,6 +83,10 @@ func newScript(seed uint64, requests bool, region int) *eventGenerator {
 
 // next returns an event as it reaches the log at now: mostly slightly out of order, sometimes late, rarely absurd.
 func (s *eventGenerator) next(now int64) event {
+	if !s.begun { // without a watermark, an event from 1970 would count, in a window that is gone at once
+		s.begun = true
+		return s.tick(now)
+	}
 	r := s.random
 	t := now - r.Int64N(900)
 	switch p := r.IntN(1000); {
@@ -90,12 +94,11 @@ func (s *eventGenerator) next(now int64) event {
 		t = now - 1_000 - r.Int64N(4_000) // slow, most of it within the allowed lateness
 	case p < 40:
 		t = now - 10_000 - r.Int64N(20_000) // late
-	case p < 42 && s.begun:
-		t = 0 // a clock that was never set. As a partition's first event it would count, in a window that is gone at once.
+	case p < 42:
+		t = 0 // a clock that was never set
 	case p < 45:
 		t = now + maxFuture + hour + r.Int64N(10*year) // a clock that runs ahead
 	}
-	s.begun = true
 	p := s.places[r.IntN(len(s.places))]
 	if r.IntN(2) == 0 {
 		p = s.places[r.IntN(hotPlaces)]
@@ -136,9 +139,11 @@ func (s *eventGenerator) mark(now int64) event {
 	return e
 }
 
-// closing returns an event that moves the watermark past all windows with events up to now, and that is not counted itself.
-func (s *eventGenerator) closing(now int64) event {
-	t := closingTime(now)
+// closing returns an event that moves the watermark past all windows with events up to now.
+func (s *eventGenerator) closing(now int64) event { return s.tick(closingTime(now)) }
+
+// tick returns an event of the time t that moves the watermark, and is not counted itself.
+func (s *eventGenerator) tick(t int64) event {
 	if s.requests {
 		return eventOf(`{"ts":%d,%s,"fare":0}`, t, s.marker.json())
 	}

@@ -147,3 +147,20 @@ func TestTheJobFileAgreesWithTheGeneratorsConstants(t *testing.T) {
 		}
 	}
 }
+
+// Until a partition has a watermark, an event from 1970 would count, in a window that retention removes at once.
+func TestEveryPartitionBeginsWithAnEventThatSetsItsWatermark(t *testing.T) {
+	const now = 1_700_000_000_000
+	x, err := newExpected()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for seed := range uint64(1000) {
+		s := &source{topic: topics[seed%2], script: newScript(seed, seed%2 == 0, 0)}
+		x.follow(s)
+		first := s.script.next(now)
+		if s.judge(now, []event{first}); s.reader.Final() < now-hour {
+			t.Fatalf("seed %d begins with %s", seed, first.body)
+		}
+	}
+}
