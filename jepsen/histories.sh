@@ -43,7 +43,7 @@ seconds() {
 check() {
   local status=0
   for file in "$@"; do
-    WATERSHED_HISTORY_FILE=$(realpath "$file") go test -count=1 -run '^TestTheHistoryNamedInTheEnvironmentIsLinearizable$' -v ./jepsen/linear | grep -v '^=== ' || status=1
+    WATERSHED_HISTORY_FILE=$(realpath "$file") go test -count=1 -run '^TestTheHistoryNamedInTheEnvironmentIsLinearizable$' -v ./jepsen/internal/linear | grep -v '^=== ' || status=1
   done
   exit $status
 }

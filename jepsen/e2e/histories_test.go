@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/watershed-db/watershed/jepsen/history"
-	"github.com/watershed-db/watershed/jepsen/linear"
+	"github.com/watershed-db/watershed/jepsen/internal/history"
+	"github.com/watershed-db/watershed/jepsen/internal/linear"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )

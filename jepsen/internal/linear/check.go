@@ -11,7 +11,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/watershed-db/watershed/jepsen/history"
+	"github.com/watershed-db/watershed/jepsen/internal/history"
 )
 
 // ErrTooLong says that a key's history could not be decided in time: record fewer operations per key.

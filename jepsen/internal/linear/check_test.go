@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/jepsen/history"
+	"github.com/watershed-db/watershed/jepsen/internal/history"
 )
 
 // Every saved history is found to be what the folder that it lies in says.

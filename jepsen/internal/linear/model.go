@@ -5,7 +5,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/watershed-db/watershed/jepsen/history"
+	"github.com/watershed-db/watershed/jepsen/internal/history"
 )
 
 // names identifies versions by their values: each write has a unique value, and the version of a write with unknown outcome
