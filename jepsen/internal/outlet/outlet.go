@@ -52,7 +52,9 @@ type Version struct {
 	Region string
 }
 
-func (v Version) String() string { return fmt.Sprintf("%s, epoch %d: %s", v.Place, v.Rank.Epoch, v.Text) }
+func (v Version) String() string {
+	return fmt.Sprintf("%s, epoch %d: %s", v.Place, v.Rank.Epoch, v.Text)
+}
 
 // Entries returns a job's emit.sinks, as YAML on one line.
 func Entries(outlets []Outlet) string {

@@ -1,0 +1,38 @@
+package sinks
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+)
+
+// costs are those events of a schedule after which docs/guides/sinks.md, "When rows repeat", promises less.
+type costs struct {
+	// takeover: a shard may have changed hands other than by a flip that went well. All its rows come again under a higher epoch.
+	takeover bool
+	// copied: a region has taken a whole copy of a state. Versions come again in the same epoch.
+	copied bool
+	// oldDisks and restored: a region has gone back to an earlier state. forced: a force has left a region alone.
+	oldDisks, restored, forced bool
+}
+
+// costsOf reads the journal, and the nodes' logs for what only they know.
+func costsOf(s *stage.Stage) costs {
+	c := costs{copied: s.Logged("took an origin's state")}
+	for _, f := range s.Journal.Faults() {
+		c.add(f)
+	}
+	failedFlip := []string{"its sinks did not confirm", "nobody can tell what was sent before"}
+	// Where regions take over by themselves, a slow machine is enough.
+	c.takeover = c.takeover || s.Schedule.Topology.TakesOver() || slices.ContainsFunc(failedFlip, s.Logged)
+	return c
+}
+
+func (c *costs) add(f journal.Fault) {
+	c.takeover = c.takeover || !f.Planned || f.Forced || f.Forgot != nil
+	c.forced = c.forced || f.Forced
+	if f.Forgot != nil {
+		c.restored, c.oldDisks = c.restored || f.Forgot.Restored, c.oldDisks || !f.Forgot.Restored
+	}
+}

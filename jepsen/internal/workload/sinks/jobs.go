@@ -1,0 +1,145 @@
+package sinks
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/watershed-db/watershed/jepsen/internal/outlet"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/stream"
+	"github.com/watershed-db/watershed/jepsen/oracle"
+)
+
+// window is a kind of window.
+type window int
+
+const (
+	tumbling window = iota
+	cumulative
+	session
+	global
+)
+
+// Spans of event time, in the stream's units.
+const (
+	length     = 2   // of a tumbling window, and of a cumulative one's step
+	gap        = 0.2 // of a session
+	outOfOrder = 0.5 // as stream.Source says
+	// muchLateness takes every event of the stream, so none is late for only some of its cumulative windows.
+	muchLateness = 25
+)
+
+const (
+	// having shows and hides a row in turn as it grows.
+	having = "n % 3 != 0"
+	// asideTopic has all side outputs.
+	asideTopic = "sinks-aside"
+	// sinksFormat is the shard format that brings sinks other than Kafka, and the sinks of all windows but tumbling ones.
+	sinksFormat = 5
+)
+
+// job counts the events of each user, and sums them.
+type job struct {
+	outlet.Job
+	window                                    window
+	having, partial, everyRegion, sideOutputs bool
+	outlets                                   []outlet.Outlet
+}
+
+func named(name string) outlet.Job { return outlet.Job{Name: "sinks-" + name, Key: []string{"u"}} }
+
+// newJobs returns the jobs that the stage allows, with all their sinks but Kafka.
+func newJobs(s *stage.Stage) ([]*job, error) {
+	plain := &job{Job: named("tumbling"), partial: true, sideOutputs: true}
+	everywhere := &job{Job: named("everywhere"), everyRegion: true}
+	if s.Formats[0] < sinksFormat {
+		return []*job{plain, everywhere}, nil
+	}
+	sessions := &job{Job: named("sessions"), window: session, having: true, partial: true}
+	growing := &job{Job: named("cumulative"), window: cumulative, having: true}
+	totals := &job{Job: named("global"), window: global, having: true, partial: true}
+
+	endpoint, err := outlet.NewEndpoint(s)
+	if err != nil {
+		return nil, err
+	}
+	errs := []error{plain.add(endpoint.Webhook(plain.Job), nil), totals.add(endpoint.Webhook(totals.Job), nil),
+		plain.add(outlet.Folder(s, plain.Job, outlet.JSONLines)), sessions.add(outlet.Folder(s, sessions.Job, outlet.Parquet))}
+	if s.Bucket != "" {
+		errs = append(errs, plain.add(outlet.Bucket(s, plain.Job, outlet.Parquet)), growing.add(outlet.Bucket(s, growing.Job, outlet.JSONLines)))
+	}
+	if s.Postgres != "" {
+		errs = append(errs, plain.add(outlet.Postgres(s, plain.Job, outlet.Append)), growing.add(outlet.Postgres(s, growing.Job, outlet.Append)),
+			sessions.add(outlet.Postgres(s, sessions.Job, outlet.Upsert)), totals.add(outlet.Postgres(s, totals.Job, outlet.Upsert)))
+	}
+	return []*job{plain, everywhere, sessions, growing, totals}, errors.Join(errs...)
+}
+
+func (j *job) add(o outlet.Outlet, err error) error {
+	j.outlets = append(j.outlets, o)
+	return err
+}
+
+// file returns the job's file.
+func (j *job) file(s *stream.Stream) string {
+	var b strings.Builder
+	// A source that may be idle may be left out of a complete row. With none, the logs alone say what such a row must hold.
+	source := strings.Replace(s.Source("key: [u]", "aggregates: {n: count(), s: sum(v)}"), "idle_after: 5s", "idle_after: 24h", 1)
+	fmt.Fprintf(&b, "name: %s\n%sretention: %s\n", j.Name, source, s.Span(stream.Forever))
+	switch j.window {
+	case tumbling:
+		fmt.Fprintf(&b, "window: {tumbling: %s}\nallowed_lateness: %s\n", s.Span(length), s.Span(2*length))
+	case cumulative:
+		fmt.Fprintf(&b, "window: {cumulative: %s, every: %s}\nallowed_lateness: %s\n", s.Span(3*length), s.Span(length), s.Span(muchLateness))
+	case session:
+		fmt.Fprintf(&b, "window: {session: %s}\nallowed_lateness: %s\n", s.Span(gap), s.Span(muchLateness))
+	case global:
+		b.WriteString("window: {global: true, every: 1s}\n")
+	}
+	if j.having {
+		fmt.Fprintf(&b, "having: %q\n", having)
+	}
+	if j.sideOutputs {
+		fmt.Fprintf(&b, "side_outputs: {late: {topic: %s}, implausible: {topic: %[1]s}, invalid: {topic: %[1]s}}\n", asideTopic)
+	}
+	fmt.Fprintf(&b, "emit:\n  sinks: %s\n", outlet.Entries(j.outlets))
+	if j.partial {
+		b.WriteString("  unreachable: {partial: 3s}\n")
+	}
+	if j.everyRegion {
+		b.WriteString("  from: every-region\n")
+	}
+	return b.String()
+}
+
+// shows reports whether the job shows a row of so many records.
+func (j *job) shows(n int64) bool { return !j.having || n%3 != 0 }
+
+// oracle returns the job's oracle.
+func (j *job) oracle(s *stream.Stream) (*oracle.Oracle, error) {
+	exprs := stream.Exprs()
+	exprs[having] = func(env func(string) oracle.Value) (oracle.Value, error) {
+		return oracle.MakeBool(j.shows(env("n").Int.Int64())), nil
+	}
+	return oracle.New([]byte(j.file(s)), exprs)
+}
+
+// views splits a sink's versions into what a consumer reads: those of all regions, or with every-region those of each one.
+func (j *job) views(all []outlet.Version, regions []string) [][]outlet.Version {
+	if !j.everyRegion {
+		return [][]outlet.Version{all}
+	}
+	views := make([][]outlet.Version, len(regions))
+	for i, region := range regions {
+		for _, v := range all {
+			if v.Region == region {
+				views[i] = append(views[i], v)
+			}
+		}
+	}
+	return views
+}
+
+// keyOf returns a user's key as rows have it.
+func keyOf(user string) string { return `{"u":"` + user + `"}` }
