@@ -27,12 +27,14 @@ func (e Event) bytes() []byte {
 	return b
 }
 
-// Options say what events a stream has. The zero value has every kind.
+// Options say what events a stream has. The zero value has records of every kind.
 type Options struct {
 	Keys  int // values of k; 0 means 6
 	Users int // values of u; 0 means 20
 	// Tidy leaves out records that are late, implausible or invalid. The rest is out of order by less than Source allows.
 	Tidy bool
+	// Stalls holds back the records of one partition now and then, until it counts as idle. They then correct closed windows.
+	Stalls bool
 }
 
 // generator makes the events of one region.
@@ -67,7 +69,7 @@ func (g *generator) next(now int64) []byte {
 	case odd < 12: // a correction, or late
 		e.TS -= r.Int64N(120) * grid
 	case odd < 13:
-		e.TS += 2 * maxFuture.Milliseconds()
+		e.TS += 2 * MaxFuture.Milliseconds()
 	case odd < 14:
 		e.TS = 0
 	case odd < 15:

@@ -21,8 +21,6 @@ import (
 
 const (
 	tick = 100 * time.Millisecond
-	// maxFuture is more than event time gets ahead of the clock, at any speed.
-	maxFuture = 100 * 365 * 24 * time.Hour
 	// endWithin bounds the wait for the brokers in End.
 	endWithin = 2 * time.Minute
 
@@ -30,6 +28,13 @@ const (
 	EndGap = 60
 	// Forever is a retention, in units, that removes no window during a test.
 	Forever = 3600
+
+	// OutOfOrderness is that of Source, in units.
+	OutOfOrderness = 0.5
+	// IdleAfter is that of Source.
+	IdleAfter = 5 * time.Second
+	// MaxFuture is that of Source. Event time never gets so far ahead of the clock, at any speed.
+	MaxFuture = 100 * 365 * 24 * time.Hour
 )
 
 // Where is the filter of Source.
@@ -80,7 +85,8 @@ func (s *Stream) Span(units float64) string {
 //	s.Source("key: [k]", "aggregates: {n: count()}")
 func (s *Stream) Source(members ...string) string {
 	lines := append([]string{"sources:\n  - topic: " + s.Name, "format: json", "time: {field: ts, unit: ms}",
-		"out_of_orderness: " + s.Span(0.5), "max_future: " + maxFuture.String(), "idle_after: 5s", `where: "` + Where + `"`}, members...)
+		"out_of_orderness: " + s.Span(OutOfOrderness), "max_future: " + MaxFuture.String(), "idle_after: " + IdleAfter.String(),
+		`where: "` + Where + `"`}, members...)
 	return strings.Join(lines, "\n    ") + "\n"
 }
 
@@ -99,13 +105,29 @@ func (s *Stream) Run(ctx context.Context) {
 		generators = append(generators, &generator{Options: s.options, region: region, random: s.stage.Random(s.Name + " in " + region),
 			unit: s.Unit, large: size.Value})
 	}
-	for range clock.Ticks(ctx, tick) {
+	stalling, begin := s.regions[s.stage.Random(s.Name+" stalls").IntN(len(s.regions))], time.Now()
+	var held [][]byte
+	for now := range clock.Ticks(ctx, tick) {
+		stalled := s.options.Stalls && stalledAt(now.Sub(begin))
+		for ; !stalled && len(held) > 0; held = held[1:] {
+			s.produce(stalling, 0, held[0])
+		}
 		for _, g := range generators {
 			for range g.due(float64(size.Rate) * tick.Seconds()) {
-				s.produce(g.region, g.random.IntN(s.partitions), g.next(s.Now()))
+				if partition, value := g.random.IntN(s.partitions), g.next(s.Now()); stalled && g.region == stalling && partition == 0 {
+					held = append(held, value)
+				} else {
+					s.produce(g.region, partition, value)
+				}
 			}
 		}
 	}
+}
+
+// stalledAt reports whether a stall lasts at a time since the start of Run.
+func stalledAt(t time.Duration) bool {
+	const first, every = 2 * time.Second, 30 * time.Second
+	return t >= first && (t-first)%every < 2*IdleAfter
 }
 
 // produce does not wait. A record that fails is no loss: only what the logs hold is judged.
