@@ -83,16 +83,16 @@ func TestNodeWaitsForABrokerThatIsDown(t *testing.T) {
 	n.start()
 	n.lives()
 	await(t, settleWithin, "a line about the broker", func() (bool, string) {
-		return strings.Contains(n.output.String(), address), n.output.String()
+		return strings.Contains(n.Output(), address), n.Output()
 	})
-	said := must(t, "job", "apply", writeJob(t, eventJob), "--endpoint", n.grpc, "--output", "json")
+	said := must(t, "job", "apply", writeJob(t, eventJob), "--endpoint", n.GRPC, "--output", "json")
 	if !strings.Contains(string(said), "topics were not checked") {
 		t.Errorf("it does not say that the topics could not be checked: %s", said)
 	}
 	_, cl := broker(t, address)
 	createTopic(t, cl, "events", 1)
 	produceEvents(t, cl, "a", 3)
-	awaitRows(t, counted("a", 3), "--endpoint", n.grpc)
+	awaitRows(t, counted("a", 3), "--endpoint", n.GRPC)
 }
 
 func TestApplyingAJobSaysThatItsTopicDoesNotExist(t *testing.T) {
@@ -101,14 +101,14 @@ func TestApplyingAJobSaysThatItsTopicDoesNotExist(t *testing.T) {
 	cluster, cl := broker(t, "")
 	n := newNode(t, cluster.ListenAddrs()[0])
 	n.start()
-	r := watershed(t, nil, "job", "apply", writeJob(t, eventJob), "--endpoint", n.grpc, "--output", "json")
+	r := watershed(t, nil, "job", "apply", writeJob(t, eventJob), "--endpoint", n.GRPC, "--output", "json")
 	if said := string(r.stdout) + string(r.stderr); !strings.Contains(said, "events") || !strings.Contains(said, "exist") {
 		t.Errorf("status %d, and it does not say that the topic does not exist: %s", r.status, said)
 	}
 	createTopic(t, cl, "events", 1)
 	produceEvents(t, cl, "a", 2)
-	must(t, "job", "apply", writeJob(t, eventJob), "--endpoint", n.grpc, "--timeout", "60s")
-	awaitRows(t, counted("a", 2), "--endpoint", n.grpc)
+	must(t, "job", "apply", writeJob(t, eventJob), "--endpoint", n.GRPC, "--timeout", "60s")
+	awaitRows(t, counted("a", 2), "--endpoint", n.GRPC)
 }
 
 func TestGarbageIsRefused(t *testing.T) {
@@ -118,12 +118,12 @@ func TestGarbageIsRefused(t *testing.T) {
 	n := newNode(t, cluster.ListenAddrs()[0])
 	n.start()
 	createTopic(t, cl, "events", 1)
-	must(t, "job", "apply", writeJob(t, eventJob), "--endpoint", n.grpc)
+	must(t, "job", "apply", writeJob(t, eventJob), "--endpoint", n.GRPC)
 	random := make([]byte, 64<<10)
 	if _, err := crand.Read(random); err != nil {
 		t.Fatal(err)
 	}
-	for _, address := range []string{n.raft, n.grpc, n.http} {
+	for _, address := range []string{n.Raft, n.GRPC, n.HTTP} {
 		for _, garbage := range [][]byte{
 			nil, {0}, random, []byte(strings.Repeat("\xff", 1<<16)), make([]byte, 1<<20),
 			[]byte("GET / HTTP/1.1\r\nHost: " + strings.Repeat("a", 1<<20) + "\r\n\r\n"),
@@ -135,9 +135,9 @@ func TestGarbageIsRefused(t *testing.T) {
 	}
 	n.lives()
 	produceEvents(t, cl, "a", 4)
-	awaitRows(t, counted("a", 4), "--endpoint", n.grpc)
-	if !strings.Contains(n.output.String(), "node runs") || len(n.output.String()) > 8<<10 {
-		t.Errorf("it logs too much about garbage:\n%s", n.output)
+	awaitRows(t, counted("a", 4), "--endpoint", n.GRPC)
+	if !strings.Contains(n.Output(), "node runs") || len(n.Output()) > 8<<10 {
+		t.Errorf("it logs too much about garbage:\n%s", n.Output())
 	}
 }
 
@@ -308,18 +308,18 @@ func TestABrokenLogPipeEndsNoNode(t *testing.T) {
 	binary(t)
 	kafka, _ := broker(t, "")
 	n := newNode(t, kafka.ListenAddrs()[0])
-	n.more = "log: {level: trace}\n" // so that it says something all the time
+	n.More = "log: {level: trace}\n" // so that it says something all the time
 	log, end, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(binary(t), "node", "--config", n.config())
 	cmd.Stdout, cmd.Stderr, cmd.Env = end, end, environment()
-	n.process, err = child.Start(cmd)
+	p, err := child.Start(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { n.process.Stop(stopWithin) })
+	t.Cleanup(func() { p.Stop(stopWithin) })
 	if err := end.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -330,11 +330,13 @@ func TestABrokenLogPipeEndsNoNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, readyWithin, "the node to be ready", func() (bool, string) {
-		if n.process.Ended() {
-			t.Fatalf("the node has ended: %v", n.process.Err())
+		if p.Ended() {
+			t.Fatalf("the node has ended: %v", p.Err())
 		}
-		return httpOK("http://" + n.http + "/readyz")
+		return httpOK("http://" + n.HTTP + "/readyz")
 	})
-	n.lives()
-	n.stop()
+	must(t, "job", "list", "--endpoint", n.GRPC)
+	if !p.Stop(stopWithin) || p.Err() != nil {
+		t.Errorf("the node stopped with %v", p.Err())
+	}
 }

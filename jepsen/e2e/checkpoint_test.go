@@ -1,95 +1,28 @@
 package e2e
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
-// incarnation is a region that `watershed node` processes are, for a while.
-type incarnation struct {
-	*deployment
-	dir       string
-	nodes     []string
-	configs   []string
-	processes []*child.Process
-}
-
-// newIncarnation writes the configurations of a region's nodes. more is the inside of the checkpoints section.
-func newIncarnation(t *testing.T, kafka []string, member, shards int, more string, nodes ...string) *incarnation {
+// incarnation returns a region as a member of a number, whose nodes do not run yet. checkpoints is the inside of that section of
+// their configuration.
+func incarnation(t *testing.T, kafka []string, member, shards int, checkpoints string, nodes ...string) *testRegion {
 	t.Helper()
-	in := &incarnation{dir: t.TempDir(), nodes: nodes, deployment: &deployment{t: t}}
-	in.output = new(child.Tail)
-	var entries []string
-	var grpc, http []string
-	for _, n := range nodes {
-		g, h := freeAddress(t), freeAddress(t)
-		entries = append(entries, fmt.Sprintf(`  - {id: %s, raft: "%s", grpc: "%s", http: "%s"}`, n, freeAddress(t), g, h))
-		grpc, http = append(grpc, g), append(http, h)
+	r := newCluster(t, shards).addRegion(east, 0, kafka...)
+	r.Member, r.More = member, "checkpoints: {"+checkpoints+"}\n"
+	for _, id := range nodes {
+		r.addNode(id)
 	}
-	text, err := json.Marshal(map[string]any{"regions": map[string]any{east: map[string]any{
-		"kafka": kafka, "grpc": grpc, "http": http, "pids": make([]int, len(nodes)),
-	}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(text, &in.endpoints); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range nodes {
-		config := fmt.Sprintf("deployment: rides\nregion: %s\nnode: %s\ndata: %s\nshards: %d\nregions: [{name: %s, member: %d}]\n"+
-			"nodes:\n%s\nkafka: {brokers: [\"%s\"]}\ncheckpoints: {%s}\n", east, n, filepath.Join(in.dir, n), shards, east, member,
-			strings.Join(entries, "\n"), strings.Join(kafka, `", "`), more)
-		name := filepath.Join(t.TempDir(), n+".yaml")
-		if err := os.WriteFile(name, []byte(config), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		in.configs = append(in.configs, name)
-	}
-	return in
-}
-
-// run starts all nodes and waits until they are ready. The test's end stops them.
-func (in *incarnation) run() {
-	in.t.Helper()
-	for i, config := range in.configs {
-		cmd := exec.Command(cmp.Or(in.build, binary(in.t)), "node", "--config", config)
-		cmd.Stdout, cmd.Stderr, cmd.Env = in.output, in.output, environment()
-		p, err := child.Start(cmd)
-		if err != nil {
-			in.t.Fatal(err)
-		}
-		in.processes = append(in.processes, p)
-		in.Regions[east].PIDs[i] = cmd.Process.Pid
-	}
-	in.t.Cleanup(func() {
-		if in.t.Failed() {
-			in.t.Logf("%v said:\n%s", in.nodes, in.output)
-		}
-		in.killAll(east)
-	})
-	for i := range in.nodes {
-		in.ready(east, i)
-	}
-}
-
-// wipe kills all nodes at once, and their disks with them.
-func (in *incarnation) wipe() {
-	in.t.Helper()
-	in.killAll(east)
-	if err := os.RemoveAll(in.dir); err != nil {
-		in.t.Fatal(err)
-	}
+	return r
 }
 
 // checkpointRow is what `checkpoint list` prints.
@@ -100,13 +33,13 @@ type checkpointRow struct {
 	Bytes     int64  `json:"bytes"`
 }
 
-func (in *incarnation) checkpoints(args ...string) (rows []checkpointRow) {
-	in.t.Helper()
-	out := must(in.t, append(append(args, "--output", "jsonl", "--timeout", "60s"), in.endpoint(east)...)...)
+func (d *deployment) checkpoints(args ...string) (rows []checkpointRow) {
+	d.t.Helper()
+	out := must(d.t, append(append(args, "--output", "jsonl", "--timeout", "60s"), d.endpoint(east)...)...)
 	for line := range strings.Lines(string(out)) {
 		var r checkpointRow
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
-			in.t.Fatalf("%q: %v", line, err)
+			d.t.Fatalf("%q: %v", line, err)
 		}
 		rows = append(rows, r)
 	}
@@ -138,8 +71,8 @@ func TestAWipedRegionComesBack(t *testing.T) {
 	kafka, _ := broker(t, "")
 	brokers := kafka.ListenAddrs()
 
-	first := newIncarnation(t, brokers, 1, 4, fmt.Sprintf(`url: "%s", interval: 500ms`, url), "a1", "a2", "a3")
-	first.run()
+	first := incarnation(t, brokers, 1, 4, fmt.Sprintf(`url: "%s", interval: 500ms`, url), "a1", "a2", "a3")
+	first.start()
 	tr := newTraffic(t, first.deployment, partitions(t, loads))
 	for _, l := range loads {
 		name := filepath.Join(t.TempDir(), l.job+".yaml")
@@ -174,10 +107,10 @@ func TestAWipedRegionComesBack(t *testing.T) {
 	if n != 1 {
 		t.Errorf("checkpoint now prints %d rows", n)
 	}
-	first.wipe()
+	first.lose()
 
-	second := newIncarnation(t, brokers, 2, 4, fmt.Sprintf(`url: "%s", interval: 500ms, restore: latest`, url), "b1")
-	second.run()
+	second := incarnation(t, brokers, 2, 4, fmt.Sprintf(`url: "%s", interval: 500ms, restore: latest`, url), "b1")
+	second.start()
 	early := map[*caseLoad]*answer{}
 	tr.beside(2, 4, func() {
 		for _, l := range loads {
@@ -200,8 +133,8 @@ func TestAWipedRegionComesBack(t *testing.T) {
 	for _, l := range loads {
 		l.checkWhole(t, east, second.settle(east, l))
 	}
-	second.killAll(east)
-	watershed(t, nil, "checkpoint", "restore", "early", "--config", second.configs[0]).refused(t, 1, "holds data already", "--replace")
+	second.Nodes.Kill()
+	watershed(t, nil, "checkpoint", "restore", "early", "--config", second.nodes[0].config()).refused(t, 1, "holds data already", "--replace")
 }
 
 // settlePart waits until the region has taken part i of n of a load.

@@ -1,243 +1,194 @@
 package e2e
 
 import (
-	"encoding/json"
-	"fmt"
+	"context"
+	"errors"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/jepsen/child"
-	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 )
 
-// cluster is a region whose nodes come and go, each run by `watershed node` as in production.
-type cluster struct {
-	*deployment // its endpoints are those of the nodes that are there
-	kafka       string
-	shards      int
-	more        string // for every node's configuration
-	members     []*member
+// solo is the name of a deployment's only region.
+const solo = "solo"
+
+// testCluster, testRegion and node are those of package cluster, with methods that fail the test.
+type testCluster struct {
+	*cluster.Cluster
+	t testing.TB
 }
 
-// member is a node that is or was of the cluster.
-type member struct {
-	*node
-	id, config, zone string
-	there            bool
+type testRegion struct {
+	*cluster.Region
+	*deployment
+	nodes []*node
 }
 
-// newCluster makes up a region that is founded by a node in each of some zones, and starts it.
-func newCluster(t testing.TB, kafka string, shards int, more string, zones ...string) *cluster {
+type node struct {
+	*cluster.Node
+	t testing.TB
+}
+
+// newCluster returns a deployment without regions, of the binary under test.
+func newCluster(t testing.TB, shards int) testCluster {
 	t.Helper()
-	c := &cluster{deployment: &deployment{t: t}, kafka: kafka, shards: shards, more: more}
-	c.output = new(child.Tail)
-	for _, z := range zones {
-		c.hire(z)
-	}
-	for _, m := range c.members {
-		m.config = c.write(m, false)
-		m.there = true
-	}
-	for _, m := range c.members {
-		c.start(m)
-	}
-	c.list()
-	for _, m := range c.members {
-		c.ready(m)
-	}
-	return c
+	return testCluster{&cluster.Cluster{Name: "rides", Binary: binary(t), Dir: t.TempDir(), Shards: shards}, t}
 }
 
-// hire makes up a node more.
-func (c *cluster) hire(zone string) *member {
-	m := &member{node: newNode(c.t, c.kafka), id: fmt.Sprintf("m%d", len(c.members)+1), zone: zone}
-	c.members = append(c.members, m)
-	return m
-}
-
-// write writes a node's configuration: with all nodes that are there now.
-func (c *cluster) write(m *member, join bool) string {
+// addRegion adds a region whose nodes do not run yet. One without brokers is a witness.
+func (c testCluster) addRegion(name string, nodes int, kafka ...string) *testRegion {
 	c.t.Helper()
-	var nodes []string
-	for _, o := range c.members {
-		if o.there || !join || o == m {
-			nodes = append(nodes, fmt.Sprintf(`  - {id: %s, raft: "%s", grpc: "%s", http: "%s", zone: "%s"}`, o.id, o.raft, o.grpc, o.http, o.zone))
-		}
-	}
-	text := fmt.Sprintf("deployment: rides\nregion: %s\nnode: %s\ndata: %s\nshards: %d\nregions: [{name: %s, member: 1}]\njoin: %v\n"+
-		"nodes:\n%s\nkafka: {brokers: [\"%s\"]}\n%s", east, m.id, m.data, c.shards, east, join, strings.Join(nodes, "\n"), c.kafka, c.more)
-	name := filepath.Join(c.t.TempDir(), m.id+".yaml")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+	added, err := c.AddRegion(name, 0, kafka...)
+	if err != nil {
 		c.t.Fatal(err)
+	}
+	r := &testRegion{Region: added, deployment: &deployment{t: c.t}}
+	for i := range nodes {
+		r.addNode(nodeName(name, i))
+	}
+	return r
+}
+
+// addSingle adds a region of one node, and returns that node.
+func (c testCluster) addSingle(name string, kafka ...string) *node {
+	c.t.Helper()
+	return c.addRegion(name, 1, kafka...).nodes[0]
+}
+
+// newNode returns the only node of a deployment. It does not run yet.
+func newNode(t testing.TB, kafka string) *node {
+	t.Helper()
+	return newCluster(t, 2).addSingle(solo, kafka)
+}
+
+// newThreeNodes returns the only region of a deployment. Its nodes do not run yet.
+func newThreeNodes(t testing.TB, kafka string) *testRegion {
+	t.Helper()
+	return newCluster(t, 2).addRegion(solo, 3, kafka)
+}
+
+// addNode adds a node that does not run yet. The end of its log is printed if the test fails.
+func (r *testRegion) addNode(id string) *node {
+	r.t.Helper()
+	n, err := r.AddNode(id)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() {
+		if r.t.Failed() && n.Process() != nil {
+			r.t.Logf("%s said:\n%s", id, lastLines(n.LogFile(), 16<<10))
+		}
+	})
+	r.nodes = append(r.nodes, &node{n, r.t})
+	return r.nodes[len(r.nodes)-1]
+}
+
+// start runs all nodes, waits until they are ready, and talks to them from then on.
+func (r *testRegion) start() {
+	r.t.Helper()
+	for _, n := range r.nodes {
+		n.run()
+	}
+	for _, n := range r.nodes {
+		n.ready()
+	}
+	r.talkTo(r.nodes...)
+}
+
+// talkTo makes some nodes the endpoints of the region.
+func (r *testRegion) talkTo(nodes ...*node) {
+	e := regionEndpoints{Kafka: r.Kafka}
+	for _, n := range nodes {
+		e.GRPC, e.HTTP = append(e.GRPC, n.GRPC), append(e.HTTP, n.HTTP)
+	}
+	r.Regions = map[string]regionEndpoints{r.Name: e}
+}
+
+// lose kills all nodes at once, and removes their disks.
+func (r *testRegion) lose() {
+	r.t.Helper()
+	r.Nodes.Kill()
+	for _, n := range r.nodes {
+		n.lose()
+	}
+}
+
+// config writes the node's configuration and returns its file.
+func (n *node) config() string {
+	n.t.Helper()
+	name, err := n.WriteConfig()
+	if err != nil {
+		n.t.Fatal(err)
 	}
 	return name
 }
 
-// start runs a node until the test ends.
-func (c *cluster) start(m *member) {
-	c.t.Helper()
-	cmd := exec.Command(binary(c.t), "node", "--config", m.config)
-	m.output = new(child.Tail)
-	cmd.Stdout, cmd.Stderr, cmd.Env = m.output, m.output, environment()
-	p, err := child.Start(cmd)
-	if err != nil {
-		c.t.Fatal(err)
+// run runs the node until the test ends. It does not wait until the node is ready.
+func (n *node) run() {
+	n.t.Helper()
+	if err := n.Start(); err != nil {
+		n.t.Fatal(err)
 	}
-	m.process = p
-	output := m.output
-	c.t.Cleanup(func() {
-		p.Kill() // one that stops hands over to others, which end as well
-		if c.t.Failed() {
-			c.t.Logf("%s said:\n%s", m.id, output)
-		}
-	})
+	n.t.Cleanup(func() { n.Kill() }) // one that stops hands over to others, which end as well
 }
 
-func (c *cluster) ready(m *member) {
-	c.t.Helper()
-	await(c.t, readyWithin, m.id+" to be ready", func() (bool, string) {
-		if m.process.Ended() {
-			c.t.Fatalf("%s has ended: %v:\n%s", m.id, m.process.Err(), m.output)
-		}
-		return httpOK("http://" + m.http + "/readyz")
-	})
-}
-
-// list has the deployment's endpoints be those of the nodes that are there.
-func (c *cluster) list() {
-	c.t.Helper()
-	var grpc, http []string
-	for _, m := range c.members {
-		if m.there {
-			grpc, http = append(grpc, m.grpc), append(http, m.http)
-		}
-	}
-	text, err := json.Marshal(map[string]any{"regions": map[string]any{east: map[string]any{
-		"kafka": []string{c.kafka}, "grpc": grpc, "http": http,
-	}}})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.endpoints = endpoints{}
-	if err := json.Unmarshal(text, &c.endpoints); err != nil {
-		c.t.Fatal(err)
+// ready waits until the node is ready.
+func (n *node) ready() {
+	n.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), readyWithin)
+	defer cancel()
+	if err := n.AwaitReady(ctx); err != nil {
+		n.t.Fatal(err)
 	}
 }
 
-// admin runs `watershed node` and what comes after it, for as long as a test may wait.
-func (c *cluster) admin(args ...string) {
-	c.t.Helper()
-	must(c.t, append(append([]string{"node"}, args...), append(c.endpoint(east), "--timeout", settleWithin.String())...)...)
+// start runs the node and waits until it is ready.
+func (n *node) start() {
+	n.t.Helper()
+	n.run()
+	n.ready()
 }
 
-// add starts a node more and admits it; it may not be active yet.
-func (c *cluster) add() *member {
-	c.t.Helper()
-	m := c.hire("")
-	m.config = c.write(m, true)
-	c.start(m)
-	c.admin(append([]string{"add", m.id}, m.reach()...)...)
-	return m
+// startRefused runs the node, which is to refuse with status 1 and one line that holds want.
+func (n *node) startRefused(want ...string) {
+	n.t.Helper()
+	watershed(n.t, nil, "node", "--config", n.config()).refused(n.t, 1, want...)
 }
 
-// reach are the flags that say where a node is.
-func (m *member) reach() []string {
-	return []string{"--raft", m.raft, "--grpc", m.grpc, "--http", m.http}
-}
-
-// carried waits until every plan is carried out, with these nodes active and no others there.
-func (c *cluster) carried(members ...*member) {
-	c.t.Helper()
-	var want []string
-	for _, m := range members {
-		m.there = true
-		want = append(want, m.id+" active")
-	}
-	slices.Sort(want)
-	c.list()
-	await(c.t, settleWithin, "all plans to be carried out", func() (bool, string) {
-		answer, err := c.topology(east)
-		if err != nil {
-			return false, err.Error()
-		}
-		r := answer.GetRegions()[0]
-		var is []string
-		for _, n := range r.GetNodes() {
-			is = append(is, n.GetId()+" "+n.GetState())
-		}
-		p := r.GetPlacement()
-		return slices.Equal(is, want) && p.GetDone() == p.GetPlan(), fmt.Sprintf("%v, plan %d of %d: %v", is, p.GetDone(), p.GetPlan(), r.GetShards())
-	})
-}
-
-// leads returns the node that leads a shard.
-func (c *cluster) leads(shard uint32) (leader *member) {
-	c.t.Helper()
-	await(c.t, settleWithin, "a leader", func() (bool, string) {
-		answer, err := c.topology(east)
-		if err != nil {
-			return false, err.Error()
-		}
-		for _, s := range answer.GetRegions()[0].GetShards() {
-			for _, m := range c.members {
-				if s.GetShard() == shard && s.GetLeader() == m.id {
-					leader = m
-				}
-			}
-		}
-		return leader != nil, "none"
-	})
-	return leader
-}
-
-// crash kills a node at once and starts it again.
-func (c *cluster) crash(m *member) {
-	c.t.Helper()
-	m.process.Kill()
-	c.start(m)
-}
-
-// remove has a node removed, waits until its process has ended with the reason, and throws its disk away.
-func (c *cluster) remove(m *member, stay ...*member) {
-	c.t.Helper()
-	m.there = false
-	c.list()
-	c.admin("remove", m.id, "--wait")
-	c.carried(stay...)
-	c.turnedAway(m)
-	if err := os.RemoveAll(m.data); err != nil {
-		c.t.Fatal(err)
+// stop ends the node cleanly.
+func (n *node) stop() {
+	n.t.Helper()
+	if err := errors.Join(n.Stop(stopWithin), n.Process().Err()); err != nil { // Stop passes over one that has crashed
+		n.t.Errorf("%s did not stop cleanly: %v", n.ID, err)
 	}
 }
 
-// turnedAway waits until a node's process has ended since the node was removed.
-func (c *cluster) turnedAway(m *member) {
-	c.t.Helper()
-	err := wait(m.process)
-	if said := m.output.String(); err == nil || err.Error() != "exit status 4" || !strings.Contains(said, "node "+m.id+" of "+east+" was removed from the region") {
-		c.t.Fatalf("%s ended with %v:\n%s", m.id, err, said)
+// restart stops and starts nodes, one after the other. Each then has the configuration of the cluster as it is now.
+func restart(nodes ...*node) {
+	for _, n := range nodes {
+		n.t.Helper()
+		n.stop()
+		n.start()
 	}
 }
 
-// voters lists who votes on each shard.
-func (c *cluster) voters() (all [][]string) {
-	c.t.Helper()
-	answer, err := c.topology(east)
-	if err != nil {
-		c.t.Fatal(err)
+// lose kills the node and removes its disk.
+func (n *node) lose() {
+	n.t.Helper()
+	n.Kill()
+	if err := os.RemoveAll(n.Data); err != nil {
+		n.t.Fatal(err)
 	}
-	for _, s := range answer.GetRegions()[0].GetShards() {
-		all = append(all, slices.Sorted(slices.Values(s.GetVoters())))
-	}
-	return all
 }
 
-// selection asks for one key of the events job.
-func selection(key string) *watershedv1.Selection {
-	return &watershedv1.Selection{Job: "events", Consistency: watershedv1.Consistency_CONSISTENCY_LINEARIZABLE,
-		Key: []*watershedv1.KeyFilter{{Name: "who", Value: &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: key}}}}}
+// lives asserts that the node runs and answers.
+func (n *node) lives() {
+	n.t.Helper()
+	if !n.Runs() {
+		n.t.Fatalf("%s has ended: %v", n.ID, n.Process().Err())
+	}
+	if err := n.Ready(n.t.Context()); err != nil {
+		n.t.Error(err)
+	}
+	must(n.t, "job", "list", "--endpoint", n.GRPC)
 }

@@ -28,12 +28,14 @@ const (
 
 // endpoints is DIR/endpoints.json.
 type endpoints struct {
-	Regions map[string]struct {
-		Kafka []string `json:"kafka"`
-		GRPC  []string `json:"grpc"`
-		HTTP  []string `json:"http"`
-		PIDs  []int    `json:"pids"`
-	} `json:"regions"`
+	Regions map[string]regionEndpoints `json:"regions"`
+}
+
+type regionEndpoints struct {
+	Kafka []string `json:"kafka"`
+	GRPC  []string `json:"grpc"`
+	HTTP  []string `json:"http"`
+	PIDs  []int    `json:"pids"`
 }
 
 // deployment is a running `watershed dev`.

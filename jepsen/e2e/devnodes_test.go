@@ -17,15 +17,16 @@ func TestADevNodeIsReplaced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{t: t, raft: freeAddress(t), grpc: freeAddress(t), http: freeAddress(t), file: filepath.Join(t.TempDir(), "node.yaml")}
+	n := newCluster(t, 2).addRegion(east, 0).addNode("n2")
+	n.Config = filepath.Join(n.Dir(), "edited.yaml")
 	config := strings.NewReplacer("node: "+east+"-1", "node: n2", east+"-1/data", "n2/data", "nodes:\n",
-		"join: true\nnodes:\n    - {id: n2, raft: \""+n.raft+"\", grpc: \""+n.grpc+"\", http: \""+n.http+"\"}\n").Replace(string(text))
-	if err := os.WriteFile(n.file, []byte(config), 0o600); err != nil {
+		"join: true\nnodes:\n    - {id: n2, raft: \""+n.Raft+"\", grpc: \""+n.GRPC+"\", http: \""+n.HTTP+"\"}\n").Replace(string(text))
+	if err := os.WriteFile(n.Config, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	n.run()
 	at := append([]string{"--wait", "--timeout", settleWithin.String()}, d.endpoint(east)...)
-	must(t, append([]string{"node", "add", "n2", "--raft", n.raft, "--grpc", n.grpc, "--http", n.http}, at...)...)
+	must(t, append([]string{"node", "add", "n2", "--raft", n.Raft, "--grpc", n.GRPC, "--http", n.HTTP}, at...)...)
 	must(t, append([]string{"node", "drain", east + "-1"}, at...)...)
 	for i, region := range []string{east, west} {
 		d.mustTable(region, "incr", "visits", "home", "--timeout", settleWithin.String())

@@ -17,7 +17,7 @@ import (
 
 // corruptRegion is a region whose third node's disk is bad, with a job that has as many rows as there were events.
 type corruptRegion struct {
-	*threeNodes
+	*testRegion
 	cl   *kgo.Client
 	sent int
 	rows []byte // as of the last look
@@ -67,7 +67,7 @@ func (r *corruptRegion) look(endpoint string, flags ...string) {
 // flipped changes a byte of the largest file that a pattern finds below the bad node's data folder, and returns its name.
 func (r *corruptRegion) flipped(pattern string, at float64) string {
 	r.t.Helper()
-	found, err := filepath.Glob(filepath.Join(r.nodes[corruptNode].data, pattern))
+	found, err := filepath.Glob(filepath.Join(r.nodes[corruptNode].Data, pattern))
 	if err != nil || len(found) == 0 {
 		r.t.Fatalf("no %s: %v", pattern, err)
 	}
@@ -95,11 +95,11 @@ func (r *corruptRegion) flipped(pattern string, at float64) string {
 func (r *corruptRegion) refuses(where string) {
 	r.t.Helper()
 	for _, when := range []string{"after the damage", "once more"} {
-		r.start(corruptNode, binary(r.t))
 		n := r.nodes[corruptNode]
-		if err := wait(n.process); err == nil || !strings.Contains(n.output.String(), "Raft log is damaged") ||
-			!strings.Contains(n.output.String(), where) {
-			r.t.Fatalf("%s: %v, want %s in:\n%s", when, err, where, n.output)
+		n.run()
+		if err := wait(n.Process()); err == nil || !strings.Contains(n.Output(), "Raft log is damaged") ||
+			!strings.Contains(n.Output(), where) {
+			r.t.Fatalf("%s: %v, want %s in:\n%s", when, err, where, n.Output())
 		}
 	}
 }
@@ -118,12 +118,12 @@ func (r *corruptRegion) damage() (shard int, file string) {
 			} `json:"nodes"`
 		} `json:"regions"`
 	}
-	out := must(r.t, "topology", "--output", "json", "--endpoint", r.nodes[0].grpc)
+	out := must(r.t, "topology", "--output", "json", "--endpoint", r.nodes[0].GRPC)
 	if err := json.Unmarshal(out, &told); err != nil {
 		r.t.Fatal(err)
 	}
 	for _, n := range told.Regions[0].Nodes {
-		if n.ID == r.name(corruptNode) && len(n.Damaged) > 0 {
+		if n.ID == r.nodes[corruptNode].ID && len(n.Damaged) > 0 {
 			return n.Damaged[0].Shard, n.Damaged[0].File
 		}
 	}
@@ -134,36 +134,36 @@ func (r *corruptRegion) damage() (shard int, file string) {
 // what and where, the region serves on, and the replica is rebuilt, or the node replaced, by the commands of the runbook.
 func TestACorruptDiskIsReportedAndRepairedByTheRunbook(t *testing.T) {
 	t.Parallel()
-	build := binary(t)
+	binary(t)
 	cluster, cl := broker(t, "")
 	createTopic(t, cl, "events", 4)
-	r := &corruptRegion{threeNodes: newThreeNodes(t, cluster.ListenAddrs()[0]), cl: cl}
-	r.all(build)
-	first, second, bad := r.nodes[0].grpc, r.nodes[1].grpc, r.nodes[corruptNode]
+	r := &corruptRegion{testRegion: newThreeNodes(t, cluster.ListenAddrs()[0]), cl: cl}
+	r.start()
+	first, second, bad := r.nodes[0].GRPC, r.nodes[1].GRPC, r.nodes[corruptNode]
 	load := newLoad(t, nil, first, second)
-	r.traffic(first, second, bad.grpc)
+	r.traffic(first, second, bad.GRPC)
 
 	bad.stop() // which leaves tables
 	file := r.flipped("shards/0001/data-*/*.sst", 0.5)
 	r.traffic(first, second)
-	r.start(corruptNode, build)
+	bad.run()
 	await(t, settleWithin, "the damage to be told", func() (bool, string) {
 		shard, where := r.damage()
 		return shard == 1 && where == file, fmt.Sprintf("shard %d: %s", shard, where)
 	})
-	if said := bad.output.String(); !strings.Contains(said, "the replica is damaged and out") || !strings.Contains(said, file) {
+	if said := bad.Output(); !strings.Contains(said, "the replica is damaged and out") || !strings.Contains(said, file) {
 		t.Errorf("the node with the flipped byte said:\n%s", said)
 	}
-	r.traffic(first, second, bad.grpc)
-	mend := readProcedure(t, "runbook.md", "A replica is damaged", map[string]string{"E": first, "NODE": r.name(corruptNode)})
+	r.traffic(first, second, bad.GRPC)
+	mend := readProcedure(t, "runbook.md", "A replica is damaged", map[string]string{"E": first, "NODE": r.nodes[corruptNode].ID})
 	if out := mend.must("watershed shard rebuild"); out != "{\"rebuilt\":[1]}\n" {
 		t.Errorf("rebuild: %s", out)
 	}
-	r.ready(corruptNode)
-	r.look(bad.grpc, "--consistency", "local")
+	bad.ready()
+	r.look(bad.GRPC, "--consistency", "local")
 
 	bad.stop()
-	stable := filepath.Join(bad.data, "raft", "stable.db")
+	stable := filepath.Join(bad.Data, "raft", "stable.db")
 	whole, err := os.ReadFile(stable)
 	if err != nil {
 		t.Fatal(err)
@@ -176,18 +176,17 @@ func TestACorruptDiskIsReportedAndRepairedByTheRunbook(t *testing.T) {
 	if err := os.WriteFile(stable, whole, 0o600); err != nil { // nothing is forgotten, so the test may take it back
 		t.Fatal(err)
 	}
-	if err := os.Remove(filepath.Join(bad.data, "raft", "DAMAGED")); err != nil {
+	if err := os.Remove(filepath.Join(bad.Data, "raft", "DAMAGED")); err != nil {
 		t.Fatal(err)
 	}
-	r.start(corruptNode, build)
-	r.ready(corruptNode)
+	bad.start()
 	for range 4 { // damage is told from a torn end by what was written after it
-		r.traffic(first, second, bad.grpc)
+		r.traffic(first, second, bad.GRPC)
 	}
 
-	bad.process.Kill() // which leaves everything in the log's WAL
+	bad.Kill() // which leaves everything in the log's WAL
 	r.flipped("raft/log/*.log", 0.1)
-	r.refuses(filepath.Join(bad.data, "raft", "log"))
+	r.refuses(filepath.Join(bad.Data, "raft", "log"))
 	r.traffic(first, second)
 	r.replace(first)
 	r.traffic(first, second)
@@ -197,18 +196,12 @@ func TestACorruptDiskIsReportedAndRepairedByTheRunbook(t *testing.T) {
 // replace gives the bad node's place to one with another id, and looks at its answers.
 func (r *corruptRegion) replace(endpoint string) {
 	r.t.Helper()
-	fresh := newNode(r.t, r.kafka)
-	text := fmt.Sprintf("deployment: rides\nregion: solo\nnode: solo-4\njoin: true\ndata: %s\nshards: 2\nregions: [{name: solo, member: 1}]\nnodes:\n"+
-		"  - {id: solo-4, raft: %q, grpc: %q, http: %q}\n  - {id: solo-1, raft: %q, grpc: %q, http: %q}\nkafka: {brokers: [%q]}\n",
-		fresh.data, fresh.raft, fresh.grpc, fresh.http, r.nodes[0].raft, r.nodes[0].grpc, r.nodes[0].http, r.kafka)
-	fresh.file = filepath.Join(r.t.TempDir(), "node.yaml")
-	if err := os.WriteFile(fresh.file, []byte(text), 0o600); err != nil {
-		r.t.Fatal(err)
-	}
+	fresh := r.addNode("solo-4")
+	fresh.Join = true
 	fresh.run()
-	page := readProcedure(r.t, "runbook.md", "The Raft log is damaged", map[string]string{"E": endpoint, "NODE": r.name(corruptNode), "NEW": "solo-4",
-		"RAFT": fresh.raft, "GRPC": fresh.grpc, "HTTP": fresh.http})
+	page := readProcedure(r.t, "runbook.md", "The Raft log is damaged", map[string]string{"E": endpoint, "NODE": r.nodes[corruptNode].ID, "NEW": "solo-4",
+		"RAFT": fresh.Raft, "GRPC": fresh.GRPC, "HTTP": fresh.HTTP})
 	page.must("watershed node add")
 	page.must("watershed node remove")
-	r.look(fresh.grpc, "--consistency", "local")
+	r.look(fresh.GRPC, "--consistency", "local")
 }

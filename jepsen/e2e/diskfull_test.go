@@ -65,9 +65,9 @@ func onSmallDisk(t *testing.T, more string) (n *node, disk string, cl *kgo.Clien
 	cluster, cl := broker(t, "")
 	createTopic(t, cl, "events", 1)
 	n = newNode(t, cluster.ListenAddrs()[0])
-	n.data, n.more = filepath.Join(disk, "data"), more
+	n.Data, n.More = filepath.Join(disk, "data"), more
 	n.start()
-	must(t, "job", "apply", writeJob(t, eventJob), "--endpoint", n.grpc)
+	must(t, "job", "apply", writeJob(t, eventJob), "--endpoint", n.GRPC)
 	return n, disk, cl
 }
 
@@ -77,12 +77,12 @@ func TestANearlyFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 	t.Parallel()
 	n, disk, cl := onSmallDisk(t, "")
 	produceEvents(t, cl, "a", 10)
-	awaitRows(t, counted("a", 10), "--endpoint", n.grpc)
+	awaitRows(t, counted("a", 10), "--endpoint", n.GRPC)
 	room := fill(t, disk, 4<<20) // a tenth is kept
 	other := writeJob(t, strings.Replace(eventJob, "name: events", "name: others", 1))
 	var said result
 	await(t, settleWithin, "writes to be refused", func() (bool, string) {
-		said = watershed(t, nil, "job", "apply", other, "--endpoint", n.grpc, "--timeout", "1s")
+		said = watershed(t, nil, "job", "apply", other, "--endpoint", n.GRPC, "--timeout", "1s")
 		return said.status != 0, "it was taken"
 	})
 	if !strings.Contains(string(said.stderr), "bytes are free, 10066329 are kept (store.min_free)") {
@@ -90,15 +90,15 @@ func TestANearlyFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 	}
 	produceEvents(t, cl, "a", 10)
 	for range 3 {
-		awaitRows(t, counted("a", 10), "--endpoint", n.grpc)
+		awaitRows(t, counted("a", 10), "--endpoint", n.GRPC)
 	}
-	if ok, why := httpOK("http://" + n.http + "/healthz"); !ok || n.process.Ended() {
+	if ok, why := httpOK("http://" + n.HTTP + "/healthz"); !ok || n.Process().Ended() {
 		t.Errorf("the node does not live: %s", why)
 	}
 	room()
-	awaitRows(t, counted("a", 20), "--endpoint", n.grpc)
-	must(t, "job", "apply", other, "--endpoint", n.grpc)
-	if n.process.Ended() {
+	awaitRows(t, counted("a", 20), "--endpoint", n.GRPC)
+	must(t, "job", "apply", other, "--endpoint", n.GRPC)
+	if n.Process().Ended() {
 		t.Error("the node has ended")
 	}
 }
@@ -109,9 +109,9 @@ func TestAFullDiskEndsTheNodeAndLosesNothing(t *testing.T) {
 	t.Parallel()
 	n, disk, cl := onSmallDisk(t, "store: {min_free: 1B}\n")
 	produceEvents(t, cl, "a", 10)
-	awaitRows(t, counted("a", 10), "--endpoint", n.grpc)
+	awaitRows(t, counted("a", 10), "--endpoint", n.GRPC)
 	total := strings.NewReplacer("name: events", "name: totals", "key: [who]", "key: [kind]").Replace(eventJob)
-	must(t, "job", "apply", writeJob(t, total), "--endpoint", n.grpc)
+	must(t, "job", "apply", writeJob(t, total), "--endpoint", n.GRPC)
 	room, sent := func() {}, 0
 	for range 20 { // where it looks at the disk just in time, it refuses what comes, and is given another chance
 		room()
@@ -126,19 +126,19 @@ func TestAFullDiskEndsTheNodeAndLosesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		select {
-		case <-n.process.Done():
+		case <-n.Process().Done():
 		case <-time.After(2 * time.Second):
 			continue
 		}
 		break
 	}
-	if !n.process.Ended() {
-		t.Fatalf("the node runs on after %d events of 4 KiB:\n%s", sent, n.output)
+	if !n.Process().Ended() {
+		t.Fatalf("the node runs on after %d events of 4 KiB:\n%s", sent, n.Output())
 	}
 	t.Logf("it ended after %d events of 4 KiB", sent)
-	if said := n.output.String(); n.process.Err() == nil || !strings.Contains(said, "the node cannot go on") ||
+	if said := n.Output(); n.Process().Err() == nil || !strings.Contains(said, "the node cannot go on") ||
 		!strings.Contains(said, "no space left on device") {
-		t.Errorf("the node with the full disk: %v:\n%s", n.process.Err(), said)
+		t.Errorf("the node with the full disk: %v:\n%s", n.Process().Err(), said)
 	}
 	if again := watershed(t, nil, "node", "--config", n.config()); again.status != 1 || !strings.Contains(string(again.stderr), "full disk") &&
 		!strings.Contains(string(again.stderr), "no space left on device") {
@@ -146,9 +146,9 @@ func TestAFullDiskEndsTheNodeAndLosesNothing(t *testing.T) {
 	}
 	room()
 	n.start()
-	awaitRows(t, counted("a", 10), "--endpoint", n.grpc, "--key", "who=a")
+	awaitRows(t, counted("a", 10), "--endpoint", n.GRPC, "--key", "who=a")
 	await(t, settleWithin, "every event", func() (bool, string) {
-		r := watershed(t, nil, "query", "totals", "--output", "jsonl", "--endpoint", n.grpc)
+		r := watershed(t, nil, "query", "totals", "--output", "jsonl", "--endpoint", n.GRPC)
 		got := string(r.stdout)
 		return strings.Contains(got, fmt.Sprintf(`"key":{"kind":"big"},"n":%d,`, sent)), got
 	})

@@ -184,30 +184,30 @@ func TestTwoRegionsAgreeThoughTheirProcessorsFail(t *testing.T) {
 		want = 20
 	}
 	config, log := faultyConfig(t)
-	var regions []*singleNodeRegion
+	c := newCluster(t, 2)
+	c.More = config
+	var regions []*node
 	var kafkas []*kgo.Client
-	for i, name := range []string{east, west} {
+	for _, name := range []string{east, west} {
 		kafka, cl := broker(t, "")
 		createTopic(t, cl, "numbers", 2)
-		l := newSingleNodeRegion(t, name, i+1, "", kafka.ListenAddrs()[0])
-		l.more = config
-		regions, kafkas = append(regions, l), append(kafkas, cl)
+		regions, kafkas = append(regions, c.addSingle(name, kafka.ListenAddrs()...)), append(kafkas, cl)
 	}
 	a, b := regions[0], regions[1]
-	a.among(regions...)
-	b.among(regions...)
+	a.start()
+	b.start()
 	file, x := writeJob(t, faultyJob), &numberWriter{t: t, sums: map[int64]int64{}}
 	await(t, settleWithin, "the job to be applied", func() (bool, string) {
-		r := watershed(t, nil, "job", "apply", file, "--endpoint", a.grpc)
+		r := watershed(t, nil, "job", "apply", file, "--endpoint", a.GRPC)
 		return bytes.Contains(r.stdout, []byte("faulty")), string(r.stderr)
 	})
 	x.write(kafkas[1], true)
-	x.await(a.grpc)
+	x.await(a.GRPC)
 
-	b.process.Kill()
+	b.Kill()
 	x.write(kafkas[0], true)
 	await(t, settleWithin, "the verdict to wait for "+west, func() (bool, string) {
-		got, shown := countsAt(t, "job", "faulty", "--endpoint", a.grpc)
+		got, shown := countsAt(t, "job", "faulty", "--endpoint", a.GRPC)
 		return got.Invalid == 1 && strings.Contains(shown, "every region has to agree, and "+west), shown
 	})
 	b.start()
@@ -217,13 +217,13 @@ func TestTwoRegionsAgreeThoughTheirProcessorsFail(t *testing.T) {
 			x.write(kafkas[0], false)
 			x.write(kafkas[1], false)
 		}
-		x.await(a.grpc)
+		x.await(a.GRPC)
 	}
-	a.process.Kill() // what it was told of verdicts is on its disk
+	a.Kill() // what it was told of verdicts is on its disk
 	a.start()
 	x.write(kafkas[0], false)
 	for _, l := range regions {
-		if shown := x.await(l.grpc); !strings.Contains(shown, "count as invalid: 2 so far") || !strings.Contains(shown, "a negative number") {
+		if shown := x.await(l.GRPC); !strings.Contains(shown, "count as invalid: 2 so far") || !strings.Contains(shown, "a negative number") {
 			t.Errorf("the job does not tell of its verdicts: %s", shown)
 		}
 	}
@@ -237,30 +237,29 @@ func TestSourcesGoToNodesWithTheFunction(t *testing.T) {
 	binary(t)
 	kafka, cl := broker(t, "")
 	createTopic(t, cl, "numbers", 4)
-	c := newCluster(t, kafka.ListenAddrs()[0], 2, "", "a", "b", "c")
-	has, file := c.members[2], writeJob(t, faultyJob)
-	watershed(t, nil, "job", "apply", file, "--endpoint", has.grpc).refused(t, 1, "can't call faulty.last")
-	c.more, _ = faultyConfig(t)
-	has.process.Kill()
-	has.config = c.write(has, false)
-	c.start(has)
-	for _, m := range c.members[:2] {
-		await(t, settleWithin, m.id+" to find the job valid", func() (bool, string) {
-			r := watershed(t, nil, "job", "validate", file, "--output", "jsonl", "--endpoint", m.grpc)
+	c := found(t, kafka.ListenAddrs()[0], 2, "", "a", "b", "c")
+	has, file := c.nodes[2], writeJob(t, faultyJob)
+	watershed(t, nil, "job", "apply", file, "--endpoint", has.GRPC).refused(t, 1, "can't call faulty.last")
+	has.More, _ = faultyConfig(t)
+	has.Kill()
+	has.run()
+	for _, m := range c.nodes[:2] {
+		await(t, settleWithin, m.ID+" to find the job valid", func() (bool, string) {
+			r := watershed(t, nil, "job", "validate", file, "--output", "jsonl", "--endpoint", m.GRPC)
 			return bytes.Contains(r.stdout, []byte(`"valid":true`)), string(r.stdout) + string(r.stderr)
 		})
 	}
-	must(t, "job", "apply", file, "--endpoint", c.members[0].grpc)
+	must(t, "job", "apply", file, "--endpoint", c.nodes[0].GRPC)
 	x := &numberWriter{t: t, sums: map[int64]int64{}}
 	x.write(cl, false)
 	var shown struct {
 		Sources  []struct{ Worker string }
 		Warnings []string
 	}
-	if err := json.Unmarshal([]byte(x.await(c.members[0].grpc)), &shown); err != nil {
+	if err := json.Unmarshal([]byte(x.await(c.nodes[0].GRPC)), &shown); err != nil {
 		t.Fatal(err)
 	}
-	elsewhere := slices.ContainsFunc(shown.Sources, func(s struct{ Worker string }) bool { return s.Worker != has.id })
+	elsewhere := slices.ContainsFunc(shown.Sources, func(s struct{ Worker string }) bool { return s.Worker != has.ID })
 	if elsewhere || !strings.Contains(fmt.Sprint(shown.Warnings), "faulty.last version 1 is missing on m1, m2") {
 		t.Errorf("the job stands so: %+v", shown)
 	}

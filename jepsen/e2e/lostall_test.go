@@ -27,13 +27,13 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 		createTopic(t, cl, "events", 1)
 		createTopic(t, cl, "rows", 1)
 	}
-	at := func(l *singleNodeRegion, args ...string) []byte {
-		return must(t, append(args, "--endpoint", l.grpc)...)
+	at := func(l *node, args ...string) []byte {
+		return must(t, append(args, "--endpoint", l.GRPC)...)
 	}
-	a, b := newSingleNodeRegion(t, east, 1, "", kafka.ListenAddrs()[0]), newSingleNodeRegion(t, west, 2, "", other.ListenAddrs()[0])
-	tie := newSingleNodeRegion(t, "tie", 3, ", witness: true", "")
+	c := newCluster(t, 2)
+	a, b, tie := c.addSingle(east, kafka.ListenAddrs()...), c.addSingle(west, other.ListenAddrs()...), c.addSingle("tie")
 	url := fmt.Sprintf("checkpoints: {url: %q, interval: 1h}\n", proxy.Place("lost"))
-	a.more, b.more = url, url
+	a.More, b.More = url, url
 	// emits has both Kafkas get events of a user that end more windows, and waits for a row of them in a region's, above an epoch. It
 	// returns the row's.
 	events := 0
@@ -52,11 +52,11 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 		return epoch
 	}
 
-	for _, l := range []*singleNodeRegion{a, b, tie} {
-		l.among(a, b, tie)
+	for _, l := range []*node{a, b, tie} {
+		l.start()
 	}
 	at(a, "job", "apply", writeJob(t, rowsJob))
-	load := newLoad(t, map[string]*kgo.Client{east: here, west: there}, a.grpc, b.grpc)
+	load := newLoad(t, map[string]*kgo.Client{east: here, west: there}, a.GRPC, b.GRPC)
 	load.goesOn()
 	first := emits(east, "first", 0)
 	kept := load.acknowledged()
@@ -67,28 +67,24 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 	before := emits(west, "second", first)
 	at(b, "checkpoint", "now")
 	alone := strings.Replace(url, "}", ", restore: latest, alone: true}", 1)
-	for i, l := range []*singleNodeRegion{a, b, tie} {
+	for i, l := range []*node{a, b, tie} {
 		l.lose()
-		l.renumber(i+1, i+4)
+		l.Region.Member = i + 4
 		if l == a {
-			a.more = alone
-			a.write(a, b, tie)
+			a.More = alone
 			a.startRefused("no other region is left")
 		}
 	}
-	tie.entry = strings.Replace(tie.entry, "}", ", added: true}", 1)
+	tie.Region.Added = true
 	load.only(kept)
-	page := readProcedure(t, "operations/restore.md", "When every region is lost", map[string]string{"E": a.grpc})
+	page := readProcedure(t, "operations/restore.md", "When every region is lost", map[string]string{"E": a.GRPC})
 	page.says("`checkpoints.alone: true` besides `checkpoints.restore`", "`added: true`")
-	a.write(a, b, tie)
 	a.start()
 	page.until("watershed owner show", "the first one to serve alone", serves(east))
-	a.more = url
-	a.write(a, b, tie)
-	b.more = strings.Replace(url, "}", ", restore: latest}", 1)
-	b.write(a, b, tie)
+	a.More = url
+	a.config() // as the page says, for its next start
+	b.More = strings.Replace(url, "}", ", restore: latest}", 1)
 	b.start()
-	tie.write(a, b, tie)
 	tie.start()
 	emits(east, "third", before)
 	page.until("watershed owner show", "the others to be taken in", func(said string) bool {
@@ -100,5 +96,5 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 	at(a, "owner", "flip", "--to", west, "--all")
 	emits(west, "fourth", before) // shards have epochs of their own, so that of the third one says nothing
 	load.goesOn()
-	load.whole(a.grpc, b.grpc)
+	load.whole(a.GRPC, b.GRPC)
 }

@@ -2,7 +2,7 @@ package e2e
 
 import (
 	"fmt"
-	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,49 +16,37 @@ import (
 
 // procedureDeployment is a deployment of regions of one node each, with an object store.
 type procedureDeployment struct {
-	t      testing.TB
+	testCluster
 	place  string
 	kafkas map[string]*kgo.Client
-	all    []*singleNodeRegion // as the files have them
 }
 
 // newProcedureDeployment starts two regions. Both keep checkpoints.
-func newProcedureDeployment(t testing.TB) (s *procedureDeployment, a, b *singleNodeRegion) {
+func newProcedureDeployment(t testing.TB) (s *procedureDeployment, a, b *node) {
 	t.Helper()
 	binary(t)
 	_, proxy := s3.Serve(t)
-	s = &procedureDeployment{t: t, place: proxy.Place("manual"), kafkas: map[string]*kgo.Client{}}
-	a, b = s.region(east, 1, ""), s.region(west, 2, "")
-	s.files()
+	s = &procedureDeployment{testCluster: newCluster(t, 2), place: proxy.Place("manual"), kafkas: map[string]*kgo.Client{}}
+	a, b = s.region(east), s.region(west)
+	a.start()
+	b.start()
 	return s, a, b
 }
 
 // region makes up a region with a Kafka.
-func (s *procedureDeployment) region(name string, member int, more string) *singleNodeRegion {
+func (s *procedureDeployment) region(name string) *node {
 	s.t.Helper()
 	kafka, cl := broker(s.t, "")
 	createTopic(s.t, cl, "events", 1)
 	s.kafkas[name] = cl
-	l := newSingleNodeRegion(s.t, name, member, more, kafka.ListenAddrs()[0])
-	l.more = fmt.Sprintf("checkpoints: {url: %q, interval: 1s}\n", s.place)
-	s.all = append(s.all, l)
+	l := s.addSingle(name, kafka.ListenAddrs()...)
+	l.More = fmt.Sprintf("checkpoints: {url: %q, interval: 1s}\n", s.place)
 	return l
 }
 
-// files writes the files of regions again, and restarts their nodes one after the other; of all regions where none is named.
-func (s *procedureDeployment) files(of ...*singleNodeRegion) {
-	s.t.Helper()
-	if len(of) == 0 {
-		of = s.all
-	}
-	for _, l := range of {
-		l.among(s.all...)
-	}
-}
-
 // as is what stands for placeholders where a region is asked about others.
-func (s *procedureDeployment) as(at *singleNodeRegion, more ...string) map[string]string {
-	as := map[string]string{"E": at.grpc}
+func (s *procedureDeployment) as(at *node, more ...string) map[string]string {
+	as := map[string]string{"E": at.GRPC}
 	for i := 0; i < len(more); i += 2 {
 		as[more[i]] = more[i+1]
 	}
@@ -77,26 +65,12 @@ func without(region string) func(string) bool {
 	return func(said string) bool { return strings.Contains(said, fmt.Sprintf(`"without":[%q]`, region)) }
 }
 
-// lose ends a region with its disk.
-func (l *singleNodeRegion) lose() {
-	l.t.Helper()
-	l.process.Kill()
-	if err := os.RemoveAll(l.data); err != nil {
-		l.t.Fatal(err)
-	}
-}
-
-// renumber gives a region its next member number, as the files have it.
-func (l *singleNodeRegion) renumber(from, to int) {
-	l.entry = strings.Replace(l.entry, fmt.Sprintf("member: %d", from), fmt.Sprintf("member: %d", to), 1)
-}
-
 // TestAnOwnerIsRestored: docs/operations/restore.md, as the operator of two regions follows it whose owner has lost its disks; he gives some commands
 // too early, and some twice.
 func TestAnOwnerIsRestored(t *testing.T) {
 	t.Parallel()
 	s, a, b := newProcedureDeployment(t)
-	load := newLoad(t, s.kafkas, a.grpc, b.grpc)
+	load := newLoad(t, s.kafkas, a.GRPC, b.GRPC)
 	load.goesOn()
 	keep := readProcedure(t, "operations/restore.md", "Keeping checkpoints", s.as(a))
 	keep.must("watershed checkpoint now")
@@ -118,10 +92,9 @@ func TestAnOwnerIsRestored(t *testing.T) {
 	disks := readProcedure(t, "operations/restore.md", "A region that has lost its disks", s.as(b))
 	disks.must("watershed region list")
 	disks.must("watershed owner show")
-	a.renumber(1, 4)
-	s.files(b)
-	a.write(s.all...)
-	disks.as["FILE"] = a.file
+	a.Region.Member = 4
+	restart(b)
+	disks.as["FILE"] = a.config()
 	disks.must("watershed checkpoint restore latest")
 	disks.must("watershed checkpoint restore latest")
 	a.start()
@@ -131,20 +104,20 @@ func TestAnOwnerIsRestored(t *testing.T) {
 	owner.until("watershed owner flip", "the shards to be given back", func(string) bool { return true })
 	owner.until("watershed owner show", east+" to serve again", serves(east))
 	load.goesOn()
-	load.whole(a.grpc, b.grpc)
+	load.whole(a.GRPC, b.GRPC)
 }
 
 // TestAStandbyTakesOver: docs/operations/restore.md, for a region that owns nothing and whose checkpoints a standby has followed.
 func TestAStandbyTakesOver(t *testing.T) {
 	t.Parallel()
 	s, a, b := newProcedureDeployment(t)
-	load := newLoad(t, s.kafkas, a.grpc, b.grpc)
+	load := newLoad(t, s.kafkas, a.GRPC, b.GRPC)
 	load.goesOn()
 	standby := readProcedure(t, "operations/restore.md", "A standby", s.as(a))
-	next := newSingleNodeRegion(t, west, 5, "", b.kafka)
-	next.more = b.more
-	next.write(a, next)
-	standby.as["FILE"] = next.file
+	next := s.addRegion(west, 0, b.Region.Kafka...).addNode("standby")
+	next.Region.Member, next.More = 5, b.More
+	s.Regions = slices.Delete(s.Regions, 1, 2) // files that are written from now on have the standby in its place
+	standby.as["FILE"] = next.config()
 	follow := standby.beside("watershed checkpoint follow")
 	await(t, settleWithin, "a checkpoint to be followed", func() (bool, string) {
 		return strings.Contains(follow.said.String(), "a checkpoint is here"), follow.said.String()
@@ -153,10 +126,8 @@ func TestAStandbyTakesOver(t *testing.T) {
 	if !follow.Stop(stopWithin) || follow.Err() != nil {
 		t.Errorf("the standby ends with %v: %s", follow.Err(), follow.said)
 	}
-	s.all[1] = next
-	s.files(a)
-	next.more = strings.Replace(next.more, "}", ", restore: latest}", 1)
-	next.write(s.all...)
+	restart(a)
+	next.More = strings.Replace(next.More, "}", ", restore: latest}", 1)
 	next.start()
 	// He has begun with the last step: nothing is lost by that, and the first one helps still.
 	several := readProcedure(t, "operations/restore.md", "One of several regions", s.as(a, "OTHER", east, "REGION", west))
@@ -167,7 +138,7 @@ func TestAStandbyTakesOver(t *testing.T) {
 	several.must("watershed job list")
 	several.must("watershed owner flip")
 	load.goesOn()
-	load.whole(a.grpc, next.grpc)
+	load.whole(a.GRPC, next.GRPC)
 }
 
 // TestRegionsComeAndGo: docs/operations/regions.md. A region is added, owns everything for a while and is removed again; then one is lost, removed by
@@ -175,16 +146,16 @@ func TestAStandbyTakesOver(t *testing.T) {
 func TestRegionsComeAndGo(t *testing.T) {
 	t.Parallel()
 	s, a, b := newProcedureDeployment(t)
-	load := newLoad(t, s.kafkas, a.grpc)
+	load := newLoad(t, s.kafkas, a.GRPC)
 	load.goesOn()
 
 	add := readProcedure(t, "operations/regions.md", "Add a region", s.as(a, "REGION", "ap-south"))
 	add.says("- {name: ap-south, member: 3, grpc: [", ", added: true}")
-	c := s.region("ap-south", 3, ", added: true")
-	s.files(a, b)
+	c := s.region("ap-south")
+	c.Region.Added = true
+	restart(a, b)
 	add.must("watershed region add")
 	add.must("watershed region add")
-	c.write(s.all...)
 	c.start()
 	load.send("ap-south", s.kafkas["ap-south"])
 	add.until("watershed owner show", "it to count as a copy", func(said string) bool {
@@ -211,16 +182,16 @@ func TestRegionsComeAndGo(t *testing.T) {
 	gone.as["REGION"] = west
 	gone.must("watershed region add") // it stays, as it always did
 	gone.until("watershed region check", "all to be held in "+east, func(string) bool { return true })
-	b.process.Kill()
+	b.Kill()
 	gone.until("watershed owner force", east+" to go on alone", without(west))
 	if said := gone.must("watershed region remove REGION --force"); !strings.Contains(said, "since the others were last found to hold all") {
 		t.Errorf("it does not say what may be lost: %s", said)
 	}
 	load.goesOn()
 	b.start()
-	back := readProcedure(t, "operations/regions.md", "A removed region comes back", map[string]string{"E": b.grpc, "R": b.grpc, "ID": "0/1@1/1"})
+	back := readProcedure(t, "operations/regions.md", "A removed region comes back", map[string]string{"E": b.GRPC, "R": b.GRPC, "ID": "0/1@1/1"})
 	back.until("watershed owner show", "it to hear that it was removed", func(said string) bool { return strings.Contains(said, `"standing":"removed"`) })
 	back.must("watershed conflicts list")
 	back.run("watershed conflicts replay").refused(t, 1) // nothing is in the ledger: all was held by both
-	load.whole(a.grpc)
+	load.whole(a.GRPC)
 }

@@ -1,10 +1,8 @@
 package e2e
 
 import (
-	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -13,107 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/port"
 )
-
-// node is a region of one node, run by `watershed node` as in production.
-type node struct {
-	t                testing.TB
-	deployment, data string
-	raft, grpc, http string
-	kafka            string
-	file             string // its configuration, where it is not that of region solo
-	more             string // of its configuration
-	host             *host  // that it runs on; nil for this one
-	process          *child.Process
-	output           *child.Tail
-}
 
 // freeAddress returns an address that is reserved for the test.
 func freeAddress(t testing.TB) string {
 	t.Helper()
 	return port.Address(port.For(t))
-}
-
-// newNode makes up a node that does not run yet.
-func newNode(t testing.TB, kafka string) *node {
-	t.Helper()
-	return &node{t: t, deployment: "rides", data: filepath.Join(t.TempDir(), "data"), raft: freeAddress(t), grpc: freeAddress(t),
-		http: freeAddress(t), kafka: kafka}
-}
-
-// config writes the node's configuration and returns its file.
-func (n *node) config() string {
-	n.t.Helper()
-	if n.file != "" {
-		return n.file
-	}
-	text := fmt.Sprintf(`deployment: %s
-region: solo
-node: solo-1
-data: %s
-shards: 2
-regions: [{name: solo, member: 1}]
-nodes: [{id: solo-1, raft: "%s", grpc: "%s", http: "%s"}]
-kafka: {brokers: ["%s"]}
-`, n.deployment, n.data, n.raft, n.grpc, n.http, n.kafka) + n.more
-	name := filepath.Join(n.t.TempDir(), "node.yaml")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		n.t.Fatal(err)
-	}
-	return name
-}
-
-// start runs the node until the test ends, and waits until it is ready.
-func (n *node) start() {
-	n.t.Helper()
-	n.run()
-	await(n.t, readyWithin, "the node to be ready", func() (bool, string) {
-		if n.process.Ended() {
-			n.t.Fatalf("the node has ended: %v:\n%s", n.process.Err(), n.output)
-		}
-		return httpOK("http://" + n.http + "/readyz")
-	})
-}
-
-// run runs the node until the test ends. It doesn't wait for it to be ready.
-func (n *node) run() {
-	n.t.Helper()
-	cmd := exec.Command(binary(n.t), "node", "--config", n.config())
-	n.output = new(child.Tail)
-	cmd.Stdout, cmd.Stderr, cmd.Env = n.output, n.output, environment()
-	p, err := child.Start(cmd)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	n.process = p
-	n.t.Cleanup(func() {
-		p.Kill() // one that stops hands over to others, which end as well
-		if n.t.Failed() {
-			n.t.Logf("the node said:\n%s", n.output)
-		}
-	})
-}
-
-// stop ends the node cleanly.
-func (n *node) stop() {
-	n.t.Helper()
-	if !n.process.Stop(stopWithin) || n.process.Err() != nil {
-		n.t.Errorf("the node stopped with %v", n.process.Err())
-	}
-}
-
-// lives asserts that the node runs and answers.
-func (n *node) lives() {
-	n.t.Helper()
-	if n.process.Ended() {
-		n.t.Fatalf("the node has ended: %v", n.process.Err())
-	}
-	if ok, why := httpOK("http://" + n.http + "/readyz"); !ok {
-		n.t.Errorf("the node is not ready: %s", why)
-	}
-	must(n.t, "job", "list", "--endpoint", n.grpc)
 }
 
 // broker runs a Kafka of the test's own at an address, "" for any.
@@ -152,18 +56,11 @@ func brokerWith(t testing.TB, opts ...kfake.Opt) (*kfake.Cluster, *kgo.Client) {
 	return cluster, cl
 }
 
-// startRefused runs the node, which is to refuse with status 1 and one line that holds want.
-func (n *node) startRefused(want ...string) {
-	n.t.Helper()
-	watershed(n.t, nil, "node", "--config", n.config()).refused(n.t, 1, want...)
-}
-
 func TestNodeRefusesAPortInUse(t *testing.T) {
 	for _, which := range []string{"raft", "grpc", "http"} {
 		t.Run(which, func(t *testing.T) {
 			n := newNode(t, "127.0.0.1:1")
-			address := map[string]string{"raft": n.raft, "grpc": n.grpc, "http": n.http}[which]
-			binary(t)
+			address := map[string]string{"raft": n.Raft, "grpc": n.GRPC, "http": n.HTTP}[which]
 			l, err := net.Listen("tcp", address)
 			if err != nil {
 				t.Fatal(err)
@@ -177,23 +74,26 @@ func TestNodeRefusesAPortInUse(t *testing.T) {
 func TestNodeRefusesAFolderThatIsNotItsOwn(t *testing.T) {
 	binary(t)
 	cluster, _ := broker(t, "")
-	n := newNode(t, cluster.ListenAddrs()[0])
+	kafka := cluster.ListenAddrs()[0]
+	n := newNode(t, kafka)
 	n.start()
 
 	t.Run("locked", func(t *testing.T) {
-		second := newNode(t, n.kafka)
-		second.data = n.data
-		second.startRefused(n.data, "in use by another process")
+		second := newNode(t, kafka)
+		second.Data = n.Data
+		second.startRefused(n.Data, "in use by another process")
 		n.lives()
 	})
 	n.stop()
 	t.Run("of another deployment", func(t *testing.T) {
-		second := newNode(t, n.kafka)
-		second.data, second.deployment = n.data, "others"
-		second.startRefused(n.data, "deployment", "rides", "others")
+		others := newCluster(t, 2)
+		others.Name = "others"
+		second := others.addSingle(solo, kafka)
+		second.Data = n.Data
+		second.startRefused(n.Data, "deployment", "rides", "others")
 	})
 	t.Run("of a newer version", func(t *testing.T) {
-		name := filepath.Join(n.data, "identity.json")
+		name := filepath.Join(n.Data, "identity.json")
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
@@ -202,7 +102,7 @@ func TestNodeRefusesAFolderThatIsNotItsOwn(t *testing.T) {
 		if err := os.WriteFile(name, []byte(newer), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		n.startRefused(n.data, "newer version")
+		n.startRefused(n.Data, "newer version")
 		if after, err := os.ReadFile(name); err != nil || string(after) != newer {
 			t.Errorf("the folder was changed: %s, %v", after, err)
 		}
@@ -211,59 +111,36 @@ func TestNodeRefusesAFolderThatIsNotItsOwn(t *testing.T) {
 		}
 	})
 	t.Run("of something else", func(t *testing.T) {
-		second := newNode(t, n.kafka)
-		if err := os.MkdirAll(filepath.Join(second.data, "photos"), 0o755); err != nil {
+		second := newNode(t, kafka)
+		if err := os.MkdirAll(filepath.Join(second.Data, "photos"), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		second.startRefused(second.data, "photos")
+		second.startRefused(second.Data, "photos")
 	})
 	t.Run("that is a file", func(t *testing.T) {
-		second := newNode(t, n.kafka)
-		if err := os.WriteFile(second.data, nil, 0o600); err != nil {
+		second := newNode(t, kafka)
+		if err := os.WriteFile(second.Data, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		second.startRefused(second.data)
+		second.startRefused(second.Data)
 	})
 	t.Run("read-only", func(t *testing.T) {
 		if err := os.WriteFile("/sys/watershed-e2e", nil, 0o600); err == nil {
 			t.Skip("nothing here is read-only")
 		}
-		second := newNode(t, n.kafka)
-		second.data = "/sys/watershed-e2e"
-		second.startRefused(second.data, "not writable")
+		second := newNode(t, kafka)
+		second.Data = "/sys/watershed-e2e"
+		second.startRefused(second.Data, "not writable")
 	})
 	t.Run("on a full disk", func(t *testing.T) {
-		second := newNode(t, n.kafka)
-		disk := fullDisk(t)
-		second.data = filepath.Join(disk, "data")
-		second.startRefused(second.data, "full disk")
+		second := newNode(t, kafka)
+		disk := smallDisk(t, 1)
+		fill(t, disk, 0)
+		second.Data = filepath.Join(disk, "data")
+		second.startRefused(second.Data, "full disk")
 	})
 	n.start() // nothing was harmed
 	n.lives()
-}
-
-// fullDisk mounts a file system without room, or skips the test where that is not allowed.
-func fullDisk(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=64k", "none", dir).CombinedOutput(); err != nil {
-		t.Skipf("no file system can be mounted: %s", out)
-	}
-	t.Cleanup(func() {
-		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
-			t.Errorf("umount: %s", out)
-		}
-	})
-	fill, err := os.Create(filepath.Join(dir, "fill"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer fill.Close()
-	for {
-		if _, err := fill.Write(make([]byte, 4096)); err != nil {
-			return dir // no space left
-		}
-	}
 }
 
 func TestNodeRefusesAConfiguration(t *testing.T) {
@@ -296,7 +173,7 @@ func TestNodeRefusesAConfiguration(t *testing.T) {
 			if strings.Contains(string(r.stderr), "hunter2") {
 				t.Error("the secret is told")
 			}
-			if _, err := os.Stat(n.data); !os.IsNotExist(err) {
+			if _, err := os.Stat(n.Data); !os.IsNotExist(err) {
 				t.Errorf("a data folder was made: %v", err)
 			}
 		})

@@ -30,9 +30,15 @@ const (
 // gapsFile names the file that the longest gaps are added to, for bench/move.sh.
 const gapsFile = "E2E_GAPS"
 
+// selection asks for one key of the events job.
+func selection(key string) *watershedv1.Selection {
+	return &watershedv1.Selection{Job: "events", Consistency: watershedv1.Consistency_CONSISTENCY_LINEARIZABLE,
+		Key: []*watershedv1.KeyFilter{{Name: "who", Value: &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: key}}}}}
+}
+
 // watchdog probes the shards of the events job all the time, and knows for how long each was not to be had.
 type watchdog struct {
-	c       *cluster
+	c       *testRegion
 	keys    []string // one of each shard
 	writer  *kgo.Client
 	cancel  context.CancelFunc
@@ -52,10 +58,10 @@ type gap struct {
 }
 
 // watchOver starts the probes of a region that has the events job.
-func watchOver(c *cluster, cl *kgo.Client) *watchdog {
+func watchOver(c *testRegion, shards int, cl *kgo.Client) *watchdog {
 	c.t.Helper()
-	w := &watchdog{c: c, writer: cl, conns: map[string]*grpc.ClientConn{}, worst: map[string]gap{}, keys: make([]string, c.shards)}
-	w.keep(c.members...)
+	w := &watchdog{c: c, writer: cl, conns: map[string]*grpc.ClientConn{}, worst: map[string]gap{}, keys: make([]string, shards)}
+	w.keep(c.nodes...)
 	for i := range 64 {
 		produceEvents(c.t, cl, fmt.Sprintf("k%d", i), 1)
 	}
@@ -86,12 +92,12 @@ func watchOver(c *cluster, cl *kgo.Client) *watchdog {
 }
 
 // keep has the probes go to these nodes: every one that is there or comes, or a write would not find its leader.
-func (w *watchdog) keep(members ...*member) {
+func (w *watchdog) keep(members ...*node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.up = nil
 	for _, m := range members {
-		a := m.grpc
+		a := m.GRPC
 		w.up = append(w.up, a)
 		if w.conns[a] == nil {
 			conn, err := grpc.NewClient("passthrough:///"+a, grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -272,8 +278,9 @@ func TestEveryNodeIsReplaced(t *testing.T) {
 		loads = append(loads, newCaseLoad(t, name, "", "", east))
 	}
 	kafka, _ := broker(t, "")
-	c := newCluster(t, kafka.ListenAddrs()[0], 4, "", "", "", "")
-	m1, m2, m3 := c.members[0], c.members[1], c.members[2]
+	const shards = 4
+	c := found(t, kafka.ListenAddrs()[0], shards, "", "", "", "")
+	m1, m2, m3 := c.nodes[0], c.nodes[1], c.nodes[2]
 	tr := newTraffic(t, c.deployment, partitions(t, loads), "events")
 	jobs := []string{writeJob(t, eventJob)}
 	for _, l := range loads {
@@ -285,22 +292,22 @@ func TestEveryNodeIsReplaced(t *testing.T) {
 	}
 	c.apply(east, jobs...)
 	c.carried(m1, m2, m3)
-	w := watchOver(c, tr.clients[east])
+	w := watchOver(c, shards, tr.clients[east])
 
 	const steps = 4
-	var m4, m5, m6 *member
+	var m4, m5, m6 *node
 	tr.beside(0, steps, func() {
 		m4 = c.add()
-		c.crash(m4)
+		m4.crash()
 		m5 = c.add()
-		w.keep(c.members...)
-		c.crash(c.leads(0)) // it carries plans out
+		w.keep(c.nodes...)
+		c.leads(0).crash() // it carries plans out
 		c.carried(m1, m2, m3, m4, m5)
 	})
 	tr.beside(1, steps, func() {
 		c.remove(m1, m2, m3, m4, m5)
-		c.start(m1) // with nothing left of what it knew
-		c.turnedAway(m1)
+		m1.run() // with nothing left of what it knew
+		m1.turnedAway()
 		c.remove(m2, m3, m4, m5)
 	})
 	tr.beside(2, steps, func() {

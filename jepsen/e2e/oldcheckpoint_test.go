@@ -17,9 +17,9 @@ func TestACheckpointOfTheReleaseIsRestoredByThisBuild(t *testing.T) {
 	createTopic(t, cl, "events", 1)
 	checkpoints := fmt.Sprintf("url: %q, interval: 1h", proxy.Place("released"))
 
-	first := newIncarnation(t, kafka.ListenAddrs(), 1, 2, checkpoints, "a1")
-	first.build = old
-	first.run()
+	first := incarnation(t, kafka.ListenAddrs(), 1, 2, checkpoints, "a1")
+	first.nodes[0].Install(old)
+	first.start()
 	first.ok(old, east, "job", "apply", writeJob(t, eventJob))
 	for _, x := range tablesOfAllKinds {
 		first.ok(old, east, "table", "apply", writeTable(t, x.name, x.file))
@@ -30,10 +30,10 @@ func TestACheckpointOfTheReleaseIsRestoredByThisBuild(t *testing.T) {
 	first.ok(old, east, "checkpoint", "now")
 	held := first.says(old, east)
 	produceEvents(t, cl, "a", 3) // Kafka still has them
-	first.wipe()
+	first.lose()
 
-	second := newIncarnation(t, kafka.ListenAddrs(), 2, 2, checkpoints+", restore: latest", "b1")
-	second.run()
+	second := incarnation(t, kafka.ListenAddrs(), 2, 2, checkpoints+", restore: latest", "b1")
+	second.start()
 	awaitRows(t, counted("a", 8), second.endpoint(east)...)
 	if got := second.says(binary(t), east); got != held {
 		t.Errorf("it holds\n%s\nand held\n%s", got, held)

@@ -12,14 +12,14 @@ import (
 )
 
 // started runs a cluster with the events job, 7 events of which are counted.
-func started(t *testing.T, shards int, more string, zones ...string) (c *cluster, traffic func(when string)) {
+func started(t *testing.T, shards int, more string, zones ...string) (c *testRegion, traffic func(when string)) {
 	t.Helper()
 	binary(t)
 	kafka, cl := broker(t, "")
-	c = newCluster(t, kafka.ListenAddrs()[0], shards, more, zones...)
+	c = found(t, kafka.ListenAddrs()[0], shards, more, zones...)
 	createTopic(t, cl, "events", 1)
 	c.apply(east, writeJob(t, eventJob))
-	c.carried(c.members...)
+	c.carried(c.nodes...)
 	sent := 0
 	return c, func(when string) {
 		t.Helper()
@@ -40,11 +40,10 @@ func TestFiveReplicasSurviveTheLossOfTwoNodes(t *testing.T) {
 		}
 	}
 	traffic("all there")
-	for _, m := range c.members[:2] {
-		m.process.Kill()
-		m.there = false
+	for _, m := range c.nodes[:2] {
+		m.Kill()
 	}
-	c.list()
+	c.talkTo(c.nodes[2:]...)
 	traffic("two of five killed")
 }
 
@@ -53,7 +52,7 @@ func TestAShardsOnlyReplicaMovesToAnotherNode(t *testing.T) {
 	t.Parallel()
 	c, traffic := started(t, 4, "replication: 1\n", "")
 	traffic("alone")
-	first := c.members[0]
+	first := c.nodes[0]
 	second := c.add()
 	c.carried(first, second)
 	traffic("two")
@@ -64,7 +63,7 @@ func TestAShardsOnlyReplicaMovesToAnotherNode(t *testing.T) {
 		}
 		held[voters[0]]++
 	}
-	if held[first.id] != 2 || held[second.id] != 2 {
+	if held[first.ID] != 2 || held[second.ID] != 2 {
 		t.Errorf("four shards are held as %v", held)
 	}
 	c.remove(first, second)
@@ -99,25 +98,24 @@ func TestNodeCommandsAreRefused(t *testing.T) {
 		t.Helper()
 		return watershed(t, nil, append(append([]string{"node"}, args...), c.endpoint(east)...)...)
 	}
-	m1, m3 := c.members[0], c.members[2]
-	other := c.hire("")
+	m1, m3 := c.nodes[0], c.nodes[2]
+	other := c.newcomer()
 	admin("drain", "m1").refused(t, 1, "region us-east: node m1 can't be drained, it holds shard 0, 1",
 		"2 active nodes are left for 3 replicas of every shard")
 	admin("remove", "m1").refused(t, 1, "2 active nodes are left for 3 replicas of every shard")
 	for _, what := range []string{"drain", "remove"} {
 		admin(what, "eu-west-1").refused(t, 1, `node `+what+`: region us-east: unknown node "eu-west-1"`)
 	}
-	admin(append([]string{"add", "m1"}, other.reach()...)...).refused(t, 1, "node id m1 is taken: it is at "+m1.grpc)
-	admin("add", "m4", "--raft", m1.raft, "--grpc", other.grpc, "--http", other.http).refused(t, 1,
-		"address "+m1.raft+" is taken by node m1")
-	admin("add", "m4", "--raft", "here", "--grpc", other.grpc, "--http", other.http).refused(t, 1, `its address is "here", want HOST:PORT`)
+	admin(append([]string{"add", "m1"}, other.reach()...)...).refused(t, 1, "node id m1 is taken: it is at "+m1.GRPC)
+	admin("add", "m4", "--raft", m1.Raft, "--grpc", other.GRPC, "--http", other.HTTP).refused(t, 1,
+		"address "+m1.Raft+" is taken by node m1")
+	admin("add", "m4", "--raft", "here", "--grpc", other.GRPC, "--http", other.HTTP).refused(t, 1, `its address is "here", want HOST:PORT`)
 	admin(append([]string{"add", "m4", "--weight", "4000000"}, other.reach()...)...).refused(t, 1, "weight")
 	watershed(t, nil, "node", "drain", "m1", "--endpoint", freeAddress(t), "--timeout", "1s").refused(t, 1, "node drain: ")
 
-	m3.process.Kill()
+	m3.Kill()
 	admin("remove", "m1").refused(t, 1, "region us-east: node m1 can't be removed, shard 0, 1: no majority without it")
-	c.start(m3)
-	c.ready(m3)
+	m3.start()
 
 	// One that is admitted and never runs: who waits is told so, and may stop waiting.
 	r := admin(append([]string{"add", "m4", "--wait", "--timeout", "1s"}, other.reach()...)...)
@@ -126,10 +124,9 @@ func TestNodeCommandsAreRefused(t *testing.T) {
 		t.Errorf("status %d: %s", r.status, said)
 	}
 	interrupted(t, append(append([]string{"node", "add", "m4", "--wait"}, other.reach()...), c.endpoint(east)...)...)
-	other.config = c.write(other, true)
-	c.start(other)
-	c.carried(c.members...)
-	c.remove(m3, m1, c.members[1], other)
+	other.run()
+	c.carried(c.nodes...)
+	c.remove(m3, m1, c.nodes[1], other)
 	admin(append([]string{"add", "m3"}, other.reach()...)...).refused(t, 1, "is taken by node m4")
 	admin("add", "m5").refused(t, 1, `"m5" is new to the region, so its raft, grpc and http addresses are needed`)
 	admin("remove", "m3").refused(t, 1, "node m3 was removed")
@@ -162,13 +159,10 @@ func interrupted(t *testing.T, args ...string) {
 // This test are refused with both numbers before a data folder is made.
 func TestMoreReplicasThanNodesAreRefused(t *testing.T) {
 	t.Parallel()
-	binary(t)
-	c := &cluster{deployment: &deployment{t: t}, kafka: "127.0.0.1:1", shards: 2, more: "replication: 5\n"}
-	for range 3 {
-		c.hire("")
-	}
-	watershed(t, nil, "node", "--config", c.write(c.members[0], false)).refused(t, 1, "replication", "at most 3, the number of nodes", "is 5")
-	if _, err := os.Stat(c.members[0].data); !os.IsNotExist(err) {
+	n := newThreeNodes(t, "127.0.0.1:1").nodes[0]
+	n.More = "replication: 5\n"
+	n.startRefused("replication", "at most 3, the number of nodes", "is 5")
+	if _, err := os.Stat(n.Data); !os.IsNotExist(err) {
 		t.Errorf("a data folder was made: %v", err)
 	}
 }

@@ -86,16 +86,10 @@ func TestRecordedFoldResendsAfterARestoreAndPipeDoesNot(t *testing.T) {
 	kafka, _ := broker(t, "")
 	self, _ := os.Executable()
 	m := &foldDeployment{logs: map[string][]foldEvent{east: mixedLog(east, 0)}}
-	begin := func(member int, more string) *incarnation {
-		in := newIncarnation(t, kafka.ListenAddrs(), member, 2, fmt.Sprintf(`url: "%s", interval: 1h%s`, proxy.Place("recorded"), more), fmt.Sprint("n", member))
-		config, err := os.ReadFile(in.configs[0])
-		if err == nil {
-			err = os.WriteFile(in.configs[0], fmt.Appendf(config, "processors: [{command: [%q]}]\n", self), 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		in.run()
+	begin := func(member int, more string) *testRegion {
+		in := incarnation(t, kafka.ListenAddrs(), member, 2, fmt.Sprintf(`url: "%s", interval: 1h%s`, proxy.Place("recorded"), more), fmt.Sprint("n", member))
+		in.More += fmt.Sprintf("processors: [{command: [%q]}]\n", self)
+		in.start()
 		m.deployment = in.deployment
 		return in
 	}
@@ -109,7 +103,7 @@ func TestRecordedFoldResendsAfterARestoreAndPipeDoesNot(t *testing.T) {
 			first.checkpoints("checkpoint", "now")
 		}
 	}
-	first.wipe()
+	first.lose()
 	begin(2, ", restore: latest")
 	m.round(4, east)
 	m.round(5, east)

@@ -88,16 +88,16 @@ func TestEverySinkGetsEachRowVersionOnceThroughKills(t *testing.T) {
 		items = append(items, s.item)
 	}
 	const shards = 3
-	c := newCluster(t, address, shards, targetsOf(t, sinks), "a", "b", "c")
+	c := found(t, address, shards, targetsOf(t, sinks), "a", "b", "c")
 	file := strings.Replace(killsJob, "SINKS", strings.Join(items, ", "), 1)
 	await(t, settleWithin, "the format that the sinks need", func() (bool, string) { // a new region raises it by itself, soon
 		r := watershed(t, nil, append([]string{"job", "apply", writeJob(t, file), "--timeout", "60s"}, c.endpoint(east)...)...)
 		return r.status == 0, string(r.stderr)
 	})
 
-	crash := func(m *member) { c.crash(m); c.ready(m) }
+	crash := func(m *node) { m.crash(); m.ready() }
 	victims := map[string]func(){
-		"node":   func() { crash(c.members[random.IntN(len(c.members))]) },
+		"node":   func() { crash(c.nodes[random.IntN(len(c.nodes))]) },
 		"leader": func() { crash(c.leads(random.Uint32N(shards))) },
 	}
 	order := []string{"node", "leader"}
@@ -122,7 +122,7 @@ func TestEverySinkGetsEachRowVersionOnceThroughKills(t *testing.T) {
 	for name, s := range sinks {
 		s.check(t, name, want)
 	}
-	askInstead(t, c.members[0].grpc, flow)
+	askInstead(t, c.nodes[0].GRPC, flow)
 }
 
 // askInstead runs the commands that docs/guides/sinks.md gives to those who need no sink.

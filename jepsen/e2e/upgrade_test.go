@@ -32,11 +32,11 @@ type upgrade struct {
 }
 
 // upgradeSays waits until every node answers, and returns what is in force and what each knows.
-func upgradeSays(r *threeNodes) (inForce int, knows []int) {
+func upgradeSays(r *testRegion) (inForce int, knows []int) {
 	r.t.Helper()
 	await(r.t, settleWithin, "every node to say what it knows", func() (bool, string) {
 		var u upgrade
-		out := must(r.t, append([]string{"upgrade", "--output", "json"}, r.endpoints()...)...)
+		out := must(r.t, append([]string{"upgrade", "--output", "json"}, r.endpoint(solo)...)...)
 		if err := json.Unmarshal(out, &u); err != nil {
 			r.t.Fatal(err)
 		}
@@ -65,24 +65,23 @@ func TestARollingUpgradeWorksUnderEventsAndWrites(t *testing.T) {
 	cluster, cl := broker(t, "")
 	createTopic(t, cl, "events", 1)
 	r := newThreeNodes(t, cluster.ListenAddrs()[0])
-	r.all(old)
-	sent, load := 0, newLoad(t, map[string]*kgo.Client{"solo": cl}, r.nodes[0].grpc, r.nodes[1].grpc, r.nodes[2].grpc)
+	r.start()
+	sent, load := 0, newLoad(t, map[string]*kgo.Client{solo: cl}, r.nodes[0].GRPC, r.nodes[1].GRPC, r.nodes[2].GRPC)
 	traffic := func(when string) {
 		t.Helper()
 		produceEvents(t, cl, "b", 3)
 		sent += 3
 		t.Logf("%s: %d events", when, sent)
-		awaitRows(t, counted("b", sent), append(r.endpoints(), "--key", "who=b")...)
+		awaitRows(t, counted("b", sent), append(r.endpoint(solo), "--key", "who=b")...)
 		load.goesOn()
 	}
 	change := func(i int, build, when string) {
 		t.Helper()
-		r.nodes[i].stop()
-		r.start(i, build)
-		r.ready(i)
+		r.nodes[i].Install(build)
+		restart(r.nodes[i])
 		traffic(when)
 	}
-	page := readProcedure(t, "upgrade.md", "The way", map[string]string{"E": r.nodes[0].grpc, "N": fmt.Sprint(newest + 1)})
+	page := readProcedure(t, "upgrade.md", "The way", map[string]string{"E": r.nodes[0].GRPC, "N": fmt.Sprint(newest + 1)})
 
 	traffic("the old build")
 	change(0, next, "one node of the next build")
@@ -103,13 +102,14 @@ func TestARollingUpgradeWorksUnderEventsAndWrites(t *testing.T) {
 
 	r.nodes[2].stop()
 	traffic("one node down")
-	r.start(2, old)
-	err = wait(r.nodes[2].process)
-	if said := r.nodes[2].output.String(); err == nil || !strings.Contains(said, fmt.Sprintf("has format %d, this build knows formats up to %d", newest+1, newest)) {
+	r.nodes[2].Install(old)
+	r.nodes[2].run()
+	err = wait(r.nodes[2].Process())
+	if said := r.nodes[2].Output(); err == nil || !strings.Contains(said, fmt.Sprintf("has format %d, this build knows formats up to %d", newest+1, newest)) {
 		t.Fatalf("the old build on a raised folder: %v:\n%s", err, said)
 	}
-	r.start(2, next)
-	r.ready(2)
+	r.nodes[2].Install(next)
+	r.nodes[2].start()
 	traffic("and back with the next build")
-	load.whole(r.nodes[0].grpc, r.nodes[1].grpc, r.nodes[2].grpc)
+	load.whole(r.nodes[0].GRPC, r.nodes[1].GRPC, r.nodes[2].GRPC)
 }

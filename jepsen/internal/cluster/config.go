@@ -12,6 +12,9 @@ import (
 // WriteConfig writes the node's configuration, and returns the name of the file. Unless TLS or zones are used, every released build
 // reads it.
 func (n *Node) WriteConfig() (string, error) {
+	if n.Config != "" {
+		return n.Config, nil
+	}
 	r, c := n.Region, n.Region.cluster
 	var b strings.Builder
 	fmt.Fprintf(&b, "deployment: %s\nregion: %s\nnode: %s\ndata: %q\nshards: %d\n", c.Name, r.Name, n.ID, n.Data, c.Shards)
@@ -22,6 +25,9 @@ func (n *Node) WriteConfig() (string, error) {
 	}
 	b.WriteString("nodes:\n")
 	for _, x := range r.Nodes {
+		if x.Join && !n.Join {
+			continue // a founder lists the founders, also when it starts with an empty disk
+		}
 		fmt.Fprintf(&b, "  - {id: %s, raft: %q, grpc: %q, http: %q%s}\n", x.ID, x.Raft, x.GRPC, x.HTTP, when(x.Zone != "", ", zone: "+x.Zone))
 	}
 	b.WriteString(when(n.Join, "join: true\n"))

@@ -29,6 +29,7 @@ type Node struct {
 	Zone             string
 	Join             bool   // it did not found its region
 	More             string // further YAML for its configuration
+	Config           string // a file that it runs with, in place of a configuration that is written for it
 
 	host   *network.Host // nil on plain loopback
 	listen [3]string     // Raft, GRPC and HTTP as it listens on them
