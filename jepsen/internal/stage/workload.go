@@ -18,6 +18,9 @@ type Workload interface {
 	Check(ctx context.Context)
 }
 
+// Processor is the name under which the command offers the functions of all kinds.
+const Processor = "jepsen"
+
 // Kind is a workload by its name.
 type Kind struct {
 	Name  string
