@@ -17,7 +17,12 @@ func Kafka(ctx context.Context, s *stage.Stage, job Job) (Outlet, error) {
 	if err != nil {
 		return Outlet{}, err
 	}
-	return Outlet{Kind: "Kafka", Entry: "{kafka: {topic: " + t.Name + "}}", Reader: &topic{Topic: t}}, nil
+	return OfTopic(t), nil
+}
+
+// OfTopic returns a Kafka sink in a topic that exists.
+func OfTopic(t *stream.Topic) Outlet {
+	return Outlet{Kind: "Kafka", Entry: "{kafka: {topic: " + t.Name + "}}", Reader: &topic{Topic: t}}
 }
 
 type topic struct {
