@@ -23,8 +23,8 @@ const (
 	freshWithin = 10 * time.Second
 	// tailWithin is how long an answer waits for the records that the oracle needs.
 	tailWithin = time.Second
-	// oracleRest is how many times longer the oracle rests than it works.
-	oracleRest = 15
+	// oracleRest is how long the oracle rests for each record that it has read. That keeps it near a twentieth of a core.
+	oracleRest = 250 * time.Microsecond
 )
 
 // Load implements stage.Workload.
@@ -118,9 +118,8 @@ func (w *workload) consultOracle(ctx context.Context) {
 			return
 		case a := <-w.samples:
 			if w.tailed(ctx, a) {
-				begin := time.Now()
-				w.checker.checkRows(a, withoutPads(w.events.Logs()))
-				clock.Sleep(ctx, oracleRest*time.Since(begin))
+				read := w.checker.checkRows(a, withoutPads(w.events.Logs()))
+				clock.Sleep(ctx, time.Duration(read)*oracleRest)
 			}
 		}
 	}

@@ -68,7 +68,8 @@ func withoutPads(logs []oracle.Partition) []oracle.Partition {
 }
 
 // checkRows compares each shard's rows with what the oracle makes of the records below the shard's points. logs reach that far.
-func (c *checker) checkRows(a *answer, logs []oracle.Partition) {
+// It returns how many records the oracle has read.
+func (c *checker) checkRows(a *answer, logs []oracle.Partition) (read int64) {
 	var points stream.Offsets
 	var result oracle.Result
 	for _, shard := range a.Shards {
@@ -76,12 +77,13 @@ func (c *checker) checkRows(a *answer, logs []oracle.Partition) {
 			var err error
 			if result, err = a.job.oracle.RunTo(logs, at); err != nil {
 				c.book.Undecided(verdict.Answers, fmt.Sprintf("the oracle fails on %s: %v", a.job.name, err))
-				return
+				return read
 			}
-			points = at
+			points, read = at, read+result.Stats.Events
 		}
 		c.judge(verdict.Answers, a, shard, c.compareShard(a, shard, result.Rows))
 	}
+	return read
 }
 
 // compareShard compares a shard's rows with those of all that it must show.
