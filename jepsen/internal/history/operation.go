@@ -53,16 +53,12 @@ func (o Operation) String() string {
 	return string(b)
 }
 
-// Write writes a history to a file.
-func Write(path string, ops []Operation) error {
-	var b []byte
+// Encode returns a history as Read reads it.
+func Encode(ops []Operation) (lines []byte) {
 	for _, o := range ops {
-		b = fmt.Appendln(b, o)
+		lines = fmt.Appendln(lines, o)
 	}
-	if err := os.WriteFile(path, b, 0o666); err != nil {
-		return fmt.Errorf("write history: %w", err)
-	}
-	return nil
+	return lines
 }
 
 // Read reads a history from a file.

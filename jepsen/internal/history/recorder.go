@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,8 +23,8 @@ type Recorder struct {
 	ops []Operation
 }
 
-// NewRecorder begins a recording.
-func NewRecorder() *Recorder { return &Recorder{began: time.Now()} }
+// NewRecorder returns a recorder whose times count from began.
+func NewRecorder(began time.Time) *Recorder { return &Recorder{began: began} }
 
 // Operations returns the finished operations, in the order in which they finished.
 func (r *Recorder) Operations() []Operation {
@@ -90,4 +92,11 @@ func name(v *watershedv1.Version) string {
 		return ""
 	}
 	return fmt.Sprintf("%d/%d", v.GetEpoch(), v.GetPosition())
+}
+
+// Epoch returns the epoch of the operation's version, 0 for none.
+func (o Operation) Epoch() uint64 {
+	text, _, _ := strings.Cut(o.Version, "/")
+	epoch, _ := strconv.ParseUint(text, 10, 64) // "" is none
+	return epoch
 }

@@ -1,11 +1,11 @@
 package linear
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -23,7 +23,7 @@ type Violation struct {
 	What string
 	Ops  []history.Operation // of the key
 
-	picture func(path string) error // nil if what is wrong needs none
+	draw func(io.Writer) error
 }
 
 // Check checks the history of each key, and takes no longer than within for one. It fails with ErrTooLong.
@@ -54,7 +54,7 @@ func checkKey(key string, ops []history.Operation, within time.Duration) (found 
 		return found, ErrTooLong
 	case porcupine.Illegal:
 		found = append(found, Violation{key, "no order of the operations explains what clients were told", ops,
-			func(path string) error { return porcupine.VisualizePath(m, info, path) }})
+			func(w io.Writer) error { return porcupine.Visualize(m, info, w) }})
 	}
 	return found, nil
 }
@@ -115,20 +115,12 @@ func nameVersions(ops []history.Operation) (versions names, wrong []string) {
 	return versions, slices.Compact(wrong)
 }
 
-// Save writes the history of the key, and porcupine's picture of it if there is one, to a folder that it creates, and
-// returns their names. run distinguishes histories whose keys have the same name.
-func (v Violation) Save(dir, run string) (files []string, err error) {
-	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, err
+// Picture returns porcupine's page that shows the violation, or nil if what is wrong needs none.
+func (v Violation) Picture() ([]byte, error) {
+	if v.draw == nil {
+		return nil, nil
 	}
-	name := filepath.Join(dir, fmt.Sprintf("violation-%s-%s", run, v.Key))
-	if err := history.Write(name+".jsonl", v.Ops); err != nil {
-		return nil, err
-	}
-	files = append(files, name+".jsonl")
-	if v.picture != nil {
-		err = v.picture(name + ".html")
-		files = append(files, name+".html")
-	}
-	return files, err
+	var page bytes.Buffer
+	err := v.draw(&page)
+	return page.Bytes(), err
 }

@@ -43,15 +43,15 @@ func TestAViolationIsSaved(t *testing.T) {
 	if err != nil || len(found) != 1 || found[0].Key != "k" {
 		t.Fatalf("%v, %v", found, err)
 	}
-	files, err := found[0].Save(filepath.Join(t.TempDir(), "new"), "7")
-	if err != nil || len(files) != 2 {
-		t.Fatalf("%q, %v", files, err)
+	file := filepath.Join(t.TempDir(), "kept.jsonl")
+	if err := os.WriteFile(file, history.Encode(found[0].Ops), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	again, err := history.Read(files[0])
+	again, err := history.Read(file)
 	if err != nil || len(again) != 3 {
 		t.Errorf("%v, %v", again, err)
 	}
-	if picture, err := os.ReadFile(files[1]); err != nil || !strings.Contains(string(picture), "put b: done") {
+	if picture, err := found[0].Picture(); err != nil || !strings.Contains(string(picture), "put b: done") {
 		t.Errorf("%d bytes of a picture: %v", len(picture), err)
 	}
 }

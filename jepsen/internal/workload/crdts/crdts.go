@@ -1,0 +1,146 @@
+// Package crdts writes counters, registers and sets in all regions at once, also by retries that land in another region. In the end
+// all nodes must hold the same values, and those must be what the writes say.
+package crdts
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/tables"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// Kind is the workload.
+var Kind = stage.Kind{Name: "crdts", About: "counters, registers and sets, written in all regions",
+	New: func(s *stage.Stage) (stage.Workload, error) { return &workload{stage: s}, nil }}
+
+// The types of tables. The workload has one table of each.
+const (
+	counter  = "counter"
+	updown   = "updown"
+	register = "register"
+	set      = "set"
+	lwwSet   = "lww-set"
+)
+
+var types = []string{counter, updown, register, set, lwwSet}
+
+const (
+	// subjectLife is how long all callers write one register, or one element of a set. Only the last writes show in the end, so there
+	// are many subjects with few writes each.
+	subjectLife = 700 * time.Millisecond
+	// elementsPerKey is how many elements a set has.
+	elementsPerKey = 8
+)
+
+func tableOf(typ string) string { return "crdts-" + typ }
+
+type workload struct {
+	stage   *stage.Stage
+	callers []tables.Caller
+
+	mu    sync.Mutex
+	begun map[string]int // operations, by type
+	ops   []op
+}
+
+func (w *workload) Setup(ctx context.Context) (err error) {
+	w.begun = map[string]int{}
+	for _, typ := range types {
+		if _, err := tables.Create(ctx, w.stage, tableOf(typ), "type: "+typ+"\n"); err != nil {
+			return err
+		}
+	}
+	w.callers, err = tables.Callers(w.stage, "crdts")
+	return err
+}
+
+func (w *workload) Load(ctx context.Context) {
+	j := w.stage.Journal
+	tables.Work(ctx, w.stage, "crdts", len(w.callers), func(ctx context.Context, i int, random *rand.Rand) {
+		c, o := w.callers[i], w.next(random, j.Now())
+		o.Write = c.Write(ctx, j, "writes of counters, registers and sets", o.Key, func(ctx context.Context) error {
+			return o.send(ctx, c.Table(tableOf(o.typ)))
+		})
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.ops = append(w.ops, o)
+	})
+}
+
+// next chooses an operation. Sets get most, since their rule is the hardest.
+func (w *workload) next(random *rand.Rand, now time.Duration) op {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	o := op{typ: set, removes: random.IntN(5) < 2}
+	if i := random.IntN(len(types) + 2); i < len(types) {
+		o.typ = types[i]
+	}
+	n, subject := w.begun[o.typ], int(now/subjectLife)
+	w.begun[o.typ]++
+	switch o.typ {
+	case counter, updown:
+		o.Key, o.digit, o.removes = fmt.Sprint(n/digits), n%digits, o.removes && o.typ == updown
+	case register:
+		o.Key, o.text = fmt.Sprint(subject), fmt.Sprint("v", n)
+	default:
+		o.Key, o.text = fmt.Sprint(subject/elementsPerKey), fmt.Sprint("e", subject)
+	}
+	return o
+}
+
+func (o op) send(ctx context.Context, t *client.Table) (err error) {
+	switch {
+	case o.typ == counter, o.typ == updown:
+		return t.Increment(ctx, o.Key, o.amount())
+	case o.typ == register && o.removes:
+		return t.Delete(ctx, o.Key)
+	case o.typ == register:
+		_, err = t.Put(ctx, o.Key, []byte(o.text))
+		return err
+	case o.removes:
+		return t.Remove(ctx, o.Key, []byte(o.text))
+	}
+	return t.Add(ctx, o.Key, []byte(o.text))
+}
+
+func (w *workload) Check(ctx context.Context) {
+	s := w.stage
+	forget(w.ops, s.Journal.Faults(), s.Formats[0])
+	values, ok := tables.Agree(ctx, s, "counters, registers and sets", readAll)
+	if !ok {
+		return
+	}
+	// Each acknowledged write was in one region before the first read. So if all regions agree, all have it.
+	if flaws := judge(w.ops, values); len(flaws) > 0 {
+		flaws.Report(s.Verdicts)
+		return
+	}
+	sure := lists.Filter(w.ops, func(o op) bool { return o.Ack == drill.Acknowledged })
+	s.Verdicts.Held(verdict.CRDTs, len(w.ops))
+	s.Verdicts.Held(verdict.Durable, len(sure))
+	s.Verdicts.Held(verdict.Retries, lists.Count(sure, func(o op) bool { return o.Tries > 1 }))
+}
+
+// readAll returns the values of all tables, by op.path.
+func readAll(ctx context.Context, c *client.Client) (map[string]*watershedv1.TableValue, error) {
+	all := map[string]*watershedv1.TableValue{}
+	for _, typ := range types {
+		values, err := tables.Scan(ctx, c.Table(tableOf(typ)))
+		if err != nil {
+			return nil, err
+		}
+		for key, v := range values {
+			all[typ+" "+key] = v
+		}
+	}
+	return all, nil
+}
