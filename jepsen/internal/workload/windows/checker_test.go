@@ -190,6 +190,10 @@ var histories = []struct {
 	}},
 	{"expired records are counted", nil, func(w *world) { w.expire(1) }},
 	{"expired records are not counted", []verdict.Promise{verdict.Accounts}, func(w *world) { w.expire(0) }},
+	{"expired records come back to a region that has forgotten", nil, func(w *world) {
+		w.faults = []journal.Fault{{Begin: 1, End: 2, Forgot: &journal.Amnesia{Region: "east"}}}
+		w.expire(0)
+	}},
 	{"expired records are counted twice", []verdict.Promise{verdict.Accounts}, func(w *world) { w.expire(2) }},
 
 	{"points go back in a region", []verdict.Promise{verdict.Monotonic}, func(w *world) { w.see(w.answer("east", 6, 4), w.answer("east", 5, 4)) }},

@@ -183,13 +183,14 @@ func (c *checker) miscounts(p part) error {
 	return nil
 }
 
-// misexpires bounds how many records have expired between two parts. A record must have, if it is of the region's own logs and its
-// window was below the horizon before. It may have, if its window is below the horizon now: records of other regions that come
-// with a copy of their state are not counted.
+// misexpires bounds how many records have expired between two parts. A record may have, if its window is below the horizon now. It
+// must have, if its window was below the horizon before, and the region has read it itself. Records that come with a copy of
+// another region's state are not counted, and a region that has forgotten gets its own that way too.
 func (c *checker) misexpires(before, p part) error {
 	var least, most uint64
-	size := p.job.expiring
+	size, region := p.job.expiring, p.state.GetRegion()
 	for source, offset := range p.points {
+		readHere := source.Region == region && !c.forgot(region, 0, p.end)
 		for i := before.points[source]; size != 0 && i < offset; i++ {
 			e := c.logs[source][i]
 			end := e.time - e.time%size + size
@@ -200,7 +201,7 @@ func (c *checker) misexpires(before, p part) error {
 			if maybe {
 				most++
 			}
-			if surely && source.Region == p.state.GetRegion() && end <= before.state.GetHorizonMs() {
+			if surely && readHere && end <= before.state.GetHorizonMs() {
 				least++
 			}
 		}
