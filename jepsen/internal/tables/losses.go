@@ -34,9 +34,11 @@ func (l Losses) Forgot(w Write) bool {
 	})
 }
 
-// Forced reports whether a takeover was forced before a time.
+// Forced reports whether a takeover was forced before a time. In a restore, the force comes after the region is lost.
 func (l Losses) Forced(before time.Duration) bool {
-	return slices.ContainsFunc(l, func(f journal.Fault) bool { return f.Forced && f.Begin < before })
+	return slices.ContainsFunc(l, func(f journal.Fault) bool {
+		return f.Forced && f.Begin < before && (f.Forgot == nil || f.Forgot.To < before)
+	})
 }
 
 // Split reports whether, by a time, a shard may have had two histories that each confirm writes. One of them ends in the ledger.
