@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -70,15 +71,25 @@ func dial(protocol, address string, in io.Reader, out io.Writer) {
 		return
 	}
 	defer conn.Close()
+	var (
+		writing sync.Mutex
+		failed  bool // the kernel reports a reset once, to a read or to a write
+	)
 	go func() {
 		for s := bufio.NewScanner(in); s.Scan(); {
-			fmt.Fprintln(conn, s.Text())
+			writing.Lock()
+			_, err := fmt.Fprintln(conn, s.Text())
+			failed = failed || err != nil
+			writing.Unlock()
 		}
 		if tcp, ok := conn.(*net.TCPConn); ok {
 			_ = tcp.CloseWrite()
 		}
 	}()
-	if _, err := io.CopyBuffer(struct{ io.Writer }{out}, struct{ io.Reader }{conn}, make([]byte, maxDatagram)); err != nil {
+	_, err = io.Copy(out, conn)
+	writing.Lock()
+	defer writing.Unlock()
+	if err != nil || failed {
 		fmt.Fprintln(out, "broken")
 		return
 	}

@@ -35,7 +35,7 @@ func testMode(t *testing.T, mode Mode) {
 		{"a link is sound when its last impairment is mended", overlap},
 		{"a server is cut off from one host", server},
 		{"a name is taken once", name},
-		{"Close ends connections and frees addresses", closing},
+		{"Close frees the addresses while traffic is held", closing},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(newBench(t, mode)) })
 	}
