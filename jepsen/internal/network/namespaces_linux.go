@@ -52,7 +52,8 @@ func newNamespaces(life *lifetime, links *links) (carrier, error) {
 		hosts: map[string]*namespace{}, last: subnet.Addr(),
 	}
 	var err error
-	if n.home, err = n.current(); err != nil {
+	n.home, err = n.current()
+	if err != nil {
 		return nil, err
 	}
 	// Coming home takes the same right as making a namespace, so the first host will not fail for want of it.
