@@ -85,6 +85,7 @@ func dial(protocol, address string, in io.Reader, out io.Writer) {
 		if tcp, ok := conn.(*net.TCPConn); ok {
 			_ = tcp.CloseWrite()
 		}
+		_ = conn.SetReadDeadline(time.Now().Add(patience)) // the network may be gone, and with it every answer
 	}()
 	_, err = io.Copy(out, conn)
 	writing.Lock()
@@ -189,7 +190,7 @@ func newBench(t *testing.T, mode Mode) *bench {
 func (b *bench) run(host, program string, args ...string) (a *agent, p *child.Process) {
 	a = newAgent(b.t, func(in, out *os.File) {
 		cmd := exec.Command(program, args...)
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, os.Stderr
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, out
 		var err error
 		p, err = b.hosts[host].Start(cmd)
 		check(b.t, err)

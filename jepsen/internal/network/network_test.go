@@ -99,6 +99,8 @@ func dropChild(b *bench) {
 	i := b.impair("a", "b", Link{Drop: true})
 	conn, _ := b.run("a", "sh", "-c", `"$0" agent tcp "$1"; true`, os.Args[0], b.address)
 	b.holds(i, conn, b.tcp("c"), b.b)
+	conn.in.Close() // killing the shell would not end its child
+	conn.expect("closed")
 }
 
 func dropDatagrams(b *bench) {
