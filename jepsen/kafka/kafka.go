@@ -55,6 +55,8 @@ type Options struct {
 	// Users, if there are any, log in at LoginAddr with their passwords, by the mechanism PLAIN, or by OAUTHBEARER with an
 	// unsigned token. They may do what ACLs allow; clients of Addr may do anything.
 	Users map[string]string
+	// Advertise, if set, is given Addr, and returns the address that the broker tells its clients, such as that of a proxy.
+	Advertise func(addr string) (string, error)
 	// JVM are further options of the JVM. The default is a small heap.
 	JVM []string
 }
@@ -68,6 +70,8 @@ type Broker struct {
 	scripts string
 	process *child.Process
 	output  *child.Tail
+
+	advertised map[string]string // the property, if Options.Advertise is set
 }
 
 // Start runs a broker and waits until it accepts requests. The first call on a machine fetches Kafka, which takes a minute.
@@ -82,10 +86,36 @@ func Start(ctx context.Context, options Options) (*Broker, error) {
 	if err := b.choosePorts(); err != nil {
 		return nil, fmt.Errorf("start kafka: %w", err)
 	}
+	if options.Advertise != nil {
+		public, err := options.Advertise(b.Addr())
+		if err != nil {
+			return nil, fmt.Errorf("start kafka: %w", err)
+		}
+		b.advertised = map[string]string{"advertised.listeners": fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://127.0.0.1:%d", public, b.control)}
+	}
 	if err := b.run(ctx); err != nil {
 		return nil, err
 	}
 	return b, nil
+}
+
+// Fetched reports whether Kafka is on this machine already. It uses dir for its scripts.
+func Fetched(ctx context.Context, dir string) bool { return script(ctx, dir, "fetched") == nil }
+
+// Fetch fetches Kafka unless it is on this machine already. It uses dir for its scripts.
+func Fetch(ctx context.Context, dir string) error { return script(ctx, dir, "fetch") }
+
+func script(ctx context.Context, dir, command string) error {
+	if ok, reason := Available(); !ok {
+		return errors.New(reason)
+	}
+	if err := (&Broker{scripts: dir}).writeScripts(); err != nil {
+		return err
+	}
+	if out, err := exec.CommandContext(ctx, "bash", filepath.Join(dir, "kafka.sh"), command).CombinedOutput(); err != nil {
+		return fmt.Errorf("kafka.sh %s: %w: %s", command, err, out)
+	}
+	return nil
 }
 
 func (b *Broker) writeScripts() error {
@@ -135,7 +165,7 @@ func (b *Broker) run(ctx context.Context) error {
 	cmd := exec.Command("bash", filepath.Join(b.scripts, "kafka.sh"), "run", strconv.Itoa(b.port), b.options.DataDir,
 		strconv.Itoa(b.control))
 	var properties strings.Builder
-	for _, set := range []map[string]string{b.logins(), b.options.Properties} {
+	for _, set := range []map[string]string{b.logins(), b.advertised, b.options.Properties} {
 		for k, v := range set {
 			fmt.Fprintf(&properties, "%s=%s\n", k, v)
 		}

@@ -2,6 +2,7 @@
 # Apache Kafka from Maven alone: fetches the broker once, and runs single-node KRaft brokers from it.
 #
 #   kafka.sh fetch                              fill the cache (needs java 17 and mvn; about 130 MB)
+#   kafka.sh fetched                            exit with 0 if the cache is filled
 #   kafka.sh run PORT DIR [CONTROLLER_PORT]     run a broker on 127.0.0.1:PORT with its data in DIR, in the foreground
 #   kafka.sh tool CLASS [ARGUMENT...]           run one of Kafka's tools: TopicCommand is kafka-topics.sh, AclCommand kafka-acls.sh
 #
@@ -119,6 +120,7 @@ tool() {
 
 case "${1:-}" in
 fetch) fetch ;;
+fetched) [[ -e $archive ]] ;;
 tool) tool "${@:2}" ;;
 run)
   if (($# < 3)); then
@@ -128,7 +130,7 @@ run)
   run "${@:2}"
   ;;
 *)
-  sed -n '2,11s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" >&2
+  sed -n '2,12s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" >&2
   exit 2
   ;;
 esac

@@ -45,23 +45,33 @@ const (
 // readyWithin is how long the server may take to answer on a busy machine.
 const readyWithin = 2 * time.Minute
 
-// binary returns the server's path. It builds the server if it is missing, which takes minutes the first time.
-var binary = sync.OnceValues(func() (string, error) {
+// place returns where the server's binary is, or is to be built.
+func place() (string, error) {
 	if path := cmp.Or(os.Getenv(MinioEnv), os.Getenv(BinaryEnv)); path != "" {
 		return path, nil
 	}
 	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
+	return filepath.Join(cache, "watershed-ci", "versitygw"), err
+}
+
+// Installed reports whether a server is on this machine already.
+func Installed() bool {
+	path, err := place()
+	if err == nil {
+		_, err = exec.LookPath(path)
 	}
-	dir := filepath.Join(cache, "watershed-ci")
-	path := filepath.Join(dir, "versitygw")
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
+	return err == nil
+}
+
+// binary returns the server's path. It builds the server if it is missing, which takes minutes the first time.
+var binary = sync.OnceValues(func() (string, error) {
+	path, err := place()
+	if err != nil || Installed() || cmp.Or(os.Getenv(MinioEnv), os.Getenv(BinaryEnv)) != "" {
+		return path, err
 	}
 	install := exec.Command("go", "install", Module)
 	install.Dir = os.TempDir()
-	install.Env = append(os.Environ(), "GOBIN="+dir, "GOFLAGS=")
+	install.Env = append(os.Environ(), "GOBIN="+filepath.Dir(path), "GOFLAGS=")
 	if out, err := install.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go install %s: %w: %s", Module, err, bytes.TrimSpace(out))
 	}

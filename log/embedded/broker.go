@@ -32,6 +32,8 @@ var (
 type Config struct {
 	// Ports are the brokers' ports on 127.0.0.1, one each. Without any, there is one broker on a free port.
 	Ports []int
+	// Advertise is the address that the only broker tells its clients, if they reach it through a proxy.
+	Advertise string
 	// DataDir is created if it is missing. Empty keeps everything in memory.
 	DataDir string
 	// NoSync leaves writes to the page cache, which survives a crash of the process but not of the machine.
@@ -63,6 +65,9 @@ func Start(config Config) (*Broker, error) {
 	b := &Broker{}
 	opts := []kfake.Opt{kfake.Ports(ports...), kfake.ClusterID(newID()),
 		kfake.WithLogger(brokerLogger{logger})}
+	if config.Advertise != "" {
+		opts = append(opts, advertise(config.Advertise))
+	}
 	if config.DataDir != "" {
 		lock, err := lockDir(config.DataDir)
 		if err != nil {
