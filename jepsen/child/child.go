@@ -42,6 +42,9 @@ func StartWith(cmd *exec.Cmd, start func() error) (*Process, error) {
 	return p, <-started
 }
 
+// Pid returns the process's id.
+func (p *Process) Pid() int { return p.cmd.Process.Pid }
+
 // Done returns a channel that is closed when the process has ended.
 func (p *Process) Done() <-chan struct{} { return p.done }
 

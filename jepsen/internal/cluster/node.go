@@ -46,12 +46,14 @@ func (r *Region) AddNode(id string) (_ *Node, err error) {
 	n := &Node{ID: id, Region: r}
 	n.Data = filepath.Join(n.Dir(), "data")
 	if net := r.cluster.Network; net != nil {
-		if n.host, err = net.AddHost(id); err != nil {
+		n.host, err = net.AddHost(id)
+		if err != nil {
 			return nil, err
 		}
 	}
 	for i, public := range []*string{&n.Raft, &n.GRPC, &n.HTTP} {
-		if *public, n.listen[i], err = n.port(); err != nil {
+		*public, n.listen[i], err = n.port()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -80,6 +82,13 @@ func (n *Node) Install(binary string) {
 	n.binary = binary
 }
 
+// Binary returns the build that the node runs from its next start.
+func (n *Node) Binary() string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return cmp.Or(n.binary, n.Region.cluster.Binary)
+}
+
 // Environment returns this process's environment without what would change how watershed behaves, but for a seeded bug.
 func Environment() (env []string) {
 	for _, e := range os.Environ() {
@@ -106,7 +115,8 @@ func (n *Node) Start() error {
 		return err
 	}
 	defer log.Close()
-	if n.logFrom, err = log.Seek(0, io.SeekEnd); err != nil {
+	n.logFrom, err = log.Seek(0, io.SeekEnd)
+	if err != nil {
 		return err
 	}
 	cmd := exec.Command(cmp.Or(n.binary, n.Region.cluster.Binary), "node", "--config", config)
@@ -147,10 +157,10 @@ func (n *Node) Crashed() bool {
 func (n *Node) toEnd() *child.Process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.ended = true
 	if n.process == nil || n.process.Ended() {
 		return nil
 	}
-	n.ended = true
 	return n.process
 }
 

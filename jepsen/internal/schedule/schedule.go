@@ -13,12 +13,12 @@ import (
 type Schedule struct {
 	Seed      uint64        `yaml:"seed" json:"seed"` // of the load, and of the choices that steps leave open
 	Topology  Topology      `yaml:"topology" json:"topology"`
-	Latency   time.Duration `yaml:"latency,omitempty" json:"latency,omitempty"`      // between regions, each way
-	Servers   []string      `yaml:"servers,flow,omitempty" json:"servers,omitempty"` // real ones: Kafka, Postgres, S3
-	Workloads []string      `yaml:"workloads,flow" json:"workloads"`                 // by name
-	Size      Size          `yaml:"size,flow" json:"size"`                           // of the deployment and its load
-	Length    time.Duration `yaml:"length" json:"length"`                            // of the load; it lasts until the last step is mended at least
-	Steps     []Step        `yaml:"steps" json:"steps"`                              // in the order of their times
+	Latency   time.Duration `yaml:"latency,omitempty" json:"latency,omitempty"` // between regions, each way
+	Servers   []string      `yaml:"servers" json:"servers,omitempty"`           // real ones: Kafka, Postgres, S3
+	Workloads []string      `yaml:"workloads" json:"workloads"`                 // by name
+	Size      Size          `yaml:"size" json:"size"`                           // of the deployment and its load
+	Length    time.Duration `yaml:"length" json:"length"`                       // of the load; it lasts until the last step is mended at least
+	Steps     []Step        `yaml:"steps" json:"steps"`                         // in the order of their times
 }
 
 // The real servers. Without Kafka, each region has the embedded broker.
@@ -27,6 +27,9 @@ const (
 	Postgres = "postgres"
 	S3       = "s3"
 )
+
+// Servers lists them.
+var Servers = []string{Kafka, Postgres, S3}
 
 // Size says how large a deployment and its load are.
 type Size struct {

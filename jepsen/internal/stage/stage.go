@@ -35,12 +35,25 @@ type Stage struct {
 	Postgres, Bucket string
 	// Targets are `targets` of the nodes' configuration, by their kind, such as "files". Kind.New may add to them.
 	Targets map[string][]map[string]any
+	// Servers are those that can be killed, by the names of their hosts.
+	Servers map[string]Server
 	// Formats are the shard formats that are in force at the start and at the end. They differ if there is an upgrade.
 	Formats [2]int
 
 	mu       sync.Mutex
 	cleanups []func()
 }
+
+// Server is a process beside the nodes, such as a broker.
+type Server interface {
+	// Kill ends it as kill -9 does.
+	Kill()
+	// Run starts it again on its data, and waits until it answers.
+	Run(context.Context) error
+}
+
+// Broker returns the name of the host that is a region's Kafka.
+func Broker(region string) string { return region + "/" + schedule.Kafka }
 
 // PostgresEnv is the variable in which nodes find Stage.Postgres.
 const PostgresEnv = "JEPSEN_POSTGRES"
