@@ -1,0 +1,226 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/disk"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+var diskFaults = []Kind{
+	{Name: "power-loss", About: "SIGKILL, and what was not synced is gone or torn", Needs: Mounts, weight: 3, plan: (*planner).anyNodes, play: powerLoss},
+	{Name: "full-disk", About: "a disk has almost no room, or none", Needs: Mounts, plan: (*planner).anyNodes,
+		play: diskFault(func(a *act) disk.Fault { return disk.Fault{Full: true, Free: uint64(a.random.IntN(2)) * 64 << 20} })},
+	{Name: "slow-disk", About: "each fsync takes long", Needs: Mounts, by: span, plan: withAmount((*planner).anyNodes, "20ms", "300ms"),
+		play: diskFault(func(a *act) disk.Fault { return disk.Fault{Slow: time.Duration(a.by)} })},
+	{Name: "hung-disk", About: "a disk does not answer", Needs: Mounts, plan: (*planner).oneNode,
+		play: diskFault(func(*act) disk.Fault { return disk.Fault{Hang: true} })},
+	{Name: "failed-disk", About: "fsync fails with EIO", Needs: Mounts, plan: (*planner).oneNode,
+		play: diskFault(func(*act) disk.Fault { return disk.Fault{FailSync: true} })},
+	{Name: "flipped-byte", About: "a byte of a node's store or Raft log changes", alone: true, final: true, plan: (*planner).spareNode, play: flipByte},
+	{Name: "empty-disk", About: "a node comes back without its data", alone: true, final: true, plan: (*planner).spareNode, play: emptyDisk},
+	{Name: "old-disk", About: "a node comes back on a copy of its disk from before its last start", alone: true, final: true,
+		plan: (*planner).spareNode, play: oldDisk},
+	{Name: "old-disks", About: "a region comes back on copies of its disks that are `by` old, perhaps cut off from `to`", weight: 3, alone: true, final: true,
+		takes: oneRegion, by: span, plan: planOldDisks, before: (*act).copyDisks, play: oldDisks},
+}
+
+func powerLoss(a *act) (err error) {
+	a.tolerated(minority(a.hit()))
+	start := a.keepDown(a.hit())
+	hung := lists.Filter(a.hit(), func(node *cluster.Node) bool { return !a.machine(node).diskTaken.Swap(true) })
+	for _, node := range hung { // syncs take no time here, so without this none would be under way
+		a.machine(node).disk.Set(disk.Fault{Slow: time.Second})
+	}
+	clock.Sleep(a.ctx, 150*time.Millisecond)
+	killed := a.hit().Kill()
+	var sum disk.Lost
+	for _, node := range a.hit() {
+		m := a.machine(node)
+		m.mu.Lock() // against another power loss, and a copy of the disk
+		lost, e := m.disk.PowerLoss(a.random)
+		m.mu.Unlock()
+		sum.Bytes, sum.Operations, err = sum.Bytes+lost.Bytes, sum.Operations+lost.Operations, errors.Join(err, e)
+	}
+	for _, node := range hung {
+		a.machine(node).disk.Set(disk.Fault{})
+		a.machine(node).diskTaken.Store(false)
+	}
+	a.missed("everything was synced")
+	a.saw(killed > 0 && sum != disk.Lost{}, "%d bytes and %d changes to folders are gone", sum.Bytes, sum.Operations)
+	a.last()
+	return errors.Join(err, start())
+}
+
+// diskFault returns a fault of disks under running nodes. They may end by it.
+func diskFault(fault func(*act) disk.Fault) func(*act) error {
+	return func(a *act) error {
+		f := fault(a)
+		return errors.Join(lists.Concurrently(a.hit(), func(node *cluster.Node) error {
+			m := a.machine(node)
+			if m.diskTaken.Swap(true) {
+				return nil
+			}
+			defer m.diskTaken.Store(false)
+			done, before := a.excuse(cluster.Nodes{node}), m.disk.Hits()
+			m.disk.Set(f)
+			a.last()
+			m.disk.Set(disk.Fault{})
+			hits := m.disk.Hits() - before
+			a.saw(hits > 0, "it has hit %d calls of %s", hits, node.ID)
+			if hits > 0 { // the node may be about to end
+				ctx, cancel := context.WithTimeout(a.ctx, stopWithin)
+				defer cancel()
+				clock.SleepUnless(node.Process().Done(), time.Second)
+				_ = node.AwaitReady(ctx) // other faults may keep it from that
+			}
+			return done()
+		})...)
+	}
+}
+
+func emptyDisk(a *act) error {
+	a.tolerated(minority(a.hit()))
+	start := a.keepDown(a.hit())
+	a.hit().Kill()
+	err := a.erase(a.hit()...)
+	a.last()
+	if err = errors.Join(err, start()); err != nil {
+		return err
+	}
+	err = a.awaitReady(verdict.Drain, a.hit()...)
+	a.saw(strings.Contains(a.hit()[0].Output(), "data folder is empty"), "the node has fetched everything from the others")
+	return err
+}
+
+// flipByte damages a file of a node, and then does what the runbook says.
+func flipByte(a *act) error {
+	node := a.hit()[0]
+	done, start := a.excuse(cluster.Nodes{node}), a.keepDown(cluster.Nodes{node})
+	a.stop(node)
+	suffix := []string{".sst", ".sst", ".log"}[a.random.IntN(3)]
+	where, damaged := "", false
+	err := a.machine(node).offline(func(data string) error {
+		file, at, err := disk.FlipByte(data, a.random, func(path string) bool { return strings.HasSuffix(path, suffix) })
+		if a.missed(err); err == nil {
+			where = fmt.Sprintf("byte %d of %s", at, strings.TrimPrefix(file, data))
+		}
+		return nil
+	})
+	if err = errors.Join(err, start()); err != nil || where == "" {
+		return errors.Join(err, done())
+	}
+	a.missed("the node has not read " + where)
+	for end := time.Now().Add(a.step.For + 3*time.Second); !damaged && node.Runs() && time.Now().Before(end) && clock.Sleep(a.ctx, 300*time.Millisecond); {
+		view, _ := a.topology(a.ctx, node.Region)
+		self, _ := lists.Find(view.GetNodes(), func(x *watershedv1.Node) bool { return x.GetId() == node.ID })
+		damaged = len(self.GetDamaged()) > 0
+	}
+	a.saw(!node.Runs(), "the node has ended over %s", where)
+	a.saw(damaged, "a replica is out over %s", where)
+	if damaged && a.operate(node.Region, func(c *client.Client) error { _, err := c.Rebuild(a.ctx, node.ID, nil, false); return err }) == nil {
+		return errors.Join(done(), a.awaitReady(verdict.Drain, node))
+	}
+	start = a.keepDown(cluster.Nodes{node}) // damage that nobody has found yet must not meet the next fault
+	node.Kill()
+	return errors.Join(a.erase(node), done(), start(), a.awaitReady(verdict.Drain, node))
+}
+
+func copyOf(node *cluster.Node) string { return filepath.Join(node.Dir(), "copy") }
+
+// copyDisks takes a snapshot of the nodes' disks, all at one moment.
+func (a *act) copyDisks() (err error) {
+	a.copied = a.stage.Journal.Now()
+	thaw := a.freeze(a.hit())
+	awaitStill(a.ctx, a.hit())
+	for _, node := range a.hit() {
+		m, data := a.machine(node), node.Data
+		m.mu.Lock()
+		if m.disk != nil {
+			data = filepath.Join(m.backing(), "data")
+		}
+		err = errors.Join(err, os.RemoveAll(copyOf(node)), os.CopyFS(copyOf(node), os.DirFS(data)))
+		m.mu.Unlock()
+	}
+	return errors.Join(err, thaw())
+}
+
+// putBack replaces the data folders of nodes that are down by their copies.
+func (a *act) putBack() error {
+	return errors.Join(lists.Map(a.hit(), func(node *cluster.Node) error {
+		return a.machine(node).offline(func(data string) error { return errors.Join(os.RemoveAll(data), os.Rename(copyOf(node), data)) })
+	})...)
+}
+
+// oldDisk restarts the node between the copy and its use: only then the manual promises that the copy is found out.
+func oldDisk(a *act) error {
+	node := a.hit()[0]
+	if err := a.copyDisks(); err != nil {
+		return err
+	}
+	if err := a.roll(verdict.Drain, node, func() {}); err != nil {
+		return err
+	}
+	clock.Sleep(a.ctx, a.step.For+2*time.Second) // the region counts the start
+	done, start := a.excuse(a.hit()), a.keepDown(a.hit())
+	node.Kill()
+	if err := errors.Join(a.putBack(), start()); err != nil {
+		return err
+	}
+	err := a.await(verdict.Drain, "the node is to come back", func(ctx context.Context) error {
+		a.saw(strings.Contains(node.Output(), "old copy"), "the node has found that its folder is an old copy")
+		if node.Crashed() { // it ends in order to put the folder aside
+			return errors.Join(a.machine(node).revive(), errors.New("it has ended"))
+		}
+		return node.Ready(ctx)
+	})
+	return errors.Join(err, done())
+}
+
+func planOldDisks(p *planner, s *schedule.Step) bool {
+	s.On = []string{p.pick(owner, p.region())}
+	s.For = max(s.For, 3*time.Second)
+	s.At = max(s.At, p.final+3*time.Second)
+	s.By = p.between(time.Second, s.At-p.final).String()
+	if p.random.IntN(2) == 0 {
+		s.To = []string{rest}
+	}
+	return len(p.Topology.Regions()) > 1
+}
+
+// cutAtStart is how long a region from old disks stays cut off, if the step says so.
+const cutAtStart = 4 * time.Second
+
+func oldDisks(a *act) error {
+	start := a.keepDown(a.hit())
+	a.hit().Kill()
+	forgot := &journal.Amnesia{Region: a.hit()[0].Region.Name, From: a.copied, To: a.stage.Journal.Now()}
+	a.update(func(f *journal.Fault) { f.Forgot = forgot })
+	a.last()
+	err := a.putBack()
+	mend := a.bothWays(a.on, a.to, cut)
+	if err = errors.Join(err, start()); len(a.to) > 0 {
+		clock.Sleep(a.ctx, cutAtStart)
+	}
+	if mend(); err != nil {
+		return err
+	}
+	a.saw(true, "%s has gone back by %.1f s", forgot.Region, (forgot.To - forgot.From).Seconds())
+	if !a.Settle(a.ctx, "after old-disks") {
+		return errAbandoned
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+// Package nemesis injects faults. Each kind of fault knows how a seed chooses it, how it is played and mended, and how its effect
+// is seen.
+package nemesis
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+)
+
+// Kind is a kind of fault.
+type Kind struct {
+	Name  string
+	About string // half a line, for --help
+	Needs Need
+
+	// alone says that it begins when all is well, and meets no other fault: it uses up what the deployment can bear.
+	alone bool
+	// final says that no copy of a disk from before it is put back after it. The manual promises nothing for that.
+	final bool
+	// weight is how often seeds choose it, beside others. 0 means 1.
+	weight int
+	// takes is what its steps' `on` may name, and by what their `by` is, if they have one.
+	takes hosts
+	by    unit
+	// plan fills in a step's targets. It returns false if the fault does not fit the schedule.
+	plan func(*planner, *schedule.Step) bool
+	// before, if set, is called `by` before the step's time.
+	before func(*act) error
+	// play injects the fault, lets it last, and mends it. An error means that the tester has failed.
+	play func(*act) error
+}
+
+// Need is what a fault needs beside the nodes. Its text completes "it needs".
+type Need string
+
+// What faults need.
+const (
+	Mounts    Need = "the right to mount a FUSE file system"
+	Clocks    Need = "the right to set a process's clocks, on Linux with amd64"
+	Bucket    Need = "an S3 server"
+	OldBuild  Need = "an old build, by --from"
+	Processor Need = "a workload with functions"
+	Files     Need = "a workload that writes files"
+)
+
+// Kinds lists all faults.
+var Kinds = slices.Concat(processFaults, networkFaults, diskFaults, clockFaults, operatorFaults, []Kind{upgrade})
+
+// Find returns a kind by its name.
+func Find(name string) (Kind, error) {
+	k, ok := lists.Find(Kinds, func(k Kind) bool { return k.Name == name })
+	if !ok {
+		return k, fmt.Errorf("there is no fault %.32q: take one of %s", name, strings.Join(lists.Map(Kinds, func(k Kind) string { return k.Name }), ", "))
+	}
+	return k, nil
+}
+
+// Wants reports whether a step of a schedule has a need.
+func Wants(s schedule.Schedule, need Need) bool {
+	return slices.ContainsFunc(s.Steps, func(step schedule.Step) bool {
+		k, _ := Find(step.Fault)
+		return k.Needs == need
+	})
+}
+
+// Check refuses a schedule with a step that can't be played.
+func Check(s schedule.Schedule) error {
+	for _, step := range s.Steps {
+		k, err := Find(step.Fault)
+		if err == nil {
+			err = k.takes.check(s.Topology, step)
+		}
+		if err == nil {
+			_, err = k.by.parse(step.By)
+		}
+		if err != nil {
+			return fmt.Errorf("step %s: %w", step, err)
+		}
+	}
+	return nil
+}
+
+// unit is how a step's `by` is written, by an example.
+type unit string
+
+const (
+	span    unit = "200ms"
+	percent unit = "10%"
+	bitRate unit = "64kbit"
+)
+
+// parse returns nanoseconds, a fraction, or bytes a second.
+func (u unit) parse(text string) (amount float64, err error) {
+	switch number, fits := strings.CutSuffix(text, strings.TrimLeft(string(u), "0123456789")); {
+	case u == "" && text == "":
+		return 0, nil
+	case u == "":
+		return 0, errors.New("this fault takes no `by`")
+	case u == span:
+		if d, err := time.ParseDuration(text); err == nil {
+			return float64(d), nil
+		}
+	case fits:
+		amount, err = strconv.ParseFloat(number, 64)
+		if err == nil && u == percent && -100 < amount && amount < 100 {
+			return amount / 100, nil
+		}
+		if err == nil && u == bitRate && 1 <= amount && amount <= 1e7 {
+			return amount * 1000 / 8, nil
+		}
+	}
+	return 0, fmt.Errorf("`by` is %.32q: write it as in %s", text, u)
+}

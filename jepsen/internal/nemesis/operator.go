@@ -1,0 +1,213 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+var operatorFaults = []Kind{
+	{Name: "flip", About: "some shards, or all, are handed to a region", weight: 4, takes: oneRegion, plan: planFlip, play: flip},
+	{Name: "takeover", About: "a region is cut off and dies, and the others take over", weight: 3, alone: true, takes: oneRegion,
+		plan: planLoss(true), play: takeover},
+	{Name: "force", About: "one of two regions is cut off and dies, and an operator forces a takeover", weight: 3, alone: true, final: true,
+		takes: oneRegion, plan: planLoss(false), play: takeover},
+	{Name: "split", About: "the same, but the region lives on behind the cut", weight: 3, alone: true, final: true, takes: oneRegion,
+		plan: planLoss(false), play: split},
+	{Name: "drain", About: "a node is drained, and taken back", plan: (*planner).spareNode, play: drain},
+	{Name: "restore", About: "a region loses all disks, and is restored from its checkpoint", Needs: Bucket, weight: 3, alone: true, final: true,
+		takes: oneRegion, plan: planRestore, play: restore},
+}
+
+// operateWithin bounds an operator's command among other faults.
+const operateWithin = 8 * time.Second
+
+func planFlip(p *planner, s *schedule.Step) bool {
+	s.On, s.For = []string{p.pick(follower, p.region())}, 0
+	return len(p.Topology.Regions()) > 1
+}
+
+func flip(a *act) error {
+	a.update(func(f *journal.Fault) { f.Tolerated, f.Planned = true, true })
+	ctx, cancel := context.WithTimeout(a.ctx, operateWithin)
+	defer cancel()
+	to, shards := a.hit()[0].Region, a.random.Perm(a.stage.Cluster.Shards)
+	if a.random.IntN(3) == 0 {
+		shards = shards[:1+a.random.IntN(len(shards))]
+	}
+	errs := lists.Concurrently(shards, func(shard int) error {
+		return a.operate(to, func(c *client.Client) error { _, err := c.Flip(ctx, uint32(shard), to.Name); return err })
+	})
+	a.missed(errs[0])
+	moved := lists.Count(errs, func(err error) bool { return err == nil })
+	a.saw(moved > 0, "%d of %d shards have moved", moved, len(shards))
+	return nil
+}
+
+func planLoss(automatic bool) func(*planner, *schedule.Step) bool {
+	return func(p *planner, s *schedule.Step) bool {
+		s.On = []string{owner}
+		return len(p.Topology.Regions()) > 1 && p.Topology.TakesOver() == automatic
+	}
+}
+
+// isolate cuts a region off from all others. Meanwhile it acknowledges writes that nobody else gets.
+func (a *act) isolate() (mend func() int64) {
+	mend = a.bothWays(a.on, a.resolve(a.ctx, []string{rest}, a.on), cut)
+	clock.Sleep(a.ctx, 400*time.Millisecond)
+	return mend
+}
+
+func takeover(a *act) error {
+	mend, start := a.isolate(), a.keepDown(a.hit())
+	a.hit().Kill()
+	mend()
+	err := a.replaceOwner()
+	a.last()
+	return errors.Join(err, start())
+}
+
+func split(a *act) error {
+	defer a.isolate()()
+	err := a.replaceOwner()
+	a.last()
+	return err
+}
+
+// replaceOwner waits until the other regions serve all shards without the one that is hit. Where they can't by themselves, it
+// forces them.
+func (a *act) replaceOwner() error {
+	lost := a.hit()[0].Region
+	others := slices.DeleteFunc(a.stage.Cluster.DataRegions(), func(r *cluster.Region) bool { return r == lost })
+	if len(others) == 0 {
+		return errors.New("there is no other region")
+	}
+	forced := !a.stage.Schedule.Topology.TakesOver()
+	a.update(func(f *journal.Fault) { f.Forced = forced })
+	left := make([]uint32, a.stage.Cluster.Shards)
+	for i := range left {
+		left[i] = uint32(i)
+	}
+	err := a.await(verdict.Service, "another region is to serve all shards", func(ctx context.Context) error {
+		if forced {
+			errs := lists.Concurrently(left, func(shard uint32) error { return a.force(ctx, others[0], shard) })
+			left = lists.Filter(left, func(shard uint32) bool { return errs[slices.Index(left, shard)] != nil })
+		}
+		return a.served(ctx, others, false)
+	})
+	a.saw(err == nil, "all shards are served without %s", lost.Name)
+	return err
+}
+
+func (a *act) force(ctx context.Context, to *cluster.Region, shard uint32) error {
+	return a.operate(to, func(c *client.Client) error {
+		cost, err := c.Force(ctx, shard, to.Name, true)
+		if err != nil {
+			return err
+		}
+		a.update(func(f *journal.Fault) { f.Lacking = f.Lacking || cost.GetUnknown() })
+		_, err = c.Force(ctx, shard, to.Name, false)
+		return err
+	})
+}
+
+func drain(a *act) error {
+	a.update(func(f *journal.Fault) { f.Tolerated, f.Planned = true, true })
+	node := a.hit()[0]
+	ctx, cancel := context.WithTimeout(a.ctx, operateWithin)
+	defer cancel()
+	err := a.operate(node.Region, func(c *client.Client) error { _, err := c.DrainNode(ctx, node.ID); return err })
+	a.missed(err)
+	a.saw(err == nil, "the region has begun to drain it")
+	a.last()
+	return a.await(verdict.Drain, "the node is to be taken back", func(ctx context.Context) error { // also if the outcome is unknown
+		return a.operate(node.Region, func(c *client.Client) error {
+			_, err := c.AddNode(ctx, &watershedv1.AddNodeRequest{Id: node.ID, Raft: node.Raft, Grpc: node.GRPC, Http: node.HTTP})
+			return err
+		})
+	})
+}
+
+func planRestore(p *planner, s *schedule.Step) bool {
+	s.On = []string{p.pick(owner, p.region())}
+	return len(p.Topology.Regions()) > 1
+}
+
+// restore follows docs/operations/restore.md, "One of several regions".
+func restore(a *act) error {
+	lost := a.hit()[0].Region
+	forgot := journal.Amnesia{Region: lost.Name, From: a.stage.Journal.Now(), Restored: true}
+	err := a.await(verdict.Drain, "a checkpoint is to be made", func(ctx context.Context) error {
+		return a.operate(lost, func(c *client.Client) error { _, err := c.Checkpoint(ctx, ""); return err })
+	})
+	if err != nil {
+		return err
+	}
+	a.last()
+	start := a.keepDown(lost.Nodes)
+	lost.Nodes.Kill()
+	forgot.To = a.stage.Journal.Now()
+	a.update(func(f *journal.Fault) { f.Forgot = &forgot })
+	for _, step := range []func() error{a.replaceOwner, a.renumber, a.fetchCheckpoint, start} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	if !a.Settle(a.ctx, "after restore") {
+		return errAbandoned
+	}
+	a.saw(true, "%s is back as member %d", lost.Name, lost.Member)
+	return nil
+}
+
+// renumber gives the lost region a number that no region has had, and restarts the others with it.
+func (a *act) renumber() error {
+	lost := a.hit()[0].Region
+	const forces = 100 // each force uses up a number
+	lost.Member = forces + slices.Max(lists.Map(a.stage.Cluster.Regions, func(r *cluster.Region) int { return r.Member }))
+	for _, node := range a.stage.Cluster.Nodes() {
+		if node.Region == lost {
+			continue
+		}
+		if err := a.roll(verdict.Drain, node, func() {}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *act) fetchCheckpoint() error {
+	if err := a.erase(a.hit()...); err != nil {
+		return err
+	}
+	for _, node := range a.hit() {
+		config, err := node.WriteConfig()
+		if err != nil {
+			return err
+		}
+		err = a.await(verdict.Durable, node.ID+" is to be restored", func(ctx context.Context) error {
+			cmd := exec.CommandContext(ctx, node.Binary(), "checkpoint", "restore", "latest", "--config", config)
+			cmd.Env = append(cluster.Environment(), a.stage.Cluster.Env...)
+			if out, err := cmd.CombinedOutput(); err != nil {
+				return fmt.Errorf("%w: %s", err, out)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
