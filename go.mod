@@ -2,6 +2,8 @@ module github.com/watershed-db/watershed
 
 go 1.26.0
 
+tool github.com/watershed-db/watershed/jepsen
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/aws/aws-sdk-go-v2 v1.47.6

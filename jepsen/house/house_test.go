@@ -157,16 +157,16 @@ var may = map[string][]string{
 	"region/group/internal/transport": {"region/group/internal/codec", "region/group/internal/store", "internal/secure"},
 	"region/group/internal/snapshot":  {"region/group/internal/codec", "region/group/internal/store", "region/group/internal/transport"},
 
-	"jepsen":              {},
-	"jepsen/oracle":       {},
-	"jepsen/versions":     {},
-	"jepsen/cases":        {"jepsen/oracle"},
-	"jepsen/internal/history":      {"failover/drill", "failover/workload", "proto", "proto/client"},
-	"jepsen/internal/linear":       {"jepsen/internal/history"},
-	"jepsen/e2e":          {"proto", "region/shard", "jepsen/cases", "jepsen/internal/history", "jepsen/internal/linear", "jepsen/oracle"},
-	"examples/api":        {"proto", "proto/client"},
-	"examples/processors": {"processor/sdk/go"},
-	"bench":               {"internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
+	"jepsen":                  {},
+	"jepsen/oracle":           {},
+	"jepsen/versions":         {},
+	"jepsen/cases":            {"jepsen/oracle"},
+	"jepsen/internal/history": {"failover/drill", "failover/workload", "proto", "proto/client"},
+	"jepsen/internal/linear":  {"jepsen/internal/history"},
+	"jepsen/e2e":              {"proto", "region/shard", "jepsen/cases", "jepsen/internal/history", "jepsen/internal/linear", "jepsen/oracle"},
+	"examples/api":            {"proto", "proto/client"},
+	"examples/processors":     {"processor/sdk/go"},
+	"bench":                   {"internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

@@ -1,0 +1,96 @@
+package play
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
+	"github.com/watershed-db/watershed/jepsen/internal/network"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/workload"
+)
+
+// nodeMemory is the limit in each node's configuration.
+const nodeMemory = 512 << 20
+
+// build starts the servers and the nodes.
+func (p *Play) build(ctx context.Context) (err error) {
+	s := p.stage
+	s.Network, err = network.New(p.o.Network, s.Schedule.Seed)
+	if err != nil {
+		return err
+	}
+	s.Cleanup(s.Network.Close)
+	s.Cluster = &cluster.Cluster{Name: "jepsen", Dir: s.Dir, Binary: cmp.Or(p.o.Builds.Old, p.o.Builds.New), Shards: s.Schedule.Size.Shards, Network: s.Network}
+	brokers, err := p.startServers(ctx)
+	if err != nil {
+		return err
+	}
+	if err := p.addRegions(brokers); err != nil {
+		return err
+	}
+	if err := p.newWorkloads(); err != nil {
+		return err
+	}
+	if err := p.configure(); err != nil {
+		return err
+	}
+	s.Cleanup(func() { s.Cluster.Nodes().Kill() })
+	p.nemesis, err = nemesis.New(s, p.o.Builds)
+	if err != nil {
+		return err
+	}
+	return s.Cluster.Nodes().Start()
+}
+
+func (p *Play) addRegions(brokers []string) error {
+	s, t := p.stage, p.stage.Schedule.Topology
+	for i, name := range t.Regions() {
+		if _, err := s.Cluster.AddRegion(name, t.Nodes(), brokers[i]); err != nil {
+			return err
+		}
+	}
+	if t.HasWitness() {
+		if _, err := s.Cluster.AddRegion(schedule.Witness, 1); err != nil {
+			return err
+		}
+	}
+	for _, r := range s.Cluster.Regions {
+		others := slices.DeleteFunc(s.Cluster.Nodes(), func(n *cluster.Node) bool { return n.Region == r })
+		if s.Schedule.Latency > 0 {
+			s.Network.Impair(r.Nodes.IDs(), others.IDs(), network.Link{Delay: s.Schedule.Latency})
+		}
+	}
+	return nil
+}
+
+// configure sets what the nodes' files have beside addresses.
+func (p *Play) configure() (err error) {
+	s := p.stage
+	set := func(field string, value any) {
+		text, e := json.Marshal(value) // which is YAML too
+		s.Cluster.More, err = s.Cluster.More+fmt.Sprintf("%s: %s\n", field, text), errors.Join(err, e)
+	}
+	set("memory", fmt.Sprintf("%dMiB", nodeMemory>>20))
+	if s.Schedule.Size.Speed > 1 {
+		set("raft", map[string]any{"log_bytes": "64KiB"})
+	}
+	if s.Bucket != "" {
+		set("checkpoints", map[string]any{"url": p.checkpoints, "interval": "5s", "keep": 3})
+	}
+	if len(s.Targets) > 0 {
+		set("targets", s.Targets)
+	}
+	if workload.HaveFunctions(s.Schedule.Workloads) {
+		set("processors", []any{map[string]any{"command": []string{p.o.Self, ProcessorRole}}})
+	}
+	if p.o.TLS {
+		err = errors.Join(err, s.Cluster.UseTLS())
+	}
+	return err
+}

@@ -1,0 +1,112 @@
+package play
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+)
+
+// serviceWithin is the longest gap in a series while service is promised. It is far above all failover times, so that only work
+// that waits for the fault's end passes it.
+const serviceWithin = 20 * time.Second
+
+// awaitService waits until each series has had an operation that began after a time, and succeeded.
+func (p *Play) awaitService(ctx context.Context, since time.Duration) {
+	p.stage.Eventually(ctx, verdict.Drain, "all work is to succeed again under load", func(context.Context) error {
+		waiting := map[string]bool{}
+		for _, o := range p.stage.Journal.Ops() {
+			was, known := waiting[o.Series]
+			waiting[o.Series] = (was || !known) && (o.Begin < since || o.Outcome != journal.OK)
+		}
+		maps.DeleteFunc(waiting, func(_ string, waits bool) bool { return !waits })
+		if len(waiting) > 0 {
+			return fmt.Errorf("no success of %s", strings.Join(slices.Sorted(maps.Keys(waiting)), ", "))
+		}
+		return nil
+	})
+}
+
+func (p *Play) judgeService() {
+	judgeService(p.stage.Verdicts, p.stage.Journal.Ops(), p.stage.Journal.Faults(), p.stage.Machine)
+}
+
+func judgeService(book *verdict.Book, ops []journal.Op, faults []journal.Fault, machine *stage.Machine) {
+	book.Held(verdict.Service, lists.Count(ops, func(o journal.Op) bool { return o.Outcome == journal.OK }))
+	for _, gap := range journal.Gaps(ops, serviceWithin) {
+		g := gap.Unexcused(faults)
+		if g.Length() < serviceWithin {
+			continue
+		}
+		summary := fmt.Sprintf("%s: no success from %.1f s to %.1f s", g.Series, g.From.Seconds(), g.To.Seconds())
+		during := lists.Map(lists.Filter(faults, func(f journal.Fault) bool { return f.Begin < gap.To && f.End >= gap.From }), func(f journal.Fault) string {
+			return fmt.Sprintf("%.1f s to %.1f s: %s of %s: %s", f.Begin.Seconds(), f.End.Seconds(), f.Name, f.On, f.Note)
+		})
+		if machine.Spare(g.From, g.To) >= serviceWithin {
+			book.Violated(verdict.Service, summary, during...)
+		} else {
+			book.Undecided(verdict.Service, summary+", but the machine was busy", during...)
+		}
+	}
+}
+
+// watchMemory checks the nodes' peak memory until ctx ends, where the system tells it.
+func (p *Play) watchMemory(ctx context.Context) {
+	for !p.o.Race && clock.Sleep(ctx, 2*time.Second) {
+		for _, n := range p.stage.Cluster.Nodes() {
+			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Process().Pid())) // the node may be down
+			_, line, _ := strings.Cut(string(status), "RssAnon:")
+			var kib int64
+			if _, err := fmt.Sscan(line, &kib); err == nil && kib<<10 > nodeMemory && n.Runs() {
+				p.stage.Verdicts.Violated(verdict.Processes, fmt.Sprintf("%s has more than its %d MiB of memory", n.ID, nodeMemory>>20), fmt.Sprint(kib>>10, " MiB"))
+			}
+		}
+	}
+}
+
+// readLogs looks for what nodes have found themselves.
+func (p *Play) readLogs() {
+	flipped := p.stage.Journal.Any(func(f journal.Fault) bool { return f.Name == "flipped-byte" })
+	for _, n := range p.stage.Cluster.Nodes() {
+		text, err := os.ReadFile(n.LogFile())
+		if err != nil {
+			p.stage.Verdicts.Undecided(verdict.Processes, err.Error())
+			continue
+		}
+		judgeLog(p.stage.Verdicts, n.ID, string(text), flipped)
+	}
+}
+
+// alarms are texts that no node may log.
+var alarms = []struct {
+	text    string
+	promise verdict.Promise
+	lines   int  // that show it
+	damage  bool // a flipped byte causes it rightly
+}{
+	{"WARNING: DATA RACE", verdict.Processes, 40, false},
+	{"\npanic: ", verdict.Processes, 30, false},
+	{"\nfatal error: ", verdict.Processes, 30, false},
+	{"replicas differ", verdict.Convergence, 1, false},
+	{"the replica is damaged and out", verdict.Durable, 1, true},
+	{"Raft log is damaged", verdict.Durable, 1, true},
+}
+
+func judgeLog(book *verdict.Book, node, log string, flipped bool) {
+	book.Held(verdict.Processes, 1)
+	for _, a := range alarms {
+		if at := strings.Index(log, a.text); at >= 0 && !(a.damage && flipped) {
+			lines := strings.SplitN(log[strings.LastIndexByte(log[:at+1], '\n')+1:], "\n", a.lines+1)
+			book.Violated(a.promise, fmt.Sprintf("%s has logged %q", node, strings.Trim(a.text, "\n: ")), lines[:min(len(lines), a.lines)]...)
+		}
+	}
+}

@@ -1,0 +1,158 @@
+package play
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/kafka"
+	"github.com/watershed-db/watershed/jepsen/port"
+	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/jepsen/s3"
+	"github.com/watershed-db/watershed/log/embedded"
+)
+
+// The first arguments with which Options.Self is run by a play.
+const (
+	BrokerRole    = "-as-broker"
+	ProcessorRole = "-as-processor"
+)
+
+// startServers starts all servers, and returns the address of each region's broker.
+func (p *Play) startServers(ctx context.Context) ([]string, error) {
+	s := p.stage
+	var mu sync.Mutex
+	public := map[string]string{}
+	names := lists.Map(s.Schedule.Topology.Regions(), stage.Broker)
+	others := lists.Filter(s.Schedule.Servers, func(name string) bool { return name != schedule.Kafka })
+	errs := lists.Concurrently(slices.Concat(names, others), func(name string) error {
+		server, err := p.startServer(ctx, name, func(target string) (address string, err error) {
+			address, err = s.Network.AddServer(name, target)
+			mu.Lock()
+			defer mu.Unlock()
+			public[name] = address
+			return address, err
+		})
+		if err != nil {
+			return fmt.Errorf("start %s: %w", name, err)
+		}
+		s.Cleanup(server.Kill)
+		mu.Lock()
+		defer mu.Unlock()
+		s.Servers[name] = server
+		return nil
+	})
+	if s.Postgres != "" {
+		s.Cluster.Env = append(s.Cluster.Env, stage.PostgresEnv+"="+s.Postgres)
+	}
+	return lists.Map(names, func(name string) string { return public[name] }), errors.Join(errs...)
+}
+
+// startServer starts one. expose makes its address that of a host of the network.
+func (p *Play) startServer(ctx context.Context, name string, expose func(target string) (string, error)) (stage.Server, error) {
+	s, dir := p.stage, filepath.Join(p.o.Dir, strings.ReplaceAll(name, "/", "-"))
+	switch {
+	case name == schedule.Postgres:
+		server, err := postgres.Start(ctx)
+		if err != nil {
+			return nil, err
+		}
+		s.Cleanup(server.Close)
+		public, err := expose(server.Addr())
+		s.Postgres = strings.Replace(server.DSN(), server.Addr(), public, 1)
+		return restartable{server.Kill, server.Run}, err
+	case name == schedule.S3:
+		server, err := s3.Start(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		public, err := expose(server.Addr())
+		at := func(prefix string) string {
+			return fmt.Sprintf("s3://%s/%s?endpoint=http://%s", s3.Bucket, prefix, public)
+		}
+		s.Bucket, p.checkpoints = at("rows"), at("checkpoints")
+		return server, errors.Join(err, s3.SetCredentials()) // nodes inherit them
+	case slices.Contains(s.Schedule.Servers, schedule.Kafka):
+		broker, err := kafka.Start(ctx, kafka.Options{DataDir: dir, Advertise: expose})
+		if err != nil {
+			return nil, err
+		}
+		return restartable{broker.Kill, broker.Restart}, nil
+	}
+	number, err := port.Reserve()
+	if err != nil {
+		return nil, err
+	}
+	public, err := expose(port.Address(number))
+	if err != nil {
+		return nil, err
+	}
+	b := &broker{self: p.o.Self, dir: dir, port: number, public: public}
+	return b, b.Run(ctx)
+}
+
+// restartable is a stage.Server of two functions.
+type restartable struct {
+	kill func()
+	run  func(context.Context) error
+}
+
+func (r restartable) Kill()                         { r.kill() }
+func (r restartable) Run(ctx context.Context) error { return r.run(ctx) }
+
+// broker is the embedded Kafka in a process of its own. It is always this build's, whichever build is tested.
+type broker struct {
+	self, dir, public string
+	port              int
+	process           *child.Process
+}
+
+func (b *broker) Kill() { b.process.Kill() }
+
+func (b *broker) Run(ctx context.Context) (err error) {
+	cmd, output := exec.Command(b.self, BrokerRole, strconv.Itoa(b.port), b.public, b.dir), new(child.Tail)
+	cmd.Stderr = output
+	b.process, err = child.Start(cmd)
+	if err != nil {
+		return err
+	}
+	return errors.Join(stage.Retry(ctx, func() error {
+		conn, e := net.Dial("tcp", port.Address(b.port))
+		switch {
+		case e == nil:
+			return conn.Close()
+		case b.process.Ended():
+			err = fmt.Errorf("the broker has ended: %s", output)
+			return nil
+		}
+		return e
+	}), err)
+}
+
+// RunBroker runs this process as a broker, with the arguments after BrokerRole.
+func RunBroker(ctx context.Context, args []string) error {
+	if len(args) != 3 {
+		return errors.New("a broker needs a port, a public address and a folder")
+	}
+	number, err := strconv.Atoi(args[0])
+	if err != nil {
+		return err
+	}
+	logger := hclog.New(&hclog.LoggerOptions{Output: os.Stderr, Level: hclog.Warn})
+	// Brokers are killed and never lose power, so the page cache keeps what they have acknowledged.
+	return embedded.Run(ctx, embedded.Config{Ports: []int{number}, Advertise: args[1], DataDir: args[2], NoSync: true, Logger: logger}, nil)
+}

@@ -1,0 +1,144 @@
+package series
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/kafka"
+	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/jepsen/s3"
+)
+
+// prepareBuilds builds watershed unless a binary is given, and asks each build for its format.
+func (s *series) prepareBuilds(ctx context.Context) (err error) {
+	p := &s.play
+	p.Builds = nemesis.Builds{New: s.o.Binary, Old: s.o.From}
+	if p.Builds.New == "" {
+		p.Builds.New = filepath.Join(s.box.Dir, "watershed")
+		s.o.Progress.Say("building watershed, which takes minutes the first time")
+		if err := build(ctx, p.Builds.New, s.o.Race); err != nil {
+			return err
+		}
+	}
+	var old string
+	s.report.Build, p.Formats[1], err = identify(ctx, &p.Builds.New)
+	p.Formats[0] = p.Formats[1]
+	if err == nil && p.Builds.Old != "" {
+		old, p.Formats[0], err = identify(ctx, &p.Builds.Old)
+		s.report.Options = append(s.report.Options, "upgrade from "+old)
+	}
+	if err == nil && p.Formats[0] > p.Formats[1] {
+		return fmt.Errorf("--from names the newer build: it has format %d, and the other one %d", p.Formats[0], p.Formats[1])
+	}
+	return err
+}
+
+func build(ctx context.Context, binary string, race bool) error {
+	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary)
+	if race {
+		cmd.Args, cmd.Env = append(cmd.Args, "-race"), append(os.Environ(), "CGO_ENABLED=1")
+	}
+	cmd.Args = append(cmd.Args, "github.com/watershed-db/watershed/cmd/watershed")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("can't build watershed: run this in its checkout, or name a binary with --watershed: %w\n%s", err, out)
+	}
+	return nil
+}
+
+// identify makes a binary's path absolute, and returns its version and its newest shard format.
+func identify(ctx context.Context, binary *string) (version string, format int, err error) {
+	path, err := exec.LookPath(*binary)
+	if err == nil {
+		path, err = filepath.Abs(path)
+	}
+	if err != nil {
+		return "", 0, err
+	}
+	*binary = path
+	var v struct {
+		Version, Revision string
+		Formats           map[string]int
+	}
+	out, err := exec.CommandContext(ctx, path, "version").Output()
+	if err = errors.Join(err, json.Unmarshal(out, &v)); err != nil || v.Version == "" {
+		return "", 0, fmt.Errorf("%s is no build of watershed: it does not answer `version`", path)
+	}
+	format = max(v.Formats["shard"], 1)
+	return fmt.Sprintf("watershed %s %.8s (format %d)", v.Version, v.Revision, format), format, nil
+}
+
+// prepareServers finds out which real servers there are. One that is asked for is fetched if need be, and must be there.
+func (s *series) prepareServers(ctx context.Context, asked []string) error {
+	scripts := filepath.Join(s.box.Dir, "kafka")
+	for _, name := range asked {
+		var err error
+		switch name {
+		case schedule.Kafka:
+			err = kafka.Fetch(ctx, scripts)
+		case schedule.Postgres:
+			if !postgres.Available() {
+				err = postgres.ErrMissing
+			}
+		case schedule.S3:
+			if ok, why := s3.Available(); !ok {
+				err = errors.New(why)
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("there is no real %s: %w", name, err)
+		}
+	}
+	if s.o.Choices.AllServers || s.o.Schedule != nil {
+		return nil
+	}
+	installed := map[string]bool{schedule.Kafka: kafka.Fetched(ctx, scripts), schedule.Postgres: postgres.Available(), schedule.S3: s3.Installed()}
+	s.o.Choices.Servers = lists.Filter(schedule.Servers, func(name string) bool { return installed[name] })
+	for _, name := range schedule.Servers {
+		if !installed[name] {
+			s.leftOut = append(s.leftOut, fmt.Sprintf("a real %s: it is not installed; see --servers", name))
+		}
+	}
+	return nil
+}
+
+// prepareFaults leaves out the faults that this machine can't play. One that is asked for by its name must be possible.
+func (s *series) prepareFaults() error {
+	lacking := map[nemesis.Need]string{nemesis.Mounts: s.box.NoMounts, nemesis.Clocks: s.box.NoClocks}
+	servers := s.o.Choices.Servers
+	if s.o.Schedule != nil {
+		servers = s.o.Schedule.Servers
+	}
+	if !slices.Contains(servers, schedule.S3) {
+		lacking[nemesis.Bucket] = "there is none"
+	}
+	if s.o.From == "" {
+		lacking[nemesis.OldBuild] = "there is none"
+	}
+	asked := s.o.Choices.Faults
+	if s.o.Schedule != nil {
+		asked = lists.Filter(nemesis.Kinds, func(k nemesis.Kind) bool {
+			return slices.ContainsFunc(s.o.Schedule.Steps, func(step schedule.Step) bool { return step.Fault == k.Name })
+		})
+	}
+	s.o.Choices.Faults = nil
+	for _, k := range asked {
+		switch why := lacking[k.Needs]; {
+		case why == "":
+			s.o.Choices.Faults = append(s.o.Choices.Faults, k)
+		case s.o.NamedFaults || s.o.Schedule != nil:
+			return fmt.Errorf("fault %s needs %s: %s", k.Name, k.Needs, why)
+		case k.Needs != nemesis.OldBuild:
+			s.leftOut = append(s.leftOut, fmt.Sprintf("fault %s: it needs %s: %s", k.Name, k.Needs, why))
+		}
+	}
+	return nil
+}

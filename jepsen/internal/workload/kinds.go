@@ -1,0 +1,46 @@
+// Package workload lists the workloads. A new one is a package below this one, and a line in Kinds.
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/crdts"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/folds"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/functions"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/ledger"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/owned"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/pipes"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/registry"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/sinks"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/windows"
+	processor "github.com/watershed-db/watershed/processor/sdk/go"
+)
+
+// Kinds lists all workloads.
+var Kinds = []stage.Kind{windows.Kind, sinks.Kind, functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind}
+
+// Find returns a workload by its name.
+func Find(name string) (stage.Kind, error) {
+	k, ok := lists.Find(Kinds, func(k stage.Kind) bool { return k.Name == name })
+	if !ok {
+		return k, fmt.Errorf("there is no workload %.32q: take one of %s", name, strings.Join(Names(), ", "))
+	}
+	return k, nil
+}
+
+// Names returns the names of all workloads.
+func Names() []string { return lists.Map(Kinds, func(k stage.Kind) string { return k.Name }) }
+
+// HaveFunctions reports whether one of the named workloads needs a processor.
+func HaveFunctions(names []string) bool {
+	return slices.ContainsFunc(Kinds, func(k stage.Kind) bool { return len(k.Functions) > 0 && slices.Contains(names, k.Name) })
+}
+
+// ServeFunctions runs this process as the processor of all workloads. It does not return.
+func ServeFunctions() {
+	processor.Serve("jepsen", slices.Concat(lists.Map(Kinds, func(k stage.Kind) []processor.Function { return k.Functions })...)...)
+}
