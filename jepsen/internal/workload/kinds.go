@@ -42,5 +42,5 @@ func HaveFunctions(names []string) bool {
 
 // ServeFunctions runs this process as the processor of all workloads. It does not return.
 func ServeFunctions() {
-	processor.Serve("jepsen", slices.Concat(lists.Map(Kinds, func(k stage.Kind) []processor.Function { return k.Functions })...)...)
+	processor.Serve(stage.Processor, slices.Concat(lists.Map(Kinds, func(k stage.Kind) []processor.Function { return k.Functions })...)...)
 }
