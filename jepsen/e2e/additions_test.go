@@ -271,7 +271,7 @@ func expiredTrial(u *upgradeRun) upgradeJob {
 	return upgradeJob{func(step int) {
 		if step == 0 {
 			u.applyTo("job", slowJob, "quick", "slow", "late")
-			x = beginToExpire(u.t, u.deployment)
+			x = beginToExpire(u.t, u.dev)
 		}
 		x.produce("slow", 1)
 	}, func(int) { x.check() }}

@@ -167,8 +167,8 @@ func throw(t *testing.T, address string, garbage []byte) {
 func TestAShardWithoutAMajorityServesOnlyLocalReads(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east, "--shards", "2", "--nodes", "3")
-	tr := newTraffic(t, d, nil, "events")
+	d := startCluster(t, layout{regions: []string{east}, nodes: 3, shards: 2})
+	tr := newTraffic(t, d.deployment, nil, "events")
 	cl := tr.clients[east]
 	d.apply(east, writeJob(t, eventJob))
 	produceEvents(t, cl, "a", 7)
@@ -176,8 +176,8 @@ func TestAShardWithoutAMajorityServesOnlyLocalReads(t *testing.T) {
 	left := d.Regions[east].GRPC[0]
 	// A follower knows only a little later than the leader what is committed, and alone it never would.
 	awaitRows(t, counted("a", 7), "--endpoint", left, "--consistency", "local")
-	d.kill(east, 1)
-	d.kill(east, 2)
+	d.node(east, 1).Kill()
+	d.node(east, 2).Kill()
 	selection := &watershedv1.Selection{Job: "events", Consistency: watershedv1.Consistency_CONSISTENCY_LINEARIZABLE,
 		Key: []*watershedv1.KeyFilter{{Name: "who", Value: &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: "a"}}}}}
 	get := func() (*watershedv1.GetResponse, error) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/network"
 )
 
 // solo is the name of a deployment's only region.
@@ -33,6 +34,17 @@ type node struct {
 func newCluster(t testing.TB, shards int) testCluster {
 	t.Helper()
 	return testCluster{&cluster.Cluster{Name: "rides", Binary: binary(t), Dir: t.TempDir(), Shards: shards}, t}
+}
+
+// useProxies links the nodes that are added from now on through a network whose links can be broken.
+func (c testCluster) useProxies() {
+	c.t.Helper()
+	proxies, err := network.New(network.Proxies, 1)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(proxies.Close)
+	c.Network = proxies
 }
 
 // addRegion adds a region whose nodes do not run yet. One without brokers is a witness.
@@ -83,12 +95,18 @@ func (r *testRegion) addNode(id string) *node {
 	return r.nodes[len(r.nodes)-1]
 }
 
-// start runs all nodes, waits until they are ready, and talks to them from then on.
-func (r *testRegion) start() {
+// run runs the nodes that don't run yet.
+func (r *testRegion) run() {
 	r.t.Helper()
 	for _, n := range r.nodes {
 		n.run()
 	}
+}
+
+// start runs all nodes, waits until they are ready, and talks to them from then on.
+func (r *testRegion) start() {
+	r.t.Helper()
+	r.run()
 	for _, n := range r.nodes {
 		n.ready()
 	}

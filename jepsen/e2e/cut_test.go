@@ -16,12 +16,7 @@ import (
 // hears them. In both cases another one leads while the first one still runs and the cut lasts.
 func TestALeaderCutOffOneWayIsReplaced(t *testing.T) {
 	c := newCluster(t, 2)
-	net, err := network.New(network.Proxies, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(net.Close)
-	c.Network = net
+	c.useProxies()
 	kafka, cl := broker(t, "")
 	createTopic(t, cl, "events", 4)
 	r := c.addRegion(solo, 3, kafka.ListenAddrs()...)
@@ -48,7 +43,7 @@ func TestALeaderCutOffOneWayIsReplaced(t *testing.T) {
 			}
 			campaigns := r.campaigns(leader)
 			start := time.Now()
-			cut := net.Impair(from, to, network.Link{Drop: true})
+			cut := c.Network.Impair(from, to, network.Link{Drop: true})
 			await(t, settleWithin, "another leader", func() (bool, string) {
 				now := r.leader(0, leader)
 				return now >= 0 && now != leader, fmt.Sprint(now)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,47 +16,26 @@ import (
 	"github.com/watershed-db/watershed/jepsen/child"
 )
 
-const (
-	// readyWithin is for a whole deployment to come up, on a machine that does other things too.
-	readyWithin = 3 * time.Minute
-	// stopWithin is for one to end: longer than dev itself waits before it kills.
-	stopWithin = time.Minute
-	// settleWithin is for a deployment to get over a fault.
-	settleWithin = 3 * time.Minute
-)
-
-// endpoints is DIR/endpoints.json.
-type endpoints struct {
-	Regions map[string]regionEndpoints `json:"regions"`
-}
-
-type regionEndpoints struct {
-	Kafka []string `json:"kafka"`
-	GRPC  []string `json:"grpc"`
-	HTTP  []string `json:"http"`
-	PIDs  []int    `json:"pids"`
-}
-
-// deployment is a running `watershed dev`.
-type deployment struct {
-	t     testing.TB
-	dir   string
-	build string // what runs it; "" for the binary under test
-	endpoints
+// dev is a running `watershed dev`. It is for tests of that command and its flags, and for the pages of the manual that print it.
+// Others start their nodes through package cluster.
+type dev struct {
+	*deployment
+	dir     string
+	build   string // what runs it; "" for the binary under test
 	process *child.Process
 	output  *child.Tail
 }
 
 // startDev runs dev on a folder and waits until every node is ready. The test's end stops it.
-func startDev(t testing.TB, dir string, flags ...string) *deployment {
+func startDev(t testing.TB, dir string, flags ...string) *dev {
 	t.Helper()
-	d := &deployment{t: t, dir: dir}
+	d := &dev{deployment: &deployment{t: t}, dir: dir}
 	d.run(flags...)
 	return d
 }
 
 // run is start for the rest of the test.
-func (d *deployment) run(flags ...string) {
+func (d *dev) run(flags ...string) {
 	d.t.Helper()
 	d.start(flags...)
 	d.t.Cleanup(func() {
@@ -68,7 +46,7 @@ func (d *deployment) run(flags ...string) {
 	})
 }
 
-func (d *deployment) start(flags ...string) {
+func (d *dev) start(flags ...string) {
 	d.t.Helper()
 	// One that was killed leaves its endpoints, which are not those of this one.
 	if err := os.Remove(filepath.Join(d.dir, "endpoints.json")); err != nil && !os.IsNotExist(err) {
@@ -93,7 +71,7 @@ func (d *deployment) start(flags ...string) {
 }
 
 // read reads endpoints.json.
-func (d *deployment) read() (ok bool, why string) {
+func (d *dev) read() (ok bool, why string) {
 	text, err := os.ReadFile(filepath.Join(d.dir, "endpoints.json"))
 	if err != nil {
 		return false, err.Error()
@@ -107,7 +85,7 @@ func (d *deployment) read() (ok bool, why string) {
 }
 
 // stop ends the deployment as Ctrl-C does, and sees that nothing is left of it. It can be called twice.
-func (d *deployment) stop() {
+func (d *dev) stop() {
 	d.t.Helper()
 	if d.process.Ended() {
 		return
@@ -137,7 +115,7 @@ func alive(pid int) bool {
 }
 
 // logs prints the ends of everything that was logged.
-func (d *deployment) logs() {
+func (d *dev) logs() {
 	d.t.Logf("dev said:\n%s", d.output)
 	names, err := filepath.Glob(filepath.Join(d.dir, "*", "*", "*.log"))
 	if err != nil {
@@ -148,28 +126,14 @@ func (d *deployment) logs() {
 	}
 }
 
-// lastLines returns the whole lines of a file's last n bytes.
-func lastLines(name string, n int) string {
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return err.Error()
-	}
-	if over := len(text) - n; over > 0 {
-		text = text[over:]
-		_, rest, _ := strings.Cut(string(text), "\n")
-		return rest
-	}
-	return string(text)
-}
-
 // order gives the running dev an order: restart NODE, cut A B, heal A B.
-func (d *deployment) order(args ...string) {
+func (d *dev) order(args ...string) {
 	d.t.Helper()
 	must(d.t, append(append([]string{"dev"}, args...), "--data", d.dir)...)
 }
 
 // kill ends a node as kill -9 does, and waits until it is gone. Nodes are counted from 0.
-func (d *deployment) kill(region string, node int) {
+func (d *dev) kill(region string, node int) {
 	d.t.Helper()
 	pid := d.Regions[region].PIDs[node]
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
@@ -181,7 +145,7 @@ func (d *deployment) kill(region string, node int) {
 }
 
 // restart starts a node again and waits until it is ready under a new pid.
-func (d *deployment) restart(region string, node int) {
+func (d *dev) restart(region string, node int) {
 	d.t.Helper()
 	before := d.Regions[region].PIDs[node]
 	d.order("restart", nodeName(region, node))
@@ -193,7 +157,7 @@ func (d *deployment) restart(region string, node int) {
 }
 
 // killAll ends every node of a region that is left, all at once.
-func (d *deployment) killAll(region string) {
+func (d *dev) killAll(region string) {
 	d.t.Helper()
 	var left []int
 	for _, pid := range d.Regions[region].PIDs {
@@ -208,7 +172,7 @@ func (d *deployment) killAll(region string) {
 }
 
 // restartAll starts the dead nodes of a region again, all at once: none can be ready before there is a majority.
-func (d *deployment) restartAll(region string) {
+func (d *dev) restartAll(region string) {
 	d.t.Helper()
 	var orders []*child.Process
 	var outputs []*child.Tail
@@ -238,51 +202,9 @@ func (d *deployment) restartAll(region string) {
 }
 
 // ready waits until a node says that it is.
-func (d *deployment) ready(region string, node int) {
+func (d *dev) ready(region string, node int) {
 	d.t.Helper()
 	await(d.t, settleWithin, nodeName(region, node)+" to be ready", func() (bool, string) {
 		return httpOK("http://" + d.Regions[region].HTTP[node] + "/readyz")
 	})
-}
-
-func nodeName(region string, node int) string { return fmt.Sprintf("%s-%d", region, node+1) }
-
-// httpOK reports whether a page answers with 200.
-func httpOK(url string) (bool, string) {
-	client := http.Client{Timeout: 5 * time.Second}
-	answer, err := client.Get(url)
-	if err != nil {
-		return false, err.Error()
-	}
-	defer answer.Body.Close()
-	return answer.StatusCode == http.StatusOK, answer.Status
-}
-
-// regions lists the names of the regions that hold data, sorted.
-func (d *deployment) regions() []string {
-	var names []string
-	for name, r := range d.Regions {
-		if len(r.Kafka) > 0 { // a witness has none
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
-// endpoint returns flags that reach a region by any of its nodes.
-func (d *deployment) endpoint(region string) []string {
-	var flags []string
-	for _, address := range d.Regions[region].GRPC {
-		flags = append(flags, "--endpoint", address)
-	}
-	return flags
-}
-
-// apply applies job files in a region.
-func (d *deployment) apply(region string, jobs ...string) {
-	d.t.Helper()
-	for _, job := range jobs {
-		must(d.t, append([]string{"job", "apply", job, "--timeout", "60s"}, d.endpoint(region)...)...)
-	}
 }

@@ -63,7 +63,7 @@ func TestADrillReportsWhatFailsAndMendsWhatItBroke(t *testing.T) {
 }
 
 // interruptDrill interrupts a drill when it has cut the regions apart.
-func (d *deployment) interruptDrill() {
+func (d *dev) interruptDrill() {
 	d.t.Helper()
 	cut := writeDrill(d.t, "  - cut: ["+east+", "+west+"]\n  - wait: 10m\n", "{}")
 	cmd := exec.Command(binary(d.t), "drill", "run", cut, "--data", d.dir)

@@ -26,7 +26,7 @@ side_outputs: {late: {topic: late}}
 // expiryDeployment is a deployment that runs slowJob, with records in one region.
 type expiryDeployment struct {
 	t *testing.T
-	*deployment
+	*dev
 	began int64
 	sent  uint64 // to the slow topic
 	slow  slowSource
@@ -78,8 +78,8 @@ func (x *expiryDeployment) counted() {
 }
 
 // beginToExpire moves time on until records of the slow source have expired.
-func beginToExpire(t *testing.T, d *deployment) *expiryDeployment {
-	x := &expiryDeployment{t: t, deployment: d, began: time.Now().Add(-time.Hour).UnixMilli()}
+func beginToExpire(t *testing.T, d *dev) *expiryDeployment {
+	x := &expiryDeployment{t: t, dev: d, began: time.Now().Add(-time.Hour).UnixMilli()}
 	x.produce("slow", 0)
 	for second := int64(60); x.slow.Expired == 0; second += 60 {
 		x.await("the slow source to be idle", func(uint64) bool { return x.slow.Idle })

@@ -121,6 +121,7 @@ func mixedByHand(logs ...[]foldEvent) (rows []string, refused int) {
 // foldDeployment is a deployment that folds, and the logs that it is given round by round.
 type foldDeployment struct {
 	*deployment
+	dev  *dev // nil where the nodes are started without it
 	tr   *traffic
 	logs map[string][]foldEvent
 }
@@ -132,8 +133,9 @@ func startMixing(t *testing.T, emit string, regions []string, flags ...string) *
 		t.Fatal(err)
 	}
 	m := &foldDeployment{logs: map[string][]foldEvent{}}
-	m.deployment = startDev(t, filepath.Join(t.TempDir(), "deployment"), append(flags, "--regions", strings.Join(regions, ","), "--shards", "2", "--partitions", "1",
+	m.dev = startDev(t, filepath.Join(t.TempDir(), "deployment"), append(flags, "--regions", strings.Join(regions, ","), "--shards", "2", "--partitions", "1",
 		"--job", writeJob(t, fmt.Sprintf(mixesJob, emit)), "--processor", self)...)
+	m.deployment = m.dev.deployment
 	m.tr = newTraffic(t, m.deployment, nil)
 	for i, region := range regions {
 		m.logs[region] = mixedLog(region, uint64(i))
@@ -300,13 +302,13 @@ func TestFoldsCountOnce(t *testing.T) {
 		m.round(2, east, west)
 		m.shown(west, 15_000)
 		m.round(3, east, west)
-		m.killAll(west)
+		m.dev.killAll(west)
 		await(t, settleWithin, east+" to take over", func() (bool, string) {
 			said := string(watershed(t, nil, append([]string{"owner", "show", "--output", "jsonl"}, m.endpoint(east)...)...).stdout)
 			return serves(east)(said), said
 		})
 		m.round(4, east, west)
-		m.restartAll(west)
+		m.dev.restartAll(west)
 		m.round(5, east, west)
 		m.oncePerEpoch()
 	})
@@ -318,11 +320,11 @@ func TestFoldsCountOnce(t *testing.T) {
 		m.round(1, east, west)
 		// An owner waits only so long for others to hold what it folds, and its successor would wait for what it lacks.
 		m.holds(west, 4*mixRound)
-		m.killAll(east)
+		m.dev.killAll(east)
 		m.round(2, east, west)
 		m.round(3, east, west)
 		m.shown(west, 20_000)
-		m.restartAll(east)
+		m.dev.restartAll(east)
 		m.round(4, east, west)
 		m.shown(east, 29_000)
 		m.round(5, west)
@@ -352,8 +354,8 @@ func foldsInOneRegion(t *testing.T, flags ...string) {
 		if m.round(i, east); i%3 == 1 {
 			m.shown(east, int64(i)*mixRound*20)
 			node := (&loadedDeployment{deployment: m.deployment, t: t}).leader(east, uint32(i%2))
-			m.kill(east, node)
-			m.restart(east, node)
+			m.dev.kill(east, node)
+			m.dev.restart(east, node)
 		}
 	}
 	want, refused := mixedByHand(m.logs[east])

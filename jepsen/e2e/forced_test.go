@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -12,7 +11,7 @@ import (
 func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 	t.Parallel()
 	const tie = "tie"
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--witness", tie, "--nodes", "1", "--shards", "1")
+	d := startCluster(t, layout{regions: []string{east, west}, witness: tie, nodes: 1, shards: 1})
 	d.mustTable(east, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))
 	force := func() result {
 		return watershed(t, nil, append([]string{"owner", "force", "--to", west, "--all", "--yes"}, d.endpoint(west)...)...)
@@ -22,7 +21,7 @@ func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 	}
 	d.killAll(west)
 	d.mustTable(east, "put", "drivers", "7", "busy", "--timeout", settleWithin.String())
-	d.order("cut", east, west)
+	d.cut(east, west)
 	d.restartAll(west)
 	await(t, settleWithin, "a force to be refused beside an owner that only the witness hears", func() (bool, string) {
 		r := force()
@@ -39,7 +38,7 @@ func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 		}
 		return r.status == 0, string(r.stderr)
 	})
-	d.order("heal", east, west)
+	d.heal(east, west)
 	d.restartAll(east)
 	await(t, settleWithin, "all to be members again", func() (bool, string) {
 		r := watershed(t, nil, append([]string{"owner", "show"}, d.endpoint(west)...)...)
@@ -56,9 +55,9 @@ func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 // what clients wrote on the other is in the ledger.
 func TestForcingBothSidesLeavesOneOwnerAndALedger(t *testing.T) {
 	t.Parallel()
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "1")
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 1})
 	d.mustTable(east, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))
-	d.order("cut", east, west)
+	d.cut(east, west)
 	for _, region := range []string{east, west} {
 		await(t, settleWithin, region+" to be the owner by force", func() (bool, string) {
 			r := watershed(t, nil, append([]string{"owner", "force", "--to", region, "--all", "--yes"}, d.endpoint(region)...)...)
@@ -68,7 +67,7 @@ func TestForcingBothSidesLeavesOneOwnerAndALedger(t *testing.T) {
 			return r.status == 0, string(r.stderr)
 		})
 	}
-	d.order("heal", east, west)
+	d.heal(east, west)
 	await(t, settleWithin, "one owner, and the other region a member again", func() (bool, string) {
 		r := watershed(t, nil, append([]string{"owner", "show"}, d.endpoint(east)...)...)
 		out := string(r.stdout)

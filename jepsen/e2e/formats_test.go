@@ -54,7 +54,7 @@ func TestTheFormatsPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	registry := cmp.Or(os.Getenv(realRegistry), fakeRegistry(t))
 	page := openPage(t, "guides/formats.md", "", "REGISTRY="+registry)
-	var d *deployment
+	var d *dev
 	said := page.run(func(line string) bool {
 		if !strings.HasPrefix(line, "watershed dev --data") {
 			return false
@@ -84,7 +84,7 @@ func TestTheFormatsPageRunsAsPrinted(t *testing.T) {
 		page.file("new.jsonl", `{"placed":"2024-03-05T10:30:00Z","country":"DE","total":`+c[1]+`}`)
 		shell(t, page.dir, page.env, "watershed produce orders new.jsonl --schema new.avsc --schema-registry $REGISTRY --data try")
 	}
-	if aside := fmt.Sprintf("%s", firstRecord(t, d, "orders-invalid").Headers); !strings.Contains(aside, "field total is string, and in the job's schema double") {
+	if aside := fmt.Sprintf("%s", firstRecord(t, d.deployment, "orders-invalid").Headers); !strings.Contains(aside, "field total is string, and in the job's schema double") {
 		t.Errorf("the invalid record has the headers %s", aside)
 	}
 
@@ -92,7 +92,7 @@ func TestTheFormatsPageRunsAsPrinted(t *testing.T) {
 		rows := string(must(t, append([]string{"query", "revenue"}, d.endpoint(east)...)...))
 		return strings.Contains(rows, swiss) && strings.Contains(rows, `"orders":2,"revenue":128.5`), rows
 	})
-	if row := consumed(t, registry, firstRecord(t, d, "revenue")); !strings.Contains(row, swiss) {
+	if row := consumed(t, registry, firstRecord(t, d.deployment, "revenue")); !strings.Contains(row, swiss) {
 		t.Errorf("a consumer reads %s", row)
 	}
 }
@@ -151,7 +151,7 @@ window: {tumbling: 1s}
 	send := func(region string, ms int64) {
 		r := &kgo.Record{Topic: "events", Partition: 1, Key: []byte(region), Timestamp: time.UnixMilli(ms), Value: []byte("\x00\x00\x00\x00\x01\x00\x08\x01\x10\x02"),
 			Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("t")}}}
-		if err := kafkaOf(t, d, region, kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), r).FirstErr(); err != nil {
+		if err := kafkaOf(t, d.deployment, region, kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), r).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"bytes"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,7 +14,7 @@ import (
 // all tables instead, which takes nothing from what it has written itself.
 func TestARegionLongAwayGetsACopyOfTablesAndKeepsItsWrites(t *testing.T) {
 	t.Parallel()
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "1", "--log-bytes", "64KiB")
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 1, more: "raft: {log_bytes: 64KiB}\n"})
 	for _, x := range []string{"visits counter", "mottos register", "tags set"} {
 		name, kind, _ := strings.Cut(x, " ")
 		d.mustTable(east, "apply", writeTable(t, name, "type: "+kind+"\n"))
@@ -25,7 +24,7 @@ func TestARegionLongAwayGetsACopyOfTablesAndKeepsItsWrites(t *testing.T) {
 	d.awaitValue(west, "visits", "home", "1")
 	d.awaitValue(west, "tags", "home", "red")
 
-	d.order("cut", east, west)
+	d.cut(east, west)
 	d.mustTable(east, "incr", "visits", "home", "10")
 	d.mustTable(east, "remove", "tags", "home", "red")
 	d.mustTable(west, "incr", "visits", "home", "200")
@@ -50,7 +49,7 @@ func TestARegionLongAwayGetsACopyOfTablesAndKeepsItsWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.mustTable(east, "put", "mottos", "home", "last")
-	d.order("heal", east, west)
+	d.heal(east, west)
 	for _, region := range []string{west, east} {
 		d.awaitValue(region, "visits", "home", "211")
 		d.awaitValue(region, "tags", "home", "blue")

@@ -18,11 +18,12 @@ import (
 func TestSourcesOutliveTheirRegion(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	k := deal(t, []*caseLoad{newCaseLoad(t, "rides-surge", "", "", east, west)}, "--nodes", "1", "--shards", "2", "--mirror")
+	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "2", "--mirror")
+	k := dealTo(d.deployment, []*caseLoad{newCaseLoad(t, "rides-surge", "", "", east, west)})
 	const steps = 4
 	k.beside(0, steps, nil)
 	k.taken(west, 1, steps) // what a shard has never heard of a lost region's logs is left until that is back
-	k.beside(1, steps, func() { k.killAll(east) })
+	k.beside(1, steps, func() { d.killAll(east) })
 	k.beside(2, steps, nil)
 	k.taken(west, 3, steps)
 	said := must(t, append([]string{"source", "show", "--output", "table"}, k.endpoint(west)...)...)
@@ -30,12 +31,12 @@ func TestSourcesOutliveTheirRegion(t *testing.T) {
 		t.Errorf("no source is worked from a copy:\n%s", said)
 	}
 	k.peek("a region lost", west)
-	k.order("kill", east+"-to-"+west)
+	d.order("kill", east+"-to-"+west)
 	k.beside(3, steps, nil)
-	k.order("kill", east+"-kafka")
-	k.order("restart", east+"-kafka")
-	k.restartAll(east)
-	k.order("restart", east+"-to-"+west)
+	d.order("kill", east+"-kafka")
+	d.order("restart", east+"-kafka")
+	d.restartAll(east)
+	d.order("restart", east+"-to-"+west)
 	k.check()
 }
 
@@ -65,7 +66,7 @@ func TestARecreatedTopicResumesWhenSealedAndCountsOnce(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--shards", "2", "--nodes", "1", "--mirror")
-	cl := newTraffic(t, d, nil, "events").clients[east]
+	cl := newTraffic(t, d.deployment, nil, "events").clients[east]
 	load := newLoad(t, nil, d.Regions[east].GRPC[0], d.Regions[west].GRPC[0])
 	both := func(n int) {
 		t.Helper()

@@ -114,7 +114,7 @@ func TestEveryAlertAndDashboardQueryFindsSeries(t *testing.T) {
 }
 
 // start runs Prometheus as deploy/prometheus says, on the nodes of a deployment.
-func (w *monitoring) start(program string, d *deployment, dir string) {
+func (w *monitoring) start(program string, d *dev, dir string) {
 	w.t.Helper()
 	text, err := os.ReadFile("../../deploy/prometheus/prometheus.yaml")
 	if err != nil {

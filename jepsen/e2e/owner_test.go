@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -27,7 +26,7 @@ func TestSinksStayRightThroughFlipsAndAForcedTakeover(t *testing.T) {
 	if len(loads) < 2 {
 		t.Skip("there is no real data: its rows show who has emitted")
 	}
-	k := deal(t, loads, "--nodes", "1", "--shards", "2")
+	c, k := deal(t, loads, layout{nodes: 1, shards: 2})
 	const steps = 5
 	k.owned(east, east, west)
 	k.beside(0, steps, nil)
@@ -36,25 +35,25 @@ func TestSinksStayRightThroughFlipsAndAForcedTakeover(t *testing.T) {
 	k.beside(2, steps, nil) // the old owner may have sent all rows of the step before
 	k.checkEpochs(loads[0].job, map[string]uint64{west: 2})
 	k.refused(append([]string{"owner", "flip", "--to", "mars", "--shard", "0"}, k.endpoint(east)...), `no region "mars"`)
-	k.order("cut", east, west)
+	c.cut(east, west)
 	k.apart(west, east)
 	k.refused(append([]string{"owner", "flip", "--to", east, "--shard", "0"}, k.endpoint(west)...), "its owner goes on")
-	k.order("heal", east, west)
+	c.heal(east, west)
 	k.owned(west, east, west)
 	k.refused(append([]string{"owner", "force", "--to", east, "--shard", "0", "--yes"}, k.endpoint(east)...), "nothing is to be forced")
 	k.beside(3, steps, func() {
-		k.killAll(west)
+		c.killAll(west)
 		await(t, settleWithin, east+" to be the owner by force", func() (bool, string) {
 			r := watershed(t, nil, append([]string{"owner", "force", "--to", east, "--all", "--yes"}, k.endpoint(east)...)...)
 			return r.status == 0, string(r.stderr)
 		})
 		// If it comes back sooner, it tells what it has sent: then that is in its own topic alone.
 		await(t, settleWithin, east+" to send all rows itself", func() (bool, string) {
-			said, err := os.ReadFile(filepath.Join(k.dir, east, east+"-1", "node.log"))
+			said, err := os.ReadFile(c.node(east, 0).LogFile())
 			n := strings.Count(string(said), "nobody can tell what was sent before")
 			return err == nil && n == 2, fmt.Sprintf("%d of 2 shards, %v", n, err)
 		})
-		k.restartAll(west)
+		c.restartAll(west)
 	})
 	k.owned(east, east, west)
 	k.beside(4, steps, nil)
@@ -70,7 +69,7 @@ func TestPlannedFlipsSendNothingTwice(t *testing.T) {
 	binary(t)
 	l := newCaseLoad(t, "rides-surge", "", "emit: {sinks: [{kafka: {topic: e2e-rows}}]}\n", east, west)
 	l.file = bytes.Replace(l.file, []byte("lateness: 5s"), []byte("lateness: 10m"), 1) // any window may change after it was sent
-	k := deal(t, []*caseLoad{l}, "--nodes", "1", "--shards", "1")
+	_, k := deal(t, []*caseLoad{l}, layout{nodes: 1, shards: 1})
 	const steps = 8 // each closes a window
 	last := map[string]uint64{}
 	for i := 0; i < steps; i += 2 {

@@ -132,7 +132,7 @@ func (d *deployment) takeovers() (n float64) {
 
 // wakesAsNobody stops the process of a region that owns a shard until another one owns it, and sees that when it goes on it neither
 // takes what was sent to it meanwhile nor answers by what it held, in a table of region durability.
-func (d *deployment) wakesAsNobody(owner, table string) {
+func (d *dev) wakesAsNobody(owner, table string) {
 	d.t.Helper()
 	conn, err := grpc.NewClient("passthrough:///"+d.Regions[owner].GRPC[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {

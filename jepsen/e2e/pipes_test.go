@@ -141,7 +141,7 @@ func pipeThroughKills(t *testing.T, flags ...string) {
 		closed := watershed(t, nil, append([]string{"query", "drawn", "--closed", "--output", "jsonl"}, d.endpoint(east)...)...).stdout
 		return got == counts{Counted: 2 * want.Written} && len(closed) > 0, fmt.Sprintf("%+v: %s", got, said)
 	})
-	pipesAreNoJobs(t, d)
+	pipesAreNoJobs(t, d.deployment)
 }
 
 // counts is what became of the records of a job or a pipe.

@@ -10,13 +10,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/kafka"
 )
 
-// realKafka starts a real broker for each of two regions, or skips the test. It returns them, and the flags of dev that name them.
-func realKafka(ctx context.Context, t *testing.T) (brokers map[string]*kafka.Broker, flags []string) {
-	t.Helper()
-	return realKafkaOf(ctx, t, east, west)
-}
-
-// realKafkaOf is realKafka for any regions.
+// realKafkaOf starts a real broker for each region, or skips the test. flags name them to dev.
 func realKafkaOf(ctx context.Context, t *testing.T, regions ...string) (brokers map[string]*kafka.Broker, flags []string) {
 	t.Helper()
 	switch {
@@ -51,7 +45,7 @@ func realKafkaOf(ctx context.Context, t *testing.T, regions ...string) (brokers 
 func TestTwoRegionsAgreeThroughKillsOnRealKafka(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	brokers, flags := realKafka(ctx, t)
+	brokers, _ := realKafkaOf(ctx, t, east, west)
 	binary(t)
 	var loads []*caseLoad
 	for _, l := range []struct{ name, prefix, extra string }{
@@ -64,7 +58,7 @@ func TestTwoRegionsAgreeThroughKillsOnRealKafka(t *testing.T) {
 			loads = append(loads, made)
 		}
 	}
-	k := deal(t, loads, append(flags, "--nodes", "3", "--shards", "2")...)
+	c, k := deal(t, loads, layout{nodes: 3, shards: 2, brokers: map[string]string{east: brokers[east].Addr(), west: brokers[west].Addr()}})
 	const steps = 5
 	k.beside(0, steps, nil)
 	k.beside(1, steps, func() {
@@ -74,9 +68,9 @@ func TestTwoRegionsAgreeThroughKillsOnRealKafka(t *testing.T) {
 	})
 	k.peek("after the broker", east)
 	first := k.leader(east, 0)
-	k.beside(2, steps, func() { k.kill(east, first) })
+	k.beside(2, steps, func() { c.node(east, first).Kill() })
 	k.peek("a leader killed", east)
-	k.beside(3, steps, func() { k.restart(east, first) })
+	k.beside(3, steps, func() { c.node(east, first).start() })
 	k.beside(4, steps, func() {
 		if err := brokers[west].Restart(ctx); err != nil {
 			t.Fatal(err)

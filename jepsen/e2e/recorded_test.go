@@ -124,15 +124,15 @@ func TestRecordedFoldTakesEachEventOnceThroughAForce(t *testing.T) {
 	m.round(0, east, west)
 	m.shown(west, 5000)
 	m.holds(west, 2*mixRound)
-	m.killAll(west)
+	m.dev.killAll(west)
 	m.round(1, east, west)
 	m.shown(east, 11_000)
-	m.killAll(east)
-	m.restartAll(west)
+	m.dev.killAll(east)
+	m.dev.restartAll(west)
 	m.until(west, "owner", "force", "--to", west, "--all", "--yes")
 	m.round(2, east, west)
 	m.shown(west, 17_000)
-	m.restartAll(east)
+	m.dev.restartAll(east)
 	for i := 3; i < mixRounds; i++ {
 		m.round(i, east, west)
 	}
@@ -161,7 +161,7 @@ func TestRecordedFoldGetsASealedLogsRestAndPipeDoesNot(t *testing.T) {
 		c, said := countsAt(t, "pipe", "draws", m.endpoint(east)...)
 		return c.Written+c.Filtered+c.Invalid == 2*mixRound, said
 	})
-	m.kill(east, 0)
+	m.dev.kill(east, 0)
 	m.round(1, east)
 	copies := mirror.NewCopies(dialKafka(t, m.Regions[west].Kafka[0]), east)
 	await(t, settleWithin, "the copy", func() (bool, string) {
@@ -175,7 +175,7 @@ func TestRecordedFoldGetsASealedLogsRestAndPipeDoesNot(t *testing.T) {
 	createTopic(t, cl, "numbers", 1)
 	cl.PurgeTopicsFromClient("numbers")
 	m.round(2, east)
-	m.restart(east, 0)
+	m.dev.restart(east, 0)
 	m.until(east, "source", "seal", east+"/numbers")
 	missed := fmt.Sprintf("pipe draws stopped at offset %d, and reads no copies: it misses the records from there up to offset %d", mixRound, 2*mixRound)
 	if r := watershed(t, nil, append([]string{"source", "seal", east + "/numbers/0@0"}, m.endpoint(east)...)...); !strings.Contains(string(r.stderr), missed) {

@@ -69,12 +69,12 @@ func faultLoads(t testing.TB) (all []*caseLoad) {
 	return all
 }
 
-// deal starts a deployment, makes the topics and applies the jobs.
-func deal(t testing.TB, loads []*caseLoad, flags ...string) *loadedDeployment {
+// deal starts the regions of the loads, makes the topics and applies the jobs.
+func deal(t testing.TB, loads []*caseLoad, l layout) (*liveCluster, *loadedDeployment) {
 	t.Helper()
-	regions := loads[0].regions()
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), append([]string{"--regions", strings.Join(regions, ",")}, flags...)...)
-	return dealTo(d, loads)
+	l.regions = loads[0].regions()
+	c := startCluster(t, l)
+	return c, dealTo(c.deployment, loads)
 }
 
 // dealTo is deal for a deployment that runs.
@@ -177,17 +177,17 @@ func TestOneRegionAgreesThroughKills(t *testing.T) {
 	for _, name := range []string{"rides-surge", "mixed-values", "fares-csv"} {
 		loads = append(loads, newCaseLoad(t, name, "", "", east))
 	}
-	k := deal(t, loads, "--nodes", "3", "--shards", "3")
+	c, k := deal(t, loads, layout{nodes: 3, shards: 3})
 	const steps = 4
 	first := k.leader(east, 0)
-	k.beside(0, steps, func() { k.kill(east, first) })
+	k.beside(0, steps, func() { c.node(east, first).Kill() })
 	k.peek("a leader killed", east)
 	k.beside(1, steps, func() {
-		k.restart(east, first)
-		k.kill(east, k.leader(east, 1))
+		c.node(east, first).start()
+		c.node(east, k.leader(east, 1)).Kill()
 	})
 	k.peek("another leader killed", east)
-	k.beside(2, steps, func() { k.killAll(east); k.restartAll(east) })
+	k.beside(2, steps, func() { c.killAll(east); c.restartAll(east) })
 	k.peek("all killed", east)
 	k.beside(3, steps, nil)
 	k.check()
@@ -199,21 +199,21 @@ func TestOneRegionAgreesThroughKills(t *testing.T) {
 func TestTwoRegionsAgreeThroughFaults(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	k := deal(t, faultLoads(t), "--nodes", "3", "--shards", "4")
+	c, k := deal(t, faultLoads(t), layout{nodes: 3, shards: 4})
 	const steps = 8
 	k.beside(0, steps, nil)
 	k.peek("at first", east)
-	k.beside(1, steps, func() { k.kill(east, k.leader(east, 0)) })
-	dead := slices.IndexFunc(k.Regions[east].PIDs, func(pid int) bool { return !alive(pid) })
-	k.beside(2, steps, func() { k.order("cut", east, west); k.apart(east, west); k.apart(west, east) })
+	var dead *node
+	k.beside(1, steps, func() { dead = c.node(east, k.leader(east, 0)); dead.Kill() })
+	k.beside(2, steps, func() { c.cut(east, west); k.apart(east, west); k.apart(west, east) })
 	k.peek("cut off", east)
 	k.peek("cut off", west)
-	k.beside(3, steps, func() { k.restart(east, dead) })
-	k.beside(4, steps, func() { k.kill(west, k.leader(west, 1)) })
+	k.beside(3, steps, dead.start)
+	k.beside(4, steps, func() { c.node(west, k.leader(west, 1)).Kill() })
 	k.peek("cut off, a node down", west)
-	k.beside(5, steps, func() { k.order("heal", east, west) })
+	k.beside(5, steps, func() { c.heal(east, west) })
 	k.peek("after the cut", east)
-	k.beside(6, steps, func() { k.killAll(west); k.restartAll(west) })
+	k.beside(6, steps, func() { c.killAll(west); c.restartAll(west) })
 	k.beside(7, steps, nil)
 	k.peek("near the end", west)
 	k.check()
@@ -231,9 +231,9 @@ func TestRegionsCutApartConvergeThroughAThird(t *testing.T) {
 	} {
 		loads = append(loads, newCaseLoad(t, l.name, l.prefix, "", east, west, south))
 	}
-	k := deal(t, loads, "--nodes", "1", "--shards", "2")
+	c, k := deal(t, loads, layout{nodes: 1, shards: 2})
 	k.beside(0, 3, nil)
-	k.beside(1, 3, func() { k.order("cut", east, west); k.apart(east, west); k.apart(west, east) })
+	k.beside(1, 3, func() { c.cut(east, west); k.apart(east, west); k.apart(west, east) })
 	k.peek("apart", west)
 	k.beside(2, 3, nil)
 	k.check()
@@ -253,18 +253,15 @@ func (d *deployment) topology(region string) (*watershedv1.TopologyResponse, err
 // wakes the first thing it is asked is not answered with what it knew.
 func TestPausedLeaderIsReplaced(t *testing.T) {
 	binary(t)
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east, "--shards", "2", "--nodes", "3")
-	k := &loadedDeployment{deployment: d, t: t}
-	cl := newTraffic(t, d, nil, "events").clients[east]
+	d := startCluster(t, layout{regions: []string{east}, nodes: 3, shards: 2})
+	k := &loadedDeployment{deployment: d.deployment, t: t}
+	cl := newTraffic(t, d.deployment, nil, "events").clients[east]
 	d.apply(east, writeJob(t, eventJob))
 	produceEvents(t, cl, "a", 5)
 	awaitRows(t, counted("a", 5), d.endpoint(east)...)
 	node := k.leader(east, 0)
-	pid := d.Regions[east].PIDs[node]
-	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = syscall.Kill(pid, syscall.SIGCONT) }) // or it would never stop
+	paused := d.node(east, node).Process()
+	paused.Signal(syscall.SIGSTOP)
 	var others []string
 	for n, address := range d.Regions[east].GRPC {
 		if n != node {
@@ -277,9 +274,7 @@ func TestPausedLeaderIsReplaced(t *testing.T) {
 	go func() {
 		first <- watershed(t, nil, "query", "events", "--output", "jsonl", "--endpoint", d.Regions[east].GRPC[node], "--timeout", "60s")
 	}()
-	if err := syscall.Kill(pid, syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	paused.Signal(syscall.SIGCONT)
 	if r := <-first; r.status != 0 || string(r.stdout) != counted("a", 9) {
 		t.Errorf("the leader that was paused answers with status %d: %s%s", r.status, r.stdout, r.stderr)
 	}

@@ -13,12 +13,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/jepsen/versions"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
 // exchange puts another build in place of the one that runs a deployment. What runs continues; what is started or restarted
 // from then on is of that build.
-func (d *deployment) exchange(build string) {
+func (d *dev) exchange(build string) {
 	d.t.Helper()
 	from, err := os.Open(build)
 	if err != nil {
@@ -135,6 +136,7 @@ const upgradeSteps = 4
 // upgradeRun is a deployment that an earlier build has founded, on its way to the present one.
 type upgradeRun struct {
 	*loadedDeployment
+	dev      *dev
 	t        *testing.T
 	old, now string // the builds
 	format   int    // in force
@@ -158,11 +160,11 @@ func foundWith(t *testing.T, format int, additions []addition) *upgradeRun {
 			u.trials = append(u.trials, prepare(u))
 		}
 	}
-	d := &deployment{t: t, dir: filepath.Join(t.TempDir(), "deployment"), build: filepath.Join(t.TempDir(), "watershed")}
+	d := &dev{deployment: &deployment{t: t}, dir: filepath.Join(t.TempDir(), "deployment"), build: filepath.Join(t.TempDir(), "watershed")}
 	d.exchange(u.old)
 	d.run(append([]string{"--regions", east + "," + west, "--witness", "tie", "--nodes", "3", "--shards", "2"}, u.flags...)...)
 	d.awaitFormat(format)
-	u.loadedDeployment = dealTo(d, loads)
+	u.dev, u.loadedDeployment = d, dealTo(d.deployment, loads)
 	return u
 }
 
@@ -215,12 +217,12 @@ func (u *upgradeRun) opensWhole(killed bool) {
 	}
 	if killed {
 		for _, region := range []string{"tie", east, west} { // the witness first, so that nobody takes over
-			u.killAll(region)
+			u.dev.killAll(region)
 		}
 	}
-	u.stop()
-	u.exchange(u.now)
-	u.start(u.flags...)
+	u.dev.stop()
+	u.dev.exchange(u.now)
+	u.dev.start(u.flags...)
 	for _, region := range u.regions() {
 		for _, l := range u.loads {
 			if got := rows(region, l); got != before[region+l.job] {
@@ -237,11 +239,11 @@ func (u *upgradeRun) opensWhole(killed bool) {
 // roll restarts a whole region and a node of the other one with a build, node by node.
 func (u *upgradeRun) roll(build string) {
 	u.t.Helper()
-	u.exchange(build)
+	u.dev.exchange(build)
 	for i := range 3 {
-		u.restart(west, i)
+		u.dev.restart(west, i)
 		if i == 0 {
-			u.restart(east, i)
+			u.dev.restart(east, i)
 		}
 		u.writeAll(u.now, east, fmt.Sprint("mixed", i))
 		u.writeAll(u.old, west, fmt.Sprint("mixed", i))
@@ -289,13 +291,13 @@ func upgradeFrom(t *testing.T, format int, additions []addition, killed bool) {
 	})
 	u.check()
 	u.checkOutputs() // in both regions: with a witness, the second takes over whenever the first is slow to start
-	for job, keys := range u.versions() {
-		for _, list := range keys {
-			for i, v := range list {
-				if slices.ContainsFunc(list[:i], func(o version) bool { return o.epoch == v.epoch && o.value == v.value }) {
-					t.Errorf("epoch %d sent %s of %s twice", v.epoch, v.value, job)
-				}
+	for job, list := range u.versions() {
+		sent := map[versions.Version]bool{}
+		for _, v := range list {
+			if sent[v] {
+				t.Errorf("epoch %d sent %s of %s twice", v.Rank.Epoch, v.Text, job)
 			}
+			sent[v] = true
 		}
 	}
 	u.sameChains(east, west)

@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -21,7 +20,7 @@ func TestARegionIsRemoved(t *testing.T) {
 	for _, name := range []string{"rides-surge", "fares-csv"} {
 		loads = append(loads, newCaseLoad(t, name, "", "", east, west, south))
 	}
-	k := deal(t, loads, "--nodes", "1", "--shards", "2")
+	c, k := deal(t, loads, layout{nodes: 1, shards: 2})
 	k.mustTable(east, "apply", writeTable(t, "hits", "type: counter\n"))
 	region := func(args ...string) result {
 		return watershed(t, nil, append(append([]string{"region"}, args...), k.endpoint(west)...)...)
@@ -31,13 +30,13 @@ func TestARegionIsRemoved(t *testing.T) {
 	must(t, append([]string{"owner", "flip", "--to", south, "--shard", "1"}, k.endpoint(east)...)...)
 	region("remove", south).refused(t, 1, "it owns shards 1")
 	must(t, append([]string{"owner", "flip", "--to", east, "--shard", "1"}, k.endpoint(east)...)...)
-	k.killAll(south)
+	c.killAll(south)
 	region("remove", south).refused(t, 1, "ledger of lost writes can't be asked")
 	await(t, settleWithin, "nobody to know any more whether all is held elsewhere", func() (bool, string) { // they were level a moment ago
 		r := region("remove", south)
 		return r.status == 1 && strings.Contains(string(r.stderr), "was not found to hold all"), string(r.stderr)
 	})
-	k.restartAll(south)
+	c.restartAll(south)
 
 	k.beside(1, 2, nil)
 	for range 7 {
@@ -50,7 +49,7 @@ func TestARegionIsRemoved(t *testing.T) {
 	if r := region("list"); r.status != 0 || strings.Contains(string(r.stdout), south) {
 		t.Errorf("region list: %s%s", r.stdout, r.stderr)
 	}
-	k.killAll(south)
+	c.killAll(south)
 	delete(k.Regions, south)
 	k.check()
 	for _, region := range []string{east, west} {
@@ -60,9 +59,9 @@ func TestARegionIsRemoved(t *testing.T) {
 	}
 	k.mustTable(east, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))
 	k.mustTable(west, "put", "drivers", "a", "1") // no vote of the region that is gone is missed
-	k.order("restart", nodeName(south, 0))
+	c.node(south, 0).run()
 	await(t, settleWithin, "the region to be refused by name", func() (bool, string) {
-		said := lastLines(filepath.Join(k.dir, south, nodeName(south, 0), "node.log"), 1<<16)
+		said := lastLines(c.node(south, 0).LogFile(), 1<<16)
 		return strings.Contains(said, "region "+south+" was removed from the deployment for good"), said
 	})
 }
@@ -85,10 +84,10 @@ emit: {unreachable: {partial: 1s}, sinks: [{kafka: {topic: rows}}]}
 // removedByForce has a region lost that owns everything, with a write to a table that nobody else has, and removed by force. Started
 // again it hears so: it emits nothing, though there is something to emit, takes no job and no write, says why, and its ledger holds that
 // write, which can be made again where the others are.
-func (d *deployment) removedByForce(gone, left, table string) {
+func (d *dev) removedByForce(gone, left, table string) {
 	t := d.t
 	t.Helper()
-	tr := newTraffic(t, d, nil, "events", "rows")
+	tr := newTraffic(t, d.deployment, nil, "events", "rows")
 	at := func(region string, args ...string) result {
 		return watershed(t, nil, append(args, d.endpoint(region)...)...)
 	}
@@ -131,7 +130,7 @@ func (d *deployment) removedByForce(gone, left, table string) {
 	at(gone, "job", "apply", writeJob(t, eventJob)).refused(t, 1, why)
 	d.table(gone, "put", table, "more", "1").refused(t, 1, why)
 	d.table(gone, "get", table, last).refused(t, 1, why)
-	(&loadedDeployment{deployment: d, t: t, loads: []*caseLoad{{job: "rows"}}}).apart(gone, left) // now it would emit what it has
+	(&loadedDeployment{deployment: d.deployment, t: t, loads: []*caseLoad{{job: "rows"}}}).apart(gone, left) // now it would emit what it has
 	d.replayed(gone, last, func() bool { return string(d.table(left, "get", table, last).stdout) == "seat\n" })
 	mark("done")
 	late := false

@@ -10,24 +10,23 @@ import (
 // since, whoever owns the table.
 func TestAnOwnerStartedFromOldDisksLosesNoLaterWrite(t *testing.T) {
 	t.Parallel()
-	for name, since := range map[string]func(d *deployment){
+	for name, since := range map[string]func(d *liveCluster){
 		// Its epoch still stands. What the other region holds of it tells that it has forgotten something, and that one takes over.
-		"it owned the table until then": func(d *deployment) {
+		"it owned the table until then": func(d *liveCluster) {
 			d.restartAll(east)
 			d.mustTable(east, "put", "drivers", "7", "free", "--timeout", settleWithin.String())
 		},
-		"another one has owned it since": func(d *deployment) {
+		"another one has owned it since": func(d *liveCluster) {
 			d.mustTable(west, "put", "drivers", "7", "free", "--timeout", settleWithin.String())
 			d.restartAll(east)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := filepath.Join(t.TempDir(), "deployment")
-			d := startDev(t, dir, "--regions", east+","+west, "--witness", "tie", "--nodes", "1", "--shards", "1")
+			d := startCluster(t, layout{regions: []string{east, west}, witness: "tie", nodes: 1, shards: 1})
 			d.mustTable(east, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))
 			d.mustTable(east, "put", "drivers", "7", "old")
-			disks, image := filepath.Join(dir, east, east+"-1", "data"), filepath.Join(t.TempDir(), "image")
+			disks, image := d.node(east, 0).Data, filepath.Join(t.TempDir(), "image")
 			d.killAll(east)
 			if err := os.CopyFS(image, os.DirFS(disks)); err != nil {
 				t.Fatal(err)

@@ -58,7 +58,7 @@ func (d *deployment) tables(region string) string {
 // A table made in any region is in all of them, also in those that are cut off just then.
 func TestTablesReachEveryRegion(t *testing.T) {
 	t.Parallel()
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "3")
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 3})
 	visits, tags := writeTable(t, "visits", "type: counter\n"), writeTable(t, "tags", "type: set\n")
 	got := d.mustTable(west, "apply", visits, "--output", "jsonl") // east owns the registry
 	if !strings.Contains(got, `"changed":true,"regions":["us-east","eu-west"],"missing":[]`) {
@@ -75,18 +75,17 @@ func TestTablesReachEveryRegion(t *testing.T) {
 	d.table(west, "apply", writeTable(t, "visits", "type: updown\n")).refused(t, 1, "visits", "another meaning: type changed")
 	d.table(west, "apply", writeTable(t, "bad", "type: counters\n")).refused(t, 1, "bad.yaml:2:7", "did you mean", "expected owned")
 
-	d.order("cut", east, west)
+	d.cut(east, west)
 	if got := d.mustTable(east, "apply", tags, "--output", "jsonl"); !strings.Contains(got, `"regions":["us-east"],"missing":["eu-west"]`) {
 		t.Errorf("applied while cut apart: %s", got)
 	}
 	d.table(west, "apply", writeTable(t, "more", "type: set\n"), "--timeout", "3s").refused(t, 1, "us-east, which owns the registry")
-	d.kill(west, 0)
-	d.restart(west, 0)
-	d.ready(west, 0)
+	d.node(west, 0).Kill()
+	d.node(west, 0).start()
 	if got := d.tables(west); got != "visits:counter" {
 		t.Errorf("%s has %q when it starts again", west, got)
 	}
-	d.order("heal", east, west)
+	d.heal(east, west)
 	has := func(region, want string) {
 		t.Helper()
 		await(t, settleWithin, fmt.Sprintf("%s to have %q", region, want), func() (bool, string) {
@@ -117,7 +116,7 @@ func (d *deployment) awaitValue(region, table, key, want string) {
 // again in the other region, in whatever order it comes there.
 func TestTablesWrittenOnBothSidesOfACutConverge(t *testing.T) {
 	t.Parallel()
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "4")
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 4})
 	for _, x := range []string{"visits counter", "stock updown", "mottos register", "tags set", "marks lww-set"} {
 		name, kind, _ := strings.Cut(x, " ")
 		d.mustTable(east, "apply", writeTable(t, name, "type: "+kind+"\n"))
@@ -130,7 +129,7 @@ func TestTablesWrittenOnBothSidesOfACutConverge(t *testing.T) {
 	}
 	d.awaitValue(west, "visits", "home", "1")
 
-	d.order("cut", east, west)
+	d.cut(east, west)
 	again := d.write(east, &watershedv1.WriteRequest{
 		Table: "visits", Key: textKey("again"), Operation: &watershedv1.WriteRequest_Increment{Increment: 100},
 	})
@@ -151,10 +150,9 @@ func TestTablesWrittenOnBothSidesOfACutConverge(t *testing.T) {
 	d.mustTable(east, "remove", "marks", "home", "red")
 	d.awaitValue(west, "visits", "home", "601")
 	d.awaitValue(east, "visits", "home", "31")
-	d.kill(west, 0)
-	d.restart(west, 0)
-	d.ready(west, 0)
-	d.order("heal", east, west)
+	d.node(west, 0).Kill()
+	d.node(west, 0).start()
+	d.heal(east, west)
 	d.retry(west, again)
 	for _, region := range []string{east, west} {
 		d.awaitValue(region, "visits", "home", "631")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -88,9 +87,9 @@ func (w *tableWriters) stop() {
 func TestATakeoverLosesNothing(t *testing.T) {
 	t.Parallel()
 	const south = "sa-south"
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", strings.Join([]string{east, west, south}, ","), "--nodes", "1", "--shards", "2")
+	d := startCluster(t, layout{regions: []string{east, west, south}, nodes: 1, shards: 2})
 	d.mustTable(west, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))
-	w := writeTo(d, "drivers", d.regions()...)
+	w := writeTo(d.deployment, "drivers", d.regions()...)
 	w.more(50)
 	for _, lost := range []string{east, west} {
 		if lost == west { // hand it all shards: it may have taken over none, or one
@@ -109,7 +108,7 @@ func TestATakeoverLosesNothing(t *testing.T) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	t.Logf("%d writes were acknowledged; the longest time without one was %v", len(w.acked), w.longest)
-	w.heldBy(d, d.regions()...)
+	w.heldBy(d.deployment, d.regions()...)
 }
 
 // heldBy waits until regions hold every acknowledged write.

@@ -46,14 +46,14 @@ func tryIt(t *testing.T, page string, placeholders ...string) (d *deployment, la
 // devIn runs dev in a folder, on its folder try, after some lines of a shell.
 func devIn(t *testing.T, dir, before string, flags ...string) *deployment {
 	t.Helper()
-	d := &deployment{t: t, dir: filepath.Join(dir, "try"), build: filepath.Join(dir, "dev.sh")}
+	d := &dev{deployment: &deployment{t: t}, dir: filepath.Join(dir, "try"), build: filepath.Join(dir, "dev.sh")}
 	write := exec.Command("sh", "-c", `cat >"$0" && chmod +x "$0"`, d.build) // a file that this process has open may be "busy" for exec
 	write.Stdin = strings.NewReader(fmt.Sprintf("#!/bin/sh\ncd '%s'\n%s\nexec '%s' \"$@\"\n", dir, before, binary(t)))
 	if err := write.Run(); err != nil {
 		t.Fatal(err)
 	}
 	d.run(flags...)
-	return d
+	return d.deployment
 }
 
 // twoMinutes matches a table with the rides of the example's first two minutes.

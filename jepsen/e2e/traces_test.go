@@ -88,7 +88,7 @@ func TestARecordIsTraced(t *testing.T) {
 	page := printed(sections(t, "operations/traces.md")["Turn them on"])
 	_, flags, _ := strings.Cut(page[0], "surge.yaml ")
 	d := startDev(t, t.TempDir(), append(strings.Fields(strings.Replace(flags, "http://127.0.0.1:4318", server.URL, 1)), "--nodes", "1", "--shards", "2")...)
-	tr := newTraffic(t, d, nil, "events", "rows")
+	tr := newTraffic(t, d.deployment, nil, "events", "rows")
 	d.apply(east, writeJob(t, rowsJob))
 
 	const producer = "0af7651916cd43dd8448eb211c80319c"

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -11,6 +10,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
 // windowsPart has a job write its rows to a topic that it shares with others.
@@ -27,7 +29,7 @@ func TestWindowsOfEveryKindAreSent(t *testing.T) {
 		loads = append(loads, newCaseLoad(t, name, "", windowsPart, east, west))
 	}
 	aside := newCaseLoad(t, "rides-cumulative", "aside-", strings.Replace(sidePart, "{late", "{filtered: {topic: e2e-filtered}, late", 1), east, west)
-	k := deal(t, append(loads, aside), "--nodes", "1", "--shards", "2")
+	c, k := deal(t, append(loads, aside), layout{nodes: 1, shards: 2})
 	const steps = 6
 	step := 0
 	beside := func(fault func()) {
@@ -41,20 +43,20 @@ func TestWindowsOfEveryKindAreSent(t *testing.T) {
 	}
 	k.checkStanding(loads, false)
 	beside(func() { must(t, append([]string{"owner", "flip", "--to", west, "--all"}, k.endpoint(east)...)...) })
-	beside(func() { k.killAll(west); k.restartAll(west) })
+	beside(func() { c.killAll(west); c.restartAll(west) })
 	k.owned(west, east, west)
 	if retracted := k.checkStanding(loads, false); retracted == 0 {
 		t.Error("no session has grown or merged after it was sent")
 	}
-	beside(func() { k.order("cut", east, west); k.apart(east, west); k.apart(west, east) })
+	beside(func() { c.cut(east, west); k.apart(east, west); k.apart(west, east) })
 	beside(func() {
-		k.killAll(west)
+		c.killAll(west)
 		await(t, settleWithin, east+" to be the owner by force", func() (bool, string) {
 			r := watershed(t, nil, append([]string{"owner", "force", "--to", east, "--all", "--yes"}, k.endpoint(east)...)...)
 			return r.status == 0, string(r.stderr)
 		})
-		k.order("heal", east, west)
-		k.restartAll(west)
+		c.heal(east, west)
+		c.restartAll(west)
 	})
 	beside(nil)
 	k.check()
@@ -94,35 +96,10 @@ func (k *loadedDeployment) checkBalance(region string, l *caseLoad) {
 	}
 }
 
-// version is a row or a retraction in a topic.
-type version struct {
-	Start               time.Time `json:"window_start"`
-	End                 time.Time `json:"window_end"`
-	Revision            int64
-	Complete, Retracted bool
-
-	epoch uint64
-	value string
-}
-
-// outranks reports whether a reader drops o, a version of the same key, for v. overlap adds the rule for sessions.
-func (v version) outranks(o version, overlap bool) bool {
-	rank := cmp.Or(cmp.Compare(v.epoch, o.epoch), cmp.Compare(v.Revision, o.Revision))
-	switch {
-	case v.Start.Equal(o.Start) && v.End.Equal(o.End):
-		return rank > 0 || rank == 0 && (v.Retracted || v.Complete && !o.Complete)
-	case !overlap || rank <= 0:
-		return false
-	case v.Retracted:
-		return !o.Start.Before(v.Start) && !o.End.After(v.End)
-	}
-	return v.Start.Before(o.End) && o.Start.Before(v.End)
-}
-
-// versions reads what the regions' topics hold now, by job and key.
-func (k *loadedDeployment) versions() map[string]map[string][]version {
+// versions reads what the regions' topics hold now, by job.
+func (k *loadedDeployment) versions() map[string][]versions.Version {
 	k.t.Helper()
-	all, end := map[string]map[string][]version{}, time.Now().String()
+	all, end := map[string][]versions.Version{}, time.Now().String()
 	for _, region := range k.regions() {
 		if err := k.clients[region].ProduceSync(k.t.Context(), &kgo.Record{Topic: "e2e-windows", Value: []byte(end)}).FirstErr(); err != nil {
 			k.t.Fatal(err)
@@ -131,14 +108,11 @@ func (k *loadedDeployment) versions() map[string]map[string][]version {
 		k.consume(region, settleWithin, "the rows of "+region, func(rec *kgo.Record) (bool, string) {
 			job := header(rec, "job")
 			if ended = ended || string(rec.Value) == end; job != "" {
-				v := version{epoch: k.epochOf(rec), value: string(rec.Value)}
-				if err := json.Unmarshal(rec.Value, &v); err != nil {
-					k.t.Fatalf("%s: %v", rec.Value, err)
+				v, err := versions.Parse(rec.Value, "", k.epochOf(rec))
+				if err != nil {
+					k.t.Fatal(err)
 				}
-				if all[job] == nil {
-					all[job] = map[string][]version{}
-				}
-				all[job][string(rec.Key)] = append(all[job][string(rec.Key)], v)
+				all[job] = append(all[job], v)
 			}
 			return ended, "not all are committed"
 		}, "e2e-windows")
@@ -155,16 +129,12 @@ func (k *loadedDeployment) checkStanding(loads []*caseLoad, takenOver bool) (reg
 		regrown = 0
 		for _, l := range loads {
 			sessions, standing := strings.Contains(l.job, "sessions"), map[string]bool{}
-			for _, list := range all[l.job] {
-				for _, v := range list {
-					if !slices.ContainsFunc(list, func(o version) bool { return o.outranks(v, sessions && takenOver) }) {
-						standing[v.value] = true
-					}
-					if v.Retracted && v.Revision != 2 { // which having hides
-						regrown++
-					}
-				}
+			for _, v := range versions.Current(all[l.job], sessions && takenOver) {
+				standing[v.Text] = true
 			}
+			regrown += lists.Count(all[l.job], func(v versions.Version) bool {
+				return v.Retracted && v.Rank.Revision != 2 // which having hides
+			})
 			if why := k.differs(l, standing); why != "" {
 				return false, l.job + ": " + why
 			}

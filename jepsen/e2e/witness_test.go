@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,12 +18,12 @@ const takeoversEnv = "E2E_TAKEOVERS"
 func TestAWitnessLetsTheOtherRegionTakeOverWithoutLoss(t *testing.T) {
 	t.Parallel()
 	const tie = "tie"
-	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--witness", tie, "--nodes", "1", "--shards", "2")
+	d := startCluster(t, layout{regions: []string{east, west}, witness: tie, nodes: 1, shards: 2})
 	d.mustTable(west, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))
 	if r := d.table(tie, "scan", "drivers"); r.status == 0 || !strings.Contains(string(r.stderr), "is a witness and holds no data") {
 		t.Errorf("a witness answers a scan with %d %s%s", r.status, r.stdout, r.stderr)
 	}
-	w := writeTo(d, "drivers", east, west)
+	w := writeTo(d.deployment, "drivers", east, west)
 	w.more(50)
 
 	lacking := "if " + east + " were lost now, nobody could take over by itself"
@@ -64,5 +63,5 @@ func TestAWitnessLetsTheOtherRegionTakeOverWithoutLoss(t *testing.T) {
 	slices.Sort(waited)
 	t.Logf("%d writes were acknowledged; over a takeover the slowest took %v, half of the times no more than %v",
 		len(w.acked), waited[len(waited)-1], waited[len(waited)/2])
-	w.heldBy(d, east, west)
+	w.heldBy(d.deployment, east, west)
 }

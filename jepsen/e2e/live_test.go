@@ -1,0 +1,84 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/watershed-db/watershed/jepsen/internal/network"
+	"github.com/watershed-db/watershed/log/embedded"
+)
+
+// layout is the shape of a deployment.
+type layout struct {
+	regions       []string // that hold data; the first one owns all shards
+	witness       string
+	nodes, shards int
+	more          string            // for the configuration of each node that holds data
+	brokers       map[string]string // by region; the others get an embedded one
+}
+
+// liveCluster is a whole deployment that runs. Its nodes are named by their region and a number from 0.
+type liveCluster struct {
+	*deployment
+	byName  map[string]*testRegion
+	network *network.Network // nil with one region
+	cuts    map[[2]string]*network.Impairment
+}
+
+// startCluster starts all regions, and waits until every node is ready.
+func startCluster(t testing.TB, l layout) *liveCluster {
+	t.Helper()
+	c := newCluster(t, l.shards)
+	c.More = l.more
+	if len(l.regions) > 1 {
+		c.useProxies()
+	}
+	live := &liveCluster{&deployment{t, endpoints{map[string]regionEndpoints{}}}, map[string]*testRegion{}, c.Network,
+		map[[2]string]*network.Impairment{}}
+	for _, name := range l.regions {
+		address := l.brokers[name]
+		if address == "" {
+			b, err := embedded.Start(embedded.Config{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(b.Close)
+			address = b.Addrs()[0]
+		}
+		live.byName[name] = c.addRegion(name, l.nodes, address)
+	}
+	if l.witness != "" {
+		live.byName[l.witness] = c.addRegion(l.witness, 1)
+	}
+	for _, r := range live.byName {
+		r.run()
+	}
+	for name, r := range live.byName {
+		r.start()
+		live.Regions[name] = r.Regions[name]
+	}
+	return live
+}
+
+func (c *liveCluster) node(region string, i int) *node { return c.byName[region].nodes[i] }
+
+// killAll kills all nodes of a region at once.
+func (c *liveCluster) killAll(region string) { c.byName[region].Nodes.Kill() }
+
+// restartAll starts the dead nodes of a region, and waits until all are ready.
+func (c *liveCluster) restartAll(region string) {
+	c.t.Helper()
+	c.byName[region].start()
+}
+
+// cut resets all connections between two regions, and refuses new ones.
+func (c *liveCluster) cut(a, b string) {
+	for _, way := range [][2]string{{a, b}, {b, a}} {
+		c.cuts[way] = c.network.Impair(c.byName[way[0]].Nodes.IDs(), c.byName[way[1]].Nodes.IDs(), network.Link{Reset: true})
+	}
+}
+
+// heal ends a cut.
+func (c *liveCluster) heal(a, b string) {
+	c.cuts[[2]string{a, b}].Mend()
+	c.cuts[[2]string{b, a}].Mend()
+}
