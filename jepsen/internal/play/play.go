@@ -80,7 +80,7 @@ func (p *Play) Run(ctx context.Context, say func(phase string)) error {
 	s := p.stage
 	defer s.Close()
 	defer clock.Beside(ctx, func(ctx context.Context) { s.Machine.Watch(ctx, s.Journal.Now) })()
-	say("starting")
+	s.Say = say
 	starting, cancel := context.WithTimeout(ctx, setupWithin)
 	defer cancel()
 	if err := p.build(starting); err != nil {
@@ -93,7 +93,7 @@ func (p *Play) Run(ctx context.Context, say func(phase string)) error {
 		return err
 	}
 	say("playing")
-	well, err := p.load(ctx, say)
+	well, err := p.load(ctx)
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (p *Play) setUp(ctx context.Context) error {
 }
 
 // load runs the workloads through the faults, until the deployment has recovered. It reports whether it has.
-func (p *Play) load(ctx context.Context, say func(string)) (well bool, err error) {
+func (p *Play) load(ctx context.Context) (well bool, err error) {
 	s := p.stage
 	loaded := s.Journal.Now()
 	p.note(func(r *report.Play) { r.Loaded = loaded })
@@ -160,7 +160,7 @@ func (p *Play) load(ctx context.Context, say func(string)) (well bool, err error
 	healed := s.Journal.Now()
 	p.note(func(r *report.Play) { r.Healed = healed })
 	clock.Sleep(ctx, loaded+s.Schedule.Length-healed)
-	say("recovering")
+	s.Say("recovering")
 	if !p.nemesis.Settle(ctx, "after the last fault") {
 		return false, nil
 	}

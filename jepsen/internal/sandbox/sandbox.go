@@ -145,7 +145,7 @@ func (s *Sandbox) run(ctx context.Context, o play.Options, say func(string)) err
 	}
 	defer phases.Close()
 	cmd, said := s.command(s.isolated, PlayRole, string(options)), new(child.Tail)
-	cmd.Stdout, cmd.Stderr, cmd.Env = out, said, append(os.Environ(), "TMPDIR="+o.Dir)
+	cmd.Stdout, cmd.Stderr, cmd.Env = out, said, append(os.Environ(), "TMPDIR="+o.Dir, "NO_PROXY=*", "no_proxy=*")
 	if _, err := cmd.StdinPipe(); err != nil { // its end tells the play that this process is gone
 		return errors.Join(err, out.Close())
 	}

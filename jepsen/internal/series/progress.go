@@ -31,7 +31,7 @@ type phase struct {
 }
 
 // quietFor is how long a log may be without a line.
-const quietFor = time.Minute
+const quietFor = 45 * time.Second
 
 // Say prints a line.
 func (p *Progress) Say(line string) {
@@ -54,7 +54,7 @@ func (p *Progress) run(ctx context.Context) {
 	for clock.Sleep(ctx, time.Second) {
 		p.mu.Lock()
 		line := strings.Join(lists.Map(p.playing, func(x *phase) string {
-			return fmt.Sprintf("%s: %s, %.0f s", x.label, x.name, time.Since(x.began).Seconds())
+			return fmt.Sprintf("%s, %.0f s: %s", x.label, time.Since(x.began).Seconds(), x.name)
 		}), "; ")
 		if p.Width > 0 {
 			p.clear()

@@ -29,6 +29,7 @@ type Stage struct {
 	Journal  *journal.Journal
 	Verdicts *verdict.Book
 	Machine  *Machine
+	Say      func(doing string) // tells the user what takes long; may be nil
 
 	// Postgres is the connection string of a superuser, and Bucket the URL of a prefix in S3. Each is "" if the schedule has no such
 	// server. Nodes find the first in the variable PostgresEnv. They and this process have the bucket's credentials.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -15,6 +16,8 @@ const (
 	stuckAfter = 45 * time.Second
 	// giveUpAfter bounds a wait, however busy the machine is and whatever changes.
 	giveUpAfter = 4 * time.Minute
+	// sayAfter is when a wait says what it waits for.
+	sayAfter = 10 * time.Second
 	// tryWithin bounds one try.
 	tryWithin = 30 * time.Second
 )
@@ -59,6 +62,9 @@ func (s *Stage) Eventually(ctx context.Context, p verdict.Promise, what string, 
 			s.Verdicts.Undecided(p, fmt.Sprintf("%s: not within %.0f s, of which the machine had %.0f s to spare: %v", what,
 				(now-begin).Seconds(), s.Machine.Spare(begin, now).Seconds(), err), m.Records...)
 			return false
+		}
+		if s.Say != nil && now-begin > sayAfter {
+			s.Say(fmt.Sprintf("waiting: %s: %.200s", what, strings.Join(strings.Fields(last), " ")))
 		}
 		pause.Sleep(ctx)
 	}
