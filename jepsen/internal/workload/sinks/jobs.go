@@ -23,9 +23,8 @@ const (
 
 // Spans of event time, in the stream's units.
 const (
-	length     = 2   // of a tumbling window, and of a cumulative one's step
-	gap        = 0.2 // of a session
-	outOfOrder = 0.5 // as stream.Source says
+	length = 2   // of a tumbling window, and of a cumulative one's step
+	gap    = 0.2 // of a session
 	// muchLateness takes every event of the stream, so none is late for only some of its cumulative windows.
 	muchLateness = 25
 )
@@ -33,8 +32,6 @@ const (
 const (
 	// having shows and hides a row in turn as it grows.
 	having = "n % 3 != 0"
-	// asideTopic has all side outputs.
-	asideTopic = "sinks-aside"
 	// sinksFormat is the shard format that brings sinks other than Kafka, and the sinks of all windows but tumbling ones.
 	sinksFormat = 5
 )
@@ -85,7 +82,7 @@ func (j *job) add(o outlet.Outlet, err error) error {
 func (j *job) file(s *stream.Stream) string {
 	var b strings.Builder
 	// A source that may be idle may be left out of a complete row. With none, the logs alone say what such a row must hold.
-	source := strings.Replace(s.Source("key: [u]", "aggregates: {n: count(), s: sum(v)}"), "idle_after: 5s", "idle_after: 24h", 1)
+	source := strings.Replace(s.Source("key: [u]", "aggregates: {n: count(), s: sum(v)}"), "idle_after: "+stream.IdleAfter.String(), "idle_after: 24h", 1)
 	fmt.Fprintf(&b, "name: %s\n%sretention: %s\n", j.Name, source, s.Span(stream.Forever))
 	switch j.window {
 	case tumbling:
@@ -101,7 +98,7 @@ func (j *job) file(s *stream.Stream) string {
 		fmt.Fprintf(&b, "having: %q\n", having)
 	}
 	if j.sideOutputs {
-		fmt.Fprintf(&b, "side_outputs: {late: {topic: %s}, implausible: {topic: %[1]s}, invalid: {topic: %[1]s}}\n", asideTopic)
+		b.WriteString("side_outputs: {late: {topic: sinks-late}, invalid: {topic: sinks-invalid}}\n")
 	}
 	fmt.Fprintf(&b, "emit:\n  sinks: %s\n", outlet.Entries(j.outlets))
 	if j.partial {

@@ -18,8 +18,6 @@ type judge struct {
 	costs costs
 }
 
-func (m *model) judge(sink outlet.Outlet, c costs) judge { return judge{m, sink, c} }
-
 // breach is a rule that a sink has broken.
 type breach struct {
 	promise verdict.Promise

@@ -93,7 +93,7 @@ func TestEachWrongVersionBreaksItsRuleUnlessTheManualAllowsIt(t *testing.T) {
 		"a hidden row":                    {job: hiding, got: history{sent(3, 7)}, want: []breach{hidden}},
 		"a shown row retracted":           {job: hiding, got: history{sent(4, 0, retracted)}, want: []breach{unfounded}},
 	} {
-		found := modelOf(t, c.job, windowLogs).judge(c.sink, c.costs).breaches(c.got)
+		found := judge{modelOf(t, c.job, windowLogs), c.sink, c.costs}.breaches(c.got)
 		if got := slices.Collect(maps.Keys(found)); !slices.Equal(got, c.want) {
 			t.Errorf("%s: found %v, want %v", name, found, c.want)
 		}
@@ -127,7 +127,7 @@ func TestASinkMustEndWithTheOraclesRows(t *testing.T) {
 		"a bridged session stays":         {job: sessions, logs: sessionLogs, got: history{part, bridged, alone}},
 		"it is replaced after a takeover": {job: sessions, logs: sessionLogs, costs: costs{takeover: true}, got: history{part, bridged, alone}, right: true},
 	} {
-		if err := modelOf(t, c.job, c.logs).judge(outlet.Outlet{}, c.costs).ending(c.got); (err == nil) != c.right {
+		if err := (judge{model: modelOf(t, c.job, c.logs), costs: c.costs}).ending(c.got); (err == nil) != c.right {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
@@ -152,31 +152,5 @@ func TestEachRegionOfAJobWithEveryRegionIsReadAlone(t *testing.T) {
 	views := (&job{everyRegion: true}).views(history{sent(3, 7), sent(3, 7, inWest)}, []string{"east", "west", "south"})
 	if len(views) != 3 || len(views[0]) != 1 || len(views[1]) != 1 || len(views[2]) != 0 {
 		t.Errorf("got %v, want one version in east, one in west, and none in south", views)
-	}
-}
-
-func TestASideOutputMustHaveEachRecordOnceAndUnchanged(t *testing.T) {
-	log := logOf("east", [2]int{100, 1}, [2]int{200, 2})
-	record := func(reason, offset string, value []byte) stream.Record {
-		return stream.Record{Value: value, Headers: map[string]string{"reason": reason, "source": "east/events/0", "offset": offset}}
-	}
-	value := log.Records[1].Value
-	right := record("late: its window is closed", "1", value)
-	for name, c := range map[string]struct {
-		got     []stream.Record
-		wrong   int
-		missing bool
-	}{
-		"right":          {got: []stream.Record{right}},
-		"missing":        {missing: true},
-		"twice":          {got: []stream.Record{right, right}, wrong: 1},
-		"changed":        {got: []stream.Record{record("late", "1", nil)}, wrong: 1},
-		"not late":       {got: []stream.Record{right, record("late", "0", log.Records[0].Value)}, wrong: 1},
-		"another reason": {got: []stream.Record{record("invalid", "1", value)}, wrong: 1, missing: true},
-	} {
-		wrong, missing := compareAside(c.got, []oracle.Aside{{Source: sourceOf(log), Offset: 1, Reason: "late"}}, []oracle.Partition{log})
-		if len(wrong) != c.wrong || (missing != nil) != c.missing {
-			t.Errorf("%s: got %q and %v", name, wrong, missing)
-		}
 	}
 }

@@ -52,7 +52,7 @@ func newModel(j *job, s *stream.Stream, logs []oracle.Partition) (*model, error)
 	if err != nil {
 		return nil, err
 	}
-	m := &model{job: j, result: result, events: counted(logs, result, span(s, outOfOrder)), choices: map[choice]sums{}}
+	m := &model{job: j, result: result, events: counted(logs, result, span(s, stream.OutOfOrderness)), choices: map[choice]sums{}}
 	for _, printed := range result.Rows {
 		v, err := versions.Parse(printed.Line, "", 0)
 		if err != nil {
@@ -72,32 +72,30 @@ func span(s *stream.Stream, units float64) int64 {
 	return int64(units * float64(s.Unit.Milliseconds()))
 }
 
-// place is where a record is.
-type place struct {
-	source oracle.Source
-	offset int64
+func originOf(log oracle.Partition, r oracle.Record) string {
+	return stream.Origin(log.Region, log.Topic, log.Number, r.Offset)
 }
 
-func sourceOf(log oracle.Partition) oracle.Source {
-	return oracle.Source{Region: log.Region, Topic: log.Topic, Partition: log.Number}
+// leftOut returns why records are in no row, by their origins.
+func leftOut(result oracle.Result) map[string]string {
+	reasons := map[string]string{}
+	for _, a := range slices.Concat(result.Aside, result.Filtered) {
+		reasons[stream.Origin(a.Source.Region, a.Source.Topic, a.Source.Partition, a.Offset)] = a.Reason
+	}
+	return reasons
 }
 
 // counted returns the events that the oracle has not left out, by key.
 func counted(logs []oracle.Partition, result oracle.Result, outOfOrder int64) map[string][]event {
-	leftOut := map[place]string{}
-	for _, a := range slices.Concat(result.Aside, result.Filtered) {
-		leftOut[place{a.Source, a.Offset}] = a.Reason
-	}
-	events := map[string][]event{}
+	reasons, events := leftOut(result), map[string][]event{}
 	for source, log := range logs {
 		watermark := int64(math.MinInt64)
 		for _, r := range log.Records {
-			var e stream.Event
-			reason := leftOut[place{sourceOf(log), r.Offset}]
-			if reason == "invalid" || reason == "implausible" || json.Unmarshal(r.Value, &e) != nil {
+			e, timed := stream.Timed(r.Value, r.LogTime)
+			if !timed {
 				continue
 			}
-			if reason == "" {
+			if reasons[originOf(log, r)] == "" {
 				events[keyOf(e.U)] = append(events[keyOf(e.U)], event{source, e.TS, e.V, watermark})
 			}
 			watermark = max(watermark, e.TS-outOfOrder)

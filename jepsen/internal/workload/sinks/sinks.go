@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 	"github.com/watershed-db/watershed/proto/client"
-	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 // Kind is the workload.
@@ -24,12 +23,12 @@ type workload struct {
 	stage  *stage.Stage
 	jobs   []*job
 	events *stream.Stream
-	aside  *stream.Topic
+	aside  map[string]*stream.Topic // the side outputs, by their reasons
 }
 
 func newWorkload(s *stage.Stage) (stage.Workload, error) {
 	jobs, err := newJobs(s)
-	return &workload{stage: s, jobs: jobs}, err
+	return &workload{stage: s, jobs: jobs, aside: map[string]*stream.Topic{}}, err
 }
 
 // Setup implements stage.Workload.
@@ -40,8 +39,10 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	if w.events, err = stream.New(ctx, s, "sinks-events", stream.Options{Users: keys}); err != nil {
 		return err
 	}
-	if w.aside, err = stream.NewTopic(ctx, s, asideTopic, 1); err != nil {
-		return err
+	for _, reason := range []string{"late", "invalid"} {
+		if w.aside[reason], err = stream.NewTopic(ctx, s, "sinks-"+reason, 1); err != nil {
+			return err
+		}
 	}
 	for _, j := range w.jobs {
 		topic, err := outlet.Kafka(ctx, s, j.Job)
@@ -85,86 +86,56 @@ func (w *workload) checkJob(ctx context.Context, j *job, logs []oracle.Partition
 		w.stage.Verdicts.Undecided(verdict.Output, fmt.Sprintf("the rows of %s are not known: %v", j.Name, err))
 		return
 	}
-	drained := w.awaitDrain(ctx, j)
+	drained := stream.SettleRows(ctx, w.stage, j.Name, logs, m.result.Rows) // from then on a sink that lacks a row has no excuse
 	var all sync.WaitGroup
 	for _, o := range j.outlets {
 		all.Go(func() { w.checkSink(ctx, m, o, drained) })
 	}
 	if j.sideOutputs && drained {
-		w.checkAside(ctx, m.result.Aside, logs)
+		for reason, topic := range w.aside {
+			topic.SettleCopies(ctx, setAside(m.result, reason, logs))
+		}
 	}
 	all.Wait()
 }
 
-// awaitDrain waits until every region has counted all records. From then on a sink that lacks a row has no excuse.
-func (w *workload) awaitDrain(ctx context.Context, j *job) bool {
-	for _, r := range w.stage.Cluster.DataRegions() {
-		c, err := w.stage.Client(r.Nodes)
-		if err != nil {
-			w.stage.Verdicts.Undecided(verdict.Drain, err.Error())
-			return false
-		}
-		if !w.stage.Eventually(ctx, verdict.Drain, j.Name+" in "+r.Name, func(ctx context.Context) error {
-			answer, err := stream.Scan(ctx, c, &watershedv1.Selection{Job: j.Name, FromMs: new(int64), ToMs: new(int64(1))}) // no rows are needed
-			if err != nil {
-				return unreadable(err)
-			}
-			return answer.Reached(w.events.Ends())
-		}) {
-			return false
-		}
-	}
-	return true
-}
-
 // checkSink waits for the last rows, and then judges every version. It judges those of a job that is stuck too.
 func (w *workload) checkSink(ctx context.Context, m *model, o outlet.Outlet, drained bool) {
-	what, book := m.Name+" in "+o.Kind, w.stage.Verdicts
+	what, book, regions := m.Name+" in "+o.Kind, w.stage.Verdicts, w.stage.Schedule.Topology.Regions()
+	judge := judge{m, o, costsOf(w.stage)}
 	var contents outlet.Contents
-	regions := w.stage.Schedule.Topology.Regions()
-	ended := w.stage.Eventually(ctx, verdict.Output, what, func(ctx context.Context) error {
+	stream.Settle(ctx, w.stage, verdict.Output, what, func(ctx context.Context) (int, error) {
 		read, err := o.Read(ctx)
 		if err != nil {
-			return unreadable(err)
+			return 0, err
 		}
-		if contents = read; !drained {
-			return nil
+		contents = read
+		switch n := len(contents.Unfinished); {
+		case !drained:
+			return 0, nil
+		case n > 0:
+			return 0, &stage.Mismatch{Summary: fmt.Sprintf("%d parts of batches are unfinished", n), Records: contents.Unfinished}
 		}
-		if n := len(contents.Unfinished); n > 0 {
-			return &stage.Mismatch{Summary: fmt.Sprintf("%d parts of batches are unfinished", n), Records: contents.Unfinished}
-		}
-		return errors.Join(lists.Map(m.views(contents.Versions, regions), m.judge(o, costsOf(w.stage)).ending)...)
+		return len(m.rows), errors.Join(lists.Map(m.views(contents.Versions, regions), judge.ending)...)
 	})
-	if ended && drained {
-		book.Held(verdict.Output, len(m.result.Rows))
-	}
 	if len(contents.Flaws) > 0 {
 		book.Violated(verdict.Output, what+": "+contents.Flaws[0], contents.Flaws...)
 	}
-	judge := m.judge(o, costsOf(w.stage))
+	judge.costs = costsOf(w.stage) // a region may have taken a copy meanwhile
 	for _, view := range m.views(contents.Versions, regions) {
 		judge.versions(view, what, book)
 	}
 }
 
-func (w *workload) checkAside(ctx context.Context, want []oracle.Aside, logs []oracle.Partition) {
-	var wrong []string
-	ended := w.stage.Eventually(ctx, verdict.Output, "side outputs", func(ctx context.Context) (missing error) {
-		if err := w.aside.CatchUp(ctx); err != nil {
-			return unreadable(err)
+// setAside returns the values of the records that the oracle leaves out for a reason, by their origins.
+func setAside(result oracle.Result, reason string, logs []oracle.Partition) map[string][]byte {
+	reasons, values := leftOut(result), map[string][]byte{}
+	for _, log := range logs {
+		for _, r := range log.Records {
+			if origin := originOf(log, r); reasons[origin] == reason {
+				values[origin] = r.Value
+			}
 		}
-		wrong, missing = compareAside(w.aside.Records(), want, logs)
-		return missing
-	})
-	switch {
-	case len(wrong) > 0:
-		w.stage.Verdicts.Violated(verdict.Output, "side outputs: "+wrong[0], wrong...)
-	case ended:
-		w.stage.Verdicts.Held(verdict.Output, len(want))
 	}
-}
-
-// unreadable hides an error's text, which may change without any progress.
-func unreadable(err error) error {
-	return &stage.Mismatch{Summary: "it can't be read", Records: []string{err.Error()}}
+	return values
 }

@@ -2,7 +2,6 @@ package sinks
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 	"time"
@@ -45,9 +44,9 @@ func (w *workload) watches() (watches []*watch) {
 }
 
 func (w *watch) run(ctx context.Context) {
-	closing := newClosing(len(w.events.Ends()), span(w.events, outOfOrder+length))
+	closing := newClosing(len(w.events.Ends()), span(w.events, stream.OutOfOrderness+length))
 	for clock.Sleep(ctx, pollEvery) {
-		due := closing.due(w.events.Records(), w.events.Now())
+		due := closing.due(w.events.Records())
 		// What was due stays the aim after a failure: a sink that is only behind must be able to reach it.
 		for outcome := journal.Failed; len(due) > 0 && outcome != journal.OK; {
 			begin := w.stage.Journal.Now()
@@ -109,11 +108,10 @@ func newClosing(sources int, after int64) *closing {
 }
 
 // due returns the time of each key's last event whose window has closed since the last call. records begin with those of that call.
-func (c *closing) due(records []stream.Record, now int64) times {
+func (c *closing) due(records []stream.Record) times {
 	for _, r := range records[c.read:] {
-		var e stream.Event
 		source := oracle.Source{Region: r.Region, Partition: r.Partition}
-		if json.Unmarshal(r.Value, &e) == nil && e.TS > c.latest[source] && e.TS <= now { // so it is neither late nor implausible
+		if e, timed := stream.Timed(r.Value, r.Time.UnixMilli()); timed && e.TS > c.latest[source] { // so it is not late
 			c.latest[source], e.Pad = e.TS, ""
 			if e.K != stream.Skipped {
 				c.open = append(c.open, e)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 )
@@ -19,12 +20,12 @@ func TestARowIsDueOnceAllSourcesHavePassedItsWindow(t *testing.T) {
 		{"east", "a", 100, nil},
 		{"east", "b", 5000, nil},
 		{"west", "b", 200, nil},
-		{"west", "b", 99_000, nil}, // far ahead of the clock
+		{"west", "b", 1 << 50, nil}, // implausible
 		{"west", "c", 1200, times{keyOf("a"): 100, keyOf("b"): 200}},
 		{"west", "c", 1300, nil},
 	} {
-		records = append(records, stream.Record{Region: step.region, Value: fmt.Appendf(nil, `{"u":%q,"ts":%d}`, step.user, step.at)})
-		if got := closing.due(records, 6000); !maps.Equal(got, step.want) {
+		records = append(records, stream.Record{Region: step.region, Time: time.Unix(0, 0), Value: fmt.Appendf(nil, `{"u":%q,"ts":%d}`, step.user, step.at)})
+		if got := closing.due(records); !maps.Equal(got, step.want) {
 			t.Errorf("step %d: %v is due, want %v", i, got, step.want)
 		}
 	}
