@@ -4,9 +4,10 @@
 # loss of a node costs it. bench/RESULTS.md says what they mean.
 # Usage: bench/run.sh [run|region|loss|stop|shards|reads|restart|checkpoint|soak|watchers|emit|flip|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
 # CHECKPOINT_EVENTS, CHECKPOINT_KEYS, CHECKPOINT_PAD and RESTART from the environment.
+# Exit status 75 says that a measurement was left out for want of its data.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-what=${1:-all}
+what=${1:-all} left_out=
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 go build -o "$dir/" ./cmd/watershed ./bench
@@ -19,7 +20,7 @@ run() {
     zcat "$wiki" >"$dir/wiki.jsonl"
     files=(--wiki "$wiki" --wiki-plain "$dir/wiki.jsonl")
   else
-    echo "no wiki file at $wiki: left out" >&2
+    left_out="the wiki's edits: there is no $wiki"
   fi
   "$dir/bench" run --watershed "$dir/watershed" --rounds "${ROUNDS:-5}" "${files[@]}" \
     --rides "$dir/rides.jsonl" --rides-csv "$dir/rides.csv"
@@ -99,3 +100,4 @@ checkpoint) checkpoint ;;
 all) run && region && loss && shards && reads && checkpoint && flip ;;
 *) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|restart|checkpoint|soak|watchers|emit|flip|all]" >&2 && exit 2 ;;
 esac
+[ -z "$left_out" ] || { echo "LEFT OUT: $left_out" >&2 && exit 75; }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/leftout"
 )
 
 // TestTheManifestsAreValid needs kustomize and kubeconform on the PATH, and in WATERSHED_KUBERNETES_API the file api/openapi-spec/swagger.json
@@ -16,7 +18,7 @@ import (
 func TestTheManifestsAreValid(t *testing.T) {
 	api := os.Getenv("WATERSHED_KUBERNETES_API")
 	if api == "" {
-		t.Skip("THE MANIFESTS ARE NOT VALIDATED: WATERSHED_KUBERNETES_API is not set")
+		leftout.Skip(t, "the manifests for Kubernetes", "WATERSHED_KUBERNETES_API is not set")
 	}
 	schemas := writeSchemas(t, api)
 	conform := func(manifests []byte) (string, error) {

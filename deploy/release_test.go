@@ -27,6 +27,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log/embedded"
@@ -70,7 +71,7 @@ func ok(t *testing.T, err error) {
 func TestAReleaseHasAStaticBinaryChecksumsAndABillOfMaterials(t *testing.T) {
 	long.Test(t, "it builds a release")
 	if runtime.GOOS != "linux" {
-		t.Skip("it builds a release, on Linux")
+		leftout.Skip(t, "the release", "it is built on Linux")
 	}
 	dist := t.TempDir()
 	name := fmt.Sprintf("watershed_%s_linux_%s", version, runtime.GOARCH)
@@ -215,7 +216,7 @@ func checkImage(t *testing.T, archive, binary string) {
 		t.Error("the image has another binary than the archive")
 	}
 	if os.Getuid() != 0 {
-		t.Skip("only root can start a node with the image's files alone")
+		leftout.Skip(t, "a node in the image", "only root can start it")
 	}
 	serveFrom(t, root, config.Config)
 }
@@ -260,7 +261,7 @@ func serveFrom(t *testing.T, root string, c v1.Config) {
 func TestTheServiceIsValid(t *testing.T) {
 	analyze, err := exec.LookPath("systemd-analyze")
 	if err != nil {
-		t.Skip("systemd is not installed")
+		leftout.Skip(t, "the unit for systemd", "systemd is not installed")
 	}
 	unit := read(t, "watershed.service")
 	if !strings.Contains(unit, "ExecStart=/usr/local/bin/watershed node --config /etc/watershed/node.yaml\n") {

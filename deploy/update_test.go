@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 )
 
@@ -27,7 +28,7 @@ type controlPlane struct {
 func startControlPlane(t *testing.T) *controlPlane {
 	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kubectl"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(program, "is not installed")
+			leftout.Skip(t, "updates on Kubernetes", program+" is not installed")
 		}
 	}
 	c := &controlPlane{t, t.TempDir()}

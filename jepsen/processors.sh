@@ -4,7 +4,9 @@
 # Then folds and pipes on a real broker, past a record that ends their processor, and through a restore, a force and a seal.
 #
 #   jepsen/processors.sh [FAULTS [KILLS]]
+#
+# Exit status 75 says that all tests passed, but some were left out; the last lines say what is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 WATERSHED_PROCESSOR_FAULTS=${1:-1000} WATERSHED_PIPE_KILLS=${2:-6} WATERSHED_REAL_KAFKA=1 WATERSHED_RECORDED_FAULTS=1 \
-  go test ./jepsen/e2e -count=1 -timeout 2h -v -run '^(TestTwoRegionsAgreeThoughTheirProcessorsFail|TestAPipeWritesEachRowOnceOnRealKafka|TestRecorded.*)$'
+  jepsen/leftout.sh go test ./jepsen/e2e -count=1 -timeout 2h -v -run '^(TestTwoRegionsAgreeThoughTheirProcessorsFail|TestAPipeWritesEachRowOnceOnRealKafka|TestRecorded.*)$'

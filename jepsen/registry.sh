@@ -20,4 +20,4 @@ until curl -fs -o /dev/null "$WATERSHED_SCHEMA_REGISTRY/subjects"; do
   kill -0 $registry || { cat "$home/log"; exit 1; }
   sleep 1
 done
-go test -count=1 -run '^TestTheFormatsPageRunsAsPrinted$' "$@" ./jepsen/e2e
+jepsen/leftout.sh go test -count=1 -run '^TestTheFormatsPageRunsAsPrinted$' "$@" ./jepsen/e2e

@@ -10,6 +10,7 @@
 #   --seed N      decides events and victims, not when things happen (default: of the clock)
 #
 # It needs Java 17 and Maven, for a real broker. WATERSHED_BINARY says what is tried, as for all of jepsen/e2e.
+# Exit status 75 says that all tests passed, but some were left out; the last lines say what is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -39,4 +40,4 @@ done
 
 echo "$kills kills, seed $seed"
 CI_SHORT='' WATERSHED_REAL_KAFKA=1 WATERSHED_SINK_KILLS=$kills WATERSHED_SINK_SEED=$seed \
-  exec go test -count=1 -v -timeout $((15 + kills))m -run '^TestEverySinkGetsEachRowVersionOnceThroughKills$' ./jepsen/e2e
+  exec jepsen/leftout.sh go test -count=1 -v -timeout $((15 + kills))m -run '^TestEverySinkGetsEachRowVersionOnceThroughKills$' ./jepsen/e2e

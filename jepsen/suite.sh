@@ -5,8 +5,10 @@
 #   jepsen/suite.sh [--quick | --long]
 #
 # --quick leaves out the long tests. --long runs only the packages that have some.
+# Exit status 75 says that all tests passed, but some were left out; the last lines say what is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+[ -n "${WATERSHED_LEFT_OUT:-}" ] || exec jepsen/leftout.sh jepsen/suite.sh "$@" # .ci/run keeps a list of its own
 case "${1:-}" in
 --quick) exec go test -short -p 4 -parallel 4 ./... ;; # they mostly wait
 --long) packages=$(go list -test -f '{{.ImportPath}} {{.Deps}}' ./... | sed -nE 's#^([^ ]*)\.test .*/(internal/long|jepsen/kafka)[] ].*#\1#p') ;;

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades a deployment from every stored format, or from those that are given; the suite does so from the first only. It builds each
 # format's commit, which docs/upgrade.md names, so it needs the repository's history. The builds stay in the user's cache folder, under
-# watershed-release. Sinks whose server is not installed (PostgreSQL, versitygw) are left out, and the log says so.
+# watershed-release. Sinks whose server is not installed (PostgreSQL, versitygw) are left out: the last lines say so, and
+# the exit status is 75.
 #
 #   jepsen/upgrades.sh [FORMAT...]
 set -euo pipefail
@@ -11,4 +12,4 @@ for format in "$@"; do
   grep -qE "[;,] $format (is )?that of " docs/upgrade.md || { echo "upgrades.sh: docs/upgrade.md names no commit for format $format; see --help" >&2 && exit 2; }
 done
 formats=$(IFS='|' && echo "${*:-.*}")
-WATERSHED_EVERY_FORMAT=1 exec go test ./jepsen/e2e -count=1 -timeout 2h -v -run "^TestEveryFormatIsUpgraded\$/^($formats)\$"
+WATERSHED_EVERY_FORMAT=1 exec jepsen/leftout.sh go test ./jepsen/e2e -count=1 -timeout 2h -v -run "^TestEveryFormatIsUpgraded\$/^($formats)\$"

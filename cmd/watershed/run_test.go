@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/cases"
 	"github.com/watershed-db/watershed/jepsen/oracle"
@@ -69,7 +70,7 @@ func agrees(t *testing.T, c cases.Case) {
 	dir := t.TempDir()
 	args, err := c.WriteFiles(dir)
 	if errors.Is(err, cases.ErrNoData) {
-		t.Skip(err)
+		leftout.Skip(t, "recorded data", err)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
@@ -40,7 +41,7 @@ func TestCountsAddUpToTheRecords(t *testing.T) {
 			}
 			ins, err := c.Inputs()
 			if errors.Is(err, ErrNoData) {
-				t.Skip(err)
+				leftout.Skip(t, "recorded data", err)
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -116,7 +117,7 @@ func TestTheCasesCoverEveryOutcomeOfARecord(t *testing.T) {
 		}
 		_, s, err := c.Expect()
 		if errors.Is(err, ErrNoData) {
-			t.Logf("%s left out: %v", name, err)
+			leftout.Note(t, "recorded data", err)
 			continue
 		}
 		if err != nil {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/leftout"
 )
 
 func TestTheAPIPagePrintsTheExamplesAsTheyAre(t *testing.T) {
@@ -51,7 +53,7 @@ func TestTheAPIExamplesReadRowsAndWriteATable(t *testing.T) {
 	for _, language := range []string{"Go", "Python"} {
 		t.Run(language, func(t *testing.T) {
 			if language == "Python" && os.Getenv("WATERSHED_PYTHON") == "" && exec.Command(python, "-c", "import grpc, grpc_tools").Run() != nil {
-				t.Skip("NOT RUN IN PYTHON: set WATERSHED_PYTHON to a Python with grpcio and grpcio-tools")
+				leftout.Skip(t, "the API from Python", "set WATERSHED_PYTHON to a Python with grpcio and grpcio-tools")
 			}
 			visits++
 			commands := strings.ReplaceAll(shellBlock.FindStringSubmatch(page[language])[1], "python3", python)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
+
+	"github.com/watershed-db/watershed/internal/leftout"
 )
 
 // smallDisk mounts a file system of so many MiB for as long as the test lasts; the test is skipped where that is not allowed.
@@ -18,7 +20,7 @@ func smallDisk(t testing.TB, size int) string {
 	t.Helper()
 	dir := t.TempDir()
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%dm", size), "none", dir).CombinedOutput(); err != nil {
-		t.Skipf("no file system can be mounted: %s", out)
+		leftout.Skip(t, "full disks", string(out))
 	}
 	t.Cleanup(func() {
 		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/internal/disk"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -17,7 +18,7 @@ func mountDisk(t testing.TB) (d *disk.Disk, at string) {
 	at = t.TempDir()
 	d, err := disk.Mount(t.TempDir(), at)
 	if err != nil {
-		t.Skip(err)
+		leftout.Skip(t, "faulty disks", err)
 	}
 	t.Cleanup(func() {
 		if err := d.Close(); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/port"
@@ -65,7 +66,7 @@ func TestAKilledMirrorCopiesEachRecordOnceOnRealKafka(t *testing.T) {
 		t.Skipf("real Kafka is left out: it is not asked for by %s=1", kafka.FlagEnv)
 	}
 	if ok, reason := kafka.Available(); !ok {
-		t.Skipf("real Kafka is left out: %s", reason)
+		leftout.Skip(t, "real Kafka", reason)
 	}
 	bin := binary(t)
 	var brokers []*kafka.Broker

@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
@@ -28,7 +29,7 @@ func prometheusProgram(t *testing.T, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(filepath.Join(os.Getenv(prometheusEnv), name))
 	if err != nil {
-		t.Skipf("NOT TESTED WITH PROMETHEUS: %v", err)
+		leftout.Skip(t, "Prometheus", err)
 	}
 	return path
 }

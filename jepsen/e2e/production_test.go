@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/kafka"
 )
@@ -147,7 +148,9 @@ func firstDayKafka(x *terminal) (variables string, clients map[string]*kgo.Clien
 		sections[region] = fmt.Sprintf(`{brokers: ["%s"], sasl: {mechanism: plain, user: watershed, password: "file:/etc/watershed/kafka-password"}}`, b.LoginAddr())
 		admins = b.Addr()
 	}
-	if admins == "" {
+	if admins == "" && kafka.Asked() {
+		leftout.Note(t, "Kafka's ACLs", "Java or Maven is not installed")
+	} else if admins == "" {
 		t.Logf("NOT TESTED WITH KAFKA'S ACLS: that needs %s=1, Java and Maven", kafka.FlagEnv)
 	}
 	for name, class := range map[string]string{"kafka-topics.sh": "TopicCommand", "kafka-acls.sh": "AclCommand"} {
@@ -163,7 +166,7 @@ func firstDayHosts(t *testing.T) (hosts []string) {
 		for _, port := range []string{"7400", "7401", "7402"} {
 			l, err := net.Listen("tcp", net.JoinHostPort(host, port))
 			if err != nil {
-				t.Skipf("no address for a machine: %v", err)
+				leftout.Skip(t, "the production page", err)
 			}
 			l.Close()
 		}
@@ -177,7 +180,7 @@ func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	x := newTerminal(t, "operations/production.md")
 	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip(err)
+		leftout.Skip(t, "the production page", err)
 	}
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -225,7 +228,7 @@ func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 
 	alerts := x.blocks("Alerts")[0]
 	if _, err := x.try("command -v prometheus promtool | wc -l | grep 2"); err != nil {
-		t.Log("NOT TESTED WITH PROMETHEUS")
+		leftout.Note(t, "Prometheus", "it is not installed")
 	} else {
 		x.beside(strings.Replace(strings.TrimSuffix(alerts, "&\n"), "\nprometheus ", "\nexec prometheus ", 1))
 		(&monitoring{t, prometheus}).finds("all nodes", `count(watershed_tls_mode{mode="require"}) == 6`)
@@ -282,7 +285,7 @@ printf 'name: visits\ntype: counter\n' > visits.yaml
 	x.refuses("watershed token revoke bo --tokens tokens.yaml", "has no token with that name")
 
 	if _, err := x.try("script -qec true /dev/null"); err != nil {
-		t.Log("NOT TESTED ON A TERMINAL: that needs util-linux's script")
+		leftout.Note(t, "a terminal", "util-linux's script is not installed")
 	} else {
 		x.refuses("echo yes | script -qec 'watershed table drop visits' /dev/null", "not confirmed: nothing was done")
 		if said := x.run("watershed table show visits", "echo rides | script -qec 'watershed table drop visits' /dev/null"); !strings.Contains(said, "The deployment is rides") {

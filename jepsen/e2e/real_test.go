@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/kafka"
 )
 
@@ -15,12 +16,12 @@ func realKafkaOf(ctx context.Context, t *testing.T, regions ...string) (brokers 
 	t.Helper()
 	switch {
 	case os.Getenv("CI_SHORT") == "1":
-		t.Skip("real Kafka is left out: CI_SHORT=1")
+		leftout.Skip(t, "real Kafka", "CI_SHORT=1")
 	case !kafka.Asked():
 		t.Skipf("real Kafka is left out: it is not asked for by %s=1", kafka.FlagEnv)
 	}
 	if ok, reason := kafka.Available(); !ok {
-		t.Skipf("real Kafka is left out: %s", reason)
+		leftout.Skip(t, "real Kafka", reason)
 	}
 	brokers = map[string]*kafka.Broker{}
 	for _, region := range regions {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/cases"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
@@ -19,7 +20,7 @@ func files(t *testing.T, c cases.Case) []string {
 	t.Helper()
 	args, err := c.WriteFiles(t.TempDir())
 	if errors.Is(err, cases.ErrNoData) {
-		t.Skip(err)
+		leftout.Skip(t, "recorded data", err)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
@@ -146,7 +147,11 @@ func askInstead(t *testing.T, endpoint string, flow *eventFlow) {
 
 // killableBroker starts a real broker if the environment asks for one. Otherwise it starts one in this process, which can't be killed.
 func killableBroker(t *testing.T) (address string, crash func()) {
-	if ok, _ := kafka.Available(); !ok || !kafka.Asked() || os.Getenv("CI_SHORT") == "1" {
+	ok, reason := kafka.Available()
+	if !ok && kafka.Asked() {
+		leftout.Note(t, "real Kafka", reason)
+	}
+	if !ok || !kafka.Asked() || os.Getenv("CI_SHORT") == "1" {
 		t.Logf("the broker is a stand-in and is not killed: a real one needs Java, Maven and %s=1", kafka.FlagEnv)
 		cluster, _ := broker(t, "")
 		return cluster.ListenAddrs()[0], nil

@@ -18,6 +18,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/jepsen/s3"
@@ -62,7 +63,7 @@ func rowsOfLines(t *testing.T, text []byte) (list []sinkRow) {
 
 func killedTable(t *testing.T, mode string) *killedSink {
 	if !postgres.Available() {
-		t.Log("NOT TESTED AGAINST A REAL DATABASE: ", postgres.ErrMissing)
+		leftout.Note(t, "PostgreSQL", postgres.ErrMissing)
 		return nil
 	}
 	server, secret := postgres.Serve(t), filepath.Join(t.TempDir(), "dsn")
@@ -82,7 +83,7 @@ func killedTable(t *testing.T, mode string) *killedSink {
 
 func killedBucket(t *testing.T) *killedSink {
 	if ok, why := s3.Available(); !ok {
-		t.Log("NOT TESTED AGAINST A REAL S3 SERVER: ", why)
+		leftout.Note(t, "S3", why)
 		return nil
 	}
 	server, _ := s3.Serve(t)

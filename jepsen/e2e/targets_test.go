@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 )
 
@@ -80,7 +81,7 @@ func TestThePostgresPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	server := postgres.Serve(t)
 	if _, err := exec.LookPath("psql"); err != nil {
-		t.Skip("NOT TRIED: psql is not installed")
+		leftout.Skip(t, "PostgreSQL", "psql is not installed")
 	}
 	server.Query(t, "CREATE TABLE rides (cell text)")
 	d, read := tryIt(t, "guides/postgres.md", "postgres://USER:PASSWORD@HOST/DATABASE", server.DSN())
@@ -97,7 +98,7 @@ func TestTheFilesPageRunsAsPrinted(t *testing.T) {
 		t.Errorf("nobody warns of a target that is not there: %s%s", r.stdout, r.stderr)
 	}
 	if said := read(); os.Getenv("WATERSHED_PYTHON") == "" && (strings.Contains(said, "No module named") || strings.Contains(said, "python3: not found")) {
-		t.Skip("NOT READ BY DUCKDB: set WATERSHED_PYTHON to a Python that has it")
+		leftout.Skip(t, "DuckDB", "set WATERSHED_PYTHON to a Python that has it")
 	}
 	awaitTwoMinutes(t, read)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/cases"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
@@ -38,6 +39,7 @@ func newCaseLoad(t testing.TB, name, prefix, extra string, regions ...string) *c
 	l := &caseLoad{Case: cases.Split(c, regions...), job: name, file: c.Job(), topics: map[string]string{}}
 	l.logs, err = l.Logs()
 	if errors.Is(err, cases.ErrNoData) {
+		leftout.Note(t, "recorded data", err)
 		return nil
 	} else if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/leftout"
 )
 
 // `go test -run` passes when its pattern matches nothing, so a script that names a renamed test would run none and say nothing.
@@ -23,7 +25,7 @@ func TestScriptsAndPagesNameOnlyTestsThatExist(t *testing.T) {
 	}
 	files, err := exec.Command("git", "-C", "../..", "ls-files", "*.sh", "*.md", ".ci").Output()
 	if err != nil {
-		t.Skipf("git lists no files: %v", err)
+		leftout.Skip(t, "the names of files", err)
 	}
 	named := regexp.MustCompile(`\b(Test[A-Z]\w*)(\.\*)?`)
 	for _, file := range strings.Fields(string(files)) {

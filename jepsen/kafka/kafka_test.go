@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/internal/leftout"
 )
 
 func TestAKilledBrokerRestartsWithItsAddressAndRecords(t *testing.T) {
@@ -15,7 +17,7 @@ func TestAKilledBrokerRestartsWithItsAddressAndRecords(t *testing.T) {
 		t.Skipf("real brokers are not asked for: set %s=1", FlagEnv)
 	}
 	if ok, reason := Available(); !ok {
-		t.Skip(reason)
+		leftout.Skip(t, "real Kafka", reason)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/port"
 )
@@ -36,7 +37,7 @@ func (s *Server) Bouncer(t testing.TB) string {
 		program, err = exec.LookPath("/usr/sbin/pgbouncer")
 	}
 	if err != nil {
-		t.Skip("NOT TESTED AGAINST A REAL POOLER: pgbouncer is not installed")
+		leftout.Skip(t, "PgBouncer", "it is not installed")
 	}
 	at, err := port.Reserve()
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/child"
@@ -50,7 +51,7 @@ func Serve(t testing.TB) *Server {
 	long.Test(t, "it runs PostgreSQL")
 	s, err := Start(t.Context())
 	if errors.Is(err, ErrMissing) {
-		t.Skip("NOT TESTED AGAINST A REAL DATABASE: " + err.Error())
+		leftout.Skip(t, "PostgreSQL", err)
 	}
 	if err != nil {
 		t.Fatal(err)

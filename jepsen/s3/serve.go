@@ -2,6 +2,7 @@ package s3
 
 import (
 	"fmt"
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 	"os"
 	"strings"
@@ -15,7 +16,7 @@ func Serve(t testing.TB) (*Server, *Proxy) {
 	t.Helper()
 	long.Test(t, "it builds and runs an S3 server")
 	if ok, reason := Available(); !ok {
-		t.Skip("NOT TESTED AGAINST A REAL S3 SERVER: " + reason)
+		leftout.Skip(t, "S3", reason)
 	}
 	server, err := Start(t.Context(), t.TempDir())
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -170,7 +171,7 @@ func TestTheSharedDataFilesAreReadWithoutError(t *testing.T) {
 		"../../../shared/data/uber-pickups-2014-04-B02512.csv.gz": 0,
 	} {
 		if _, err := os.Stat(path); err != nil {
-			t.Skip("the shared data is not here")
+			leftout.Skip(t, "recorded data", err)
 		}
 		format := JSONL
 		if want == 0 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/logtest"
 	real "github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/log"
@@ -30,7 +31,7 @@ func startReal(t *testing.T, options real.Options) *real.Broker {
 		t.Skipf("real brokers are not asked for: set %s=1", real.FlagEnv)
 	}
 	if ok, reason := real.Available(); !ok {
-		t.Skip(reason)
+		leftout.Skip(t, "real Kafka", reason)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

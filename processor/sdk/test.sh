@@ -4,8 +4,9 @@
 set -euo pipefail
 watershed=$(realpath "$1")
 cd "$(dirname "$0")"
+missing() { echo "LEFT OUT: $1 can't be installed" >&2 && exit 75; }
 venv=${XDG_CACHE_HOME:-$HOME/.cache}/watershed-ci/python
-[ -x "$venv/bin/pip" ] || python3 -m venv --clear "$venv" || exit 75
+[ -x "$venv/bin/pip" ] || python3 -m venv --clear "$venv" || missing "Python's venv"
 export PATH=$venv/bin:$PATH
 
 # kept runs the binary's checks of a processor, and shows them where one fails.
@@ -15,7 +16,7 @@ trap 'rm -f "$out" "$out".*' EXIT
 
 (
   cd python
-  pip install --quiet --disable-pip-version-check --editable '.[dev]' || exit 75
+  pip install --quiet --disable-pip-version-check --editable '.[dev]' || missing "the packages for Python"
   ruff check --quiet
   ruff format --check --quiet
   mypy watershed_processor tests ../../../examples/processors
@@ -26,12 +27,12 @@ trap 'rm -f "$out" "$out".*' EXIT
 )
 (
   cd typescript
-  npm ci --no-audit --no-fund --loglevel=error || exit 75
+  npm ci --no-audit --no-fund --loglevel=error || missing "the packages for TypeScript"
   npm run --silent lint
   npm test --silent
   kept build/conformance.js
   cd ../../../examples/processors
-  npm install --no-audit --no-fund --no-package-lock --loglevel=error || exit 75
+  npm install --no-audit --no-fund --no-package-lock --loglevel=error || missing "the packages for TypeScript"
   npm run --silent build
   kept zones.js
 

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/watershed-db/watershed/internal/durable"
+	"github.com/watershed-db/watershed/internal/leftout"
 )
 
 // mounted returns a disk, and a function that gives paths on it.
@@ -25,7 +26,7 @@ func mounted(t *testing.T) (*Disk, func(name string) string) {
 	t.Helper()
 	d, err := Mount(t.TempDir(), t.TempDir())
 	if err != nil {
-		t.Skip(err)
+		leftout.Skip(t, "faulty disks", err)
 	}
 	t.Cleanup(func() { must(t, d.Close()) })
 	return d, func(name string) string { return filepath.Join(d.at, name) }

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/child"
 )
 
@@ -18,7 +19,7 @@ func isolate(t *testing.T) bool {
 	}
 	tun, err := os.OpenFile("/dev/net/tun", os.O_RDWR, 0)
 	if err != nil {
-		t.Skipf("TUN devices are not allowed: %v", err)
+		leftout.Skip(t, "network namespaces", err)
 	}
 	tun.Close()
 	var out child.Tail
@@ -31,13 +32,13 @@ func isolate(t *testing.T) bool {
 	}
 	p, err := child.Start(cmd)
 	if err != nil {
-		t.Skipf("namespaces are not allowed: %v", err)
+		leftout.Skip(t, "network namespaces", err)
 	}
 	if err := p.Err(); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
 	if strings.Contains(out.String(), "--- SKIP") {
-		t.Skip(out.String())
+		leftout.Skip(t, "network namespaces", out.String())
 	}
 	t.Log(out.String())
 	return false

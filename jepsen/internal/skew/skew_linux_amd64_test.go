@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/child"
 )
 
@@ -51,7 +52,7 @@ func must(t *testing.T, err error) {
 func startChild(t *testing.T) (*Clock, func() reading) {
 	t.Helper()
 	if err := Available(); err != nil {
-		t.Skip(err)
+		leftout.Skip(t, "skewed clocks", err)
 	}
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), childEnv+"=1")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
@@ -24,7 +25,7 @@ func python(t *testing.T, dir, program, want string) {
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	out, err := cmd.Output()
 	if err != nil && os.Getenv("WATERSHED_PYTHON") == "" && (cmd.Process == nil || strings.Contains(stderr.String(), "ModuleNotFoundError")) {
-		t.Skip("NOT READ BY OTHER PROGRAMS: set WATERSHED_PYTHON to a Python with duckdb, pyarrow and pyiceberg[sql-sqlite]")
+		leftout.Skip(t, "readers of Parquet and Iceberg", "set WATERSHED_PYTHON to a Python with duckdb, pyarrow and pyiceberg[sql-sqlite]")
 	}
 	if got := strings.TrimSpace(string(out)); err != nil || got != want {
 		t.Errorf("%v: %s\n%s\nwant\n%s", err, stderr.Bytes(), got, want)
