@@ -31,7 +31,7 @@ const (
 
 const (
 	// having shows and hides a row in turn as it grows.
-	having = "n % 3 != 0"
+	having = "n % 2 != 0"
 	// sinksFormat is the shard format that brings sinks other than Kafka, and the sinks of all windows but tumbling ones.
 	sinksFormat = 5
 )
@@ -46,7 +46,8 @@ type job struct {
 
 func named(name string) outlet.Job { return outlet.Job{Name: "sinks-" + name, Key: []string{"u"}} }
 
-// newJobs returns the jobs that the stage allows, with all their sinks but Kafka.
+// newJobs returns the jobs that the stage allows, with all their sinks but Kafka. Each sink of each shard commits several times a
+// second, so the seed chooses among the jobs beyond the first two.
 func newJobs(s *stage.Stage) ([]*job, error) {
 	plain := &job{Job: named("tumbling"), partial: true, sideOutputs: true}
 	everywhere := &job{Job: named("everywhere"), everyRegion: true}
@@ -54,23 +55,28 @@ func newJobs(s *stage.Stage) ([]*job, error) {
 		return []*job{plain, everywhere}, nil
 	}
 	sessions := &job{Job: named("sessions"), window: session, having: true, partial: true}
-	growing := &job{Job: named("cumulative"), window: cumulative, having: true}
-	totals := &job{Job: named("global"), window: global, having: true, partial: true}
+	third := []*job{everywhere, {Job: named("cumulative"), window: cumulative, having: true},
+		{Job: named("global"), window: global, having: true, partial: true}}[s.Schedule.Seed%3]
 
 	endpoint, err := outlet.NewEndpoint(s)
 	if err != nil {
 		return nil, err
 	}
-	errs := []error{plain.add(endpoint.Webhook(plain.Job), nil), totals.add(endpoint.Webhook(totals.Job), nil),
-		plain.add(outlet.Folder(s, plain.Job, outlet.JSONLines)), sessions.add(outlet.Folder(s, sessions.Job, outlet.Parquet))}
+	errs := []error{plain.add(endpoint.Webhook(plain.Job), nil), plain.add(outlet.Folder(s, plain.Job, outlet.JSONLines)),
+		sessions.add(outlet.Folder(s, sessions.Job, outlet.Parquet))}
 	if s.Bucket != "" {
-		errs = append(errs, plain.add(outlet.Bucket(s, plain.Job, outlet.Parquet)), growing.add(outlet.Bucket(s, growing.Job, outlet.JSONLines)))
+		errs = append(errs, plain.add(outlet.Bucket(s, plain.Job, outlet.Parquet)))
 	}
 	if s.Postgres != "" {
-		errs = append(errs, plain.add(outlet.Postgres(s, plain.Job, outlet.Append)), growing.add(outlet.Postgres(s, growing.Job, outlet.Append)),
-			sessions.add(outlet.Postgres(s, sessions.Job, outlet.Upsert)), totals.add(outlet.Postgres(s, totals.Job, outlet.Upsert)))
+		errs = append(errs, plain.add(outlet.Postgres(s, plain.Job, outlet.Append)), sessions.add(outlet.Postgres(s, sessions.Job, outlet.Upsert)))
 	}
-	return []*job{plain, everywhere, sessions, growing, totals}, errors.Join(errs...)
+	if !third.everyRegion { // which would need a target for each region
+		errs = append(errs, third.add(endpoint.Webhook(third.Job), nil))
+		if s.Postgres != "" {
+			errs = append(errs, third.add(outlet.Postgres(s, third.Job, outlet.Upsert)))
+		}
+	}
+	return []*job{plain, sessions, third}, errors.Join(errs...)
 }
 
 func (j *job) add(o outlet.Outlet, err error) error {
@@ -111,7 +117,7 @@ func (j *job) file(s *stream.Stream) string {
 }
 
 // shows reports whether the job shows a row of so many records.
-func (j *job) shows(n int64) bool { return !j.having || n%3 != 0 }
+func (j *job) shows(n int64) bool { return !j.having || n%2 != 0 }
 
 // oracle returns the job's oracle.
 func (j *job) oracle(s *stream.Stream) (*oracle.Oracle, error) {

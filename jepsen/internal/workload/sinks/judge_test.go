@@ -70,10 +70,10 @@ func TestEachWrongVersionBreaksItsRuleUnlessTheManualAllowsIt(t *testing.T) {
 		want  []breach
 	}{
 		"partial, complete, corrected":    {job: partial, got: history{sent(2, 5, incomplete), sent(3, 7, incomplete), sent(3, 7), sent(4, 15)}},
-		"retracted, and shown again":      {job: hiding, got: history{sent(3, 0, retracted), sent(4, 15)}},
+		"retracted, and shown again":      {job: hiding, got: history{sent(2, 0, retracted), sent(3, 7)}},
 		"twice":                           {got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
 		"twice after a takeover":          {costs: costs{takeover: true}, got: history{sent(3, 7), sent(3, 7, inWest)}, want: []breach{twice}},
-		"retracted twice":                 {job: hiding, got: history{sent(3, 0, retracted), sent(3, 0, retracted)}, want: []breach{twice}},
+		"retracted twice":                 {job: hiding, got: history{sent(4, 0, retracted), sent(4, 0, retracted)}, want: []breach{twice}},
 		"twice from old disks":            {costs: costs{oldDisks: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
 		"twice from old disks, alone":     {costs: costs{oldDisks: true, forced: true}, got: history{sent(3, 7), sent(3, 7)}},
 		"twice after a copy":              {costs: costs{copied: true}, got: history{sent(3, 7), sent(3, 7)}},
@@ -90,8 +90,8 @@ func TestEachWrongVersionBreaksItsRuleUnlessTheManualAllowsIt(t *testing.T) {
 		"a revision that is not the size": {got: history{sent(3, 7, func(v *outlet.Version) { v.Rank.Revision-- })}, want: []breach{impossible}},
 		"complete without a region":       {got: history{sent(3, 11)}, want: []breach{lacking}},
 		"partial though the job waits":    {got: history{sent(2, 3, incomplete)}, want: []breach{early}},
-		"a hidden row":                    {job: hiding, got: history{sent(3, 7)}, want: []breach{hidden}},
-		"a shown row retracted":           {job: hiding, got: history{sent(4, 0, retracted)}, want: []breach{unfounded}},
+		"a hidden row":                    {job: hiding, got: history{sent(4, 15)}, want: []breach{hidden}},
+		"a shown row retracted":           {job: hiding, got: history{sent(3, 0, retracted)}, want: []breach{unfounded}},
 	} {
 		found := judge{modelOf(t, c.job, windowLogs), c.sink, c.costs}.breaches(c.got)
 		if got := slices.Collect(maps.Keys(found)); !slices.Equal(got, c.want) {
@@ -103,8 +103,9 @@ func TestEachWrongVersionBreaksItsRuleUnlessTheManualAllowsIt(t *testing.T) {
 func TestASinkMustEndWithTheOraclesRows(t *testing.T) {
 	next, sessions := sent(1, 16, bounds(2000, 4000)), job{window: session}
 	part, bridged, alone := sent(1, 1, bounds(100, 300)), sent(4, 15, bounds(100, 600)), sent(1, 16, bounds(5000, 5200))
-	hides := []oracle.Partition{logOf("east", [2]int{100, 1}, [2]int{200, 2}, [2]int{300, 4})}
-	total := sent(2, 3, bounds(0, 0), incomplete)
+	hides := []oracle.Partition{logOf("east", [2]int{100, 1}, [2]int{200, 2})}
+	shows := []oracle.Partition{logOf("east", [2]int{100, 1}, [2]int{200, 2}, [2]int{300, 4})}
+	total := sent(1, 1, bounds(0, 0), incomplete)
 	for name, c := range map[string]struct {
 		job   job
 		logs  []oracle.Partition
@@ -117,10 +118,10 @@ func TestASinkMustEndWithTheOraclesRows(t *testing.T) {
 		"a correction is missing":         {logs: windowLogs, got: history{sent(3, 7), next}},
 		"a row stays partial":             {logs: windowLogs, got: history{sent(4, 15, incomplete), next}},
 		"a stale row ranks higher":        {logs: windowLogs, got: history{sent(3, 7, nextEpoch), sent(4, 15), next}},
-		"a hidden row is retracted":       {job: job{having: true}, logs: hides, got: history{sent(2, 3), sent(3, 0, retracted)}, right: true},
-		"a hidden row stays":              {job: job{having: true}, logs: hides, costs: costs{takeover: true}, got: history{sent(2, 3)}},
-		"it stays after old disks":        {job: job{having: true}, logs: hides, costs: costs{oldDisks: true}, got: history{sent(2, 3)}, right: true},
-		"a stale row after old disks":     {job: job{having: true}, logs: windowLogs, costs: costs{oldDisks: true}, got: history{sent(2, 3), next}},
+		"a hidden row is retracted":       {job: job{having: true}, logs: hides, got: history{sent(1, 1), sent(2, 0, retracted)}, right: true},
+		"a hidden row stays":              {job: job{having: true}, logs: hides, costs: costs{takeover: true}, got: history{sent(1, 1)}},
+		"it stays after old disks":        {job: job{having: true}, logs: hides, costs: costs{oldDisks: true}, got: history{sent(1, 1)}, right: true},
+		"a stale row after old disks":     {job: job{having: true}, logs: shows, costs: costs{oldDisks: true}, got: history{sent(1, 1)}},
 		"a hidden total stays":            {job: job{window: global, having: true}, logs: hides, got: history{total}},
 		"it stays after a takeover":       {job: job{window: global, having: true}, logs: hides, costs: costs{takeover: true}, got: history{total}, right: true},
 		"a bridged session is retracted":  {job: sessions, logs: sessionLogs, got: history{part, sent(4, 0, bounds(100, 300), retracted), bridged, alone}, right: true},

@@ -31,8 +31,8 @@ type watch struct {
 }
 
 func (w *workload) watches() (watches []*watch) {
-	// The rows of a global window say nothing of time.
-	jobs := lists.Filter(w.jobs, func(j *job) bool { return j.window != global })
+	// The rows of a global window say nothing of time, and `having` may hide a key's cumulative rows for long.
+	jobs := lists.Filter(w.jobs, func(j *job) bool { return j.window == tumbling || j.window == session })
 	for _, j := range jobs {
 		for _, o := range j.outlets {
 			if !slices.ContainsFunc(watches, func(other *watch) bool { return other.kind == o.Kind }) {
