@@ -15,7 +15,11 @@ import (
 
 // owner returns the host whose process has the socket that sends from peer to public, or "".
 func owner(protocol string, peer, public netip.AddrPort, hosts map[int]string) string {
-	socket := "socket:[" + inode(protocol, peer, public) + "]"
+	number := inode(protocol, peer, public)
+	if number == "" || number == "0" {
+		return "" // its process has closed it. A search would read all of /proc, just when diallers give up on a slow proxy
+	}
+	socket := "socket:[" + number + "]"
 	for pid, host := range hosts {
 		if holds(pid, socket) {
 			return host
