@@ -11,7 +11,7 @@ import (
 func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 	t.Parallel()
 	const tie = "tie"
-	d := startCluster(t, layout{regions: []string{east, west}, witness: tie, nodes: 1, shards: 1})
+	d := startCluster(t, layout{regions: []string{east, west}, witness: tie, nodes: 1, shards: 1, cuts: true})
 	d.mustTable(east, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))
 	force := func() result {
 		return watershed(t, nil, append([]string{"owner", "force", "--to", west, "--all", "--yes"}, d.endpoint(west)...)...)
@@ -55,7 +55,7 @@ func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 // what clients wrote on the other is in the ledger.
 func TestForcingBothSidesLeavesOneOwnerAndALedger(t *testing.T) {
 	t.Parallel()
-	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 1})
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 1, cuts: true})
 	d.mustTable(east, "apply", writeTable(t, "drivers", "type: owned\ndurability: quorum\n"))
 	d.cut(east, west)
 	for _, region := range []string{east, west} {

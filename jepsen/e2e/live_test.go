@@ -12,6 +12,7 @@ type layout struct {
 	regions       []string // that hold data; the first one owns all shards
 	witness       string
 	nodes, shards int
+	cuts          bool              // whether regions can be cut apart. All traffic then passes through this process
 	more          string            // for the configuration of each node that holds data
 	brokers       map[string]string // by region; the others get an embedded one
 }
@@ -20,7 +21,7 @@ type layout struct {
 type liveCluster struct {
 	*deployment
 	byName  map[string]*testRegion
-	network *network.Network // nil with one region
+	network *network.Network // nil without layout.cuts
 	cuts    map[[2]string]*network.Impairment
 }
 
@@ -29,7 +30,7 @@ func startCluster(t testing.TB, l layout) *liveCluster {
 	t.Helper()
 	c := newCluster(t, l.shards)
 	c.More = l.more
-	if len(l.regions) > 1 {
+	if l.cuts {
 		c.useProxies()
 	}
 	live := &liveCluster{&deployment{t, endpoints{map[string]regionEndpoints{}}}, map[string]*testRegion{}, c.Network,

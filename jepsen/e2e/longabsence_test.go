@@ -14,7 +14,7 @@ import (
 // all tables instead, which takes nothing from what it has written itself.
 func TestARegionLongAwayGetsACopyOfTablesAndKeepsItsWrites(t *testing.T) {
 	t.Parallel()
-	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 1, more: "raft: {log_bytes: 64KiB}\n"})
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 1, cuts: true, more: "raft: {log_bytes: 64KiB}\n"})
 	for _, x := range []string{"visits counter", "mottos register", "tags set"} {
 		name, kind, _ := strings.Cut(x, " ")
 		d.mustTable(east, "apply", writeTable(t, name, "type: "+kind+"\n"))

@@ -26,7 +26,7 @@ func TestSinksStayRightThroughFlipsAndAForcedTakeover(t *testing.T) {
 	if len(loads) < 2 {
 		t.Skip("there is no real data: its rows show who has emitted")
 	}
-	c, k := deal(t, loads, layout{nodes: 1, shards: 2})
+	c, k := deal(t, loads, layout{nodes: 1, shards: 2, cuts: true})
 	const steps = 5
 	k.owned(east, east, west)
 	k.beside(0, steps, nil)

@@ -199,7 +199,7 @@ func TestOneRegionAgreesThroughKills(t *testing.T) {
 func TestTwoRegionsAgreeThroughFaults(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	c, k := deal(t, faultLoads(t), layout{nodes: 3, shards: 4})
+	c, k := deal(t, faultLoads(t), layout{nodes: 3, shards: 4, cuts: true})
 	const steps = 8
 	k.beside(0, steps, nil)
 	k.peek("at first", east)
@@ -231,7 +231,7 @@ func TestRegionsCutApartConvergeThroughAThird(t *testing.T) {
 	} {
 		loads = append(loads, newCaseLoad(t, l.name, l.prefix, "", east, west, south))
 	}
-	c, k := deal(t, loads, layout{nodes: 1, shards: 2})
+	c, k := deal(t, loads, layout{nodes: 1, shards: 2, cuts: true})
 	k.beside(0, 3, nil)
 	k.beside(1, 3, func() { c.cut(east, west); k.apart(east, west); k.apart(west, east) })
 	k.peek("apart", west)

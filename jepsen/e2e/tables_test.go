@@ -58,7 +58,7 @@ func (d *deployment) tables(region string) string {
 // A table made in any region is in all of them, also in those that are cut off just then.
 func TestTablesReachEveryRegion(t *testing.T) {
 	t.Parallel()
-	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 3})
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 3, cuts: true})
 	visits, tags := writeTable(t, "visits", "type: counter\n"), writeTable(t, "tags", "type: set\n")
 	got := d.mustTable(west, "apply", visits, "--output", "jsonl") // east owns the registry
 	if !strings.Contains(got, `"changed":true,"regions":["us-east","eu-west"],"missing":[]`) {
@@ -116,7 +116,7 @@ func (d *deployment) awaitValue(region, table, key, want string) {
 // again in the other region, in whatever order it comes there.
 func TestTablesWrittenOnBothSidesOfACutConverge(t *testing.T) {
 	t.Parallel()
-	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 4})
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 4, cuts: true})
 	for _, x := range []string{"visits counter", "stock updown", "mottos register", "tags set", "marks lww-set"} {
 		name, kind, _ := strings.Cut(x, " ")
 		d.mustTable(east, "apply", writeTable(t, name, "type: "+kind+"\n"))

@@ -29,7 +29,7 @@ func TestWindowsOfEveryKindAreSent(t *testing.T) {
 		loads = append(loads, newCaseLoad(t, name, "", windowsPart, east, west))
 	}
 	aside := newCaseLoad(t, "rides-cumulative", "aside-", strings.Replace(sidePart, "{late", "{filtered: {topic: e2e-filtered}, late", 1), east, west)
-	c, k := deal(t, append(loads, aside), layout{nodes: 1, shards: 2})
+	c, k := deal(t, append(loads, aside), layout{nodes: 1, shards: 2, cuts: true})
 	const steps = 6
 	step := 0
 	beside := func(fault func()) {
