@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 )
 
@@ -22,10 +20,6 @@ var page = template.Must(template.New("page.html").Funcs(template.FuncMap{
 	"join":   strings.Join,
 	"class":  func(s verdict.Status) string { return strings.ReplaceAll(string(s), " ", "-") },
 	"share":  func(part float64) int { return int(100 * part) },
-	"yaml": func(v any) (string, error) {
-		text, err := yaml.Marshal(v)
-		return string(text), err
-	},
 }).ParseFS(files, "page.html", "page.css"))
 
 // WriteHTML writes the report: one page without scripts, which refers to nothing outside itself.
