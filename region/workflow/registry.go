@@ -166,16 +166,17 @@ func (w *Runner) awaitRegistry(ctx context.Context, wanted func(*registry.Regist
 	return true
 }
 
-// awaitOther asks a region until all its shards are up to a registry position; false when it does not answer for a while, or ctx ends.
+// awaitOther asks a region until all its shards have this node's entry at a registry position. It returns false when ctx ends, or when
+// for a while the region does not answer or has another owner's entry there.
 func (w *Runner) awaitOther(ctx context.Context, region string, position uint64) bool {
-	heard := time.Now()
+	heard, own := time.Now(), w.registry().After(max(position, 1)-1)
 	for {
-		answer, err := w.Summary(ctx, region)
-		if err == nil {
+		switch answer, err := w.Summary(ctx, region); {
+		case err != nil:
+		case answer.GetRegistry() < position:
 			heard = time.Now()
-			if answer.GetRegistry() >= position {
-				return true
-			}
+		case position == 0, len(own) > 0 && w.reaches(answer, own[0]):
+			return true
 		}
 		if time.Since(heard) >= silentFor {
 			return false
@@ -184,4 +185,11 @@ func (w *Runner) awaitOther(ctx context.Context, region string, position uint64)
 			return false
 		}
 	}
+}
+
+// reaches reports whether a region that is up to an entry's position has that very entry. An owner that does not know yet that it was
+// replaced fills the same positions as its successor.
+func (w *Runner) reaches(other *peerv1.SummaryResponse, e registry.Entry) bool {
+	r := w.registry()
+	return other.GetRegistryEpoch() == e.Epoch || r.Holds(e.Epoch, e.Position) && r.Holds(other.GetRegistryEpoch(), other.GetRegistry())
 }

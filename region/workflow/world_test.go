@@ -3,7 +3,6 @@ package workflow
 import (
 	"cmp"
 	"context"
-	"math"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -126,7 +125,7 @@ func (c conn) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.CallOpt
 		}
 	}
 	if summary, ok := out.(*peerv1.SummaryResponse); ok {
-		summary.Registry = math.MaxUint64
+		summary.RegistryEpoch, summary.Registry = c.w.registry().Last()
 	}
 	return nil
 }
