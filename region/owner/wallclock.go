@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
@@ -11,6 +12,8 @@ const (
 	maxApart = time.Minute
 	// heardFor is how long another node's reported time counts once there are newer reports.
 	heardFor = time.Hour
+	// settleFor is how long Settled ignores a step forward.
+	settleFor = time.Hour
 	// maxHeard bounds how many nodes' clocks are remembered.
 	maxHeard = 256
 )
@@ -23,9 +26,12 @@ type WallClock struct {
 	clock Clock
 	mu    sync.Mutex
 	heard map[string]remoteTime
+
+	settled remoteTime    // what Settled last followed
+	stepped time.Duration // when it first saw the step that it ignores; 0 for none
 }
 
-// remoteTime is another node's wall clock time, and when it was received.
+// remoteTime is a wall clock's time, and when it was received.
 type remoteTime struct {
 	wall time.Time
 	at   time.Duration
@@ -34,7 +40,7 @@ type remoteTime struct {
 // NewWallClock returns a WallClock that follows the node's own wall clock, bounded by the times passed to Observe. clock extrapolates
 // those times.
 func NewWallClock(own func() time.Time, clock Clock) *WallClock {
-	return &WallClock{own: own, clock: clock, heard: map[string]remoteTime{}}
+	return &WallClock{own: own, clock: clock, heard: map[string]remoteTime{}, settled: remoteTime{own().Round(0), clock.Now()}}
 }
 
 // Observe records another node's wall clock time.
@@ -51,6 +57,23 @@ func (w *WallClock) Observe(node string, wall time.Time) {
 // Now returns the time.
 func (w *WallClock) Now() time.Time {
 	now, _ := w.NowAndSkew()
+	return now
+}
+
+// Settled returns Now, but follows a step forward only once it has lasted for an hour. That also protects a deployment whose clocks all
+// step together. It suits what may happen late and must never happen early.
+func (w *WallClock) Settled() time.Time {
+	now := w.Now().Round(0) // or Sub would use the monotonic clock
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	at := w.clock.Now()
+	if expected := w.settled.wall.Add(at - w.settled.at); now.Sub(expected) > maxApart {
+		w.stepped = cmp.Or(w.stepped, at)
+		if at-w.stepped < settleFor {
+			return expected
+		}
+	}
+	w.settled, w.stepped = remoteTime{now, at}, 0
 	return now
 }
 

@@ -34,3 +34,24 @@ func TestAWallClockFarAheadOfAllOthersIsNotFollowed(t *testing.T) {
 		}
 	}
 }
+
+// stillClock moves only when it is set.
+type stillClock struct{ now time.Duration }
+
+func (c *stillClock) Now() time.Duration { return c.now }
+func (c *stillClock) Trusted() bool      { return true }
+
+func TestAStepForwardSettlesOnlyAfterAnHour(t *testing.T) {
+	const step = 72 * time.Hour
+	clock, truth, off := new(stillClock), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), time.Duration(0)
+	w := NewWallClock(func() time.Time { return truth.Add(off) }, clock)
+	for i, x := range []struct{ after, off, want time.Duration }{
+		{2 * settleFor, step, 0}, {time.Minute, 0, 0}, {settleFor, step, 0}, {settleFor - 1, step, 0}, {1, step, step}, {time.Minute, 0, 0},
+	} {
+		clock.now += x.after
+		truth, off = truth.Add(x.after), x.off
+		if got := w.Settled().Sub(truth); got != x.want {
+			t.Errorf("reading %d is %v ahead, want %v", i, got, x.want)
+		}
+	}
+}

@@ -48,6 +48,7 @@ type copyOf struct {
 // Observation is what the leader sees at one moment.
 type Observation struct {
 	Now     time.Time
+	Wall    time.Time // by which sessions end
 	State   *shard.State
 	Peers   []peer.View                 // all other members
 	Floors  map[crdt.GenerationID]int64 // own, of the generations that have one

@@ -41,6 +41,7 @@ type Options struct {
 	Every            time.Duration    // how often Run looks (default 200 ms)
 	CheckEvery       time.Duration    // how far apart replicas are compared (default 10 s)
 	Now              func() time.Time // default: time.Now
+	Wall             func() time.Time // by which sessions end for good, so it must not be ahead (default: Now)
 	Logger           hclog.Logger     // default: none
 }
 
@@ -60,6 +61,9 @@ func Run(ctx context.Context, o Options) {
 	o.Every = cmp.Or(o.Every, 200*time.Millisecond)
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.Wall == nil {
+		o.Wall = o.Now
 	}
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	logger := o.Logger.With("shard", o.Replica.Config().Shard)
@@ -136,7 +140,7 @@ func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) er
 	if err != nil {
 		return err
 	}
-	s.Now = o.Now()
+	s.Now, s.Wall = o.Now(), o.Wall()
 	for _, c := range d.Decide(s) {
 		if check, ok := c.(*shard.Check); ok && o.Compare != nil {
 			within, cancel := context.WithTimeout(ctx, o.UnreachableAfter/2) // or Run would mistake the wait for a pause

@@ -32,7 +32,7 @@ func (d *Decider) tables(s *Observation) (list []shard.Command) {
 		others = append(others, s.Peers[i].TableSummary)
 	}
 	if !begun && s.Actor > 0 && takesWrites(s.State) && (s.Begins || !s.Actor.Drawn()) {
-		if c := t.BeginAs(s.Actor, s.Now.Add(-beginLife).UnixMilli(), others); c != nil {
+		if c := t.BeginAs(s.Actor, s.Wall.Add(-beginLife).UnixMilli(), others); c != nil {
 			list = append(list, c)
 		}
 	}
@@ -44,7 +44,7 @@ func (d *Decider) tables(s *Observation) (list []shard.Command) {
 			list = append(list, c)
 		}
 	}
-	old := s.Now.Add(-SessionLife).UnixMilli()
+	old := s.Wall.Add(-SessionLife).UnixMilli()
 	if begun && (t.Open > 0 || hasRetiredTips(t)) && s.Now.Sub(d.closed) >= closeEvery && old > t.Closed {
 		d.closed = s.Now
 		list = append(list, &tables.Close{Actor: t.Actor, Born: old})
