@@ -179,7 +179,8 @@ func (d *dev) wakesAsNobody(owner, table string) {
 	asking.Wait()
 }
 
-// standsStill reports whether every thread of a process has stopped: where the machine is busy some go on for a moment.
+// standsStill reports whether every thread of a process has stopped: it runs on after SIGSTOP until one of them takes the
+// signal, which on a busy machine is long enough to answer a read.
 func standsStill(pid int) (bool, string) {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
 	if err != nil {
