@@ -63,11 +63,14 @@ func Scan(ctx context.Context, t *client.Table) (map[string]*watershedv1.TableVa
 // Caller is a client that stays in one region, or roams through all.
 type Caller struct {
 	*client.Client
-	Place string // the region, or Roaming
+	Place string // the region, or roaming
 }
 
-// Roaming is the place of the caller that uses all regions. It loses some answers on purpose, and retries in the next region.
-const Roaming = "any region"
+// Stays reports whether the caller uses only one region.
+func (c Caller) Stays() bool { return c.Place != roaming }
+
+// roaming is the place of the caller that uses all regions. It loses some answers on purpose, and retries in the next region.
+const roaming = "any region"
 
 // Callers returns a caller for each region that holds data, and last the roaming one. They retry and reconnect quickly, so that they
 // reach a node in the first moments after its start.
@@ -91,7 +94,7 @@ func Callers(s *stage.Stage, purpose string) (callers []Caller, err error) {
 	}
 	var mu sync.Mutex
 	random := s.Random(purpose + " loses answers")
-	add(Roaming, inTurn, func() bool {
+	add(roaming, inTurn, func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return random.IntN(3) == 0

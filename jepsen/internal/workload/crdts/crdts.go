@@ -115,6 +115,9 @@ func (o op) send(ctx context.Context, t *client.Table) (err error) {
 func (w *workload) Check(ctx context.Context) {
 	s := w.stage
 	forget(w.ops, s.Journal.Faults(), s.Formats[0])
+	if !w.checkEachRegion(ctx) {
+		return
+	}
 	values, ok := tables.Agree(ctx, s, "counters, registers and sets", readAll)
 	if !ok {
 		return
@@ -128,6 +131,22 @@ func (w *workload) Check(ctx context.Context) {
 	s.Verdicts.Held(verdict.CRDTs, len(w.ops))
 	s.Verdicts.Held(verdict.Durable, len(sure))
 	s.Verdicts.Held(verdict.Retries, lists.Count(sure, func(o op) bool { return o.Tries > 1 }))
+}
+
+// checkEachRegion judges what needs no time: a region holds the writes that it has acknowledged, whichever others have reached it.
+func (w *workload) checkEachRegion(ctx context.Context) bool {
+	return lists.All(lists.Filter(w.callers, tables.Caller.Stays), func(c tables.Caller) bool {
+		var flaws tables.Flaws
+		read := w.stage.Eventually(ctx, verdict.Drain, "read counters, registers and sets in "+c.Place, func(ctx context.Context) error {
+			values, err := readAll(ctx, c.Client)
+			if err == nil {
+				flaws = judge(seenFrom(c.Place, w.ops), values)
+			}
+			return err
+		})
+		flaws.Report(w.stage.Verdicts)
+		return read && len(flaws) == 0
+	})
 }
 
 // readAll returns the values of all tables, by op.path.

@@ -64,6 +64,16 @@ func forget(ops []op, losses tables.Losses, format int) {
 	}
 }
 
+// seenFrom returns the operations as one region must have them at least: those that others have acknowledged may not have arrived.
+func seenFrom(region string, ops []op) []op {
+	return lists.Map(ops, func(o op) op {
+		if o.sure() && o.Region != region {
+			o.Ack = drill.Unknown
+		}
+		return o
+	})
+}
+
 // judge compares the values, by op.path, with the operations.
 func judge(ops []op, values map[string]*watershedv1.TableValue) (flaws tables.Flaws) {
 	keys := groups(ops, op.path)

@@ -92,3 +92,10 @@ func TestOnlyForgottenWritesMayBeLost(t *testing.T) {
 		}
 	}
 }
+
+func TestARegionMustHoldItsOwnWritesAtOnce(t *testing.T) {
+	ops := []op{{Write: tables.Write{Key: "k", Region: "us-east"}, typ: counter}}
+	if own, other := judge(seenFrom("us-east", ops), nil), judge(seenFrom("eu-west", ops), nil); len(own) != 1 || len(other) != 0 {
+		t.Errorf("in its region: %v; in another: %v", own, other)
+	}
+}

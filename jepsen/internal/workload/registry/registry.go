@@ -55,10 +55,8 @@ func (w *workload) Setup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, c := range callers {
-		if c.Place != tables.Roaming {
-			w.operators = append(w.operators, &operator{Caller: c, journal: w.stage.Journal})
-		}
+	for _, c := range lists.Filter(callers, tables.Caller.Stays) {
+		w.operators = append(w.operators, &operator{Caller: c, journal: w.stage.Journal})
 	}
 	_, err = stream.NewTopic(ctx, w.stage, prefix, 1)
 	return err
