@@ -52,13 +52,14 @@ func (s *Stage) Eventually(ctx context.Context, p verdict.Promise, what string, 
 		if !errors.As(err, &m) {
 			m = new(Mismatch)
 		}
-		switch {
-		case ctx.Err() != nil: // the test is abandoned
+		if ctx.Err() != nil { // the test is abandoned
 			return false
-		case s.Machine.Spare(changed, now) > stuckAfter:
+		}
+		switch s.judgeWait(begin, changed, now) {
+		case verdict.Violated:
 			s.Verdicts.Violated(p, fmt.Sprintf("%s: unchanged for %.0f s: %v", what, (now-changed).Seconds(), err), m.Records...)
 			return false
-		case now-begin > giveUpAfter, s.violated() && now-begin > tryWithin: // after a violation the verdict is known
+		case verdict.Undecided:
 			s.Verdicts.Undecided(p, fmt.Sprintf("%s: not within %.0f s, of which the machine had %.0f s to spare: %v", what,
 				(now-begin).Seconds(), s.Machine.Spare(begin, now).Seconds(), err), m.Records...)
 			return false
@@ -70,7 +71,17 @@ func (s *Stage) Eventually(ctx context.Context, p verdict.Promise, what string, 
 	}
 }
 
-func (s *Stage) violated() bool { return verdict.Worst(s.Verdicts.All()) == verdict.Violated }
+// judgeWait returns what a wait ends with, or Unchecked if it goes on. After any violation the play's verdict is known, so waits are
+// short.
+func (s *Stage) judgeWait(begin, changed, now time.Duration) verdict.Status {
+	switch {
+	case s.Machine.Spare(changed, now) > stuckAfter:
+		return verdict.Violated
+	case now-begin > giveUpAfter, now-begin > tryWithin && verdict.Worst(s.Verdicts.All()) == verdict.Violated:
+		return verdict.Undecided
+	}
+	return verdict.Unchecked
+}
 
 // Retry tries until try returns nil or ctx ends, and returns its last error.
 func Retry(ctx context.Context, try func() error) error {

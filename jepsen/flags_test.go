@@ -1,0 +1,64 @@
+package main
+
+import (
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/jepsen/internal/workload"
+)
+
+func TestAWrongCommandLineIsUndecidedAndSaysWhatToDo(t *testing.T) {
+	for args, want := range map[string]string{
+		"--four 8h":                      "--help",
+		"8h":                             `"8h" is no flag`,
+		"--for 0":                        "above 0",
+		"--topology 2x2":                 "such as 2x3",
+		"--workload bank":                "take one of windows",
+		"--workload owned,owned":         "twice",
+		"--nemesis flood":                "take one of kill",
+		"--nemesis force --topology 3x1": "does not fit topology 3x1",
+		"--servers redis":                "kafka, postgres, s3",
+		"--schedule none.yaml":           "none.yaml",
+		"--schedule none.yaml --seed 1":  "--seed does not go with --schedule",
+	} {
+		if status, err := run(t.Context(), strings.Fields(args), io.Discard, nil); status != undecided || err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: status %d: %v, want %s", args, status, err, want)
+		}
+	}
+}
+
+func TestTheManualNamesEveryFlagPromiseWorkloadAndFault(t *testing.T) {
+	text, err := os.ReadFile("../docs/operations/partition-tests.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	newFlags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+	for _, p := range verdict.Promises {
+		names = append(names, "| `"+p.Name+"` |")
+	}
+	for _, k := range workload.Kinds {
+		names = append(names, "| `"+k.Name+"` |")
+	}
+	for _, k := range nemesis.Kinds {
+		names = append(names, "`"+k.Name+"`")
+	}
+	for _, name := range names {
+		if !strings.Contains(string(text), name) {
+			t.Errorf("the page lacks %s", name)
+		}
+	}
+	_, example, _ := strings.Cut(string(text), "```yaml\n")
+	example, _, _ = strings.Cut(example, "```")
+	s, err := schedule.Parse([]byte(example))
+	if err != nil || nemesis.Check(s) != nil || checkWorkloads(s.Workloads) != nil {
+		t.Errorf("its schedule: %v, %v, %v", err, nemesis.Check(s), checkWorkloads(s.Workloads))
+	}
+}

@@ -1,0 +1,37 @@
+package nemesis
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+)
+
+func TestAStepThatCannotBePlayedIsRefused(t *testing.T) {
+	for step, want := range map[string]string{
+		"fault: kill, on: [us-east/3, owner/leader, arbiter]":         "",
+		"fault: slow-link, on: [clients], to: [rest, s3], by: 64kbit": "",
+		"fault: clock-drift, on: [all], by: -0.9%":                    "",
+		"fault: kil, on: [all]":                                       "take one of kill",
+		"fault: kill":                                                 "names no hosts",
+		"fault: kill, on: [us-east/4]":                                `can't hit "us-east/4"`,
+		"fault: kill, on: [arbiter/2]":                                `can't hit "arbiter/2"`,
+		"fault: kill, on: [ap-south]":                                 "us-east, eu-west, arbiter",
+		"fault: kill, on: [postgres]":                                 `can't hit "postgres"`,
+		"fault: kill, on: [all], by: 3s":                              "takes no `by`",
+		"fault: kill-server, on: [us-east]":                           `can't hit "us-east"`,
+		"fault: partition, on: [us-east]":                             "names no hosts",
+		"fault: partition, on: [rest], to: [us-east]":                 `can't hit "rest"`,
+		"fault: flip, on: [arbiter]":                                  "one region with data",
+		"fault: loss, on: [us-east], to: [rest], by: 0.1":             "as in 10%",
+		"fault: delay, on: [us-east], to: [rest]":                     "as in 200ms",
+	} {
+		s, err := schedule.Parse([]byte("topology: 2x3w\nworkloads: [owned]\nsteps: [{" + step + "}]"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := Check(s); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", step, err, want)
+		}
+	}
+}

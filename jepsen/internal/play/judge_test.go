@@ -1,0 +1,54 @@
+package play
+
+import (
+	"testing"
+	"time"
+
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+)
+
+func TestALongGapIsAViolationUnlessAFaultOrTheMachineExplainsIt(t *testing.T) {
+	const s = time.Second
+	ops := []journal.Op{{Series: "rows", End: s, Outcome: journal.OK}, {Series: "rows", Begin: 2 * s, End: 40 * s, Outcome: journal.OK}}
+	for _, c := range []struct {
+		fault journal.Fault
+		load  float64
+		want  verdict.Status
+	}{
+		{journal.Fault{Begin: s, End: 38 * s, Tolerated: true}, 1, verdict.Violated},
+		{journal.Fault{Begin: s, End: 10 * s}, 1, verdict.Violated},
+		{journal.Fault{Begin: s, End: 38 * s}, 1, verdict.Held},
+		{journal.Fault{Begin: s, End: 38 * s, Tolerated: true}, 5, verdict.Undecided},
+	} {
+		book, machine := new(verdict.Book), new(stage.Machine)
+		for at := time.Duration(0); at < time.Minute; at += s / 4 {
+			machine.Record(at, c.load)
+		}
+		judgeService(book, ops, []journal.Fault{c.fault}, machine)
+		if got := book.Of(verdict.Service); got.Status != c.want {
+			t.Errorf("%+v at a load of %v: %+v, want %s", c.fault, c.load, got, c.want)
+		}
+	}
+}
+
+func TestAlarmsInALogAreViolations(t *testing.T) {
+	for _, c := range []struct {
+		log     string
+		flipped bool
+		want    verdict.Status
+	}{
+		{"[INFO] started\n", false, verdict.Held},
+		{"[INFO] started\npanic: nil map\n", false, verdict.Violated},
+		{"====\nWARNING: DATA RACE\nRead at\n", false, verdict.Violated},
+		{"[ERROR] replicas differ: shard=1", true, verdict.Violated},
+		{"[ERROR] the replica is damaged and out\n", false, verdict.Violated},
+		{"[ERROR] the replica is damaged and out\n", true, verdict.Held},
+	} {
+		book := new(verdict.Book)
+		if judgeLog(book, "n", c.log, c.flipped); verdict.Worst(book.All()) != c.want {
+			t.Errorf("%q: %s, want %s", c.log, verdict.Worst(book.All()), c.want)
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package series
+
+import (
+	"testing"
+	"time"
+
+	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/workload"
+)
+
+func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
+	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Servers: schedule.Servers, Length: 20 * time.Second}
+	drawn := map[string]bool{}
+	for seed := range uint64(1000) {
+		c.Upgrade = seed%10 == 0
+		s := c.Draw(seed)
+		read, err := schedule.Parse([]byte(s.String()))
+		if err == nil {
+			err = nemesis.Check(read)
+		}
+		if err != nil || read.String() != s.String() || c.Draw(seed).String() != s.String() || len(s.Steps) == 0 {
+			t.Fatalf("%v:\n%s", err, s)
+		}
+		for _, name := range append(s.Workloads, append(s.Servers, string(s.Topology))...) {
+			drawn[name] = true
+		}
+		for _, step := range s.Steps {
+			drawn[step.Fault] = true
+		}
+	}
+	if want := len(nemesis.Kinds) + len(workload.Kinds) + len(schedule.Servers) + len(schedule.Topologies); len(drawn) != want {
+		t.Errorf("%d of %d faults, workloads, servers and topologies are drawn: %v", len(drawn), want, drawn)
+	}
+}
