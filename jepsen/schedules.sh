@@ -1,33 +1,37 @@
 #!/usr/bin/env bash
-# Plays seeded schedules of faults against a deployment under traffic, and judges it from outside: rows, accounts, output topics and
-# tables must be what the logs and the clients say. A line for each play; exit status 1 if any shows a violation.
+# Plays the whole series of partition tests: one schedule for each seed, over all topologies and faults. Of every ten seeds, one has the
+# race detector, one real Kafka, PostgreSQL and S3, one proxies, one TLS, and one an upgrade from a4078d4.
 #
-# usage: jepsen/schedules.sh [FIRST [LAST]]   seeds 1 to 350 if none are named, about 80 seconds each on two cores
+#   jepsen/schedules.sh [FIRST [LAST]]   seeds 1 to 300 if none are named; about three hours, or less with PARALLEL=N
 #
-# Up to seed 200, of each four one has regions 40 ms apart, one also plays old disks, lost power and killed brokers, and one has real brokers,
-# where Java and Maven are installed. All later ones have regions 40 ms apart, which makes 200 of those.
-# The player is read from ../shared/schedules, or SCHEDULES names its folder.
-set -uo pipefail
+# It needs a C compiler, Java, Maven and PostgreSQL. It exits as the worst of its parts: 1 for a violation, 2 for undecided.
+# docs/operations/partition-tests.md is the manual.
+set -euo pipefail
 cd "$(dirname "$0")/.."
-player=${SCHEDULES:-../shared/schedules}/run.py
-[ -f "$player" ] || { echo "schedules are LEFT OUT: there is no $player"; exit 0; }
-first=${1:-1} last=${2:-${1:-350}}
+first=${1:-1} last=${2:-${1:-300}}
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
-go build -o "$bin/watershed" ./cmd/watershed || exit 1
+go build -o "$bin/" ./jepsen ./cmd/watershed || exit 2
 
-topologies=(2x3 2x3w 2x1w 3x1 2x1 3x3 1x3)
-failed=()
-for ((seed = first; seed <= last; seed++)); do
-  topology=${topologies[seed % 7]}
-  args=(--seed "$seed" --seconds 25 --topology "$topology")
-  [ "${topology#*x}" = 1 ] && args+=(--rate 30 --ops 2)
-  case $((seed > 200 ? 1 : seed % 4)) in
-  1) args+=("--dev-flags=--delay 40ms") ;;
-  2) args+=(--faults "leader,kill,stop,region,cut,flip,old,power,kafka") ;;
-  3) if command -v java >/dev/null && command -v mvn >/dev/null; then args+=(--broker "$PWD/jepsen/kafka/kafka.sh"); fi ;;
-  esac
-  python3 "$player" "$bin/watershed" "${args[@]}" || failed+=("$seed")
-done
-echo "$((last - first + 1)) schedules, ${#failed[@]} with a violation${failed[*]:+: seeds ${failed[*]}}"
-[ ${#failed[@]} -eq 0 ]
+seeds=$((last - first + 1))
+tenth=$((seeds / 10)) worst=0
+# play N FLAG...: plays the next N seeds.
+play() {
+  local status=0
+  [ "$1" -gt 0 ] || return 0
+  "$bin/jepsen" --seed "$first" --schedules "$1" --parallel "${PARALLEL:-1}" --keep-going "${@:2}" || status=$?
+  first=$((first + $1))
+  if [ $status != 0 ] && [ $worst != 1 ]; then worst=$status; fi
+}
+
+play $((seeds - 5 * tenth)) --watershed "$bin/watershed"
+play $tenth --watershed "$bin/watershed" --proxies
+play $tenth --watershed "$bin/watershed" --tls
+play $tenth --watershed "$bin/watershed" --servers kafka,postgres,s3
+play $tenth --race
+if [ $tenth -gt 0 ]; then
+  mkdir "$bin/old"
+  git archive a4078d4 | tar -x -C "$bin/old" && go build -C "$bin/old" -o "$bin/old/released" ./cmd/watershed || exit 2
+  play $tenth --watershed "$bin/watershed" --from "$bin/old/released"
+fi
+exit $worst

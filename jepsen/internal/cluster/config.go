@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -24,7 +25,11 @@ func (n *Node) WriteConfig() (string, error) {
 			when(x.Witness, ", witness: true"), when(x.Added, ", added: true"))
 	}
 	b.WriteString("nodes:\n")
-	for _, x := range r.Nodes {
+	nodes := r.Nodes
+	if !slices.Contains(nodes, n) {
+		nodes = append(slices.Clip(nodes), n)
+	}
+	for _, x := range nodes {
 		if x.Join && !n.Join {
 			continue // a founder lists the founders, also when it starts with an empty disk
 		}

@@ -42,7 +42,16 @@ type Node struct {
 }
 
 // AddNode adds a node that does not run yet.
-func (r *Region) AddNode(id string) (_ *Node, err error) {
+func (r *Region) AddNode(id string) (*Node, error) {
+	n, err := r.NewNode(id)
+	if err == nil {
+		r.Nodes = append(r.Nodes, n)
+	}
+	return n, err
+}
+
+// NewNode returns a node that is not among the region's Nodes, so the others' files don't name it.
+func (r *Region) NewNode(id string) (_ *Node, err error) {
 	n := &Node{ID: id, Region: r}
 	n.Data = filepath.Join(n.Dir(), "data")
 	if net := r.cluster.Network; net != nil {
@@ -57,7 +66,6 @@ func (r *Region) AddNode(id string) (_ *Node, err error) {
 			return nil, err
 		}
 	}
-	r.Nodes = append(r.Nodes, n)
 	return n, os.MkdirAll(n.Dir(), 0o755)
 }
 

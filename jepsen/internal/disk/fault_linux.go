@@ -48,6 +48,9 @@ func (f *faults) beforeSync(ctx context.Context) syscall.Errno {
 		case <-time.After(fault.Slow):
 		case <-replaced:
 		}
+		if caller, ok := fuse.FromContext(ctx); ok && ctx.Err() != nil && dying(caller.Pid) {
+			return syscall.EINTR // the power may be gone with the process
+		}
 	}
 	if fault.FailSync {
 		return syscall.EIO

@@ -43,7 +43,7 @@ func powerLoss(a *act) (err error) {
 	start := a.keepDown(a.hit())
 	hung := lists.Filter(a.hit(), func(node *cluster.Node) bool { return !a.machine(node).diskTaken.Swap(true) })
 	for _, node := range hung { // syncs take no time here, so without this none would be under way
-		a.machine(node).disk.Set(disk.Fault{Slow: time.Second})
+		a.machine(node).disk.Set(disk.Fault{Slow: 500 * time.Millisecond})
 	}
 	clock.Sleep(a.ctx, 150*time.Millisecond)
 	killed := a.hit().Kill()
@@ -111,10 +111,13 @@ func flipByte(a *act) error {
 	node := a.hit()[0]
 	done, start := a.excuse(cluster.Nodes{node}), a.keepDown(cluster.Nodes{node})
 	a.stop(node)
-	suffix := []string{".sst", ".sst", ".log"}[a.random.IntN(3)]
 	where, damaged := "", false
 	err := a.machine(node).offline(func(data string) error {
-		file, at, err := disk.FlipByte(data, a.random, func(path string) bool { return strings.HasSuffix(path, suffix) })
+		stored := func(path string) bool { return strings.HasSuffix(path, ".sst") || strings.HasSuffix(path, ".log") }
+		file, at, err := disk.FlipByte(filepath.Join(data, []string{"shards", "shards", "raft"}[a.random.IntN(3)]), a.random, stored)
+		if err != nil { // the stores may have no file yet
+			file, at, err = disk.FlipByte(data, a.random, stored)
+		}
 		if a.missed(err); err == nil {
 			where = fmt.Sprintf("byte %d of %s", at, strings.TrimPrefix(file, data))
 		}

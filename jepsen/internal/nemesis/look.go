@@ -100,14 +100,14 @@ func (n *Nemesis) served(ctx context.Context, by []*cluster.Region, whole bool) 
 	return nil
 }
 
-// placed returns why a region's nodes don't all have their replicas and votes, or nil.
-func (n *Nemesis) placed(ctx context.Context, r *cluster.Region) error {
+// placed returns why a region's nodes don't all have the replicas and votes of a plan or a later one, or nil.
+func (n *Nemesis) placed(ctx context.Context, r *cluster.Region, plan uint64) error {
 	view, err := n.topology(ctx, r)
 	if err != nil {
 		return fmt.Errorf("%s does not tell its topology", r.Name)
 	}
 	few := func(s *watershedv1.Shard) bool { return len(s.GetVoters()) < min(len(r.Nodes), 3) }
-	if p := view.GetPlacement(); p.GetDone() != p.GetPlan() || slices.ContainsFunc(view.GetShards(), few) {
+	if p := view.GetPlacement(); p.GetDone() < max(plan, p.GetPlan()) || slices.ContainsFunc(view.GetShards(), few) {
 		return fmt.Errorf("%s has not carried out its plan %d, or a shard lacks a voter", r.Name, p.GetPlan())
 	}
 	return nil
@@ -124,7 +124,7 @@ func (n *Nemesis) Settle(ctx context.Context, when string) bool {
 			}
 		}
 		for _, r := range c.DataRegions() {
-			if err := n.placed(ctx, r); err != nil {
+			if err := n.placed(ctx, r, 0); err != nil {
 				return err
 			}
 		}

@@ -26,7 +26,8 @@ var operatorFaults = []Kind{
 		takes: oneRegion, plan: planLoss(false), play: takeover},
 	{Name: "split", About: "the same, but the region lives on behind the cut", weight: 3, alone: true, final: true, takes: oneRegion,
 		plan: planLoss(false), play: split},
-	{Name: "drain", About: "a node is drained, and taken back", plan: (*planner).spareNode, play: drain},
+	{Name: "drain", About: "a node is added, another is drained and taken back, and the first is removed", alone: true, final: true,
+		plan: (*planner).spareNode, play: drain},
 	{Name: "restore", About: "a region loses all disks, and is restored from its checkpoint", Needs: Bucket, weight: 3, alone: true, final: true,
 		takes: oneRegion, plan: planRestore, play: restore},
 }
@@ -123,20 +124,48 @@ func (a *act) force(ctx context.Context, to *cluster.Region, shard uint32) error
 	})
 }
 
+// drain needs one node more, which takes the replicas. That one is removed in the end.
 func drain(a *act) error {
 	a.update(func(f *journal.Fault) { f.Tolerated, f.Planned = true, true })
 	node := a.hit()[0]
-	ctx, cancel := context.WithTimeout(a.ctx, operateWithin)
-	defer cancel()
-	err := a.operate(node.Region, func(c *client.Client) error { _, err := c.DrainNode(ctx, node.ID); return err })
-	a.missed(err)
-	a.saw(err == nil, "the region has begun to drain it")
+	guest, err := node.Region.NewNode(fmt.Sprintf("%s-guest-%d", node.Region.Name, a.stage.Journal.Now().Milliseconds()))
+	if err != nil {
+		return err
+	}
+	guest.Join = true
+	guest.Install(node.Binary())
+	if err := guest.Start(); err != nil {
+		return err
+	}
+	defer guest.Kill()
+	add := func(c *client.Client, ctx context.Context, id string) (*watershedv1.NodeResponse, error) {
+		n := map[string]*cluster.Node{node.ID: node, guest.ID: guest}[id]
+		return c.AddNode(ctx, &watershedv1.AddNodeRequest{Id: n.ID, Raft: n.Raft, Grpc: n.GRPC, Http: n.HTTP})
+	}
+	if err := a.place("added", guest, add); err != nil {
+		return err
+	}
+	if err := a.place("drained", node, (*client.Client).DrainNode); err != nil {
+		return err
+	}
+	a.saw(true, "its replicas have moved to %s", guest.ID)
 	a.last()
-	return a.await(verdict.Drain, "the node is to be taken back", func(ctx context.Context) error { // also if the outcome is unknown
-		return a.operate(node.Region, func(c *client.Client) error {
-			_, err := c.AddNode(ctx, &watershedv1.AddNodeRequest{Id: node.ID, Raft: node.Raft, Grpc: node.GRPC, Http: node.HTTP})
-			return err
-		})
+	if err := a.place("taken back", node, add); err != nil {
+		return err
+	}
+	return a.place("removed", guest, (*client.Client).RemoveNode)
+}
+
+// place gives a command about a node, and waits until its region has moved the replicas.
+func (a *act) place(what string, node *cluster.Node, command func(*client.Client, context.Context, string) (*watershedv1.NodeResponse, error)) error {
+	var answer *watershedv1.NodeResponse
+	return a.await(verdict.Drain, node.ID+" is to be "+what, func(ctx context.Context) error {
+		if answer == nil {
+			if err := a.operate(node.Region, func(c *client.Client) (err error) { answer, err = command(c, ctx, node.ID); return err }); err != nil {
+				return err
+			}
+		}
+		return a.placed(ctx, node.Region, answer.GetPlacement().GetPlan())
 	})
 }
 

@@ -23,7 +23,8 @@ func TestAScheduleReadsBackAsItWasWritten(t *testing.T) {
 		t.Fatalf("%+v, %v", s, err)
 	}
 	again, err := Parse([]byte(s.String()))
-	if again.Servers = nil; err != nil || !reflect.DeepEqual(s, again) {
+	again.Servers = nil
+	if err != nil || !reflect.DeepEqual(s, again) {
 		t.Errorf("%+v, %v", again, err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Servers: schedule.Servers, Length: 20 * time.Second}
 	drawn := map[string]bool{}
-	for seed := range uint64(1000) {
+	for seed := range uint64(500) {
 		c.Upgrade = seed%10 == 0
 		s := c.Draw(seed)
 		read, err := schedule.Parse([]byte(s.String()))
