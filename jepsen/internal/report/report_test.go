@@ -101,7 +101,7 @@ func TestThePageBeginsWithAViolationAndHowToRepeatIt(t *testing.T) {
 	violated := played(3, verdict.Violated, second)
 	violated.Shrunk = &schedule.Schedule{Steps: []schedule.Step{{Fault: "freeze"}}}
 	wantInOrder(t, html(t, runOf(played(1, verdict.Held, second), played(2, verdict.Undecided, second), violated)),
-		"<h1>A promise was violated", "seed 3", "key k is gone", "write k=1 ok\nread k: none", "go run ./jepsen --seed 3", "fault: freeze",
+		"<h1>A promise was violated", "seed 3", "key k is gone", "write k=1 ok", "read k: none", "go run ./jepsen --seed 3", "fault: freeze",
 		"kept/folder", "<figure>", `class="fault"`, `class="fault unseen"`, `class="longest"`, "seed 2", "<h2>Promises", "proxies on loopback", "seed 1")
 }
 
@@ -197,6 +197,12 @@ func TestALaneShowsServiceWaitsFailuresAndIdleTime(t *testing.T) {
 		{"unknown", "M8 3v-3H9V3z"}}
 	if got := availability(axis{0, buckets * second}, ops, journal.Gaps(ops, leastGap)); !slices.Equal(got, want) {
 		t.Errorf("the lane is %v, want %v", got, want)
+	}
+}
+
+func TestTheAxisShowsTheJournalsClock(t *testing.T) {
+	if got, want := (axis{7 * second, 27 * second}).ticks(), []tick{{15, "10 s"}, {40, "15 s"}, {65, "20 s"}, {90, "25 s"}}; !slices.Equal(got, want) {
+		t.Errorf("the ticks are %v, want %v", got, want)
 	}
 }
 

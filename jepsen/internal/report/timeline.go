@@ -50,7 +50,7 @@ type tick struct {
 type faultLane struct {
 	journal.Fault
 	bar
-	At, For time.Duration // At counts from the start of the load
+	For time.Duration
 }
 
 type seriesLane struct {
@@ -92,14 +92,14 @@ func (a axis) bar(from, to time.Duration) bar {
 	return bar{x, max(round(a.percent(to)-x), least)}
 }
 
-// ticks returns at most eight round times.
+// ticks returns at most eight round times. They are on the journal's clock, like the times that findings name.
 func (a axis) ticks() (ticks []tick) {
 	step := time.Second
 	for i := 0; (a.to-a.from)/step >= 8; i++ {
 		step = step * []time.Duration{4, 5, 4}[i%3] / 2 // 1, 2, 5, 10, ...
 	}
-	for at := time.Duration(0); at <= a.to-a.from; at += step {
-		ticks = append(ticks, tick{a.percent(a.from + at), span(at)})
+	for at := (a.from + step - 1).Truncate(step); at <= a.to; at += step {
+		ticks = append(ticks, tick{a.percent(at), span(at)})
 	}
 	return ticks
 }
@@ -110,7 +110,7 @@ func draw(p *Play, gaps []journal.Gap) timeline {
 	t := timeline{Ticks: a.ticks(), Healed: a.percent(p.Healed), Latency: latencies(a, p.Ops), MoreFaults: max(len(p.Faults)-maxLanes, 0)}
 	for _, f := range p.Faults[:len(p.Faults)-t.MoreFaults] {
 		end := cmp.Or(f.End, a.to)
-		t.Faults = append(t.Faults, faultLane{f, a.bar(f.Begin, end), f.Begin - a.from, end - f.Begin})
+		t.Faults = append(t.Faults, faultLane{f, a.bar(f.Begin, end), end - f.Begin})
 	}
 	series := map[string][]journal.Op{}
 	for _, o := range p.Ops {
