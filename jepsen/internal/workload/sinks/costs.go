@@ -3,6 +3,7 @@ package sinks
 import (
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
@@ -19,20 +20,23 @@ type costs struct {
 
 // costsOf reads the journal, and the nodes' logs for what only they know.
 func costsOf(s *stage.Stage) costs {
-	c := costs{copied: s.Logged("took an origin's state")}
-	for _, f := range s.Journal.Faults() {
-		c.add(f)
-	}
+	c := costsOfFaults(s.Journal.Faults())
+	c.copied = s.Logged("took an origin's state")
 	failedFlip := []string{"its sinks did not confirm", "nobody can tell what was sent before"}
-	// Where regions take over by themselves, a slow machine is enough.
+	// Where regions take over by themselves, a slow machine is enough. Elsewhere no crash or cut moves a shard.
 	c.takeover = c.takeover || s.Schedule.Topology.TakesOver() || slices.ContainsFunc(failedFlip, s.Logged)
 	return c
 }
 
-func (c *costs) add(f journal.Fault) {
-	c.takeover = c.takeover || !f.Planned || f.Forced || f.Forgot != nil
-	c.forced = c.forced || f.Forced
-	if f.Forgot != nil {
-		c.restored, c.oldDisks = c.restored || f.Forgot.Restored, c.oldDisks || !f.Forgot.Restored
+func costsOfFaults(faults []journal.Fault) (c costs) {
+	for _, f := range faults {
+		c.forced = c.forced || f.Forced
+		if f.Forgot != nil {
+			c.restored, c.oldDisks = c.restored || f.Forgot.Restored, c.oldDisks || !f.Forgot.Restored
+		}
 	}
+	planned := lists.Count(faults, func(f journal.Fault) bool { return f.Planned })
+	disturbedFlip := planned > 0 && planned < len(faults)
+	c.takeover = c.forced || c.restored || c.oldDisks || disturbedFlip
+	return c
 }

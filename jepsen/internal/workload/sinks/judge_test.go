@@ -134,17 +134,21 @@ func TestASinkMustEndWithTheOraclesRows(t *testing.T) {
 	}
 }
 
-func TestOnlyPlannedFaultsCostNothing(t *testing.T) {
-	for want, fault := range map[costs]journal.Fault{
-		{}:                               {Planned: true},
-		{takeover: true}:                 {},
-		{takeover: true, forced: true}:   {Forced: true},
-		{takeover: true, oldDisks: true}: {Planned: true, Forgot: &journal.Amnesia{}},
-		{takeover: true, restored: true}: {Forgot: &journal.Amnesia{Restored: true}},
+func TestNeitherFlipsNorCrashesAloneCostAnything(t *testing.T) {
+	flip, crash := journal.Fault{Planned: true}, journal.Fault{}
+	for _, c := range []struct {
+		faults []journal.Fault
+		want   costs
+	}{
+		{[]journal.Fault{flip, flip}, costs{}},
+		{[]journal.Fault{crash, crash}, costs{}},
+		{[]journal.Fault{flip, crash}, costs{takeover: true}},
+		{[]journal.Fault{{Forced: true}}, costs{takeover: true, forced: true}},
+		{[]journal.Fault{{Forgot: &journal.Amnesia{}}}, costs{takeover: true, oldDisks: true}},
+		{[]journal.Fault{{Forgot: &journal.Amnesia{Restored: true}}}, costs{takeover: true, restored: true}},
 	} {
-		var got costs
-		if got.add(fault); got != want {
-			t.Errorf("%+v costs %+v, want %+v", fault, got, want)
+		if got := costsOfFaults(c.faults); got != c.want {
+			t.Errorf("%+v cost %+v, want %+v", c.faults, got, c.want)
 		}
 	}
 }
