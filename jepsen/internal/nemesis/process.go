@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 )
 
@@ -94,9 +95,6 @@ func awaitStill(ctx context.Context, nodes cluster.Nodes) {
 	}
 }
 
-// LakeFolder is where workloads have nodes write files, below the stage's folder.
-const LakeFolder = "lake"
-
 // lookForWriter is how long freezeWriter looks for a node that writes.
 const lookForWriter = 15 * time.Second
 
@@ -108,7 +106,7 @@ func planFreezeWriter(p *planner, s *schedule.Step) bool {
 
 func freezeWriter(a *act) error {
 	a.tolerated(true)
-	lake := filepath.Join(a.stage.Dir, LakeFolder)
+	lake := filepath.Join(a.stage.Dir, stage.LakeFolder)
 	for end := time.Now().Add(lookForWriter); time.Now().Before(end) && clock.Sleep(a.ctx, 2*time.Millisecond); {
 		for _, node := range a.hit() {
 			if openFile(node, lake) == "" {

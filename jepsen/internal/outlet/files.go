@@ -25,12 +25,9 @@ const (
 	Parquet   Format = "parquet"
 )
 
-// Lake is the folder of all files, below the stage's Dir.
-const Lake = "lake"
-
-// Folder returns a files sink in the folder Lake.
+// Folder returns a files sink in the stage's LakeFolder.
 func Folder(s *stage.Stage, job Job, format Format) (Outlet, error) {
-	dir := filepath.Join(s.Dir, Lake)
+	dir := filepath.Join(s.Dir, stage.LakeFolder)
 	addTarget(s, "files", "lake", dir)
 	return filesOutlet("a folder", "lake", folder(dir), job, format), os.MkdirAll(dir, 0o755)
 }

@@ -109,6 +109,9 @@ func (s *Stage) Keep(name string, content []byte) error {
 	return os.WriteFile(filepath.Join(dir, name), content, 0o644)
 }
 
+// LakeFolder is where workloads have nodes write files, below Stage.Dir.
+const LakeFolder = "lake"
+
 // KeptFolder is where Keep saves files, below Stage.Dir.
 const KeptFolder = "kept"
 

@@ -109,7 +109,7 @@ func CheckCopies(got []Record, want map[string][]byte) (int, error) {
 		value, wanted := want[r.Origin()]
 		switch first, twice := seen[r.Origin()]; {
 		case !wanted:
-			return 0, Violates(verdict.Functions, "it has a record that does not belong there", r.String())
+			return 0, Violates(verdict.Output, "it has a record that does not belong there", r.String())
 		case twice:
 			return 0, Violates(verdict.Output, "it has a record twice", first.String(), r.String())
 		case !bytes.Equal(r.Value, value) || r.Headers["reason"] == "":

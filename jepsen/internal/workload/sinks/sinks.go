@@ -36,11 +36,13 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	s, size := w.stage, w.stage.Schedule.Size
 	// A few events a second for each key make sessions that end, and that a late event can bridge. Every shard needs a key.
 	keys := max(size.Rate*len(s.Cluster.DataRegions())/4, 5*size.Shards)
-	if w.events, err = stream.New(ctx, s, "sinks-events", stream.Options{Users: keys}); err != nil {
+	w.events, err = stream.New(ctx, s, "sinks-events", stream.Options{Users: keys})
+	if err != nil {
 		return err
 	}
 	for _, reason := range []string{"late", "invalid"} {
-		if w.aside[reason], err = stream.NewTopic(ctx, s, "sinks-"+reason, 1); err != nil {
+		w.aside[reason], err = stream.NewTopic(ctx, s, "sinks-"+reason, 1)
+		if err != nil {
 			return err
 		}
 	}
