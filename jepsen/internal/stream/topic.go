@@ -120,7 +120,8 @@ func (t *Topic) takeLocked(region string, r *kgo.Record) {
 	if r.Offset < t.read[source] { // the client has gone back. CatchUp tells whether the log has, too
 		return
 	}
-	if t.read[source] = r.Offset + 1; r.Attrs.IsControl() {
+	t.read[source] = r.Offset + 1
+	if r.Attrs.IsControl() {
 		return
 	}
 	record := Record{region, source.Partition, r.Offset, r.Key, r.Value, nil, r.Timestamp, t.stage.Journal.Now()}

@@ -49,7 +49,8 @@ func newWorld(t *testing.T) *world {
 	}
 	w.digest()
 	var err error
-	if j.oracle, err = oracle.New([]byte(j.file), stream.Exprs()); err != nil {
+	j.oracle, err = oracle.New([]byte(j.file), stream.Exprs())
+	if err != nil {
 		t.Fatal(err)
 	}
 	all, err := newTruth(j, w.whole)

@@ -81,7 +81,8 @@ func newJobs(r *rand.Rand, s *stream.Stream, n, format int) (jobs []*job, err er
 			left = shapes(r, format)
 		}
 		j := newJob(r, s, i+1, left[0])
-		if j.oracle, err = oracle.New([]byte(j.file), exprs); err != nil {
+		j.oracle, err = oracle.New([]byte(j.file), exprs)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", j.name, err)
 		}
 		jobs, left = append(jobs, j), left[1:]

@@ -54,7 +54,8 @@ func (w *workload) ask(ctx context.Context, c *client.Client, by string, q query
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	a = &answer{query: q, by: by, begin: w.stage.Journal.Now()}
-	if a.Answer, err = stream.Scan(ctx, c, selection); err != nil {
+	a.Answer, err = stream.Scan(ctx, c, selection)
+	if err != nil {
 		return nil, err
 	}
 	a.end = w.stage.Journal.Now()

@@ -50,10 +50,12 @@ type reader struct {
 // Setup implements stage.Workload.
 func (w *workload) Setup(ctx context.Context) (err error) {
 	s := w.stage
-	if w.events, err = stream.New(ctx, s, "windows-events", stream.Options{Stalls: true}); err != nil {
+	w.events, err = stream.New(ctx, s, "windows-events", stream.Options{Stalls: true})
+	if err != nil {
 		return err
 	}
-	if w.jobs, err = newJobs(s.Random("jobs of windows"), w.events, max(s.Schedule.Size.Jobs, 1), s.Formats[0]); err != nil {
+	w.jobs, err = newJobs(s.Random("jobs of windows"), w.events, max(s.Schedule.Size.Jobs, 1), s.Formats[0])
+	if err != nil {
 		return err
 	}
 	session := client.WithSession(client.NewSession())
@@ -92,7 +94,8 @@ func (w *workload) Check(ctx context.Context) {
 	logs = withoutPads(logs)
 	for _, j := range w.jobs {
 		var err error
-		if c.truths[j], err = newTruth(j, logs); err != nil {
+		c.truths[j], err = newTruth(j, logs)
+		if err != nil {
 			c.book.Undecided(verdict.Answers, fmt.Sprintf("the oracle fails on %s: %v", j.name, err))
 			return
 		}
