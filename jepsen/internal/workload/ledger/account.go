@@ -33,6 +33,7 @@ type account struct {
 	writes   []write
 	values   map[string]*watershedv1.TableValue
 	ledger   []*watershedv1.Conflict // of all tables
+	whole    bool                    // all regions had caught up, so the ledger gets no more
 }
 
 // judge returns what is wrong for certain, and what is open: wrong unless the ledger still changes.
@@ -65,8 +66,10 @@ func (a account) judge() (certain, open tables.Flaws) {
 		case stands != nil, !w.acknowledged(), a.mayVanish(w):
 		case a.quorum && !a.mayBeListed(w):
 			flaw(&certain, verdict.Durable, "an acknowledged quorum write is gone")
+		case c.Lost > 0 && a.whole:
+			flaw(&certain, verdict.Ledger, "an acknowledged write is neither in the table nor in the ledger")
 		case c.Lost > 0:
-			flaw(&open, verdict.Ledger, "an acknowledged write is neither in the table nor in the ledger")
+			flaw(&open, verdict.Ledger, "an acknowledged write is not in the table, and some region has not caught up")
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(strangers)) {

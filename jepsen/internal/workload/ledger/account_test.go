@@ -29,6 +29,7 @@ func TestEachWriteIsInExactlyOnePlace(t *testing.T) {
 		"it stands":              {account: account{values: stands}},
 		"it is listed":           {account: account{ledger: listed}},
 		"it is nowhere":          {open: "ledger"},
+		"it is nowhere for good": {account: account{whole: true}, certain: "ledger"},
 		"unknown, and nowhere":   {ack: drill.Unknown},
 		"it is in both":          {account: account{values: stands, ledger: listed}, open: "ledger"},
 		"it may stand":           {account: account{values: stands, ledger: []*watershedv1.Conflict{{Table: "t", Key: key, Doubt: true}}}},

@@ -101,22 +101,20 @@ func (w *workload) check(ctx context.Context, b *book) {
 	if !s.Eventually(ctx, verdict.Drain, "read "+b.Name+" and the ledger", func(ctx context.Context) error { return w.read(ctx, &a) }) {
 		return
 	}
-	if certain, _ := a.judge(); len(certain) > 0 {
-		certain.Report(s.Verdicts)
-		return
-	}
+	certain, open := a.judge()
 	// A region fills its ledger when it has caught up, and drops a write from it when it learns that a retry has survived.
-	if !s.Eventually(ctx, verdict.Ledger, "account for "+b.Name, func(ctx context.Context) error {
-		certain, open := a.judge()
-		if len(certain) > 0 || len(open) == 0 {
-			certain.Report(s.Verdicts)
-			return nil
-		}
-		if err := w.read(ctx, &a); err != nil {
-			return err
-		}
-		return &stage.Mismatch{Summary: open[0].Summary(), Records: open[0].Records}
-	}) {
+	if len(certain) == 0 && len(open) > 0 {
+		s.Eventually(ctx, verdict.Ledger, "account for "+b.Name, func(ctx context.Context) error {
+			if err := w.read(ctx, &a); err != nil {
+				return err
+			}
+			if certain, open = a.judge(); len(certain) > 0 || len(open) == 0 {
+				return nil
+			}
+			return &stage.Mismatch{Summary: open[0].Summary(), Records: open[0].Records}
+		})
+	}
+	if certain.Report(s.Verdicts); len(certain)+len(open) > 0 {
 		return
 	}
 	acknowledged := lists.Filter(b.writes, write.acknowledged)
@@ -128,10 +126,7 @@ func (w *workload) check(ctx context.Context, b *book) {
 // read reads the table and the ledgers of all regions into an account, or leaves it as it is.
 func (w *workload) read(ctx context.Context, a *account) error {
 	c := w.callers[0]
-	values, err := tables.Scan(ctx, c.Table(a.table))
-	if err != nil {
-		return err
-	}
+	before := w.epochs(ctx)
 	var ledger []*watershedv1.Conflict
 	for shard := range uint32(w.stage.Cluster.Shards) {
 		out, err := c.Conflicts(ctx, &watershedv1.ConflictsRequest{Shard: &shard})
@@ -146,6 +141,28 @@ func (w *workload) read(ctx context.Context, a *account) error {
 		}
 		ledger = append(ledger, out.GetConflicts()...)
 	}
-	a.values, a.ledger = values, ledger
+	values, err := tables.Scan(ctx, c.Table(a.table)) // last, since a write may move from the ledger to the table
+	if err != nil {
+		return err
+	}
+	a.values, a.ledger, a.whole = values, ledger, before != nil && slices.Equal(before, w.epochs(ctx))
 	return nil
+}
+
+// epochs returns the epoch of each shard, or nil unless every region holds an entry of it. A region that does has put all that the
+// owner lacks into its ledger.
+func (w *workload) epochs(ctx context.Context) (epochs []uint64) {
+	regions := w.stage.Schedule.Topology.Regions()
+	for shard := range uint32(w.stage.Cluster.Shards) {
+		out, _ := w.callers[0].Ownership(ctx, shard) // without an answer nobody serves
+		owner, serves := lists.Find(out.GetRegions(), (*watershedv1.ShardOwnership).GetServes)
+		level := func(v *watershedv1.ShardOwnership) bool {
+			return slices.Contains(regions, v.GetRegion()) && v.GetLastEpoch() == owner.GetEpoch()
+		}
+		if !serves || lists.Count(out.GetRegions(), level) < len(regions) {
+			return nil
+		}
+		epochs = append(epochs, owner.GetEpoch())
+	}
+	return epochs
 }
