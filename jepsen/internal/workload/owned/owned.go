@@ -55,7 +55,8 @@ type workload struct {
 func (w *workload) Setup(ctx context.Context) (err error) {
 	w.tables, w.recorder = map[string]tables.Table{}, history.NewRecorder(w.stage.Journal.Start())
 	for _, d := range durabilities {
-		if w.tables[d], err = tables.Create(ctx, w.stage, "owned-"+d, "type: owned\ndurability: "+d+"\n"); err != nil {
+		w.tables[d], err = tables.Create(ctx, w.stage, "owned-"+d, "type: owned\ndurability: "+d+"\n")
+		if err != nil {
 			return err
 		}
 	}
