@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
@@ -91,6 +93,14 @@ func (ns Nodes) Endpoints() []string { return lists.Map(ns, func(n *Node) string
 
 // IDs returns their ids.
 func (ns Nodes) IDs() []string { return lists.Map(ns, func(n *Node) string { return n.ID }) }
+
+// Logged reports whether any has logged a text so far.
+func (ns Nodes) Logged(text string) bool {
+	return slices.ContainsFunc(ns, func(n *Node) bool {
+		log, _ := os.ReadFile(n.LogFile()) // a node that never ran has none
+		return strings.Contains(string(log), text)
+	})
+}
 
 // Start starts all that don't run. It does not wait, since none can be ready without a majority.
 func (ns Nodes) Start() error { return errors.Join(lists.Map(ns, (*Node).Start)...) }

@@ -138,7 +138,10 @@ func (f *files) readManifest(ctx context.Context, name string) error {
 		return err
 	}
 	f.manifests[name] = true
-	var manifest struct{ Files []file }
+	var manifest struct {
+		Region string
+		Files  []file
+	}
 	if err := json.Unmarshal(body, &manifest); err != nil {
 		f.contents.flaw("manifest %s: %v", name, err)
 	}
@@ -152,6 +155,11 @@ func (f *files) readManifest(ctx context.Context, name string) error {
 			f.contents.flaw("manifests %s and %s both list %s", f.listedIn[listed.Path], name, listed.Path)
 		}
 		f.listedIn[listed.Path] = name
+		for i := range f.contents.Versions {
+			if v := &f.contents.Versions[i]; v.Place == listed.Path {
+				v.Region = manifest.Region
+			}
+		}
 	}
 	return nil
 }

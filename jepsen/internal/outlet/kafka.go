@@ -54,6 +54,6 @@ func (t *topic) take(r stream.Record) {
 	case v.ID.Key != string(r.Key):
 		t.contents.flaw("%s has the key %s, and the row %s", place, r.Key, r.Value)
 	default:
-		t.contents.Versions = append(t.contents.Versions, Version{Version: v, Place: place, Region: r.Region})
+		t.contents.Versions = append(t.contents.Versions, Version{Version: v, Place: place, Region: r.Region, Ordered: true})
 	}
 }

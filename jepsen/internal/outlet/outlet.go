@@ -47,9 +47,10 @@ type Contents struct {
 // Version is a version of a row, and its place in a sink.
 type Version struct {
 	versions.Version
-	Place string // for people
-	// Region is set where each region has its own log, in which a row's versions rise. It is "" in a sink without order.
-	Region string
+	Place  string // for people
+	Region string // that has sent it, or "" if the sink does not say
+	// Ordered says that a region's versions of a key are read in the order in which they were sent.
+	Ordered bool
 }
 
 func (v Version) String() string {

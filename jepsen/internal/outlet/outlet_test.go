@@ -30,7 +30,7 @@ func wantFlaw(t *testing.T, name string, c Contents, text string) {
 func TestFilesMustBeAsTheirManifestsSayAndNeverChange(t *testing.T) {
 	type tree = map[string]string
 	manifest := func(path string, rows int) string {
-		return fmt.Sprintf(`{"files":[{"path":%q,"rows":%d,"bytes":%d}]}`, path, rows, len(line))
+		return fmt.Sprintf(`{"region":"east","files":[{"path":%q,"rows":%d,"bytes":%d}]}`, path, rows, len(line))
 	}
 	for name, c := range map[string]struct {
 		later      tree
@@ -60,7 +60,7 @@ func TestFilesMustBeAsTheirManifestsSayAndNeverChange(t *testing.T) {
 			got, err = o.Read(t.Context())
 			must(t, err)
 		}
-		if wantFlaw(t, name, got, c.flaw); len(got.Unfinished) != c.unfinished || len(got.Versions) == 0 {
+		if wantFlaw(t, name, got, c.flaw); len(got.Unfinished) != c.unfinished || got.Versions[0].Region != "east" {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}

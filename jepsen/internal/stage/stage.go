@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
@@ -93,12 +92,7 @@ func (s *Stage) Client(of cluster.Nodes, options ...client.Option) (*client.Clie
 }
 
 // Logged reports whether any node has logged a text so far.
-func (s *Stage) Logged(text string) bool {
-	return slices.ContainsFunc(s.Cluster.Nodes(), func(n *cluster.Node) bool {
-		log, _ := os.ReadFile(n.LogFile()) // a node that never ran has none
-		return strings.Contains(string(log), text)
-	})
-}
+func (s *Stage) Logged(text string) bool { return s.Cluster.Nodes().Logged(text) }
 
 // Keep saves a file that helps to understand a violation. It stays beside the report if the schedule fails.
 func (s *Stage) Keep(name string, content []byte) error {

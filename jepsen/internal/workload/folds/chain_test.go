@@ -60,7 +60,7 @@ func TestTheModelFoldsAsTheManualSays(t *testing.T) {
 // sent returns a row of anna in a topic.
 func sent(epoch uint64, id versions.ID, text string) outlet.Version {
 	id.Generation, id.Key = "1", key
-	return outlet.Version{Version: versions.Version{ID: id, Rank: versions.Rank{Epoch: epoch}, Text: text}, Region: "east"}
+	return outlet.Version{Version: versions.Version{ID: id, Rank: versions.Rank{Epoch: epoch}, Text: text}, Region: "east", Ordered: true}
 }
 
 // outcome names what stream.Settle makes of a checker's error.

@@ -37,7 +37,7 @@ func checkEpochs(sink outlet.Contents) error {
 		if first, twice := seen[n]; twice {
 			return stream.Violates(verdict.Output, "a row is there twice in one epoch", first.String(), v.String())
 		}
-		if before, ok := last[s]; ok && v.Region != "" && v.ID.Compare(before.ID) < 0 {
+		if before, ok := last[s]; ok && v.Ordered && v.ID.Compare(before.ID) < 0 {
 			return stream.Violates(verdict.Output, "a key's rows are out of order", before.String(), v.String())
 		}
 		seen[n], last[s] = v, v

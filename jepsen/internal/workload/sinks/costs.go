@@ -12,8 +12,8 @@ import (
 type costs struct {
 	// takeover: a shard may have changed hands other than by a flip that went well. All its rows come again under a higher epoch.
 	takeover bool
-	// copied: a region has taken a whole copy of a state. Versions come again in the same epoch.
-	copied bool
+	// copied are the regions that have taken a whole copy of a state. They send versions again in the same epoch.
+	copied []string
 	// oldDisks and restored: a region has gone back to an earlier state. forced: a force has left a region alone.
 	oldDisks, restored, forced bool
 }
@@ -21,7 +21,11 @@ type costs struct {
 // costsOf reads the journal, and the nodes' logs for what only they know.
 func costsOf(s *stage.Stage) costs {
 	c := costsOfFaults(s.Journal.Faults())
-	c.copied = s.Logged("took an origin's state")
+	for _, r := range s.Cluster.DataRegions() {
+		if r.Nodes.Logged("took an origin's state") {
+			c.copied = append(c.copied, r.Name)
+		}
+	}
 	failedFlip := []string{"its sinks did not confirm", "nobody can tell what was sent before"}
 	// Where regions take over by themselves, a slow machine is enough. Elsewhere no crash or cut moves a shard.
 	c.takeover = c.takeover || s.Schedule.Topology.TakesOver() || slices.ContainsFunc(failedFlip, s.Logged)

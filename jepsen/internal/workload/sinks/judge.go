@@ -68,12 +68,12 @@ func (j judge) breaches(view []outlet.Version) map[breach][]string {
 		}
 		same := sent{v.ID, v.Rank, v.Retracted}
 		alike := sent{v.ID, versions.Rank{Revision: v.Rank.Revision, Complete: v.Rank.Complete}, v.Retracted}
-		if before, ok := inEpoch[same]; ok && !j.mayRepeatInEpoch() {
+		if before, ok := inEpoch[same]; ok && !j.mayRepeat(v.Region) {
 			found[twice] = append(found[twice], fmt.Sprintf("%s AND %s", before, v))
-		} else if before, ok := ever[alike]; ok && !j.mayRepeatInEpoch() && !j.costs.takeover {
+		} else if before, ok := ever[alike]; ok && !j.mayRepeat("") && !j.costs.takeover {
 			found[sentAgain] = append(found[sentAgain], fmt.Sprintf("%s AND %s", before, v))
 		}
-		if before, ok := last[logged{v.Region, v.ID}]; ok && v.Region != "" && v.Rank.Compare(before.Rank) < 0 && !j.startsOver() {
+		if before, ok := last[logged{v.Region, v.ID}]; ok && v.Ordered && v.Rank.Compare(before.Rank) < 0 && !j.startsOver() {
 			found[goesBack] = append(found[goesBack], fmt.Sprintf("%s THEN %s", before, v))
 		}
 		inEpoch[same], ever[alike], last[logged{v.Region, v.ID}] = v, v, v
@@ -81,7 +81,11 @@ func (j judge) breaches(view []outlet.Version) map[breach][]string {
 	return found
 }
 
-func (j judge) mayRepeatInEpoch() bool { return j.sink.AtLeastOnce || j.costs.copied || j.startsOver() }
+// mayRepeat reports whether a region may send a version twice in one epoch. "" stands for any region.
+func (j judge) mayRepeat(region string) bool {
+	copied := slices.ContainsFunc(j.costs.copied, func(r string) bool { return region == "" || region == r })
+	return j.sink.AtLeastOnce || copied || j.startsOver()
+}
 
 // startsOver reports whether a region may send again in an epoch what it has forgotten: one with every-region that is restored
 // (docs/guides/sinks.md, "Rarer cases"), or one from old disks that a force had left alone (docs/operations/restore.md).
@@ -113,7 +117,7 @@ func (j judge) ending(view []outlet.Version) error {
 		return fmt.Sprintf("%s from %d to %d: n %d, s %d, complete %t", r.id.Key, r.id.Start, r.id.End, r.count, r.sum, complete)
 	}
 	// Retractions are exact until versions repeat. Only then a consumer needs the two rules for sessions, which upsert follows itself.
-	twoRules := j.window == session && !j.sink.InPlace && (j.costs.takeover || j.mayRepeatInEpoch())
+	twoRules := j.window == session && !j.sink.InPlace && (j.costs.takeover || j.mayRepeat(""))
 	var got []string
 	for _, v := range versions.Current(lists.Map(view, func(v outlet.Version) versions.Version { return v.Version }), twoRules) {
 		if r, _ := rowOf(v); !j.mayStay(r) { // values that can't be read match no row

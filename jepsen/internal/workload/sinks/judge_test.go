@@ -3,6 +3,7 @@ package sinks
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -40,7 +41,7 @@ func modelOf(t *testing.T, j job, logs []oracle.Partition) *model {
 
 // sent returns a complete row of the window from 0 to 2 s in east's topic, as changes make it.
 func sent(n, sum int, changes ...func(*outlet.Version)) outlet.Version {
-	v := outlet.Version{Region: "east", Version: versions.Version{ID: versions.ID{Generation: "g", Key: keyOf("u"), End: 2000},
+	v := outlet.Version{Region: "east", Ordered: true, Version: versions.Version{ID: versions.ID{Generation: "g", Key: keyOf("u"), End: 2000},
 		Rank: versions.Rank{Epoch: 1, Revision: uint64(n), Complete: true}, Text: fmt.Sprintf(`{"n":%d,"s":%d}`, n, sum)}}
 	for _, change := range changes {
 		change(&v)
@@ -51,8 +52,8 @@ func sent(n, sum int, changes ...func(*outlet.Version)) outlet.Version {
 func incomplete(v *outlet.Version) { v.Rank.Complete = false }
 func retracted(v *outlet.Version)  { v.Retracted, v.Rank.Complete = true, false }
 func nextEpoch(v *outlet.Version)  { v.Rank.Epoch++ }
+func unordered(v *outlet.Version)  { v.Ordered = false }
 func inWest(v *outlet.Version)     { v.Region = "west" }
-func unordered(v *outlet.Version)  { v.Region = "" }
 
 func bounds(start, end int64) func(*outlet.Version) {
 	return func(v *outlet.Version) { v.ID.Start, v.ID.End = start, end }
@@ -69,29 +70,30 @@ func TestEachWrongVersionBreaksItsRuleUnlessTheManualAllowsIt(t *testing.T) {
 		got   history
 		want  []breach
 	}{
-		"partial, complete, corrected":    {job: partial, got: history{sent(2, 5, incomplete), sent(3, 7, incomplete), sent(3, 7), sent(4, 15)}},
-		"retracted, and shown again":      {job: hiding, got: history{sent(2, 0, retracted), sent(3, 7)}},
-		"twice":                           {got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
-		"twice after a takeover":          {costs: costs{takeover: true}, got: history{sent(3, 7), sent(3, 7, inWest)}, want: []breach{twice}},
-		"retracted twice":                 {job: hiding, got: history{sent(4, 0, retracted), sent(4, 0, retracted)}, want: []breach{twice}},
-		"twice from old disks":            {costs: costs{oldDisks: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
-		"twice from old disks, alone":     {costs: costs{oldDisks: true, forced: true}, got: history{sent(3, 7), sent(3, 7)}},
-		"twice after a copy":              {costs: costs{copied: true}, got: history{sent(3, 7), sent(3, 7)}},
-		"twice at a webhook":              {sink: outlet.Outlet{AtLeastOnce: true}, got: history{sent(3, 7), sent(3, 7)}},
-		"twice after a restore":           {costs: costs{restored: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
-		"every region, after a restore":   {job: everywhere, costs: costs{restored: true}, got: history{sent(3, 7), sent(4, 15), sent(3, 7)}},
-		"again after a flip":              {got: history{sent(3, 7), sent(3, 7, nextEpoch, inWest)}, want: []breach{sentAgain}},
-		"again after a takeover":          {costs: costs{takeover: true}, got: history{sent(4, 15), sent(3, 7, nextEpoch), sent(4, 15, nextEpoch)}},
-		"back":                            {got: history{sent(4, 15), sent(3, 7)}, want: []breach{goesBack}},
-		"back after a copy":               {costs: costs{copied: true}, got: history{sent(4, 15), sent(3, 7)}, want: []breach{goesBack}},
-		"back in a sink without order":    {got: history{sent(4, 15, unordered), sent(3, 7, unordered)}},
-		"a record counted twice":          {got: history{sent(5, 16)}, want: []breach{impossible}},
-		"a record skipped":                {job: partial, got: history{sent(2, 9, incomplete)}, want: []breach{impossible}},
-		"a revision that is not the size": {got: history{sent(3, 7, func(v *outlet.Version) { v.Rank.Revision-- })}, want: []breach{impossible}},
-		"complete without a region":       {got: history{sent(3, 11)}, want: []breach{lacking}},
-		"partial though the job waits":    {got: history{sent(2, 3, incomplete)}, want: []breach{early}},
-		"a hidden row":                    {job: hiding, got: history{sent(4, 15)}, want: []breach{hidden}},
-		"a shown row retracted":           {job: hiding, got: history{sent(3, 0, retracted)}, want: []breach{unfounded}},
+		"partial, complete, corrected":      {job: partial, got: history{sent(2, 5, incomplete), sent(3, 7, incomplete), sent(3, 7), sent(4, 15)}},
+		"retracted, and shown again":        {job: hiding, got: history{sent(2, 0, retracted), sent(3, 7)}},
+		"twice":                             {got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
+		"twice after a takeover":            {costs: costs{takeover: true}, got: history{sent(3, 7), sent(3, 7, inWest)}, want: []breach{twice}},
+		"retracted twice":                   {job: hiding, got: history{sent(4, 0, retracted), sent(4, 0, retracted)}, want: []breach{twice}},
+		"twice from old disks":              {costs: costs{oldDisks: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
+		"twice from old disks, alone":       {costs: costs{oldDisks: true, forced: true}, got: history{sent(3, 7), sent(3, 7)}},
+		"twice after a copy":                {costs: costs{copied: []string{"east"}}, got: history{sent(3, 7), sent(3, 7)}},
+		"twice after another region's copy": {costs: costs{copied: []string{"west"}}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
+		"twice at a webhook":                {sink: outlet.Outlet{AtLeastOnce: true}, got: history{sent(3, 7), sent(3, 7)}},
+		"twice after a restore":             {costs: costs{restored: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
+		"every region, after a restore":     {job: everywhere, costs: costs{restored: true}, got: history{sent(3, 7), sent(4, 15), sent(3, 7)}},
+		"again after a flip":                {got: history{sent(3, 7), sent(3, 7, nextEpoch, inWest)}, want: []breach{sentAgain}},
+		"again after a takeover":            {costs: costs{takeover: true}, got: history{sent(4, 15), sent(3, 7, nextEpoch), sent(4, 15, nextEpoch)}},
+		"back":                              {got: history{sent(4, 15), sent(3, 7)}, want: []breach{goesBack}},
+		"back after a copy":                 {costs: costs{copied: []string{"east"}}, got: history{sent(4, 15), sent(3, 7)}, want: []breach{goesBack}},
+		"back in a sink without order":      {got: history{sent(4, 15, unordered), sent(3, 7, unordered)}},
+		"a record counted twice":            {got: history{sent(5, 16)}, want: []breach{impossible}},
+		"a record skipped":                  {job: partial, got: history{sent(2, 9, incomplete)}, want: []breach{impossible}},
+		"a revision that is not the size":   {got: history{sent(3, 7, func(v *outlet.Version) { v.Rank.Revision-- })}, want: []breach{impossible}},
+		"complete without a region":         {got: history{sent(3, 11)}, want: []breach{lacking}},
+		"partial though the job waits":      {got: history{sent(2, 3, incomplete)}, want: []breach{early}},
+		"a hidden row":                      {job: hiding, got: history{sent(4, 15)}, want: []breach{hidden}},
+		"a shown row retracted":             {job: hiding, got: history{sent(3, 0, retracted)}, want: []breach{unfounded}},
 	} {
 		found := judge{modelOf(t, c.job, windowLogs), c.sink, c.costs}.breaches(c.got)
 		if got := slices.Collect(maps.Keys(found)); !slices.Equal(got, c.want) {
@@ -147,7 +149,7 @@ func TestNeitherFlipsNorCrashesAloneCostAnything(t *testing.T) {
 		{[]journal.Fault{{Forgot: &journal.Amnesia{}}}, costs{takeover: true, oldDisks: true}},
 		{[]journal.Fault{{Forgot: &journal.Amnesia{Restored: true}}}, costs{takeover: true, restored: true}},
 	} {
-		if got := costsOfFaults(c.faults); got != c.want {
+		if got := costsOfFaults(c.faults); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%+v cost %+v, want %+v", c.faults, got, c.want)
 		}
 	}
