@@ -65,17 +65,18 @@ side_outputs: {invalid: {topic: %s}}
 `, source, stage.Processor, w.in.Span(chainMemory), outlet.OfTopic(w.chainRows).Entry, w.chainFiles.Entry, w.invalid.Name)
 }
 
+// diceFile has short steps, so that a fault nearly always meets rows that are sent and not yet recorded as sent.
 func (w *workload) diceFile() string {
 	return fmt.Sprintf(`name: dice
-%sfold: {call: %s.dice, version: 1, gives: {cause: text, token: text, previous: text}, forget_after: %s}
+%sfold: {call: %s.dice, version: 1, gives: {cause: text, token: text, previous: text}, forget_after: %s, every: 200ms}
 emit: {unreachable: {partial: 3s}, sinks: [%s]}
 `, w.source(), stage.Processor, w.in.Span(stream.Forever), outlet.OfTopic(w.diceRows).Entry)
 }
 
 func (w *workload) Setup(ctx context.Context) (err error) {
 	s := w.stage
-	// A stall gives dice events from before its watermark, and chain a backlog.
-	options := stream.Options{Users: users, Stalls: s.Random("folds stall").IntN(2) == 0}
+	// A stall gives dice events from before its watermark, and chain a backlog. Few seeds have one, since faults then meet fewer rows.
+	options := stream.Options{Users: users, Stalls: s.Random("folds stall").IntN(4) == 0}
 	if w.in, err = stream.New(ctx, s, "folds-in", options); err != nil {
 		return err
 	}
