@@ -42,6 +42,7 @@ func newFlags() *flags {
 	f.StringSliceVar(&f.faults, "nemesis", nil, "a `list` of faults to choose from, or none (default all that this machine allows)")
 	f.StringSliceVar(&f.servers, "servers", nil, "a `list` of real servers for all schedules: kafka, postgres, s3, or none (default those installed, by the seed)")
 	f.DurationVar(&o.Choices.Length, "length", 20*time.Second, "how long the faults of each schedule go on")
+	f.IntVar(&o.Choices.Rate, "rate", schedule.Usual.Rate, "the `number` of records or calls a second, in each workload")
 	f.StringVar(&f.file, "schedule", "", "play this `file`, once unless --for or --schedules is given")
 	f.BoolVar(&f.print, "print", false, "print the first schedule as a file, and play nothing")
 	f.StringVar(&o.Binary, "watershed", "", "the `binary` to test (default a build of this checkout)")
@@ -101,8 +102,8 @@ func (f *flags) parse(args []string) (series.Options, error) {
 		return *o, fmt.Errorf("%.64q is no flag; see --help", f.Arg(0))
 	case o.For <= 0, f.Changed("schedules") && o.Count < 1, o.Parallel < 1, o.Shrink < 0:
 		return *o, errors.New("--for, --schedules and --parallel must be above 0, and --shrink not below")
-	case o.Parallel > 256, o.Choices.Length < 5*time.Second, o.Choices.Length > time.Hour:
-		return *o, errors.New("--parallel may be 256 at most, and --length 5s to 1h")
+	case o.Parallel > 256, o.Choices.Length < 5*time.Second, o.Choices.Length > time.Hour, o.Choices.Rate < 1, o.Choices.Rate > 100_000:
+		return *o, errors.New("--parallel may be 256 at most, --length 5s to 1h, and --rate 1 to 100000")
 	}
 	if !f.Changed("seed") {
 		o.Seed = rand.Uint64N(1_000_000)
@@ -165,7 +166,7 @@ func (f *flags) readSchedule() error {
 	if f.file == "" {
 		return nil
 	}
-	for _, name := range []string{"seed", "topology", "workload", "nemesis", "servers", "length"} {
+	for _, name := range []string{"seed", "topology", "workload", "nemesis", "servers", "length", "rate"} {
 		if f.Changed(name) {
 			return fmt.Errorf("--%s does not go with --schedule: change the file", name)
 		}

@@ -14,8 +14,8 @@ import (
 // shellBlock matches the commands of a page.
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
-// elsewhere are commands of the README that other tests run: TestGoInstallGivesABinaryThatRunsTheREADMEsJob, TestTheDemoEndsWithEqualRowsDespiteItsFaults, and the suite itself.
-var elsewhere = regexp.MustCompile(`^(go install |go run ./cmd/watershed demo$|go test |jepsen/suite\.sh)`)
+// elsewhere are commands of the README that other tests run: TestGoInstallGivesABinaryThatRunsTheREADMEsJob, TestTheDemoEndsWithEqualRowsDespiteItsFaults, TestTheCommandEndsAsPromisedAndLeavesNothing, and the suite itself.
+var elsewhere = regexp.MustCompile(`^(go install |go run ./cmd/watershed demo$|go run ./jepsen$|go test |jepsen/suite\.sh)`)
 
 // This test runs the commands of the README as they are printed, one block after the other, in a clean folder that holds
 // the examples. `dev` runs beside what comes behind it, as in a terminal of its own.

@@ -63,7 +63,8 @@ func Parse(text []byte) (Schedule, error) {
 }
 
 func (s Schedule) check() error {
-	errs := []error{s.Topology.Check(), within("latency", s.Latency, 0, time.Second), within("length", s.Length, 0, maxLength),
+	errs := []error{s.Topology.Check(), within("latency", s.Latency, 0, time.Second), within("flush", s.Flush, 0, time.Second),
+		within("length", s.Length, 0, maxLength),
 		within("shards", s.Size.Shards, 1, 64), within("partitions", s.Size.Partitions, 1, 1024), within("jobs", s.Size.Jobs, 1, 500),
 		within("rate", s.Size.Rate, 1, 100_000), within("value", s.Size.Value, 1, 250_000), within("speed", s.Size.Speed, 1, 100_000)}
 	if len(s.Workloads) == 0 {
@@ -96,7 +97,7 @@ func within[T int | time.Duration](field string, value, least, most T) error {
 // String returns the schedule as its file.
 func (s Schedule) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed: %d\ntopology: %s\nlatency: %s\nservers: [%s]\nworkloads: [%s]\n", s.Seed, s.Topology, s.Latency,
+	fmt.Fprintf(&b, "seed: %d\ntopology: %s\nlatency: %s\nflush: %s\nservers: [%s]\nworkloads: [%s]\n", s.Seed, s.Topology, s.Latency, s.Flush,
 		strings.Join(s.Servers, ", "), strings.Join(s.Workloads, ", "))
 	fmt.Fprintf(&b, "size: {shards: %d, partitions: %d, jobs: %d, rate: %d, value: %d, speed: %d}\nlength: %s\nsteps:\n", s.Size.Shards,
 		s.Size.Partitions, s.Size.Jobs, s.Size.Rate, s.Size.Value, s.Size.Speed, s.Length)

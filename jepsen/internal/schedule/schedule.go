@@ -14,6 +14,7 @@ type Schedule struct {
 	Seed      uint64        `yaml:"seed" json:"seed"` // of the load, and of the choices that steps leave open
 	Topology  Topology      `yaml:"topology" json:"topology"`
 	Latency   time.Duration `yaml:"latency,omitempty" json:"latency,omitempty"` // between regions, each way
+	Flush     time.Duration `yaml:"flush" json:"flush,omitempty"`               // how long records gather in a worker; 0 leaves that to the nodes
 	Servers   []string      `yaml:"servers" json:"servers,omitempty"`           // real ones: Kafka, Postgres, S3
 	Workloads []string      `yaml:"workloads" json:"workloads"`                 // by name
 	Size      Size          `yaml:"size" json:"size"`                           // of the deployment and its load

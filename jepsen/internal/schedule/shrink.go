@@ -23,7 +23,7 @@ func Shrink(s Schedule, fails func(Schedule) bool) Schedule {
 	}
 	reduce(s.Steps, 0, func(steps []Step) bool { return try(func(c *Schedule) { c.Steps = steps }) })
 	reduce(s.Workloads, 1, func(names []string) bool { return try(func(c *Schedule) { c.Workloads = names }) })
-	try(func(c *Schedule) { c.Size, c.Latency, c.Servers = Usual, 0, nil })
+	try(func(c *Schedule) { c.Size, c.Latency, c.Flush, c.Servers = Usual, 0, 0, nil })
 	for i := range s.Steps {
 		for s.Steps[i].For >= 2*time.Second && try(func(c *Schedule) { c.Steps[i].For /= 2 }) {
 		}

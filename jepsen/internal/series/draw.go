@@ -21,6 +21,7 @@ type Choices struct {
 	Servers    []string       // each seed chooses some, unless AllServers is set
 	AllServers bool
 	Length     time.Duration
+	Rate       int
 	Upgrade    bool
 }
 
@@ -31,6 +32,7 @@ var fileWriters = []string{"sinks", "folds"}
 func (c Choices) Draw(seed uint64) schedule.Schedule {
 	random := func(part uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, part)) }
 	s := schedule.Schedule{Seed: seed, Length: c.Length, Workloads: c.Workloads, Size: drawSize(random(1))}
+	s.Size.Rate, s.Flush = c.Rate, []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond}[random(7).IntN(3)]
 	s.Topology = c.Topologies[random(2).IntN(len(c.Topologies))]
 	if len(s.Topology.Regions()) > 1 {
 		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]

@@ -10,7 +10,7 @@ import (
 )
 
 func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
-	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Servers: schedule.Servers, Length: 20 * time.Second}
+	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Servers: schedule.Servers, Length: 20 * time.Second, Rate: 40}
 	drawn := map[string]bool{}
 	for seed := range uint64(500) {
 		c.Upgrade = seed%10 == 0
