@@ -34,6 +34,7 @@ var may = map[string][]string{
 	"keyspace/table":    {"crdt", "crdt/table", "keyspace", "internal/strict"},
 	"log":               {"crdt", "internal/secure"},
 	"internal/strict":   {},
+	"internal/leftout":  {},
 	"internal/long":     {},
 	"internal/redial":   {},
 
@@ -157,16 +158,30 @@ var may = map[string][]string{
 	"region/group/internal/transport": {"region/group/internal/codec", "region/group/internal/store", "internal/secure"},
 	"region/group/internal/snapshot":  {"region/group/internal/codec", "region/group/internal/store", "region/group/internal/transport"},
 
-	"jepsen":                  {},
-	"jepsen/oracle":           {},
-	"jepsen/versions":         {},
-	"jepsen/cases":            {"jepsen/oracle"},
-	"jepsen/internal/history": {"failover/drill", "failover/workload", "proto", "proto/client"},
-	"jepsen/internal/linear":  {"jepsen/internal/history"},
-	"jepsen/e2e":              {"proto", "region/shard", "jepsen/cases", "jepsen/internal/history", "jepsen/internal/linear", "jepsen/oracle"},
-	"examples/api":            {"proto", "proto/client"},
-	"examples/processors":     {"processor/sdk/go"},
-	"bench":                   {"internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
+	"jepsen":          {"jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/series", "jepsen/internal/workload"},
+	"jepsen/oracle":   {},
+	"jepsen/versions": {},
+	"jepsen/child":    {},
+	"jepsen/port":     {},
+	"jepsen/kafka":    {"jepsen/child", "jepsen/port"},
+	"jepsen/postgres": {"jepsen/child", "jepsen/port"},
+	"jepsen/s3":       {"jepsen/child", "jepsen/port"},
+	"jepsen/cases":    {"jepsen/oracle"},
+	"jepsen/e2e":      {"proto", "region/shard", "jepsen/cases", "jepsen/internal", "jepsen/oracle"},
+	// Workloads and faults know nothing of each other: they meet in the journal.
+	"jepsen/internal": {"crdt", "crdt/table", "failover/drill", "failover/workload", "internal/objects", "internal/secure", "jepsen/child", "jepsen/oracle",
+		"jepsen/port", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
+	"jepsen/internal/workload": {"failover/drill", "jepsen/internal", "jepsen/oracle", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
+	"jepsen/internal/nemesis":  {"jepsen/internal", "proto", "proto/client"},
+	"jepsen/internal/play": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/workload", "jepsen/kafka", "jepsen/port",
+		"jepsen/postgres", "jepsen/s3", "log"},
+	"jepsen/internal/sandbox": {"jepsen/child", "jepsen/internal", "jepsen/internal/play"},
+	"jepsen/internal/series": {"jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/workload",
+		"jepsen/kafka", "jepsen/postgres", "jepsen/s3"},
+
+	"examples/api":        {"proto", "proto/client"},
+	"examples/processors": {"processor/sdk/go"},
+	"bench":               {"internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/kafka", "jepsen/port", "jepsen/postgres", "jepsen/s3"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

@@ -77,7 +77,8 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	s := w.stage
 	// A stall gives dice events from before its watermark, and chain a backlog. Few seeds have one, since faults then meet fewer rows.
 	options := stream.Options{Users: users, Stalls: s.Random("folds stall").IntN(4) == 0}
-	if w.in, err = stream.New(ctx, s, "folds-in", options); err != nil {
+	w.in, err = stream.New(ctx, s, "folds-in", options)
+	if err != nil {
 		return err
 	}
 	for name, t := range map[string]**stream.Topic{"chain-rows": &w.chainRows, "dice-rows": &w.diceRows, "chain-invalid": &w.invalid} {

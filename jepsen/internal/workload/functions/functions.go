@@ -61,14 +61,17 @@ func file(in *stream.Stream, members ...string) string {
 
 func (w *workload) Setup(ctx context.Context) (err error) {
 	s := w.stage
-	if w.in, err = stream.New(ctx, s, job+"-in", stream.Options{}); err != nil {
+	w.in, err = stream.New(ctx, s, job+"-in", stream.Options{})
+	if err != nil {
 		return err
 	}
-	if w.invalid, err = stream.NewTopic(ctx, s, job+"-invalid", 1); err != nil {
+	w.invalid, err = stream.NewTopic(ctx, s, job+"-invalid", 1)
+	if err != nil {
 		return err
 	}
 	for _, r := range s.Cluster.DataRegions() {
-		if w.clients[r.Name], err = s.Client(r.Nodes); err != nil {
+		w.clients[r.Name], err = s.Client(r.Nodes)
+		if err != nil {
 			return err
 		}
 	}

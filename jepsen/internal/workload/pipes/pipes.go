@@ -64,13 +64,16 @@ func (w *workload) jobFile() string {
 
 func (w *workload) Setup(ctx context.Context) (err error) {
 	s := w.stage
-	if w.in, err = stream.New(ctx, s, pipe+"-in", stream.Options{}); err != nil {
+	w.in, err = stream.New(ctx, s, pipe+"-in", stream.Options{})
+	if err != nil {
 		return err
 	}
-	if w.out, err = stream.NewTopic(ctx, s, pipe+"-out", s.Schedule.Size.Partitions); err != nil {
+	w.out, err = stream.NewTopic(ctx, s, pipe+"-out", s.Schedule.Size.Partitions)
+	if err != nil {
 		return err
 	}
-	if w.invalid, err = stream.NewTopic(ctx, s, pipe+"-invalid", 1); err != nil {
+	w.invalid, err = stream.NewTopic(ctx, s, pipe+"-invalid", 1)
+	if err != nil {
 		return err
 	}
 	if err := stage.Apply(ctx, s, pipe, w.pipeFile(), (*client.Client).ApplyPipe, (*client.Client).ShowPipe); err != nil {
