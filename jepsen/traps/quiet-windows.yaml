@@ -1,0 +1,7 @@
+# Late, wrong and future records, and no fault.
+# catches: watermark-goes-back future-moves-watermark filtered-first session-joins-at-the-gap slice-by-own-end retention-drops-open
+seed: 1
+topology: 1x1
+workloads: [windows]
+size: {jobs: 8, rate: 100}
+length: 10s

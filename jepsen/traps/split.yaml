@@ -1,0 +1,9 @@
+# The old owner acknowledges writes behind a cut.
+# catches: ledger-entry-lost ledger-misses-the-last
+seed: 1
+topology: 2x1
+workloads: [ledger]
+size: {shards: 6, rate: 60}
+length: 6s
+steps:
+  - {at: 2s, fault: split, on: [owner], for: 1s}
