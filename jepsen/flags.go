@@ -41,7 +41,7 @@ func newFlags() *flags {
 	f.StringSliceVar(&o.Choices.Workloads, "workload", nil, "a `list` of workloads that all run, or all (default two or three, by the seed)")
 	f.StringSliceVar(&f.faults, "nemesis", nil, "a `list` of faults to choose from, or none (default all that this machine allows)")
 	f.StringSliceVar(&f.servers, "servers", nil, "a `list` of real servers for all schedules: kafka, postgres, s3, or none (default those installed, by the seed)")
-	f.DurationVar(&o.Choices.Length, "length", 20*time.Second, "how long the faults of each schedule go on")
+	f.DurationVar(&o.Choices.Length, "length", schedule.UsualLength, "how long the faults of each schedule go on")
 	f.IntVar(&o.Choices.Rate, "rate", schedule.Usual.Rate, "the `number` of records or calls a second, in each workload")
 	f.StringVar(&f.file, "schedule", "", "play this `file`, once unless --for or --schedules is given")
 	f.BoolVar(&f.print, "print", false, "print the first schedule as a file, and play nothing")
@@ -177,6 +177,9 @@ func (f *flags) readSchedule() error {
 	}
 	if err := cmp.Or(nemesis.Check(s), checkWorkloads(s.Workloads)); err != nil {
 		return fmt.Errorf("%s: %w", f.file, err)
+	}
+	if f.o.From != "" {
+		s = nemesis.WithUpgrade(s)
 	}
 	f.o.Schedule, f.o.Choices.Length = &s, s.Length
 	if !f.Changed("for") {

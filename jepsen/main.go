@@ -40,7 +40,11 @@ func main() {
 		}
 		return
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	go followGo(ctx, stop)
 	width, _, _ := term.GetSize(int(os.Stderr.Fd())) // 0 if it is no terminal
 	status, err := run(ctx, os.Args[1:], os.Stdout, &series.Progress{Out: os.Stderr, Width: width})

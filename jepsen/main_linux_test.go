@@ -121,7 +121,7 @@ func TestTheCommandEndsAsPromisedAndLeavesNothing(t *testing.T) {
 		// At its second start, this node says what a wrong one would.
 		wrong, file := filepath.Join(t.TempDir(), "wrong"), filepath.Join(t.TempDir(), "schedule.yaml")
 		script := fmt.Sprintf("#!/bin/sh\n[ -e \"$3.ran\" ] && echo replicas differ\n[ $1 = node ] && touch \"$3.ran\"\nexec %q \"$@\"\n", binary)
-		steps := "topology: 1x1\nworkloads: [crdts]\nsteps: [{fault: freeze, on: [all]}, {at: 100ms, fault: kill, on: [all]}]"
+		steps := "topology: 1x1\nworkloads: [crdts]\nlength: 1s\nsteps: [{fault: freeze, on: [all]}, {at: 100ms, fault: kill, on: [all]}]"
 		if err := errors.Join(os.WriteFile(wrong, []byte(script), 0o700), os.WriteFile(file, []byte(steps), 0o600)); err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ cd "$(dirname "$0")/.."
 first=${1:-1} last=${2:-${1:-300}}
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
+trap 'exit 2' INT TERM
 go build -o "$bin/" ./jepsen ./cmd/watershed || exit 2
 
 seeds=$((last - first + 1))
@@ -31,7 +32,7 @@ play $tenth --watershed "$bin/watershed" --servers kafka,postgres,s3
 play $tenth --race
 if [ $tenth -gt 0 ]; then
   mkdir "$bin/old"
-  git archive a4078d4 | tar -x -C "$bin/old" && go build -C "$bin/old" -o "$bin/old/released" ./cmd/watershed || exit 2
+  git archive a4078d4 | tar -x -C "$bin/old" && go build -C "$bin/old" -o "$bin/old/released" ./cmd/watershed || exit $((worst == 1 ? 1 : 2))
   play $tenth --watershed "$bin/watershed" --from "$bin/old/released"
 fi
 exit $worst

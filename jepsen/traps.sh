@@ -8,6 +8,7 @@ cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- jepsen/traps/*.yaml
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
+trap 'exit 2' INT TERM
 jepsen/mutants.sh --overlay "$bin" && go build -o "$bin/" ./jepsen &&
   go build -tags mutant -overlay "$bin/overlay.json" -o "$bin/mutant" ./cmd/watershed || exit 2
 
@@ -24,7 +25,7 @@ for file in "$@"; do
   for bug in $(sed -n 's/^# catches: //p' "$file"); do
     play "$file" "$bug" 3
     if [ $? = 1 ]; then
-      echo "$bug violates $(awk '$1 == "violated" { print $2 }' "$bin/said" | paste -sd' ' -)"
+      echo "$bug violates $(awk '$1 == "violated" && $2 != "seed" { print $2 }' "$bin/said" | paste -sd' ' -)"
       caught=$((caught + 1))
     else
       echo "$bug is MISSED by $file"

@@ -17,7 +17,7 @@ cache=${WATERSHED_KAFKA_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/watershed-kafka}
 key=$( (cat "$here/pom.xml"; java -version 2>&1) | cksum | cut -d' ' -f1)
 libs=$cache/$key/libs
 archive=$cache/$key/classes.jsa
-small=(-Xmx384m -Xss512k -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto
+small=(-Xmx384m -Xss512k -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto -XX:-UsePerfData
   "-Dlog4j2.configurationFile=$here/log4j2.properties")
 
 classpath() { printf '%s:' "$libs"/*.jar; }

@@ -3,6 +3,7 @@
 seed: 2
 topology: 2x1
 workloads: [sinks]
+length: 8s
 steps:
   - {at: 4s, fault: kill, on: [us-east], for: 1s}
   - {at: 7s, fault: partition, on: [us-east], to: [us-east/kafka], for: 3s}

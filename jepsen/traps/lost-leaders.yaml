@@ -3,6 +3,7 @@
 seed: 1
 topology: 1x3
 workloads: [windows]
+length: 8s
 steps:
   - {at: 2s, fault: freeze, on: [us-east/leader], for: 2s}
   - {at: 5s, fault: kill, on: [us-east/leader], for: 1s}

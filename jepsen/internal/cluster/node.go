@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
 	"github.com/watershed-db/watershed/jepsen/port"
@@ -82,6 +84,12 @@ func (n *Node) Dir() string { return filepath.Join(n.Region.cluster.Dir, n.ID) }
 
 // LogFile returns the file that has the output of all the node's processes.
 func (n *Node) LogFile() string { return filepath.Join(n.Dir(), "node.log") }
+
+// LogFiles returns the logs of all nodes that have run, also of those that are in no region's Nodes.
+func (c *Cluster) LogFiles() []string {
+	names, _ := fs.Glob(os.DirFS(c.Dir), "*/node.log") // the pattern is well formed
+	return lists.Map(names, func(name string) string { return filepath.Join(c.Dir, name) })
+}
 
 // Install makes a build the one that the node runs from its next start.
 func (n *Node) Install(binary string) {

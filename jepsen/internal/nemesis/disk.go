@@ -30,10 +30,10 @@ var diskFaults = []Kind{
 		play: diskFault(func(*act) disk.Fault { return disk.Fault{Hang: true} })},
 	{Name: "failed-disk", About: "fsync fails with EIO", Needs: Mounts, plan: (*planner).oneNode,
 		play: diskFault(func(*act) disk.Fault { return disk.Fault{FailSync: true} })},
-	{Name: "flipped-byte", About: "a byte of a node's store or Raft log changes", alone: true, final: true, plan: (*planner).spareNode, play: flipByte},
-	{Name: "empty-disk", About: "a node comes back without its data", alone: true, final: true, plan: (*planner).spareNode, play: emptyDisk},
+	{Name: "flipped-byte", About: "a byte of a node's store or Raft log changes", alone: true, final: true, takes: spareNode, plan: (*planner).spareNode, play: flipByte},
+	{Name: "empty-disk", About: "a node comes back without its data", alone: true, final: true, takes: spareNode, plan: (*planner).spareNode, play: emptyDisk},
 	{Name: "old-disk", About: "a node comes back on a copy of its disk from before its last start", alone: true, final: true,
-		plan: (*planner).spareNode, play: oldDisk},
+		takes: spareNode, plan: (*planner).spareNode, play: oldDisk},
 	{Name: "old-disks", About: "a region comes back on copies of its disks that are `by` old, perhaps cut off from `to`", weight: 3, alone: true, final: true,
 		takes: oneRegion, by: span, plan: planOldDisks, before: (*act).copyDisks, play: oldDisks},
 }
@@ -50,10 +50,11 @@ func powerLoss(a *act) (err error) {
 	var sum disk.Lost
 	for _, node := range a.hit() {
 		m := a.machine(node)
-		m.mu.Lock() // against another power loss, and a copy of the disk
-		lost, e := m.disk.PowerLoss(a.random)
-		m.mu.Unlock()
-		sum.Bytes, sum.Operations, err = sum.Bytes+lost.Bytes, sum.Operations+lost.Operations, errors.Join(err, e)
+		err = errors.Join(err, m.onDisk(func() error {
+			lost, err := m.disk.PowerLoss(a.random)
+			sum.Bytes, sum.Operations = sum.Bytes+lost.Bytes, sum.Operations+lost.Operations
+			return err
+		}))
 	}
 	for _, node := range hung {
 		a.machine(node).disk.Set(disk.Fault{})
@@ -65,7 +66,7 @@ func powerLoss(a *act) (err error) {
 	return errors.Join(err, start())
 }
 
-// diskFault returns a fault of disks under running nodes. They may end by it.
+// diskFault returns a fault of disks under running nodes. They may end by it, unless it is only slow.
 func diskFault(fault func(*act) disk.Fault) func(*act) error {
 	return func(a *act) error {
 		f := fault(a)
@@ -75,13 +76,16 @@ func diskFault(fault func(*act) disk.Fault) func(*act) error {
 				return nil
 			}
 			defer m.diskTaken.Store(false)
-			done, before := a.excuse(cluster.Nodes{node}), m.disk.Hits()
+			done, before := func() error { return nil }, m.disk.Hits()
+			if f.Slow == 0 {
+				done = m.excuse()
+			}
 			m.disk.Set(f)
 			a.last()
 			m.disk.Set(disk.Fault{})
 			hits := m.disk.Hits() - before
 			a.saw(hits > 0, "it has hit %d calls of %s", hits, node.ID)
-			if hits > 0 { // the node may be about to end
+			if hits > 0 && f.Slow == 0 { // the node may be about to end
 				ctx, cancel := context.WithTimeout(a.ctx, stopWithin)
 				defer cancel()
 				clock.SleepUnless(node.Process().Done(), time.Second)
@@ -109,7 +113,7 @@ func emptyDisk(a *act) error {
 // flipByte damages a file of a node, and then does what the runbook says.
 func flipByte(a *act) error {
 	node := a.hit()[0]
-	done, start := a.excuse(cluster.Nodes{node}), a.keepDown(cluster.Nodes{node})
+	done, start := a.machine(node).excuse(), a.keepDown(cluster.Nodes{node})
 	a.stop(node)
 	where, damaged := "", false
 	err := a.machine(node).offline(func(data string) error {
@@ -151,12 +155,10 @@ func (a *act) copyDisks() (err error) {
 	awaitStill(a.ctx, a.hit())
 	for _, node := range a.hit() {
 		m, data := a.machine(node), node.Data
-		m.mu.Lock()
 		if m.disk != nil {
 			data = filepath.Join(m.backing(), "data")
 		}
-		err = errors.Join(err, os.RemoveAll(copyOf(node)), os.CopyFS(copyOf(node), os.DirFS(data)))
-		m.mu.Unlock()
+		err = errors.Join(err, m.onDisk(func() error { return errors.Join(os.RemoveAll(copyOf(node)), os.CopyFS(copyOf(node), os.DirFS(data))) }))
 	}
 	return errors.Join(err, thaw())
 }
@@ -178,7 +180,7 @@ func oldDisk(a *act) error {
 		return err
 	}
 	clock.Sleep(a.ctx, a.step.For+2*time.Second) // the region counts the start
-	done, start := a.excuse(a.hit()), a.keepDown(a.hit())
+	done, start := a.machine(node).excuse(), a.keepDown(a.hit())
 	node.Kill()
 	if err := errors.Join(a.putBack(), start()); err != nil {
 		return err
@@ -186,7 +188,7 @@ func oldDisk(a *act) error {
 	err := a.await(verdict.Drain, "the node is to come back", func(ctx context.Context) error {
 		a.saw(strings.Contains(node.Output(), "old copy"), "the node has found that its folder is an old copy")
 		if node.Crashed() { // it ends in order to put the folder aside
-			return errors.Join(a.machine(node).revive(), errors.New("it has ended"))
+			return errors.Join(a.machine(node).change(a.machine(node).forgive), errors.New("it has ended"))
 		}
 		return node.Ready(ctx)
 	})

@@ -3,6 +3,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -46,8 +47,8 @@ const (
 	Clocks    Need = "the right to set a process's clocks, on Linux with amd64"
 	Bucket    Need = "an S3 server"
 	OldBuild  Need = "an old build, by --from"
-	Processor Need = "a workload with functions"
-	Files     Need = "a workload that writes files"
+	Processor Need = "a workload with functions, on Linux"
+	Files     Need = "a workload that writes files, on Linux"
 )
 
 // Kinds lists all faults.
@@ -79,6 +80,15 @@ func Check(s schedule.Schedule) error {
 		}
 		if err == nil {
 			_, err = k.by.parse(step.By)
+		}
+		if err == nil && k.alone && !k.Fits(s) {
+			err = fmt.Errorf("it does not fit topology %s", s.Topology)
+		}
+		for _, server := range []string{schedule.Postgres, schedule.S3} {
+			needed := slices.Contains(step.On, server) || slices.Contains(step.To, server) || k.Needs == Bucket && server == schedule.S3
+			if needed && !slices.Contains(s.Servers, server) {
+				err = cmp.Or(err, fmt.Errorf("it needs %s in `servers`", server))
+			}
 		}
 		if err != nil {
 			return fmt.Errorf("step %s: %w", step, err)

@@ -21,51 +21,80 @@ import (
 
 // machine is what a node runs on. Faults overlap, so it counts those that keep the node down or frozen.
 type machine struct {
-	node *cluster.Node
-	disk *disk.Disk // nil if the node has a plain folder
+	node     *cluster.Node
+	verdicts *verdict.Book
+	disk     *disk.Disk // nil if the node has a plain folder
 
 	// One fault at a time may have the disk, and one the clock.
 	diskTaken, clockTaken atomic.Bool
 
 	mu           sync.Mutex
 	down, frozen int
-	excuses      int // faults that allow the process to end by itself
+	excuses      int  // faults that allow the process to end by itself
+	broken       bool // the tester has failed on its disk
 }
 
 func (m *machine) backing() string { return filepath.Join(m.node.Dir(), "backing") }
 
-func (m *machine) mount() (err error) {
+func (m *machine) mount() error {
 	at := filepath.Join(m.node.Dir(), "disk")
 	if err := errors.Join(os.MkdirAll(m.backing(), 0o700), os.MkdirAll(at, 0o700)); err != nil {
 		return err
 	}
 	m.node.Data = filepath.Join(at, "data")
-	m.disk, err = disk.Mount(m.backing(), at)
+	d, err := disk.Mount(m.backing(), at)
+	if err == nil {
+		m.disk = d
+	}
 	return err
 }
 
 // offline calls f with the data folder of a node that is down, as plain files. This process must not use a file system that it
 // serves: if it were killed meanwhile, it would wait for itself for ever.
 func (m *machine) offline(f func(data string) error) error {
-	if m.disk == nil {
-		return f(m.node.Data)
-	}
-	if err := m.disk.Close(); err != nil {
-		return err
-	}
-	return errors.Join(f(filepath.Join(m.backing(), "data")), m.mount())
+	return m.onDisk(func() error {
+		if m.disk == nil {
+			return f(m.node.Data)
+		}
+		if err := m.disk.Close(); err != nil {
+			return err
+		}
+		return errors.Join(f(filepath.Join(m.backing(), "data")), m.mount())
+	})
 }
 
-// change changes the counts, and has the process follow them: it runs unless a fault keeps it down.
+// change changes the counts, and has the process follow them: it runs unless a fault keeps it down. A process that has ended by
+// itself is a violation, and is started again as a supervisor would. While a fault excuses that, it stays down.
 func (m *machine) change(f func()) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.excuses == 0 && m.node.Crashed() {
+		m.verdicts.Violated(verdict.Processes, fmt.Sprintf("%s has ended by itself: %v", m.node.ID, m.node.Process().Err()), lastWords(m.node.Output())...)
+		m.node.Kill()
+	}
 	f()
 	var err error
-	if m.down == 0 && !m.node.Crashed() { // Watch looks at a crash first
+	if m.down == 0 && !m.broken && !m.node.Crashed() {
 		err = m.node.Start()
 	}
 	m.signalLocked()
+	return err
+}
+
+// forgive takes note of a process that has ended by itself, so that another can start.
+func (m *machine) forgive() {
+	if m.node.Crashed() {
+		m.node.Kill()
+	}
+}
+
+// onDisk calls f, which works on the disk of a node that is down or frozen. If f fails, the node is not started again: it would be
+// blamed for what the tester has done to its data.
+func (m *machine) onDisk(f func() error) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	err := f()
+	m.broken = m.broken || err != nil
 	return err
 }
 
@@ -105,34 +134,23 @@ func (n *Nemesis) freeze(nodes cluster.Nodes) (thaw func() error) {
 	return n.count(nodes, func(m *machine) *int { return &m.frozen })
 }
 
-// excuse allows nodes to end by themselves, until done. They stay down until then.
-func (n *Nemesis) excuse(nodes cluster.Nodes) (done func() error) {
-	undo := n.count(nodes, func(m *machine) *int { return &m.excuses })
-	return func() (err error) {
-		for _, node := range nodes {
-			err = errors.Join(err, n.machine(node).revive())
-		}
-		return errors.Join(err, undo())
+// excuse allows a node to end by itself, until done. It stays down until then.
+func (m *machine) excuse() (done func() error) {
+	err := m.change(func() { m.excuses++ })
+	return func() error {
+		return errors.Join(err, m.change(func() {
+			m.forgive()
+			m.excuses--
+		}))
 	}
 }
 
-// revive takes note of a process that has ended by itself, and starts another unless a fault keeps the node down.
-func (m *machine) revive() error { return m.change(func() { m.node.Kill() }) }
-
-// Watch starts nodes again that end by themselves, as a supervisor would, until ctx ends. Unless a fault excuses it, such an end is
-// a violation.
+// Watch looks for nodes that have ended by themselves, until ctx ends.
 func (n *Nemesis) Watch(ctx context.Context) {
-	for clock.Sleep(ctx, 500*time.Millisecond) {
-		for node, m := range n.machines {
-			err := m.change(func() {
-				if m.excuses > 0 || !node.Crashed() {
-					return
-				}
-				n.stage.Verdicts.Violated(verdict.Processes, fmt.Sprintf("%s has ended by itself: %v", node.ID, node.Process().Err()),
-					lastWords(node.Output())...)
-				node.Kill()
-			})
-			if err != nil {
+	for more := true; more; {
+		more = clock.Sleep(ctx, 500*time.Millisecond)
+		for _, m := range n.machines {
+			if err := m.change(func() {}); err != nil {
 				n.stage.Verdicts.Undecided(verdict.Processes, err.Error())
 			}
 		}

@@ -38,7 +38,7 @@ type Builds struct{ Old, New string }
 func New(s *stage.Stage, builds Builds) (*Nemesis, error) {
 	n := &Nemesis{stage: s, builds: builds, machines: map[*cluster.Node]*machine{}, lastOwner: s.Cluster.Regions[0]}
 	for _, node := range s.Cluster.Nodes() {
-		m := &machine{node: node}
+		m := &machine{node: node, verdicts: s.Verdicts}
 		n.machines[node] = m
 		if Wants(s.Schedule, Mounts) {
 			if err := m.mount(); err != nil {
@@ -71,9 +71,11 @@ var errAbandoned = errors.New("the steps are abandoned")
 func (n *Nemesis) Play(ctx context.Context) (whole bool, err error) {
 	var playing sync.WaitGroup
 	cues := n.cues(ctx)
+	going, stop := context.WithCancel(ctx) // ends with the first step that fails
+	defer stop()
 	zero := time.Now()
 	for _, c := range cues {
-		if !clock.Sleep(ctx, time.Until(zero.Add(c.at))) {
+		if !clock.Sleep(going, time.Until(zero.Add(c.at))) {
 			break
 		}
 		switch a := c.act; {
@@ -81,7 +83,9 @@ func (n *Nemesis) Play(ctx context.Context) (whole bool, err error) {
 			a.on = n.resolve(ctx, a.step.On, nil)
 			a.err = a.kind.before(a)
 		case a.kind.alone:
-			playing.Wait()
+			if playing.Wait(); going.Err() != nil {
+				a.err = errAbandoned
+			}
 			if a.err == nil && !n.Settle(ctx, "before "+a.kind.Name) {
 				a.err = errAbandoned
 			}
@@ -90,7 +94,11 @@ func (n *Nemesis) Play(ctx context.Context) (whole bool, err error) {
 			}
 			zero = time.Now().Add(-c.at - a.step.For)
 		default:
-			playing.Go(a.play)
+			playing.Go(func() {
+				if a.play(); a.err != nil {
+					stop()
+				}
+			})
 			continue
 		}
 		if c.act.err != nil {
@@ -172,7 +180,16 @@ func (a *act) tolerated(is bool) { a.update(func(f *journal.Fault) { f.Tolerated
 
 // await waits for what the deployment has promised to do. If it does not, that is a finding, and the steps are abandoned.
 func (a *act) await(p verdict.Promise, what string, try func(context.Context) error) error {
-	if !a.stage.Eventually(a.ctx, p, a.kind.Name+": "+what, try) {
+	beside := func(f journal.Fault) bool { return f.End == 0 && f.Name != a.kind.Name }
+	if !a.stage.Eventually(a.ctx, p, a.kind.Name+": "+what, func(ctx context.Context) error {
+		err := try(ctx)
+		for ; err != nil && a.stage.Journal.Any(beside) && clock.Sleep(a.ctx, 200*time.Millisecond); err = try(ctx) {
+			if ctx.Err() != nil { // the text changes, so this time does not count as stuck
+				return fmt.Errorf("another fault lasts at %.0f s", a.stage.Journal.Now().Seconds())
+			}
+		}
+		return err
+	}) {
 		return errAbandoned
 	}
 	return nil

@@ -27,7 +27,7 @@ var operatorFaults = []Kind{
 	{Name: "split", About: "the same, but the region lives on behind the cut", weight: 3, alone: true, final: true, takes: oneRegion,
 		plan: planLoss(false), play: split},
 	{Name: "drain", About: "a node is added, another is drained and taken back, and the first is removed", alone: true, final: true,
-		plan: (*planner).spareNode, play: drain},
+		takes: spareNode, plan: (*planner).spareNode, play: drain},
 	{Name: "restore", About: "a region loses all disks, and is restored from its checkpoint", Needs: Bucket, weight: 3, alone: true, final: true,
 		takes: oneRegion, plan: planRestore, play: restore},
 }

@@ -32,6 +32,7 @@ type hosts int
 
 const (
 	someNodes hosts = iota
+	spareNode       // one node of a region that can do without it
 	oneRegion
 	someServers
 	twoSides // any hosts in `on` and in `to`
@@ -44,6 +45,8 @@ func (h hosts) check(t schedule.Topology, step schedule.Step) error {
 		return errors.New("this fault takes no `on`")
 	case h != nothing && len(step.On) == 0, h == twoSides && len(step.To) == 0:
 		return errors.New("it names no hosts: a network fault needs `on` and `to`, others `on`")
+	case h == spareNode && (len(step.On) > 1 || !strings.Contains(step.On[0], "/") || strings.HasPrefix(step.On[0], schedule.Witness)):
+		return errors.New("this fault takes one node of a region with data in `on`, such as us-east/2")
 	case h == oneRegion && (len(step.On) > 1 || !isRegion(t, step.On[0]) || step.On[0] == schedule.Witness):
 		return errors.New("this fault takes one region with data in `on`")
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -76,13 +77,13 @@ func (p *Play) watchMemory(ctx context.Context) {
 // readLogs looks for what nodes have found themselves.
 func (p *Play) readLogs() {
 	flipped := p.stage.Journal.Any(func(f journal.Fault) bool { return f.Name == "flipped-byte" })
-	for _, n := range p.stage.Cluster.Nodes() {
-		text, err := os.ReadFile(n.LogFile())
+	for _, file := range p.stage.Cluster.LogFiles() {
+		text, err := os.ReadFile(file)
 		if err != nil {
 			p.stage.Verdicts.Undecided(verdict.Processes, err.Error())
 			continue
 		}
-		judgeLog(p.stage.Verdicts, n.ID, string(text), flipped)
+		judgeLog(p.stage.Verdicts, filepath.Base(filepath.Dir(file)), string(text), flipped)
 	}
 }
 

@@ -69,6 +69,9 @@ func (p *Play) Result(trouble error) *report.Play {
 	return &r
 }
 
+// Violated reports whether a violation has been found so far.
+func (p *Play) Violated() bool { return verdict.Worst(p.stage.Verdicts.All()) == verdict.Violated }
+
 func (p *Play) note(change func(*report.Play)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

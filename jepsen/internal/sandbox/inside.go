@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/disk"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
 	"github.com/watershed-db/watershed/jepsen/internal/play"
+	"github.com/watershed-db/watershed/jepsen/internal/report"
 	"github.com/watershed-db/watershed/jepsen/internal/skew"
 )
 
@@ -36,17 +37,34 @@ func RunPlay(ctx context.Context, options string) error {
 	debug.SetMemoryLimit(maxHeap)
 	p, ended := play.New(o), make(chan error, 3)
 	go func() { ended <- p.Run(ctx, func(phase string) { fmt.Println(phase) }) }()
-	go func() { ended <- watchBounds(ctx, 2*o.Schedule.Length+overtime, maxHeap) }()
+	go func() { ended <- watchBounds(ctx, 2*max(o.Schedule.Length, o.Schedule.Mended())+overtime, maxHeap) }()
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin) // it ends with the process that has started this one
 		_ = syscall.Kill(0, syscall.SIGKILL)
 		os.Exit(1) // the first process of a namespace can't signal itself
 	}()
-	text, err := json.Marshal(p.Result(<-ended))
+	for saved := false; ; {
+		select {
+		case err := <-ended:
+			return save(o.Dir, p.Result(err))
+		case <-time.After(time.Second):
+		}
+		if !saved && p.Violated() { // it must outlive this process, however that ends
+			saved = save(o.Dir, p.Result(errors.New("it was cut short after a violation"))) == nil
+		}
+	}
+}
+
+func save(dir string, result *report.Play) error {
+	text, err := json.Marshal(result)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(o.Dir, resultFile), text, 0o644)
+	name := filepath.Join(dir, resultFile)
+	if err := os.WriteFile(name+".next", text, 0o644); err != nil {
+		return err
+	}
+	return os.Rename(name+".next", name)
 }
 
 // watchBounds returns when this process has run for too long, or holds too many bytes.

@@ -20,6 +20,9 @@ const (
 	maxLength = time.Hour
 )
 
+// UsualLength is the length of schedules, unless a flag or a file names another.
+const UsualLength = 20 * time.Second
+
 // Usual is the size of most schedules, and of a file that names none.
 var Usual = Size{Shards: 2, Partitions: 2, Jobs: 5, Rate: 40, Value: 100, Speed: 1}
 
@@ -43,7 +46,7 @@ func Read(name string) (Schedule, error) {
 
 // Parse reads a schedule. It does not know the names of faults and workloads.
 func Parse(text []byte) (Schedule, error) {
-	s := Schedule{Size: Usual}
+	s := Schedule{Size: Usual, Length: UsualLength}
 	if len(text) > maxFile {
 		return s, fmt.Errorf("it has more than %d bytes", maxFile)
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// lead is the load before the first step and after the last one, in a schedule that was shrunk.
+// lead is the load after the last step, in a schedule that was shrunk.
 const lead = 3 * time.Second
 
 // Shrink returns the least of a failing schedule that fails too. It drops steps, then workloads, then what makes the deployment
@@ -47,10 +47,14 @@ func reduce[E any](list []E, least int, fails func([]E) bool) {
 
 // trimmed ends the load soon after the last step. Steps keep their times, since the state that a fault meets depends on them.
 func (s Schedule) trimmed() Schedule {
-	end := lead
+	s.Length = min(s.Length, s.Mended()+lead)
+	return s
+}
+
+// Mended returns when the last step is over, if none has to wait.
+func (s Schedule) Mended() (end time.Duration) {
 	for _, step := range s.Steps {
 		end = max(end, step.At+step.For)
 	}
-	s.Length = min(s.Length, end+lead)
-	return s
+	return end
 }

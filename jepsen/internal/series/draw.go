@@ -25,8 +25,13 @@ type Choices struct {
 	Upgrade    bool
 }
 
-// fileWriters are the workloads that use a folder of files, and PostgreSQL.
-var fileWriters = []string{"sinks", "folds"}
+// offeredBy returns which of the faults' needs some workloads meet.
+func offeredBy(workloads []string) map[nemesis.Need]bool {
+	return map[nemesis.Need]bool{
+		nemesis.Files:     slices.Contains(workloads, "sinks") || slices.Contains(workloads, "folds"),
+		nemesis.Processor: workload.HaveFunctions(workloads),
+	}
+}
 
 // Draw returns the schedule of a seed. Each part has random numbers of its own, so that narrowing one leaves the others as they are.
 func (c Choices) Draw(seed uint64) schedule.Schedule {
@@ -42,12 +47,12 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 		slices.Sort(chosen)
 		s.Workloads = lists.Map(chosen, func(i int) string { return all[i] })
 	}
-	files := slices.ContainsFunc(s.Workloads, func(name string) bool { return slices.Contains(fileWriters, name) })
+	has := offeredBy(s.Workloads)
 	r := random(5)
-	wanted := map[string]bool{schedule.Kafka: r.IntN(10) == 0, schedule.Postgres: files && r.IntN(2) == 0, schedule.S3: r.IntN(4) == 0}
+	wanted := map[string]bool{schedule.Kafka: r.IntN(10) == 0, schedule.Postgres: r.IntN(2) == 0 && slices.Contains(s.Workloads, "sinks"), schedule.S3: r.IntN(4) == 0}
 	only := len(c.Faults) > 0 && lists.All(c.Faults, func(k nemesis.Kind) bool { return k.Needs == nemesis.Bucket })
 	s.Servers = lists.Filter(c.Servers, func(name string) bool { return c.AllServers || wanted[name] || only && name == schedule.S3 })
-	has := map[nemesis.Need]bool{nemesis.Bucket: slices.Contains(s.Servers, schedule.S3), nemesis.Files: files, nemesis.Processor: workload.HaveFunctions(s.Workloads)}
+	has[nemesis.Bucket] = slices.Contains(s.Servers, schedule.S3)
 	fitting := lists.Filter(c.Faults, func(k nemesis.Kind) bool {
 		is, depends := has[k.Needs]
 		return (is || !depends) && k.Fits(s)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
 	"github.com/watershed-db/watershed/jepsen/internal/report"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
@@ -71,6 +72,9 @@ func (s *series) shrink(ctx context.Context, p *report.Play) {
 	defer cancel()
 	broken := violated(p)
 	schedule.Shrink(p.Schedule, func(c schedule.Schedule) (fails bool) {
+		if nemesis.Check(c) != nil || nemesis.Wants(c, nemesis.OldBuild) != (s.o.From != "") {
+			return false
+		}
 		for try := 0; try < shrinkTries && !fails && ctx.Err() == nil; try++ {
 			s.playOnce(ctx, c, fmt.Sprintf("%d steps", len(c.Steps)), func(again *report.Play, _ string) {
 				fails = slices.ContainsFunc(violated(again), func(name string) bool { return slices.Contains(broken, name) })

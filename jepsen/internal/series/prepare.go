@@ -8,9 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/kafka"
@@ -44,14 +46,20 @@ func (s *series) prepareBuilds(ctx context.Context) (err error) {
 
 func build(ctx context.Context, binary string, race bool) error {
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary)
+	said := new(child.Tail)
+	cmd.Stdout, cmd.Stderr, cmd.Env = said, said, append(os.Environ(), "GOTMPDIR="+filepath.Dir(binary))
 	if race {
-		cmd.Args, cmd.Env = append(cmd.Args, "-race"), append(os.Environ(), "CGO_ENABLED=1")
+		cmd.Args, cmd.Env = append(cmd.Args, "-race"), append(cmd.Env, "CGO_ENABLED=1")
 	}
 	cmd.Args = append(cmd.Args, "github.com/watershed-db/watershed/cmd/watershed")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("can't build watershed: run this in its checkout, or name a binary with --watershed: %w\n%s", err, out)
+	p, err := child.Start(cmd)
+	if err == nil {
+		err = p.Err()
 	}
-	return nil
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("can't build watershed: run this in its checkout, or name a binary with --watershed: %w\n%s", err, said)
+	}
+	return context.Cause(ctx)
 }
 
 // identify makes a binary's path absolute, and returns its version and its newest shard format.
@@ -113,9 +121,16 @@ func (s *series) prepareServers(ctx context.Context, asked []string) error {
 // prepareFaults leaves out the faults that this machine can't play. One that is asked for by its name must be possible.
 func (s *series) prepareFaults() error {
 	lacking := map[nemesis.Need]string{nemesis.Mounts: s.box.NoMounts, nemesis.Clocks: s.box.NoClocks}
-	servers := s.o.Choices.Servers
+	servers, workloads := s.o.Choices.Servers, s.o.Choices.Workloads
 	if s.o.Schedule != nil {
-		servers = s.o.Schedule.Servers
+		servers, workloads = s.o.Schedule.Servers, s.o.Schedule.Workloads
+	}
+	for need, is := range offeredBy(workloads) {
+		if runtime.GOOS != "linux" {
+			lacking[need] = "this is " + runtime.GOOS
+		} else if len(workloads) > 0 && !is {
+			lacking[need] = "none is chosen"
+		}
 	}
 	if !slices.Contains(servers, schedule.S3) {
 		lacking[nemesis.Bucket] = "there is none"

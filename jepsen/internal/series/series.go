@@ -58,7 +58,7 @@ type series struct {
 // ReportFile is the report's name in Options.Out.
 const ReportFile = "report.html"
 
-// Run plays the series until it is over or ctx ends, and returns its report. Schedules under way when ctx ends don't count.
+// Run plays the series until it is over or ctx ends, and returns its report. Schedules under way when ctx ends count only with a violation.
 func Run(ctx context.Context, o Options) (_ *report.Run, err error) {
 	s, err := open(ctx, o)
 	if err != nil {
@@ -160,7 +160,7 @@ func (s *series) playOnce(ctx context.Context, c schedule.Schedule, label string
 	o.Schedule, o.Dir = c, dir
 	say, done := s.o.Progress.begin(label)
 	p := s.box.Play(ctx, o, say)
-	if done(); ctx.Err() == nil {
+	if done(); ctx.Err() == nil || p.Status() == verdict.Violated {
 		use(p, dir)
 	}
 }
