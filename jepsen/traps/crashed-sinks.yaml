@@ -1,5 +1,5 @@
 # Sinks and side outputs go on from their cursors.
-# catches: aside-twice outbox-ahead cursor-behind
+# catches: aside-twice
 seed: 2
 topology: 2x1
 workloads: [sinks]

@@ -77,7 +77,7 @@ func (s *Stage) judgeWait(begin, changed, now time.Duration) verdict.Status {
 	switch {
 	case s.Machine.Spare(changed, now) > stuckAfter:
 		return verdict.Violated
-	case now-begin > giveUpAfter, now-begin > tryWithin && verdict.Worst(s.Verdicts.All()) == verdict.Violated:
+	case now-begin > giveUpAfter, now-begin > sayAfter && verdict.Worst(s.Verdicts.All()) == verdict.Violated:
 		return verdict.Undecided
 	}
 	return verdict.Unchecked
