@@ -38,6 +38,9 @@ type sinkContents struct {
 	most int
 	// after is the window end up to which no rows are remembered, last that of the latest one.
 	after, last int64
+	// retracting is which of these rows the last batch retracts, and batch is its cursor. They count once the sink has that batch.
+	retracting map[rowID]rank
+	batch      cursor
 }
 
 // rowID names a row of a generation: its window's bounds, and a hash of the JSON of its key.
@@ -181,6 +184,29 @@ func (t *sinkContents) knows(row rowID) bool {
 // has reports whether the sink holds a row with this rank or a higher one.
 func (t *sinkContents) has(row rowID, v rank) bool {
 	return t.knows(row) && v.compare(t.rows[row]) <= 0
+}
+
+// begin starts the batch next. The sink's cursor says whether it has the retractions of the batch before.
+func (t *sinkContents) begin(sink, next cursor) {
+	if t == nil {
+		return
+	}
+	if sink.N == t.batch.N && sink.Index == t.batch.Index {
+		maps.Copy(t.rows, t.retracting)
+	}
+	t.retracting, t.batch = map[rowID]rank{}, next
+}
+
+// admit reports whether the batch is to send a version: not if the sink has it, or this batch. It notes retractions, because every scan
+// retracts the hidden rows that the sink holds, also those that were retracted as dirty rows or by an earlier scan.
+func (t *sinkContents) admit(row rowID, v rank, retracted bool) bool {
+	if t.has(row, v) || t.retracting[row] == v {
+		return false
+	}
+	if retracted && t.knows(row) && !mutant.On("old-copy-retracts-twice") {
+		t.retracting[row] = v
+	}
+	return true
 }
 
 // obsolete reports whether the shard has sent all that the sink held, and nothing of it can change any more.

@@ -205,7 +205,9 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	if err != nil {
 		return err
 	}
+	before := w.cursor
 	w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, snap.Index, !all
+	w.contents.begin(before, w.cursor)
 	if !all {
 		last := dirty[len(dirty)-1]
 		w.cursor.End, w.cursor.Key = last.End, hashKey(last.Key)
@@ -309,7 +311,7 @@ func (w *writer) put(row job.Row, retracted bool) error {
 	if retracted && w.retracted != nil {
 		w.retracted.add(idOf(w.g.Job, &row), rank{revision: row.Revision})
 	}
-	if w.contents != nil && w.contents.has(idOf(w.g.Job, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || row.Hidden)) {
+	if w.contents != nil && !w.contents.admit(idOf(w.g.Job, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || retracted), retracted) {
 		return nil
 	}
 	if w.sent == 0 && len(w.rows) == 0 { // from here on there will be a transaction
