@@ -253,7 +253,7 @@ func (s *Shard) current() *leading {
 func (s *Shard) Leads() bool { return s.current() != nil }
 
 // Now returns the time to stamp a client's operation with, and to check rows' expiry against.
-func (s *Shard) Now() time.Time { return s.o.Wall.Now() }
+func (s *Shard) Now() time.Time { return s.o.Wall.Settled() }
 
 // Offer queues a message from another region's member, with the payload of its entries. It returns false if this node does
 // not lead the shard. If the queue is full it drops the message, which members tolerate.

@@ -36,12 +36,12 @@ func (l *leading) sweep() (more bool, err error) {
 	if l.shown.Load().Phase() != election.Owning {
 		return false, nil
 	}
-	now, ahead := l.o.Wall.NowAndSkew()
+	_, ahead := l.o.Wall.NowAndSkew()
 	if ahead > 0 && l.aheadAt.Add(time.Minute).Before(time.Now()) {
 		l.aheadAt = time.Now()
 		l.logger.Warn("this node's wall clock is far ahead of those of all other regions: owned tables don't follow it", "by", ahead+maxApart)
 	}
-	op, more, err := l.expired(now)
+	op, more, err := l.expired(l.o.Wall.Settled())
 	if err != nil || len(op.Expired)+len(op.Sessions)+len(op.Dropped) == 0 {
 		return false, err
 	}

@@ -67,6 +67,7 @@ type threeRegions struct {
 	replica map[crdt.RegionID]*solo
 	rows    map[crdt.RegionID]*rows
 	clocks  map[crdt.RegionID]*handClock
+	step    atomic.Int64 // by which all wall clocks are ahead
 	mu      sync.Mutex
 	cut     map[crdt.RegionID]bool
 	held    map[crdt.RegionID][]func() // what a region has sent since it was held up
@@ -94,9 +95,10 @@ func startThree(t *testing.T, set election.Settings, life time.Duration) *threeR
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
+	wall := func() time.Time { return time.Now().Add(time.Duration(w.step.Load())) }
 	for i, name := range w.names {
 		w.shards[name] = New(Options{Replica: w.replica[name], Incarnation: election.MemberID(i + 1), Settings: set, Tick: 5 * time.Millisecond,
-			Clock: w.clocks[name], Wall: NewWallClock(time.Now, w.clocks[name]), SessionLife: life,
+			Clock: w.clocks[name], Wall: NewWallClock(wall, w.clocks[name]), SessionLife: life,
 			Regions: others{w, name}, Rows: w.rows[name], Tail: 1 << 20,
 		})
 	}
@@ -299,6 +301,31 @@ func TestAnOwnerRemovesExpiredValuesAndSessionsInAllRegions(t *testing.T) {
 	if s := session(2); w.write(ownedtable.Op{Kind: ownedtable.Put, Key: []byte("k"), ID: ownedtable.ID{Session: ownedtable.Session{Born: s.Born - 1000}, Sequence: 1}}).
 		Code != ownedtable.Expired {
 		t.Error("a session that has ended is taken")
+	}
+}
+
+func TestAStepOfAllClocksEndsNoSessionAndNoRow(t *testing.T) {
+	w := startThree(t, election.Default(), time.Hour)
+	s := session(1)
+	put := func(sequence uint64, key string, ttl time.Duration) ownedtable.Result {
+		return w.write(ownedtable.Op{Kind: ownedtable.Put, Time: w.shards["a"].Now().UnixMilli(), Table: ownedtable.TableID{0xff}, Key: []byte(key),
+			TTL: ttl.Milliseconds(), ID: ownedtable.ID{Session: s, Sequence: sequence}})
+	}
+	put(1, "stays", time.Hour)
+	w.step.Store(int64(72 * time.Hour))
+	put(2, "goes", time.Millisecond)
+	var head ownedtable.Head
+	w.await("it is swept", "a", func(_ *shard.Snapshot, r *ownedtable.Reader) bool {
+		v, err := r.At(r.Held())
+		if err != nil {
+			t.Fatal(err)
+		}
+		head = v.Head()
+		return head.Closed > 0
+	})
+	w.step.Store(0)
+	if res := put(3, "later", time.Hour); res.Code == ownedtable.Expired || head.Rows != 1 {
+		t.Errorf("the session's next write is %v, after a sweep that left %+v", res.Code, head)
 	}
 }
 

@@ -12,7 +12,7 @@ const (
 	maxApart = time.Minute
 	// heardFor is how long another node's reported time counts once there are newer reports.
 	heardFor = time.Hour
-	// settleFor is how long Settled ignores a step forward.
+	// settleFor is how long a step must last before Settled takes it for the true time.
 	settleFor = time.Hour
 	// maxHeard bounds how many nodes' clocks are remembered.
 	maxHeard = 256
@@ -28,7 +28,7 @@ type WallClock struct {
 	heard map[string]remoteTime
 
 	settled remoteTime    // what Settled last followed
-	stepped time.Duration // when it first saw the step that it ignores; 0 for none
+	stepped time.Duration // when it first saw a step that has not settled; 0 for none
 }
 
 // remoteTime is a wall clock's time, and when it was received.
@@ -61,15 +61,19 @@ func (w *WallClock) Now() time.Time {
 }
 
 // Settled returns Now, but follows a step forward only once it has lasted for an hour. That also protects a deployment whose clocks all
-// step together. It suits what may happen late and must never happen early.
+// step together. It suits what may happen late and must never happen early. A step back is followed at once, and so is its end
+// within the hour.
 func (w *WallClock) Settled() time.Time {
 	now := w.Now().Round(0) // or Sub would use the monotonic clock
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	at := w.clock.Now()
-	if expected := w.settled.wall.Add(at - w.settled.at); now.Sub(expected) > maxApart {
+	if expected := w.settled.wall.Add(at - w.settled.at); now.Sub(expected).Abs() > maxApart {
 		w.stepped = cmp.Or(w.stepped, at)
 		if at-w.stepped < settleFor {
+			if now.Before(expected) {
+				return now
+			}
 			return expected
 		}
 	}

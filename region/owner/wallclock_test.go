@@ -47,6 +47,7 @@ func TestAStepForwardSettlesOnlyAfterAnHour(t *testing.T) {
 	w := NewWallClock(func() time.Time { return truth.Add(off) }, clock)
 	for i, x := range []struct{ after, off, want time.Duration }{
 		{2 * settleFor, step, 0}, {time.Minute, 0, 0}, {settleFor, step, 0}, {settleFor - 1, step, 0}, {1, step, step}, {time.Minute, 0, 0},
+		{settleFor, 0, 0}, {time.Minute, -step, -step}, {time.Minute, 0, 0}, // the end of a step back is no step forward
 	} {
 		clock.now += x.after
 		truth, off = truth.Add(x.after), x.off
