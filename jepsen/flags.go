@@ -50,7 +50,7 @@ func newFlags() *flags {
 	f.BoolVar(&o.Race, "race", false, "build with the race detector, which needs a C compiler; with --watershed, say that the binary has it")
 	f.BoolVar(&o.TLS, "tls", false, "nodes and clients require TLS")
 	f.BoolVar(&o.Proxies, "proxies", false, "break links by proxies on loopback, even where network namespaces can be made")
-	f.IntVar(&o.Parallel, "parallel", 1, "play this `number` of schedules at once; each needs about a core")
+	f.IntVar(&o.Parallel, "parallel", 1, "play up to this `number` of schedules at once, while the machine has time to spare")
 	f.BoolVar(&o.KeepGoing, "keep-going", false, "play on after a violation")
 	f.DurationVar(&o.Shrink, "shrink", 5*time.Minute, "how long to shrink the first violation; 0 for not at all")
 	f.StringVar(&o.Out, "out", "", "the `folder` for the report, and for the logs of what fails (default a new temporary one)")

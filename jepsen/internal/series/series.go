@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -18,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/report"
 	"github.com/watershed-db/watershed/jepsen/internal/sandbox"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 )
 
@@ -71,15 +73,7 @@ func Run(ctx context.Context, o Options) (_ *report.Run, err error) {
 	o.Progress.Say("testing " + s.report.Build + "; links are broken in " + s.linkMode())
 	s.report.Began = time.Now()
 	defer clock.Beside(ctx, o.Progress.run)()
-	var players sync.WaitGroup
-	for range o.Parallel {
-		players.Go(func() {
-			for next, ok := s.next(); ok && ctx.Err() == nil; next, ok = s.next() {
-				s.playAndCount(ctx, next)
-			}
-		})
-	}
-	players.Wait()
+	s.playAll(ctx)
 	if s.first != nil {
 		s.shrink(ctx, s.first)
 		s.report.Add(s.first)
@@ -87,6 +81,36 @@ func Run(ctx context.Context, o Options) (_ *report.Run, err error) {
 	s.report.Interrupted = ctx.Err() != nil
 	var page bytes.Buffer
 	return s.report, errors.Join(s.report.WriteHTML(&page), os.WriteFile(filepath.Join(o.Out, ReportFile), page.Bytes(), 0o644))
+}
+
+// loadOver is the time over which the machine's load is judged.
+const loadOver = 3 * time.Second
+
+// playAll plays the schedules. One begins beside others only while the machine has half of its time to spare: beyond that, leases
+// lapse and work piles up, and no verdict comes.
+func (s *series) playAll(ctx context.Context) {
+	var players sync.WaitGroup
+	var playing atomic.Int64
+	var machine stage.Machine
+	now := func() time.Duration { return time.Since(s.report.Began) }
+	defer clock.Beside(ctx, func(ctx context.Context) { machine.Watch(ctx, now) })()
+	defer players.Wait()
+	for last := now(); ctx.Err() == nil; clock.Sleep(ctx, 100*time.Millisecond) {
+		at, n := now(), int(playing.Load())
+		if n >= s.o.Parallel || n > 0 && (at-last < loadOver || machine.Spare(at-loadOver, at) < loadOver/2) {
+			continue
+		}
+		next, ok := s.next()
+		if !ok {
+			return
+		}
+		last = at
+		playing.Add(1)
+		players.Go(func() {
+			defer playing.Add(-1)
+			s.playAndCount(ctx, next)
+		})
+	}
 }
 
 // First returns the schedule that a series would begin with on this machine.

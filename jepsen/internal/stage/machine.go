@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -44,8 +45,11 @@ func (m *Machine) Record(at time.Duration, load float64) {
 func (m *Machine) Spare(from, to time.Duration) (spare time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, s := range m.samples {
-		if from < s.at && s.at <= to {
+	for _, s := range slices.Backward(m.samples) {
+		if s.at <= from {
+			break
+		}
+		if s.at <= to {
 			spare += time.Duration(s.share * float64(sampleEvery))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
@@ -115,7 +116,7 @@ const KeptFolder = "kept"
 func Apply[A, S any](ctx context.Context, s *Stage, name, file string, apply func(*client.Client, context.Context, string, []byte) (A, error),
 	show func(*client.Client, context.Context, string) (S, error)) error {
 	for i, r := range s.Cluster.DataRegions() {
-		c, err := s.Cluster.Client(r.Nodes)
+		c, err := s.Cluster.Client(r.Nodes, client.WithPatience(2*time.Minute)) // the machine may be busy
 		if err != nil {
 			return err
 		}
