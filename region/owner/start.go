@@ -25,13 +25,14 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 		if !st.Owns() || !s.o.Replica.Status().Leads() {
 			return nil // the proposal fails, and says where to go
 		}
-		if l := s.current(); l != nil && !l.shown.Load().Checking() {
+		confirmed, overtaken := s.outcomeOfCheck()
+		if confirmed {
 			break
 		}
 		if clock.Sleep(within, registryPause) {
 			continue
 		}
-		if c := st.Ownership().Record.Config(); ctx.Err() != nil || len(c.Members) > c.Majority() {
+		if c := st.Ownership().Record.Config(); ctx.Err() != nil || overtaken || len(c.Members) > c.Majority() {
 			return s.errUnconfirmed()
 		}
 		break
@@ -43,6 +44,18 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 	}
 	s.enters.Store(true)
 	return nil
+}
+
+// outcomeOfCheck tells what the voters have answered since the start. An owner that they have overtaken owns the shard by its record
+// until its successor reaches it, so the shard would still accept its entries.
+func (s *Shard) outcomeOfCheck() (confirmed, overtaken bool) {
+	l := s.current()
+	if l == nil {
+		return false, false
+	}
+	state := l.shown.Load()
+	overtaken = state.Phase() != election.Owning && !mutant.On("overtaken-owner-enters")
+	return !overtaken && !state.Checking(), overtaken
 }
 
 // recoverRegistry waits until this region has the later entries of another one's registry, if that one answers.

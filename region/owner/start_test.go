@@ -10,11 +10,35 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
+
+// restart starts region a once more, on disks that hold no more than the founding of a deployment of these regions.
+func restart(t *testing.T, w *threeRegions, regions ...crdt.RegionID) *Shard {
+	fatal := func(err error) { t.Error(err) }
+	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Fatal: fatal})
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := *w.replica["a"].Config()
+	config.Regions = regions
+	m, err := shard.Open(shard.Options{Config: config, Store: store, Fatal: fatal})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Apply(1, shard.Encode(&shard.Check{}))
+	o := w.shards["a"].o
+	o.Replica = &solo{Machine: m}
+	s := New(o)
+	var running sync.WaitGroup
+	running.Go(func() { s.Run(t.Context()) })
+	t.Cleanup(func() { running.Wait(); _ = m.Close() })
+	return s
+}
 
 // An owner is started behind a cut from disks that may be old. It takes no write and no entry of the registry, and says why.
 func TestAStartedOwnerTakesNothingWithoutAMajority(t *testing.T) {
@@ -22,26 +46,8 @@ func TestAStartedOwnerTakesNothingWithoutAMajority(t *testing.T) {
 		w := startThree(t, election.Default(), time.Hour)
 		w.serves("a")
 		w.setCut("a", true)
-		fatal := func(err error) { t.Error(err) }
-		store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Fatal: fatal})
-		if err != nil {
-			t.Fatal(err)
-		}
-		m, err := shard.Open(shard.Options{Config: *w.replica["a"].Config(), Store: store, Fatal: fatal})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer m.Close()
-		m.Apply(1, shard.Encode(&shard.Check{}))
-		o := w.shards["a"].o
-		o.Replica = &solo{Machine: m}
-		s := New(o)
-		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-		var running sync.WaitGroup
-		defer running.Wait()
-		defer stop()
-		running.Go(func() { s.Run(ctx) })
-
+		ctx := t.Context()
+		s := restart(t, w, w.names...)
 		refused := func(err error) bool {
 			return errors.Is(err, election.ErrChecking) && errors.Is(err, group.ErrUnavailable)
 		}
@@ -54,4 +60,28 @@ func TestAStartedOwnerTakesNothingWithoutAMajority(t *testing.T) {
 			t.Errorf("a write: %v, and the log ends at %v", err, s.View().Last)
 		}
 	})
+}
+
+// A voter tells a started owner of a later epoch. Until the successor reaches it, its record says that it owns the shard, and an
+// entry would get the id of one that it has forgotten.
+func TestAnOvertakenOwnerAddsNoEntryToTheRegistry(t *testing.T) {
+	for _, regions := range [][]crdt.RegionID{{"a", "b"}, {"a", "b", "c"}} {
+		synctest.Test(t, func(t *testing.T) {
+			w := startThree(t, election.Default(), time.Hour)
+			w.setCut("a", true)
+			s := restart(t, w, regions...)
+			synctest.Wait()
+			for counter := range uint64(election.MaxLeap) { // one of these is the epoch that it has asked about
+				s.Offer("b", election.Message{Kind: election.PreVote, From: 2, To: 1, Epoch: election.EpochOf(2+counter, 1),
+					Promised: election.EpochOf(2, 2)}, nil)
+			}
+			synctest.Wait()
+			if phase := s.current().shown.Load().Phase(); phase == election.Owning || !s.o.Replica.State().Owns() {
+				t.Fatalf("it is not overtaken, or its record says so: %v", phase)
+			}
+			if err := s.MayEnter(t.Context()); !errors.Is(err, group.ErrUnavailable) {
+				t.Errorf("of %d regions: %v", len(regions), err)
+			}
+		})
+	}
 }
