@@ -93,7 +93,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
 		Regions: o.exchange, Rows: rows, Alone: alone, Wall: o.wall, SessionLife: ownedSessions, Logger: o.logger,
 	})
 	o.shards[r.Shard()].Store(s)
-	r.GuardRegistry(s.MayEnter)
+	r.GuardRegistry(s)
 	r.Lead(s.Run)
 	return s
 }

@@ -121,6 +121,8 @@ type Shard struct {
 	said   sync.Once   // that the region was removed
 	sure   atomic.Bool // since this node was started, election.Anew has run its course
 	enters atomic.Bool // see MayEnter
+	// provisional is the epoch of registry entries that this node has drawn when it went on unconfirmed, or 0.
+	provisional atomic.Uint64
 
 	mu    sync.Mutex
 	now   *leading     // nil while this node does not lead

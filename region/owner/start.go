@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // MayEnter returns nil when this node may propose an entry of the registry. After a start the disks may be an old copy: then
@@ -35,6 +36,7 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 		if c := st.Ownership().Record.Config(); ctx.Err() != nil || overtaken || len(c.Members) > c.Majority() {
 			return s.errUnconfirmed()
 		}
+		s.goOnUnconfirmed()
 		break
 	}
 	for _, region := range s.o.Replica.State().Members(s.o.Replica.Config()) {
@@ -44,6 +46,25 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 	}
 	s.enters.Store(true)
 	return nil
+}
+
+// goOnUnconfirmed draws a provisional epoch, once. It is random because an earlier start, now forgotten, may have drawn one too.
+func (s *Shard) goOnUnconfirmed() {
+	if s.o.Replica.State().Format < registry.ProvisionalFormat || mutant.On("unconfirmed-in-its-epoch") {
+		s.logger.Warn("jobs and tables are changed although the other region has not answered since the start: " +
+			"if these disks are an old copy, the regions' lists will differ (docs/operations/restore.md)")
+		return
+	}
+	s.provisional.CompareAndSwap(0, registry.Provisional(s.EntryEpoch(), epochsToSkip()))
+}
+
+// EntryEpoch returns the epoch of a registry entry that is proposed now, or 0 if this region does not own the registry.
+func (s *Shard) EntryEpoch() uint64 {
+	st := s.o.Replica.State()
+	if !st.Owns() {
+		return 0
+	}
+	return max(st.Registry().EpochFor(uint64(st.Epoch())), s.provisional.Load())
 }
 
 // outcomeOfCheck tells what the voters have answered since the start. An owner that they have overtaken owns the shard by its record

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -81,6 +82,25 @@ func TestAnOvertakenOwnerAddsNoEntryToTheRegistry(t *testing.T) {
 			}
 			if err := s.MayEnter(t.Context()); !errors.Is(err, group.ErrUnavailable) {
 				t.Errorf("of %d regions: %v", len(regions), err)
+			}
+		})
+	}
+}
+
+// Of two regions the owner accepts jobs during a cut. Their ids can't be those of entries that it has forgotten.
+func TestAnUnconfirmedOwnerEntersUnderAProvisionalEpoch(t *testing.T) {
+	for format, provisional := range map[uint32]bool{registry.ProvisionalFormat - 1: false, registry.ProvisionalFormat: true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := startThree(t, election.Default(), time.Hour)
+			w.setCut("a", true)
+			s := restart(t, w, "a", "b")
+			s.o.Replica.Submit(t.Context(), nil, shard.Encode(&shard.Raise{Format: format}))
+			if err := s.MayEnter(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			own, got := s.o.Replica.State().Epoch(), election.Epoch(s.EntryEpoch())
+			if got < own || (got > own) != provisional || got.Counter() != own.Counter() {
+				t.Errorf("in format %d the owner of %v enters under %v", format, own, got)
 			}
 		})
 	}

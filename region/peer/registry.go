@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -55,8 +58,11 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	default: // diverged; the entry that shows that the peer's registry wins is still to come
 		return nil
 	}
+	if e, ok := overruling(s.replica.State(), s.replica.Config().Self, s.registry); ok {
+		return s.overrule(ctx, e)
+	}
 	for _, e := range r.Diverging(s.registry) {
-		s.logger.Warn("an entry of the registry is taken back: another region has owned it meanwhile, and lacked it; apply it again",
+		s.logger.Warn("an entry of the registry is taken back: the region that owns it has lacked it; apply it again",
 			"name", e.Name, "what", e.Op, "epoch", e.Epoch, "position", e.Position)
 	}
 	res, err := s.replica.Propose(ctx, &shard.RegistryCopy{Entries: s.registry})
@@ -72,6 +78,32 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	}
 	s.registry = s.registry[len(s.registry)-1:]
 	return nil
+}
+
+// overruling returns an entry that changes nothing, and makes an owner's registry win over provisional entries that have parted from it.
+// Without it neither would yield: an owner takes back no entries, and the peer's last epoch is the higher one.
+func overruling(st *shard.State, self crdt.RegionID, theirs []registry.Entry) (e registry.Entry, ok bool) {
+	r, last := st.Registry(), theirs[len(theirs)-1].Epoch
+	if !st.Owns() || !registry.IsProvisional(last) || len(r.Diverging(theirs)) == 0 || mutant.On("provisional-entries-stand") {
+		return e, false
+	}
+	if election.Epoch(last).Counter() > st.Epoch().Counter() { // they are a successor's
+		return e, false
+	}
+	e = r.Next(max(uint64(st.Epoch()), registry.Provisional(last, 1)), registry.RegionAdded)
+	e.Name = string(self)
+	return e, true
+}
+
+// overrule adds the entry that overruling has returned.
+func (s *session) overrule(ctx context.Context, e registry.Entry) error {
+	s.logger.Warn("the registry has parted from the peer's, since a region ran on an old copy of its disks: this one stands, " +
+		"and the peer logs the entries that it takes back")
+	res, err := s.replica.Propose(ctx, &shard.RegistryCopy{Entries: []registry.Entry{e}})
+	if err == nil && res.Code == shard.Refused { // another entry has taken the position: ask again
+		return fmt.Errorf("registry: %s", res.Reason)
+	}
+	return err
 }
 
 func sizeOf(list []registry.Entry) (n int) {

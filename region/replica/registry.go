@@ -23,22 +23,36 @@ func (r *Replica) HoldRegistry(ctx context.Context) (release func(), err error) 
 	return func() { r.entries.Release(entriesAtOnce) }, nil
 }
 
-// GuardRegistry makes each command that adds a registry entry wait for may, and fail with it.
-func (r *Replica) GuardRegistry(may func(context.Context) error) { r.mayEnter.Store(&may) }
+// RegistryGuard decides when a node adds an entry to the registry, and under which epoch; *owner.Shard is one.
+type RegistryGuard interface {
+	// MayEnter waits until the node may propose an entry.
+	MayEnter(context.Context) error
+	// EntryEpoch returns the least epoch of an entry that is proposed now.
+	EntryEpoch() uint64
+}
+
+// GuardRegistry makes each command that adds a registry entry wait for g, and fail with it.
+func (r *Replica) GuardRegistry(g RegistryGuard) { r.guard.Store(&g) }
 
 // guardEntry makes a command that adds a registry entry wait while the registry is held, and counts it as in flight until done
-// is called.
-func (r *Replica) guardEntry(ctx context.Context, c shard.Command) (done func(), err error) {
-	if _, ok := c.(registry.Command); !ok || mutant.On("entries-pass-a-hold") {
-		return func() {}, nil
+// is called. It returns the encoding to propose, since the epoch may have risen meanwhile.
+func (r *Replica) guardEntry(ctx context.Context, c shard.Command, raw []byte) (_ []byte, done func(), err error) {
+	command, ok := c.(registry.Command)
+	if !ok || mutant.On("entries-pass-a-hold") {
+		return raw, func() {}, nil
 	}
-	if may := r.mayEnter.Load(); may != nil {
-		if err := (*may)(ctx); err != nil {
-			return nil, err
+	guard := r.guard.Load()
+	if guard != nil {
+		if err := (*guard).MayEnter(ctx); err != nil {
+			return nil, nil, err
 		}
 	}
 	if err := r.entries.Acquire(ctx, 1); err != nil {
-		return nil, fmt.Errorf("shard %d: %w: the registry is being handed over: %w", r.id, group.ErrUnavailable, err)
+		return nil, nil, fmt.Errorf("shard %d: %w: the registry is being handed over: %w", r.id, group.ErrUnavailable, err)
 	}
-	return func() { r.entries.Release(1) }, nil
+	if guard != nil && !mutant.On("entry-keeps-its-epoch") {
+		command.Raise((*guard).EntryEpoch())
+		raw = shard.Encode(c)
+	}
+	return raw, func() { r.entries.Release(1) }, nil
 }

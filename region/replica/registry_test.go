@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -294,6 +295,30 @@ func TestNothingEntersARegistryThatIsHeld(t *testing.T) {
 		cancel()
 		if n := r.State().Registry().Position(); !errors.Is(err, group.ErrUnavailable) || n > 0 {
 			t.Errorf("%T while the registry is held: %v, %d entries", c, err, n)
+		}
+	}
+}
+
+// risingGuard is an owner whose epoch rises while an entry waits.
+type risingGuard struct{ epoch uint64 }
+
+func (g *risingGuard) MayEnter(context.Context) error { g.epoch += 1 << 16; return nil }
+func (g *risingGuard) EntryEpoch() uint64             { return g.epoch }
+
+func TestAnEntryGetsTheEpochThatHoldsAfterItsWait(t *testing.T) {
+	for _, k := range registry.Commands {
+		x, guard := exampleOf(t, k, ownerEpoch), &risingGuard{ownerEpoch}
+		r := &Replica{entries: semaphore.NewWeighted(entriesAtOnce)}
+		r.GuardRegistry(guard)
+		raw, done, err := r.guardEntry(t.Context(), x.command, shard.Encode(x.command))
+		if err != nil {
+			t.Fatal(err)
+		}
+		done()
+		s := x.owner(t)
+		s.Apply(s.AppliedIndex()+1, raw)
+		if epoch, _ := s.State().Registry().Last(); epoch != guard.epoch {
+			t.Errorf("a %T is entered under epoch %x, not %x", x.command, epoch, guard.epoch)
 		}
 	}
 }

@@ -64,9 +64,9 @@ type Replica struct {
 	watchers watchers
 	outcomes codeCounts
 	waits    blockReasons
-	hasRoom  func() error                                // nil: always
-	entries  *semaphore.Weighted                         // see HoldRegistry
-	mayEnter atomic.Pointer[func(context.Context) error] // see GuardRegistry
+	hasRoom  func() error                  // nil: always
+	entries  *semaphore.Weighted           // see HoldRegistry
+	guard    atomic.Pointer[RegistryGuard] // see GuardRegistry
 
 	quit    chan struct{}
 	closing sync.Once
@@ -235,7 +235,7 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 	if err != nil {
 		return shard.Result{}, fmt.Errorf("shard %d: %w", r.id, err)
 	}
-	done, err := r.guardEntry(ctx, c)
+	raw, done, err := r.guardEntry(ctx, c, raw)
 	if err != nil {
 		return shard.Result{}, err
 	}

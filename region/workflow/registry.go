@@ -99,7 +99,8 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is not a registry command", command)
 	}
 	state := w.Router.State(0)
-	command, err := sent.Prepare(registry.Owner{Epoch: uint64(state.Epoch()), Format: state.Format, Random: rand.Reader})
+	epoch := state.Registry().EpochFor(uint64(state.Epoch()))
+	command, err := sent.Prepare(registry.Owner{Epoch: epoch, Format: state.Format, Random: rand.Reader})
 	if err != nil {
 		return shard.Result{}, status.Error(codes.InvalidArgument, err.Error())
 	}

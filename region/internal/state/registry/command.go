@@ -20,6 +20,8 @@ type Command interface {
 	// Prepare runs once, on a node of the owner. It checks what a caller has sent, and returns the command to propose, which
 	// has the owner's epoch. It may change the receiver.
 	Prepare(o Owner) (Command, error)
+	// Raise raises the command's epoch to at least this one. The leader calls it last, since a command may wait after Prepare.
+	Raise(epoch uint64)
 	// Entry returns the entry that the command adds to r. It runs on every replica, so it is deterministic, and the entry shares
 	// no bytes with the command. It fails with NoChange if r has the command's effect already; any other error refuses the command.
 	// With an error the entry may name the Generation that is in the way.

@@ -110,6 +110,9 @@ func (c *JobApply) Prepare(o Owner) (Command, error) {
 	return withTag, err
 }
 
+// Raise implements Command.
+func (c *JobApply) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
+
 // Entry adds the job, or gives it another file of the same meaning.
 func (c *JobApply) Entry(r *Registry, _ Deployment) (Entry, error) { return c.entry(r, Tag{}) }
 
@@ -174,6 +177,9 @@ func (c *JobDelete) Prepare(o Owner) (Command, error) {
 	c.Epoch = o.Epoch
 	return c, nil
 }
+
+// Raise implements Command.
+func (c *JobDelete) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry deletes the job if it is live.
 func (c *JobDelete) Entry(r *Registry, _ Deployment) (Entry, error) {

@@ -95,6 +95,9 @@ func (c *ChangeRegion) Prepare(o Owner) (Command, error) {
 	return c, nil
 }
 
+// Raise implements Command.
+func (c *ChangeRegion) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
+
 // Entry moves the region to the stage. A removed region never returns, and the owner does not leave.
 func (c *ChangeRegion) Entry(r *Registry, d Deployment) (Entry, error) {
 	now, known := r.Region(c.Region)

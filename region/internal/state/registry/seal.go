@@ -161,6 +161,9 @@ func (c *SealLog) Prepare(o Owner) (Command, error) {
 	return c, nil
 }
 
+// Raise implements Command.
+func (c *SealLog) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
+
 // Entry seals the log's current incarnation, or says where the next one begins if its seal has left that undecided.
 func (c *SealLog) Entry(r *Registry, _ Deployment) (Entry, error) {
 	seal := c.Seal

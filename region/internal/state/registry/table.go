@@ -84,6 +84,9 @@ func (c *RegisterTable) Prepare(o Owner) (Command, error) {
 	return c, nil
 }
 
+// Raise implements Command.
+func (c *RegisterTable) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
+
 // Entry adds the table. A table's meaning never changes.
 func (c *RegisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
 	switch live, there := r.Table(c.Def.Name); {
@@ -118,6 +121,9 @@ func (c *UnregisterTable) Prepare(o Owner) (Command, error) {
 	c.Epoch = o.Epoch
 	return c, nil
 }
+
+// Raise implements Command.
+func (c *UnregisterTable) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry drops the table if it is live.
 func (c *UnregisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {

@@ -137,6 +137,9 @@ func (c *EnterVerdict) Prepare(o Owner) (Command, error) {
 	return c, nil
 }
 
+// Raise implements Command.
+func (c *EnterVerdict) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
+
 // Entry opens or decides the case, if AdmitVerdict allows it.
 func (c *EnterVerdict) Entry(r *Registry, _ Deployment) (Entry, error) {
 	v, e := c.Verdict, r.Next(c.Epoch, VerdictEntered)

@@ -1,0 +1,31 @@
+package registry
+
+// An owner that no other region has confirmed since its start may run on an old copy of its disks. Under its own epoch it would
+// give new entries the ids of forgotten ones, and no region could tell them apart. So it enters them under a provisional epoch:
+// one with the counter of its own, and a higher number in place of its member's. That ranks above what it has forgotten, and below
+// every later owner.
+
+// ProvisionalFormat is the first format whose builds all go on under a provisional epoch. An older one would add an entry of a
+// lower epoch, which no region copies.
+const ProvisionalFormat = 7
+
+const (
+	memberBits     = 1<<16 - 1 // of an epoch
+	provisionalBit = 1 << 15
+)
+
+// IsProvisional reports whether an entry's epoch is a provisional one. That of a member with a number from 32768 counts as one too.
+func IsProvisional(epoch uint64) bool { return epoch&provisionalBit != 0 }
+
+// Provisional returns a provisional epoch that has the counter of epoch, and is higher by at least leap as far as there is room.
+func Provisional(epoch, leap uint64) uint64 {
+	return min(max(epoch, epoch&^memberBits|provisionalBit)+leap, epoch|memberBits)
+}
+
+// EpochFor returns the epoch of the next entry of an owner: its own, or a provisional one that it has begun.
+func (r *Registry) EpochFor(owner uint64) uint64 {
+	if last, _ := r.Last(); IsProvisional(last) && last|memberBits == owner|memberBits {
+		return max(last, owner)
+	}
+	return owner
+}
