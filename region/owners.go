@@ -81,7 +81,7 @@ func (o *owners) Shard(id keyspace.ShardID) *owner.Shard { return o.shards[id].L
 const ownedSessions = 2 * time.Hour
 
 // attach makes a replica, while it leads, act for its region in the shard's ownership. The owner sends rows.
-func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
+func (o *owners) attach(r *replica.Replica, rows owner.Rows, founds bool) *owner.Shard {
 	c := o.config
 	self, _ := c.Member(c.Region)
 	var alone func(context.Context) error
@@ -91,6 +91,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
 	s := owner.New(owner.Options{
 		Replica: r, Incarnation: election.MemberID(self.Member), Settings: o.set, Tick: c.Ownership.Tick.D(), Clock: o.clock,
 		Regions: o.exchange, Rows: rows, Alone: alone, Wall: o.wall, SessionLife: ownedSessions, Logger: o.logger,
+		Founds: founds,
 	})
 	o.shards[r.Shard()].Store(s)
 	r.GuardRegistry(s)

@@ -60,7 +60,7 @@ func (n *Node) attach(r *replica.Replica) {
 	peers := n.peers.Attach(r)
 	r.Lead(func(ctx context.Context) { upkeep.Run(ctx, n.upkeep(r, peers)) })
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
-	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds})
+	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
 	n.watchStalls(r, rows, folds, peers)
 	if n.o.Parts.Sinks != nil && n.o.Parts.Folds != nil {
 		r.Lead(func(ctx context.Context) { folds.Run(ctx, owned) })

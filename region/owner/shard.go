@@ -64,7 +64,10 @@ type Options struct {
 	Replica Replica
 	// Incarnation is this region's member number as configured.
 	Incarnation election.MemberID
-	Settings    election.Settings
+	// Founds is set when the node has started on an empty folder to found its region, so its disks are no old copy. An empty state does
+	// not show that: the replica may have yet to replay its log.
+	Founds   bool
+	Settings election.Settings
 	// Tick is how often a leader asks for leases and looks what is due.
 	Tick    time.Duration
 	Clock   Clock
@@ -136,7 +139,7 @@ func New(o Options) *Shard {
 	o.Tail = cmp.Or(o.Tail, defaultTail)
 	id := o.Replica.Config().Shard
 	s := &Shard{o: o, id: id, logger: o.Logger.With("shard", id), wake: make(chan struct{}, 1)}
-	s.enters.Store(o.Replica.State().Index == 0) // an empty folder is no old copy
+	s.enters.Store(o.Founds)
 	return s
 }
 

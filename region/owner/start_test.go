@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// restart starts region a once more, on disks that hold no more than the founding of a deployment of these regions.
+// restart starts region a once more, in a deployment of these regions. Its state is empty, as when all of it is in the log.
 func restart(t *testing.T, w *threeRegions, regions ...crdt.RegionID) *Shard {
 	fatal := func(err error) { t.Error(err) }
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Fatal: fatal})
@@ -31,7 +31,6 @@ func restart(t *testing.T, w *threeRegions, regions ...crdt.RegionID) *Shard {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.Apply(1, shard.Encode(&shard.Check{}))
 	o := w.shards["a"].o
 	o.Replica = &solo{Machine: m}
 	s := New(o)
