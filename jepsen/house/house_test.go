@@ -77,7 +77,7 @@ var may = map[string][]string{
 	"internal/secure":                {},
 	"region/access":                  {"region/config", "internal/secure"},
 	"region/probe":                   {"region/group/campaign"},
-	"region/owner":                   {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/internal/state/ownedlog", "region/shard", "region/staging"},
+	"region/owner":                   {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/internal/state/ownedlog", "region/internal/state/registry", "region/shard", "region/staging"},
 	"region/staging":                 {"region/shard"},
 	"region/internal/state/registry": {"crdt", "crdt/wire", "keyspace", "keyspace/table", "processor/job"},
 	"region/shard": {"crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/job",

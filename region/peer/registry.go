@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -58,8 +56,10 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	default: // diverged; the entry that shows that the peer's registry wins is still to come
 		return nil
 	}
-	if e, ok := overruling(s.replica.State(), s.replica.Config().Self, s.registry); ok {
-		return s.overrule(ctx, e)
+	if st := s.replica.State(); st.Owns() && !mutant.On("provisional-entries-stand") {
+		if e, ok := r.Overruling(s.registry, s.replica.Config().Self, uint64(st.Epoch())); ok {
+			return s.overrule(ctx, e)
+		}
 	}
 	for _, e := range r.Diverging(s.registry) {
 		s.logger.Warn("an entry of the registry is taken back: the region that owns it has lacked it; apply it again",
@@ -80,22 +80,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	return nil
 }
 
-// overruling returns an entry that changes nothing, and makes an owner's registry win over provisional entries that have parted from it.
-// Without it neither would yield: an owner takes back no entries, and the peer's last epoch is the higher one.
-func overruling(st *shard.State, self crdt.RegionID, theirs []registry.Entry) (e registry.Entry, ok bool) {
-	r, last := st.Registry(), theirs[len(theirs)-1].Epoch
-	if !st.Owns() || !registry.IsProvisional(last) || len(r.Diverging(theirs)) == 0 || mutant.On("provisional-entries-stand") {
-		return e, false
-	}
-	if election.Epoch(last).Counter() > st.Epoch().Counter() { // they are a successor's
-		return e, false
-	}
-	e = r.Next(max(uint64(st.Epoch()), registry.Provisional(last, 1)), registry.RegionAdded)
-	e.Name = string(self)
-	return e, true
-}
-
-// overrule adds the entry that overruling has returned.
+// overrule adds an entry from Registry.Overruling.
 func (s *session) overrule(ctx context.Context, e registry.Entry) error {
 	s.logger.Warn("the registry has parted from the peer's, since a region ran on an old copy of its disks: this one stands, " +
 		"and the peer logs the entries that it takes back")
