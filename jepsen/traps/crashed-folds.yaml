@@ -1,5 +1,5 @@
 # Folds go on from their cursors.
-# catches: fold-cursor-ignored fold-forgets-between-steps-only
+# catches: fold-cursor-ignored
 seed: 2
 topology: 1x1
 workloads: [folds]

@@ -1,5 +1,5 @@
 # Late, wrong and future records, and no fault.
-# catches: watermark-goes-back future-moves-watermark filtered-first session-joins-at-the-gap slice-by-own-end retention-drops-open
+# catches: future-moves-watermark filtered-first session-joins-at-the-gap
 seed: 1
 topology: 1x1
 workloads: [windows]

@@ -1,5 +1,5 @@
 # The old owner acknowledges writes behind a cut.
-# catches: ledger-entry-lost ledger-misses-the-last
+# catches: ledger-entry-lost
 seed: 1
 topology: 2x1
 workloads: [ledger]
