@@ -176,7 +176,7 @@ var may = map[string][]string{
 	"jepsen/internal/play": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/workload", "jepsen/kafka", "jepsen/port",
 		"jepsen/postgres", "jepsen/s3", "log"},
 	"jepsen/internal/sandbox": {"jepsen/child", "jepsen/internal", "jepsen/internal/play"},
-	"jepsen/internal/series": {"jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/workload",
+	"jepsen/internal/series": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/workload",
 		"jepsen/kafka", "jepsen/postgres", "jepsen/s3"},
 
 	"examples/api":        {"proto", "proto/client"},

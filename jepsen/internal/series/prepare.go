@@ -118,6 +118,9 @@ func (s *series) prepareServers(ctx context.Context, asked []string) error {
 	return nil
 }
 
+// unchosen is why a fault is not played with the user's workloads. That leaves out nothing that was asked for.
+const unchosen = "none is chosen"
+
 // prepareFaults leaves out the faults that this machine can't play. One that is asked for by its name must be possible.
 func (s *series) prepareFaults() error {
 	lacking := map[nemesis.Need]string{nemesis.Mounts: s.box.NoMounts, nemesis.Clocks: s.box.NoClocks}
@@ -129,7 +132,7 @@ func (s *series) prepareFaults() error {
 		if runtime.GOOS != "linux" {
 			lacking[need] = "this is " + runtime.GOOS
 		} else if len(workloads) > 0 && !is {
-			lacking[need] = "none is chosen"
+			lacking[need] = unchosen
 		}
 	}
 	if !slices.Contains(servers, schedule.S3) {
@@ -151,7 +154,7 @@ func (s *series) prepareFaults() error {
 			s.o.Choices.Faults = append(s.o.Choices.Faults, k)
 		case s.o.NamedFaults || s.o.Schedule != nil:
 			return fmt.Errorf("fault %s needs %s: %s", k.Name, k.Needs, why)
-		case k.Needs != nemesis.OldBuild:
+		case k.Needs != nemesis.OldBuild && why != unchosen:
 			s.leftOut = append(s.leftOut, fmt.Sprintf("fault %s: it needs %s: %s", k.Name, k.Needs, why))
 		}
 	}

@@ -83,7 +83,7 @@ func (w *workload) Load(ctx context.Context) {
 			me.writes++
 			o.Value = fmt.Sprintf("%d.%d", i, me.writes)
 		}
-		w.stage.Journal.Record("reads and writes of owned tables in "+me.place, now, outcomes[me.Do(ctx, o).Ack])
+		w.stage.Journal.Record("owned keys in "+me.place, now, outcomes[me.Do(ctx, o).Ack])
 	})
 }
 
