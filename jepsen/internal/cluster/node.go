@@ -105,7 +105,7 @@ func (n *Node) Binary() string {
 	return cmp.Or(n.binary, n.Region.cluster.Binary)
 }
 
-// Environment returns this process's environment without what would change how watershed behaves, but for a seeded bug.
+// Environment returns this process's environment without Watershed's own variables. It keeps the one that names a seeded bug.
 func Environment() (env []string) {
 	for _, e := range os.Environ() {
 		if name, _, _ := strings.Cut(e, "="); name == "WATERSHED_MUTANT" || !strings.HasPrefix(name, "WATERSHED_") {

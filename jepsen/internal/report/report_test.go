@@ -17,7 +17,7 @@ import (
 
 const second = time.Second
 
-// played returns a play in which writes succeed, but for an outage that begins at 5 s.
+// played returns a play whose writes succeed, except in an outage that begins at 5 s.
 func played(seed uint64, status verdict.Status, outage time.Duration) *Play {
 	p := &Play{Schedule: schedule.Schedule{Seed: seed, Topology: "2x3w", Workloads: []string{"owned"}}, Network: "proxies on loopback",
 		Healed: 5*second + outage, Verdicts: []verdict.Verdict{{Promise: verdict.Durable, Status: status, Checks: 1000}},
@@ -105,7 +105,7 @@ func TestThePageBeginsWithAViolationAndHowToRepeatIt(t *testing.T) {
 		"kept/folder", "<figure>", `class="fault"`, `class="fault unseen"`, `class="longest"`, "seed 2", "<h2>Promises", "proxies on loopback", "seed 1")
 }
 
-// fill sets every string in a value to a text, but for statuses and outcomes.
+// fill sets every string in a value to a text, except statuses and outcomes.
 func fill(v reflect.Value, text string) {
 	switch v.Kind() {
 	case reflect.String:

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Schedule is all that decides a test, but for the timing of the machine.
+// Schedule describes one test. Two plays of it differ only in their timing.
 type Schedule struct {
 	Seed      uint64        `yaml:"seed" json:"seed"` // of the load, and of the choices that steps leave open
 	Topology  Topology      `yaml:"topology" json:"topology"`

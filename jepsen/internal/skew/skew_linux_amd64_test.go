@@ -84,7 +84,7 @@ func startChild(t *testing.T) (*Clock, func() reading) {
 	return clock, read
 }
 
-// within asserts that low <= got <= high, but for rounding.
+// within asserts that low <= got <= high, and allows for rounding.
 func within(t *testing.T, what string, got, low, high time.Duration) {
 	t.Helper()
 	if got < low-time.Microsecond || got > high+time.Microsecond {
