@@ -9,7 +9,7 @@ import "github.com/watershed-db/watershed/crdt"
 
 // ProvisionalFormat is the first format whose builds all go on under a provisional epoch. An older one would add an entry of a
 // lower epoch, which no region copies.
-const ProvisionalFormat = 7
+const ProvisionalFormat = 8
 
 const (
 	memberBits     = 1<<16 - 1 // of an epoch
