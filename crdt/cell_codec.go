@@ -112,6 +112,8 @@ func appendValue(b []byte, v Value) []byte {
 		return appendVarint(b, v.Int())
 	case KindFloat:
 		return appendBits(b, v.bits)
+	case KindDecimal:
+		return wire.AppendBytes(append(b, byte(v.Scale())), v.BigUnits().String())
 	}
 	return wire.AppendBytes(b, v.text)
 }
@@ -279,9 +281,19 @@ func (r *reader) value() Value {
 		return Int(r.Varint())
 	case KindFloat:
 		return r.float()
-	case KindText:
+	case KindText, KindList:
 		b := r.bytes()
-		return Text(unsafe.String(unsafe.SliceData(b), len(b)))
+		return Value{kind: k, text: unsafe.String(unsafe.SliceData(b), len(b))}
+	case KindDecimal:
+		scale := r.Byte()
+		v, ok := ParseDecimal(string(r.bytes()))
+		if ok && scale <= MaxDecimalDigits {
+			v, ok = BigDecimalOf(v.BigUnits(), int(scale))
+		}
+		if !ok {
+			r.Fail("bad decimal")
+		}
+		return v
 	default:
 		r.Fail("value of kind %d", k)
 		return Value{}

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// AppendJSON appends v as JSON: numbers as encoding/json prints them, an integer beyond 64 bits as its digits, and texts
-// with minimal escaping. Invalid UTF-8 becomes the replacement character.
+// AppendJSON appends v as JSON: numbers as encoding/json prints them, an integer beyond 64 bits as its digits, a decimal with all
+// places of its scale, a list as an array, and texts with minimal escaping. Invalid UTF-8 becomes the replacement character.
 func (v Value) AppendJSON(b []byte) []byte {
 	switch v.kind {
 	case KindBool:
@@ -20,6 +20,10 @@ func (v Value) AppendJSON(b []byte) []byte {
 		return AppendQuoted(b, v.text)
 	case KindBig:
 		return append(b, v.text...)
+	case KindDecimal:
+		return appendDecimal(b, v)
+	case KindList:
+		return appendList(b, v)
 	}
 	return append(b, "null"...)
 }

@@ -16,13 +16,15 @@ type Kind uint8
 
 // The kinds of values. Raw and Big live only between decoding and evaluation: keys and accumulators never hold them.
 const (
-	KindNull  Kind = iota
-	KindBool       // false or true
-	KindInt        // a signed 64-bit integer
-	KindFloat      // a finite binary64
-	KindText       // UTF-8
-	KindRaw        // a CSV field without a declared type: text that numeric functions and aggregates convert
-	KindBig        // an integer beyond 64 bits, by its decimal digits
+	KindNull    Kind = iota
+	KindBool         // false or true
+	KindInt          // a signed 64-bit integer
+	KindFloat        // a finite binary64
+	KindText         // UTF-8
+	KindRaw          // a CSV field without a declared type: text that numeric functions and aggregates convert
+	KindBig          // an integer beyond 64 bits, by its decimal digits
+	KindDecimal      // an exact number with a scale
+	KindList         // a row, or the result of an aggregate that keeps several values
 )
 
 // Value is one value of a record's field, a key or a result. The zero Value is null. Values are immutable; a Value made

@@ -10,30 +10,34 @@ type RowType uint8
 
 // The types of the columns of rows.
 const (
-	RowAny    RowType = iota // any value: a field without a declared type is passed through
-	RowBool                  // crdt.KindBool
-	RowInt                   // crdt.KindInt
-	RowFloat                 // crdt.KindFloat, or crdt.KindInt for a whole number
-	RowNumber                // crdt.KindInt, crdt.KindFloat, or crdt.KindBig for a sum beyond 64 bits
-	RowText                  // crdt.KindText
+	RowAny     RowType = iota // any value: a field without a declared type is passed through
+	RowBool                   // crdt.KindBool
+	RowInt                    // crdt.KindInt
+	RowFloat                  // crdt.KindFloat, or crdt.KindInt for a whole number
+	RowNumber                 // crdt.KindInt, crdt.KindFloat, or crdt.KindBig for a sum beyond 64 bits
+	RowText                   // crdt.KindText
+	RowDecimal                // crdt.KindDecimal, of the column's Scale
+	RowList                   // crdt.KindList
+	RowTime                   // crdt.KindText, always of the form 2026-03-05T09:00:00.000Z, which sorts as time does
 )
 
 // String returns the type's name for messages.
 func (t RowType) String() string {
-	return [...]string{"any", "bool", "int", "float", "number", "text"}[t]
+	return [...]string{"any", "bool", "int", "float", "number", "text", "decimal", "list", "time"}[t]
 }
 
 // RowColumn is a column of a job's rows.
 type RowColumn struct {
-	Name string
-	Type RowType
+	Name  string
+	Type  RowType
+	Scale int // of RowDecimal
 }
 
 // KeyColumns describes the members of the key.
 func (s *Stage) KeyColumns() []RowColumn {
 	columns := make([]RowColumn, len(s.Key))
 	for i, name := range s.Key {
-		columns[i] = RowColumn{name, rowTypeOf(s.Inputs[0].Key[i])}
+		columns[i] = RowColumn{Name: name, Type: rowTypeOf(s.Inputs[0].Key[i])}
 		for _, in := range s.Inputs[1:] {
 			columns[i].Type = columns[i].Type.or(rowTypeOf(in.Key[i]))
 		}

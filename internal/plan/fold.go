@@ -83,9 +83,9 @@ func (f *Fold) Values(e *crdt.Event, row []crdt.Value) error {
 
 // Columns implements Body: a row's number among its key's rows of that time, then Gives.
 func (f *Fold) Columns() []RowColumn {
-	columns := []RowColumn{{"number", RowInt}}
+	columns := []RowColumn{{Name: "number", Type: RowInt}}
 	for _, g := range f.Gives {
-		columns = append(columns, RowColumn{g.Name, [...]RowType{Text: RowText, Integer: RowInt, Float: RowFloat, Boolean: RowBool}[g.Type]})
+		columns = append(columns, RowColumn{Name: g.Name, Type: [...]RowType{Text: RowText, Integer: RowInt, Float: RowFloat, Boolean: RowBool}[g.Type]})
 	}
 	return columns
 }

@@ -45,9 +45,9 @@ func (t Trigger) Set() bool { return t != Trigger{} }
 
 // Columns implements Body: the aggregates, then the derived values.
 func (w *Windows) Columns() []RowColumn {
-	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn { return RowColumn{a.Name, a.rowType()} })
+	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn { return RowColumn{Name: a.Name, Type: a.rowType()} })
 	for _, d := range w.Derived {
-		columns = append(columns, RowColumn{d.Name, rowTypeOf(d.Program)})
+		columns = append(columns, RowColumn{Name: d.Name, Type: rowTypeOf(d.Program)})
 	}
 	return columns
 }

@@ -79,12 +79,15 @@ const (
 
 // The types of the columns of rows.
 const (
-	RowAny    = plan.RowAny
-	RowBool   = plan.RowBool
-	RowInt    = plan.RowInt
-	RowFloat  = plan.RowFloat
-	RowNumber = plan.RowNumber
-	RowText   = plan.RowText
+	RowAny     = plan.RowAny
+	RowBool    = plan.RowBool
+	RowInt     = plan.RowInt
+	RowFloat   = plan.RowFloat
+	RowNumber  = plan.RowNumber
+	RowText    = plan.RowText
+	RowDecimal = plan.RowDecimal
+	RowList    = plan.RowList
+	RowTime    = plan.RowTime
 )
 
 // NoMaxFuture is the MaxFuture or MaxPast of an Input without that limit.
