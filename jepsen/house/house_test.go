@@ -143,6 +143,7 @@ var may = map[string][]string{
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat"},
 
+	"internal/sql":  {},
 	"internal/rows": {"crdt", "keyspace", "internal/plan"},
 	"internal/expr": {"crdt", "internal/strict"},
 	"internal/plan": {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},

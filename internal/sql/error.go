@@ -1,0 +1,47 @@
+package sql
+
+import "fmt"
+
+// Pos is a place in a text. All its numbers count from 1, and in characters.
+type Pos struct{ Line, Column, Character int }
+
+// Place implements Node for all that embeds a Pos.
+func (p Pos) Place() Pos { return p }
+
+// Code is an SQLSTATE, as PostgreSQL's clients know them.
+type Code string
+
+// The codes of errors in a text.
+const (
+	Syntax          Code = "42601"
+	Unsupported     Code = "0A000"
+	TooComplex      Code = "54001"
+	UnknownTable    Code = "42P01"
+	UnknownColumn   Code = "42703"
+	UnknownFunction Code = "42883"
+	WrongType       Code = "42804"
+	WrongGrouping   Code = "42803"
+	WrongValue      Code = "22023"
+)
+
+// Error is what is wrong at a place of a text.
+type Error struct {
+	Pos
+	Code     Code
+	What     string
+	Expected string // what to write; "" where What says it
+}
+
+// Errorf returns an Error at a node.
+func Errorf(at Node, code Code, expected, format string, args ...any) *Error {
+	return &Error{Pos: at.Place(), Code: code, What: fmt.Sprintf(format, args...), Expected: expected}
+}
+
+// Error returns line:column: what; expected ...
+func (e *Error) Error() string {
+	s := fmt.Sprintf("%d:%d: %s", e.Line, e.Column, e.What)
+	if e.Expected != "" {
+		s += "; expected " + e.Expected
+	}
+	return s
+}

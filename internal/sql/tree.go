@@ -1,0 +1,230 @@
+// Package sql reads SQL as a tree whose parts know their place in the text. It has one grammar for jobs and for reads, and knows
+// neither names nor types. What the grammar lacks is refused by name. The package is pure.
+package sql
+
+// Statement is *Select, *CreateSource, *CreateView, *CreateSink, *Set, *Show or *Control.
+type Statement interface{ Node }
+
+// Node is a part of a text.
+type Node interface {
+	// Place returns where the part begins. For an operator that is the operator itself.
+	Place() Pos
+}
+
+// Name is an identifier. Without quotes it is folded to lower case.
+type Name struct {
+	Pos
+	Text    string
+	Written string // before folding: the fields of records tell upper case from lower
+}
+
+// Select is a query of at most one relation.
+type Select struct {
+	Pos
+	Distinct      bool
+	Items         []Item
+	From          *From // nil without
+	Where, Having Expr  // nil without
+	GroupBy       []Expr
+	OrderBy       []Order
+	Limit, Offset Expr // nil without
+}
+
+// Item is one entry of a select list.
+type Item struct {
+	Expr Expr
+	As   Name // Text is "" without
+}
+
+// Order is one entry of ORDER BY.
+type Order struct {
+	Expr       Expr
+	Descending bool
+	NullsFirst bool // as written, or else Descending
+}
+
+// From is a relation, perhaps cut into windows.
+type From struct {
+	Schema, Name, As Name // Text is "" where none is written
+	Window           *Window
+}
+
+// Window is a call of TUMBLE, HOP, CUMULATE or SESSION, in Flink's form or the short one.
+type Window struct {
+	Pos
+	Kind        string // tumble, hop, cumulate or session
+	PartitionBy []Name // of a session
+	Time        Name
+	Args        []Expr // those after the time column
+}
+
+// CreateSource is CREATE SOURCE or CREATE TABLE.
+type CreateSource struct {
+	Pos
+	Name      Name
+	Columns   []ColumnDef
+	Watermark *Watermark // nil without
+	Options   []Option
+}
+
+// ColumnDef declares a column of a source.
+type ColumnDef struct {
+	Name    Name
+	Type    Type // its Name is "" for a computed column
+	NotNull bool
+	As      Expr // of a computed column: `net AS gross - tax`; else nil
+}
+
+// Type is a type as it is written.
+type Type struct {
+	Pos
+	Name string // in lower case, with one space between words: bigint, double precision, timestamp with time zone
+	Args []int  // precision and scale, or a length
+}
+
+// Watermark is WATERMARK FOR Column AS As.
+type Watermark struct {
+	Column Name
+	As     Expr
+}
+
+// Option is one entry of WITH (...).
+type Option struct {
+	Pos
+	Path  []string // time.unit and 'time.unit' are both time, unit; letter case is kept
+	Value *Literal // a word without quotes is a String
+}
+
+// CreateView is CREATE MATERIALIZED VIEW.
+type CreateView struct {
+	Pos
+	Name    Name
+	Options []Option
+	Select  *Select
+}
+
+// CreateSink is CREATE SINK [Name] FROM From WITH (...).
+type CreateSink struct {
+	Pos
+	Name, From Name
+	Options    []Option
+}
+
+// Set is SET or RESET. SET TIME ZONE has the Name timezone.
+type Set struct {
+	Pos
+	Name   string   // in lower case; "" for SET TRANSACTION and SET SESSION CHARACTERISTICS; all for RESET ALL
+	Values []string // none for DEFAULT and RESET
+}
+
+// Show is SHOW. The forms of several words have their one name: timezone, transaction_isolation.
+type Show struct {
+	Pos
+	Name string // in lower case
+}
+
+// Control is a statement about the session.
+type Control struct {
+	Pos
+	Verb string // BEGIN, COMMIT, ROLLBACK, DEALLOCATE or DISCARD, also where a synonym is written
+	Name string // the statement of DEALLOCATE; "" for all
+}
+
+// Expr is *Literal, *Interval, *Column, *Star, *Param, *Unary, *Binary, *In, *Case, *Cast, *Index or *Call. What these can say has no
+// node of its own: BETWEEN is two comparisons, and NOT IN, NOT LIKE and IS NOT are a NOT around the rest.
+type Expr interface{ Node }
+
+// LiteralKind says what a Literal is.
+type LiteralKind uint8
+
+// The kinds of literals.
+const (
+	Null   LiteralKind = iota
+	Bool               // Text is true or false
+	Number             // Text is as written; a minus sign before it is part of it
+	String             // Text is without quotes and escapes
+)
+
+// Literal is a constant.
+type Literal struct {
+	Pos
+	Kind LiteralKind
+	Text string
+}
+
+// Interval is INTERVAL '4' SECOND or INTERVAL '1 day 2 hours'. A day is 24 hours.
+type Interval struct {
+	Pos
+	Months, Millis int64
+}
+
+// Column is a name, or several joined by dots.
+type Column struct {
+	Pos
+	Path []Name
+}
+
+// Star is * in a select list or in count(*), or Of.*.
+type Star struct {
+	Pos
+	Of Name
+}
+
+// Param is $1, $2 and so on.
+type Param struct {
+	Pos
+	Number int // from 1
+}
+
+// Unary is one of - + NOT, IS NULL, IS TRUE and IS FALSE.
+type Unary struct {
+	Pos
+	Op string
+	X  Expr
+}
+
+// Binary is one of + - * / % || = <> < <= > >= ~ ~* AND OR LIKE ILIKE, IS DISTINCT FROM and AT TIME ZONE.
+type Binary struct {
+	Pos
+	Op   string
+	X, Y Expr
+}
+
+// In is X IN (List).
+type In struct {
+	Pos
+	X    Expr
+	List []Expr
+}
+
+// Case is CASE. `CASE x WHEN 1` is given as `CASE WHEN x = 1`.
+type Case struct {
+	Pos
+	When, Then []Expr
+	Else       Expr // nil without
+}
+
+// Cast is CAST(X AS To), X::To, or a type before a text: TIMESTAMP '2026-01-01'.
+type Cast struct {
+	Pos
+	X  Expr
+	To Type
+}
+
+// Index is X[At].
+type Index struct {
+	Pos
+	X, At Expr
+}
+
+// Call is a call of a function or an aggregate. Those with a syntax of their own are given as PostgreSQL's plain forms:
+// extract('hour', t), substring(s, from, count), strpos(s, part), btrim, ltrim and rtrim(s, characters), row(a, b). CURRENT_TIMESTAMP,
+// CURRENT_USER and the like are calls without arguments.
+type Call struct {
+	Pos
+	Name     string // in lower case, without pg_catalog
+	Args     []Expr
+	Distinct bool
+	OrderBy  []Order // inside the parentheses, or of WITHIN GROUP
+	Filter   Expr    // nil without
+}
