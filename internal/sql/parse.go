@@ -1,17 +1,204 @@
 package sql
 
+import (
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// MaxBytes bounds a text.
+const MaxBytes = 1 << 20
+
+// These bound the time and the stack that a tree takes, here and wherever it is walked.
+const (
+	maxTokens    = 100_000 // counting again what BETWEEN and CASE repeat
+	maxDepth     = 100     // of parentheses, calls and signs
+	maxOperators = 2_000   // a chain of them is as deep as it is long
+)
+
 // Parse reads the statements of a text. An error is an *Error.
 func Parse(text string) ([]Statement, error) {
-	return nil, Errorf(Pos{1, 1, 1}, Unsupported, "", "SQL is not read yet")
+	return parse(text, func(p *parser) (statements []Statement) {
+		for {
+			for p.take(";") {
+			}
+			if p.next().kind == end {
+				return statements
+			}
+			statements = append(statements, p.statement())
+			if p.next().kind != end && !p.sees(";") {
+				p.unexpected("; at the end of the statement")
+			}
+		}
+	})
 }
 
 // ParseExpr reads one expression. An error is an *Error.
 func ParseExpr(text string) (Expr, error) {
-	return nil, Errorf(Pos{1, 1, 1}, Unsupported, "", "SQL is not read yet")
+	return parse(text, func(p *parser) Expr {
+		e := p.expr()
+		if p.next().kind != end {
+			p.unexpected("an operator")
+		}
+		return e
+	})
 }
 
-// Equal reports whether two expressions are the same but for their places.
-func Equal(a, b Expr) bool { return false }
+func parse[T any](text string, read func(*parser) T) (_ T, err error) {
+	defer func() {
+		switch r := recover().(type) {
+		case nil:
+		case *Error:
+			err = r
+		default:
+			panic(r)
+		}
+	}()
+	return read(&parser{tokens: scan(text)}), nil
+}
 
-// Walk calls visit with e and all its parts, except those of a node for which it returns false.
-func Walk(e Expr, visit func(Expr) bool) {}
+// fail ends the parse. What follows the first error of a text is seldom worth reporting.
+func fail(at Node, code Code, expected, format string, args ...any) {
+	panic(Errorf(at, code, expected, format, args...))
+}
+
+// refuse ends the parse at what is right in other dialects.
+func refuse(at Node, what, expected string) {
+	fail(at, Unsupported, expected, "%s is not supported", what)
+}
+
+// parser reads tokens by recursive descent.
+type parser struct {
+	tokens                     []token
+	at                         int
+	depth, operators, repeated int
+}
+
+func (p *parser) next() token { return p.peek(0) }
+
+func (p *parser) peek(n int) token { return p.tokens[min(p.at+n, len(p.tokens)-1)] }
+
+func (p *parser) advance() token {
+	t := p.next()
+	p.at++
+	return t
+}
+
+// is reports whether the token is a keyword, in lower case, or a sign.
+func (t token) is(s string) bool { return (t.kind == word || t.kind == symbol) && t.text == s }
+
+// sees reports whether these keywords and signs come next.
+func (p *parser) sees(these ...string) bool {
+	for i, s := range these {
+		if !p.peek(i).is(s) {
+			return false
+		}
+	}
+	return true
+}
+
+// seesAny reports whether one of these keywords and signs comes next.
+func (p *parser) seesAny(of ...string) bool { return slices.ContainsFunc(of, p.next().is) }
+
+// take moves past these keywords and signs if they come next.
+func (p *parser) take(these ...string) bool {
+	seen := p.sees(these...)
+	if seen {
+		p.at += len(these)
+	}
+	return seen
+}
+
+func (p *parser) expect(these ...string) {
+	for _, s := range these {
+		if !p.take(s) {
+			p.unexpected(strings.ToUpper(s))
+		}
+	}
+}
+
+// unexpected ends the parse at the next token, by name if that begins what other dialects have.
+func (p *parser) unexpected(expected string) {
+	t := p.next()
+	for _, l := range lacking {
+		if p.seesAny(l.tokens...) {
+			refuse(t, l.what(t), l.expected)
+		}
+	}
+	if t.kind == end {
+		fail(t, Syntax, expected, "the text ends too early")
+	}
+	hint := ""
+	if t.kind == word && !reserved[t.text] && len(t.text) > 3 {
+		hint = strings.ToUpper(strict.DidYouMean(t.text, clauses))
+		hint = strings.Replace(hint, "DID YOU MEAN", "did you mean", 1)
+	}
+	fail(t, Syntax, expected, "unexpected %s%s", t, hint)
+}
+
+// list reads items with commas between them.
+func list[T any](p *parser, item func() T) []T {
+	items := []T{item()}
+	for p.take(",") {
+		items = append(items, item())
+	}
+	return items
+}
+
+// enclosed reads a list in parentheses.
+func enclosed[T any](p *parser, item func() T) []T {
+	p.expect("(")
+	items := list(p, item)
+	if !p.take(")") {
+		p.unexpected(", or )")
+	}
+	return items
+}
+
+func (t token) isName() bool { return t.kind == quoted || t.kind == word && !reserved[t.text] }
+
+// name reads a name. what says in a message which one is missing.
+func (p *parser) name(what string) Name {
+	if t := p.next(); t.kind == word && reserved[t.text] {
+		p.unexpected(what + `, in quotes if it is a keyword: "` + t.text + `"`)
+	}
+	return p.label(what)
+}
+
+// label reads a name where a keyword can be nothing else.
+func (p *parser) label(what string) Name {
+	if k := p.next().kind; k != word && k != quoted {
+		p.unexpected(what)
+	}
+	t := p.advance()
+	if t.kind == quoted {
+		t.written = t.text
+	}
+	return Name{t.Pos, t.text, t.written}
+}
+
+func (p *parser) statement() Statement {
+	t := p.next()
+	switch {
+	case p.sees("select"):
+		return p.query()
+	case p.take("create"):
+		return p.create(t.Pos)
+	case p.take("set"):
+		return p.set(t.Pos)
+	case p.take("reset"):
+		return &Set{Pos: t.Pos, Name: p.setting()}
+	case p.take("show"):
+		return &Show{t.Pos, p.setting()}
+	case t.kind == word && verbs[t.text] != "":
+		return p.control()
+	}
+	for _, l := range lackingStatements {
+		if p.seesAny(l.tokens...) {
+			refuse(t, l.what(t), l.expected)
+		}
+	}
+	p.unexpected("SELECT or CREATE")
+	return nil
+}

@@ -143,7 +143,7 @@ var may = map[string][]string{
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat"},
 
-	"internal/sql":  {},
+	"internal/sql":  {"internal/strict"},
 	"internal/rows": {"crdt", "keyspace", "internal/plan"},
 	"internal/expr": {"crdt", "internal/strict"},
 	"internal/plan": {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},

@@ -1,0 +1,93 @@
+package sql
+
+// bare has the functions that are called without parentheses.
+var bare = setOf("current_timestamp current_date current_time localtimestamp current_user session_user current_role current_schema current_catalog")
+
+// call reads a call, and returns nil if none comes next.
+func (p *parser) call() Expr {
+	if p.peek(3).is("(") {
+		p.take("pg_catalog", ".")
+	}
+	t := p.next()
+	c := &Call{Pos: t.Pos, Name: t.text}
+	switch {
+	case p.take("cast", "("):
+		x := p.expr()
+		p.expect("as")
+		to := p.typeName()
+		p.expect(")")
+		return cast(t.Pos, x, to)
+	case p.peek(1).is("(") && (t.isName() || p.seesAny("left", "right")):
+		p.at += 2
+	case t.kind == word && bare[t.text]:
+		p.advance()
+		return c
+	default:
+		return nil
+	}
+	if !p.sees(")") {
+		p.arguments(c)
+	}
+	if !p.take(")") {
+		p.unexpected(", or )")
+	}
+	if p.take("within", "group", "(") {
+		c.OrderBy = p.orderBy()
+		p.expect(")")
+	}
+	if p.take("filter", "(") {
+		p.expect("where")
+		c.Filter = p.expr()
+		p.expect(")")
+	}
+	return c
+}
+
+func (p *parser) arguments(c *Call) {
+	switch t := p.next(); {
+	case p.take("*"):
+		c.Args = []Expr{&Star{Pos: t.Pos}}
+	case c.Name == "extract" && p.peek(1).is("from"):
+		p.at += 2
+		c.Args = []Expr{&Literal{t.Pos, String, t.text}, p.expr()}
+	case c.Name == "position":
+		part := p.nested(p.joined)
+		p.expect("in")
+		c.Name, c.Args = "strpos", []Expr{p.expr(), part}
+	case c.Name == "trim":
+		p.trim(c)
+	default:
+		c.Distinct = !p.take("all") && p.take("distinct")
+		c.Args = list(p, p.expr)
+		if c.Name == "substring" && len(c.Args) == 1 {
+			p.substring(c)
+		}
+		c.OrderBy = p.orderBy()
+	}
+}
+
+// substring reads FROM start FOR count.
+func (p *parser) substring(c *Call) {
+	switch {
+	case p.take("from"):
+		c.Args = append(c.Args, p.expr())
+	case p.sees("for"):
+		c.Args = append(c.Args, &Literal{p.next().Pos, Number, "1"})
+	}
+	if p.take("for") {
+		c.Args = append(c.Args, p.expr())
+	}
+}
+
+// trim reads [LEADING | TRAILING | BOTH] [characters] FROM text, or a plain list.
+func (p *parser) trim(c *Call) {
+	c.Name = "btrim"
+	if p.seesAny("leading", "trailing", "both") {
+		c.Name = map[string]string{"leading": "ltrim", "trailing": "rtrim", "both": "btrim"}[p.advance().text]
+	}
+	p.take("from")
+	c.Args = list(p, p.expr)
+	if p.take("from") {
+		c.Args = append([]Expr{p.expr()}, c.Args...)
+	}
+}

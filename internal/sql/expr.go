@@ -1,0 +1,260 @@
+package sql
+
+import (
+	"strconv"
+	"strings"
+)
+
+// The functions of this file stand in the order of PostgreSQL's precedence, from the loosest.
+
+func (p *parser) expr() Expr {
+	return p.nested(func() Expr { return p.chain(p.and, "or") })
+}
+
+func (p *parser) and() Expr { return p.chain(p.not, "and") }
+
+func (p *parser) not() Expr {
+	if t := p.next(); p.take("not") {
+		return &Unary{t.Pos, "NOT", p.nested(p.not)}
+	}
+	return p.test()
+}
+
+// test reads IS and what follows it.
+func (p *parser) test() Expr {
+	x := p.comparison()
+	for p.sees("is") {
+		at := p.operator().Pos
+		negated := p.take("not")
+		switch {
+		case p.take("unknown"):
+			x = &Unary{at, "IS NULL", x}
+		case p.seesAny("null", "true", "false"):
+			x = &Unary{at, "IS " + strings.ToUpper(p.advance().text), x}
+		case p.take("distinct", "from"):
+			x = &Binary{at, "IS DISTINCT FROM", x, p.comparison()}
+		default:
+			p.unexpected("NULL, TRUE, FALSE or DISTINCT FROM")
+		}
+		x = notIf(negated, x)
+	}
+	return x
+}
+
+func notIf(negated bool, x Expr) Expr {
+	if negated {
+		return &Unary{x.Place(), "NOT", x}
+	}
+	return x
+}
+
+var comparisons = []string{"=", "<>", "!=", "<", "<=", ">", ">="}
+
+func (p *parser) comparison() Expr {
+	x := p.match()
+	if !p.seesAny(comparisons...) {
+		return x
+	}
+	t := p.operator()
+	if p.sees("any", "(") || p.sees("all", "(") {
+		return p.inArray(t, x)
+	}
+	x = &Binary{t.Pos, strings.Replace(t.text, "!=", "<>", 1), x, p.match()}
+	if p.seesAny(comparisons...) {
+		fail(p.next(), Syntax, "AND between them, or BETWEEN", "two comparisons in a row")
+	}
+	return x
+}
+
+// inArray reads = ANY (ARRAY[a, b]), which drivers write for a list.
+func (p *parser) inArray(op token, x Expr) Expr {
+	if !op.is("=") || !p.take("any", "(", "array", "[") {
+		refuse(p.next(), strings.ToUpper(p.next().text), "IN (a, b) or IN ($1, $2)")
+	}
+	in := &In{op.Pos, x, list(p, p.expr)}
+	p.expect("]", ")")
+	return in
+}
+
+// match reads BETWEEN, IN and LIKE.
+func (p *parser) match() Expr {
+	before := p.read()
+	x := p.joined()
+	size := p.read() - before
+	negated := (p.sees("not", "in") || p.sees("not", "between") || p.sees("not", "like") || p.sees("not", "ilike")) && p.take("not")
+	if !p.seesAny("in", "between", "like", "ilike") {
+		return x
+	}
+	t := p.operator()
+	switch t.text {
+	case "in":
+		x = &In{t.Pos, x, enclosed(p, p.expr)}
+	case "between":
+		p.repeat(size)
+		low := p.joined()
+		p.expect("and")
+		x = &Binary{t.Pos, "AND", &Binary{t.Pos, ">=", x, low}, &Binary{t.Pos, "<=", x, p.joined()}}
+	default:
+		x = &Binary{t.Pos, strings.ToUpper(t.text), x, p.joined()}
+	}
+	return notIf(negated, x)
+}
+
+func (p *parser) joined() Expr { return p.chain(p.sum, "||", "~", "~*", "!~", "!~*") }
+
+func (p *parser) sum() Expr { return p.chain(p.product, "+", "-") }
+
+func (p *parser) product() Expr { return p.chain(p.zoned, "*", "/", "%") }
+
+func (p *parser) zoned() Expr {
+	x := p.signed()
+	for p.sees("at", "time", "zone") {
+		at := p.operator().Pos
+		p.expect("time", "zone")
+		x = &Binary{at, "AT TIME ZONE", x, p.signed()}
+	}
+	return x
+}
+
+func (p *parser) signed() Expr {
+	if !p.seesAny("-", "+") {
+		return p.suffixed()
+	}
+	t := p.advance()
+	x := p.nested(p.signed)
+	if n, ok := x.(*Literal); ok && n.Kind == Number && t.is("-") && n.Text[0] != '-' {
+		return &Literal{t.Pos, Number, "-" + n.Text} // the least integer has no positive twin
+	}
+	return &Unary{t.Pos, t.text, x}
+}
+
+func (p *parser) suffixed() Expr {
+	x := p.operand()
+	for p.seesAny("::", "[") {
+		t := p.operator()
+		if t.is("::") {
+			x = cast(t.Pos, x, p.typeName())
+			continue
+		}
+		x = &Index{t.Pos, x, p.expr()}
+		p.expect("]")
+	}
+	return x
+}
+
+func cast(at Pos, x Expr, to Type) Expr {
+	if s, ok := x.(*Literal); ok && s.Kind == String && to.Name == "interval" {
+		return intervalOf(s.Pos, s.Text)
+	}
+	return &Cast{at, x, to}
+}
+
+// typed has the types whose name may stand before a text.
+var typed = setOf("timestamp timestamptz date time decimal numeric text bigint int integer boolean")
+
+func (p *parser) operand() Expr {
+	t := p.next()
+	switch {
+	case t.kind == number || t.kind == text || p.seesAny("true", "false"):
+		return p.constant()
+	case t.kind == param:
+		n, err := strconv.ParseUint(p.advance().text, 10, 16)
+		if err != nil || n == 0 {
+			fail(t, Syntax, "$1 to $65535", "there is no parameter %s", t)
+		}
+		return &Param{t.Pos, int(n)}
+	case p.take("null"):
+		return &Literal{Pos: t.Pos}
+	case p.sees("select") || p.sees("exists", "("):
+		refuse(t, "a subquery", oneRelation)
+	case p.sees("("):
+		items := enclosed(p, p.expr)
+		if len(items) > 1 {
+			return &Call{Pos: t.Pos, Name: "row", Args: items}
+		}
+		return items[0]
+	case p.sees("case"):
+		return p.choice()
+	case p.sees("array", "["):
+		refuse(t, "ARRAY", "ROW(a, b), or IN (a, b)")
+	case p.sees("interval") && (p.peek(1).kind == text || p.peek(1).kind == number):
+		return p.interval()
+	case t.kind == word && typed[t.text] && (p.peek(1).kind == text || p.peek(2).is("time") && p.peek(3).is("zone") && !p.peek(1).is("at")):
+		to := p.typeName()
+		return &Cast{t.Pos, p.constant(), to}
+	}
+	if call := p.call(); call != nil {
+		return call
+	}
+	c := &Column{t.Pos, []Name{p.name("a column, a value or a function")}}
+	for p.take(".") {
+		c.Path = append(c.Path, p.label("a name after the dot"))
+	}
+	return c
+}
+
+func (p *parser) choice() Expr {
+	c := &Case{Pos: p.operator().Pos}
+	var subject Expr
+	before := p.read()
+	if !p.sees("when") {
+		subject = p.expr()
+	}
+	size := p.read() - before
+	for len(c.When) == 0 || p.sees("when") {
+		if !p.sees("when") {
+			p.unexpected("WHEN")
+		}
+		at := p.operator().Pos
+		when := p.expr()
+		if subject != nil {
+			p.repeat(size)
+			when = &Binary{at, "=", subject, when}
+		}
+		p.expect("then")
+		c.When, c.Then = append(c.When, when), append(c.Then, p.expr())
+	}
+	if p.take("else") {
+		c.Else = p.expr()
+	}
+	p.expect("end")
+	return c
+}
+
+// chain reads operands with operators of one precedence between them, which group to the left.
+func (p *parser) chain(operand func() Expr, operators ...string) Expr {
+	x := operand()
+	for p.seesAny(operators...) {
+		t := p.operator()
+		op, negated := strings.CutPrefix(strings.ToUpper(t.text), "!")
+		x = notIf(negated, &Binary{t.Pos, op, x, operand()})
+	}
+	return x
+}
+
+// operator moves past an operator, and counts it.
+func (p *parser) operator() token {
+	if p.operators++; p.operators > maxOperators {
+		fail(p.next(), TooComplex, "at most 2,000; IN (a, b) takes long lists", "the text has too many operators")
+	}
+	return p.advance()
+}
+
+func (p *parser) nested(read func() Expr) Expr {
+	if p.depth++; p.depth > maxDepth {
+		fail(p.next(), TooComplex, "at most 100 levels", "the expression is nested too deeply")
+	}
+	x := read()
+	p.depth--
+	return x
+}
+
+// read returns how many tokens the tree has so far, repeated ones included.
+func (p *parser) read() int { return p.at + p.repeated }
+
+// repeat counts a part that stands in the tree once more. Repeats within repeats would grow without bound.
+func (p *parser) repeat(tokens int) {
+	if p.repeated += tokens; p.read() > maxTokens {
+		fail(p.next(), TooComplex, "fewer BETWEEN and CASE within each other", "the expression is too large")
+	}
+}

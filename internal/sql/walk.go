@@ -1,0 +1,59 @@
+package sql
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+// parts returns what tells a node from others with the same parts, and those parts. One that is left out is nil.
+func parts(e Expr) (label any, list []Expr) {
+	switch e := e.(type) {
+	case *Literal:
+		return Literal{Kind: e.Kind, Text: e.Text}, nil
+	case *Interval:
+		return Interval{Months: e.Months, Millis: e.Millis}, nil
+	case *Column:
+		return fmt.Sprintf("column %q", lists.Map(e.Path, func(n Name) string { return n.Text })), nil
+	case *Star:
+		return Star{Of: Name{Text: e.Of.Text}}, nil
+	case *Param:
+		return e.Number, nil
+	case *Unary:
+		return e.Op, []Expr{e.X}
+	case *Binary:
+		return e.Op, []Expr{e.X, e.Y}
+	case *In:
+		return "in", append([]Expr{e.X}, e.List...)
+	case *Case:
+		return "case", slices.Concat(e.When, e.Then, []Expr{e.Else})
+	case *Cast:
+		return fmt.Sprint("cast ", e.To.Name, e.To.Args), []Expr{e.X}
+	case *Index:
+		return "index", []Expr{e.X, e.At}
+	case *Call:
+		order := lists.Map(e.OrderBy, func(o Order) [2]bool { return [2]bool{o.Descending, o.NullsFirst} })
+		return fmt.Sprint("call ", e.Name, e.Distinct, order),
+			slices.Concat(e.Args, lists.Map(e.OrderBy, func(o Order) Expr { return o.Expr }), []Expr{e.Filter})
+	}
+	return nil, nil
+}
+
+// Equal reports whether two expressions are the same but for their places.
+func Equal(a, b Expr) bool {
+	x, xs := parts(a)
+	y, ys := parts(b)
+	return x == y && slices.EqualFunc(xs, ys, Equal)
+}
+
+// Walk calls visit with e and all its parts, except those of a node for which it returns false. It skips a nil e.
+func Walk(e Expr, visit func(Expr) bool) {
+	if e == nil || !visit(e) {
+		return
+	}
+	_, list := parts(e)
+	for _, part := range list {
+		Walk(part, visit)
+	}
+}

@@ -1,0 +1,70 @@
+package sql
+
+import (
+	"cmp"
+	"strings"
+)
+
+// reserved has the keywords that are no names without quotes. They are fewer than PostgreSQL's, since events often have fields such as
+// user, time and table.
+var reserved = setOf(`all and as asc between case cast create cross desc distinct else end except false fetch for from full group having
+	ilike in inner intersect into is join left like limit natural not null offset on or order over right select then true union when where with`)
+
+func setOf(words string) map[string]bool {
+	set := make(map[string]bool)
+	for w := range strings.FieldsSeq(words) {
+		set[w] = true
+	}
+	return set
+}
+
+// clauses are the keywords that a misspelt word is compared with.
+var clauses = strings.Fields("select from where group having order limit create source materialized view sink with watermark")
+
+// lack is something that other dialects have, and the tokens that it is known by.
+type lack struct {
+	tokens         []string
+	name, expected string // without a name it is called by its token
+}
+
+func (l lack) what(t token) string { return cmp.Or(l.name, strings.ToUpper(t.text)) }
+
+const (
+	oneRelation = "one source, job or table after FROM"
+	topn        = "an aggregate with GROUP BY, such as topn(x, by, 10) for a ranking"
+)
+
+// lacking is what may follow a part of a statement.
+var lacking = []lack{
+	{[]string{"join", "inner", "left", "right", "full", "cross", "natural"}, "JOIN", oneRelation},
+	{[]string{"union", "intersect", "except"}, "", "one SELECT"},
+	{[]string{"over"}, "OVER", topn},
+	{[]string{"into"}, "SELECT INTO", "CREATE MATERIALIZED VIEW name AS SELECT ..., in a job's file"},
+	{[]string{"collate"}, "", "no collation: texts compare by their bytes"},
+	{[]string{"similar"}, "SIMILAR TO", "LIKE, or ~ with a regular expression"},
+	{[]string{"escape"}, "", `a backslash before % and _ in the pattern`},
+	{[]string{"match_recognize"}, "", "a fold, in a job's YAML file"},
+	{[]string{"emit"}, "", "options of the view, such as WITH (allowed_lateness = '1m')"},
+	{[]string{"->", "->>"}, "the JSON operator", "a.b for a nested field, or x[1] for an item of a list"},
+	{[]string{"^"}, "the operator ^", "x * x"},
+	{[]string{"=="}, "the operator ==", "="},
+	{[]string{"&&", "&"}, "the operator &", "AND"},
+	{[]string{"|"}, "the operator |", "OR, or || to join texts"},
+	{[]string{"!"}, "the operator !", "NOT"},
+	{[]string{"?"}, "the parameter ?", "$1"},
+}
+
+// lackingStatements is what may begin a statement.
+var lackingStatements = []lack{
+	{[]string{"insert"}, "", "CREATE SINK FROM view in a job's file, or `watershed table` to write to a table"},
+	{[]string{"update", "delete", "merge", "truncate"}, "", "`watershed table` to write to a table"},
+	{[]string{"drop", "alter"}, "", "`watershed job apply` or `watershed job delete`"},
+	{[]string{"with"}, "WITH before SELECT", "one SELECT with " + oneRelation},
+	{[]string{"("}, "a query in parentheses", "one SELECT"},
+	{[]string{"copy"}, "", "SELECT, or `watershed query --output csv`"},
+	{[]string{"explain"}, "", "`watershed sql --explain FILE`"},
+	{[]string{"declare", "fetch", "move", "close"}, "a cursor", "SELECT: its rows stream, and a driver can ask for some at a time"},
+	{[]string{"prepare", "execute"}, "", "a driver's prepared statements"},
+	{[]string{"savepoint", "release"}, "a savepoint", "BEGIN, COMMIT or ROLLBACK"},
+	{strings.Fields("values table call do grant revoke listen unlisten notify lock vacuum analyze refresh comment use"), "", "SELECT"},
+}
