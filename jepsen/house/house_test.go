@@ -104,7 +104,7 @@ var may = map[string][]string{
 	"region/workflow": {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
+	"region/service": {"internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
@@ -131,7 +131,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"cmd/watershed/internal/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
 	"cmd/watershed/internal/dev":    {"processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
-	"cmd/watershed/internal/output": {"crdt", "proto"},
+	"cmd/watershed/internal/output": {"crdt", "proto", "internal/apivalue"},
 	"cmd/watershed/internal/player": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
 	"cmd/watershed/internal/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
@@ -139,6 +139,8 @@ var may = map[string][]string{
 		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link", "internal/secure"},
 
 	"internal/aggregate": {},
+
+	"internal/apivalue": {"crdt", "internal/plan", "proto"},
 
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat"},

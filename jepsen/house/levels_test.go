@@ -14,7 +14,7 @@ var levels = [][]string{
 	{"keyspace", "log", "proto"},
 	{"internal/expr"},
 	{"internal/plan", "internal/logtest"},
-	{"internal/rows"},
+	{"internal/rows", "internal/apivalue"},
 	{"processor", "failover"},
 	{"region", "jepsen"},
 	{"cmd", "bench", "deploy", "examples"},

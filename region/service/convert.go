@@ -6,29 +6,14 @@ import (
 	"math"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/apivalue"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
 )
-
-func toValue(v crdt.Value) *watershedv1.Value {
-	switch v.Kind() {
-	case crdt.KindNull:
-		return &watershedv1.Value{}
-	case crdt.KindBool:
-		return &watershedv1.Value{Kind: &watershedv1.Value_Bool{Bool: v.Bool()}}
-	case crdt.KindInt:
-		return &watershedv1.Value{Kind: &watershedv1.Value_Int{Int: v.Int()}}
-	case crdt.KindFloat:
-		return &watershedv1.Value{Kind: &watershedv1.Value_Float{Float: v.Float()}}
-	case crdt.KindBig:
-		return &watershedv1.Value{Kind: &watershedv1.Value_Big{Big: v.Text()}}
-	default:
-		return &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: v.Text()}}
-	}
-}
 
 // fromValue converts a client's value that can be part of a key.
 func fromValue(v *watershedv1.Value) (crdt.Value, error) {
@@ -51,18 +36,10 @@ func fromValue(v *watershedv1.Value) (crdt.Value, error) {
 	}
 }
 
-// rankOf returns the value to rank a row by. ok is false for null.
-func rankOf(v *watershedv1.Value) (crdt.Value, bool) {
-	if big, ok := v.GetKind().(*watershedv1.Value_Big); ok {
-		return crdt.Big(big.Big), true
-	}
-	out, err := fromValue(v)
-	return out, err == nil && !out.IsNull()
-}
-
 func toRow(r *job.Row, id uint32) *watershedv1.Row {
 	out := &watershedv1.Row{
-		Key: lists.Map(r.KeyValues, toValue), Values: lists.Map(r.Values, toValue), Revision: r.Revision, Complete: r.Complete, Shard: id,
+		Key: lists.Map(r.KeyValues, apivalue.Of), Values: lists.Map(r.Values, apivalue.Of),
+		Revision: r.Revision, Complete: r.Complete, Shard: id,
 	}
 	if !r.Global() {
 		start, end := r.Start, r.End
@@ -100,10 +77,19 @@ func toShardState(r *replica.Replica, region string, st *shard.State, g *shard.G
 }
 
 func toColumns(j *job.Job) *watershedv1.Columns {
-	out := &watershedv1.Columns{Key: j.KeyNames}
-	out.Values = lists.Map(j.Aggregates, func(a job.Aggregate) string { return a.Name })
-	for _, d := range j.Derived {
-		out.Values = append(out.Values, d.Name)
+	name := func(c job.RowColumn) string { return c.Name }
+	key, values := j.KeyColumns(), j.ValueColumns()
+	return &watershedv1.Columns{
+		Key: lists.Map(key, name), KeyTypes: lists.Map(key, apivalue.TypeOf),
+		Values: lists.Map(values, name), ValueTypes: lists.Map(values, apivalue.TypeOf),
+		Global: j.Window.Kind == keyspace.Global,
 	}
-	return out
+}
+
+// columnsOf returns the columns of a generation, or nil if it is not known or has no rows to read.
+func columnsOf(g *shard.Generation) *watershedv1.Columns {
+	if g == nil || !g.Job.Needs().Queries {
+		return nil
+	}
+	return toColumns(g.Job)
 }

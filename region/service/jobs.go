@@ -183,7 +183,10 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 				out.More = true
 				break
 			}
-			j := &watershedv1.Job{Name: e.Name, Generation: e.Generation[:], File: e.File, Pipe: job.PinsAPipe(e.Pinned)}
+			j := &watershedv1.Job{
+				Name: e.Name, Generation: e.Generation[:], File: e.File, Pipe: job.PinsAPipe(e.Pinned),
+				Columns: columnsOf(states[0].Generation(e.Generation)),
+			}
 			if !in.GetFilesOnly() {
 				stands, _ := s.remoteStates(ctx, e.Generation)
 				j = s.describe(e, states, stands)
@@ -270,7 +273,7 @@ func (s jobService) atCoordinator(ctx context.Context, call func(ctx context.Con
 func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) *watershedv1.Job {
 	out := &watershedv1.Job{
 		Name: e.Name, Generation: e.Generation[:], State: "running", File: e.File, Pipe: job.PinsAPipe(e.Pinned),
-		Warnings: s.o.Coordinator.Warnings(e.Generation),
+		Warnings: s.o.Coordinator.Warnings(e.Generation), Columns: columnsOf(states[0].Generation(e.Generation)),
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
 		out.Warnings = append(out.Warnings, g.Job.Warnings()...)

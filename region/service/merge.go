@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/apivalue"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -113,20 +114,12 @@ type topN struct {
 
 type ranked struct {
 	sortedRow
-	rank  crdt.Value
-	valid bool // null ranks below everything
+	rank crdt.Value // null is below everything
 }
 
 func (r ranked) compare(o ranked) int {
-	switch {
-	case r.valid && o.valid:
-		if c := crdt.Compare(o.rank, r.rank); c != 0 {
-			return c
-		}
-	case r.valid:
-		return -1
-	case o.valid:
-		return 1
+	if c := crdt.Compare(o.rank, r.rank); c != 0 {
+		return c
 	}
 	return r.sortedRow.compare(o.sortedRow)
 }
@@ -137,8 +130,11 @@ func (t *topN) add(e sortedRow) error {
 			return err
 		}
 	}
-	r := ranked{sortedRow: e}
-	r.rank, r.valid = rankOf(e.row.GetValues()[t.by])
+	rank, err := apivalue.Read(e.row.GetValues()[t.by])
+	if err != nil {
+		return err
+	}
+	r := ranked{e, rank}
 	i, _ := slices.BinarySearchFunc(t.rows, r, ranked.compare)
 	if i == t.n {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/apivalue"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -174,7 +175,7 @@ func (s *Server) toConflict(id keyspace.ShardID, c ownedtable.Conflict, whole bo
 	if err != nil || len(rest) > 0 {
 		return nil, fmt.Errorf("ledger entry %s: %x is not a valid key", out.Id, c.Op.Key)
 	}
-	out.Key = toValue(key)
+	out.Key = apivalue.Of(key)
 	if whole {
 		out.Value, out.Before, out.Payload = c.Op.Value, c.Before.Value, c.Op.Append(nil)
 	}

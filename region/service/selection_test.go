@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/apivalue"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -20,7 +21,7 @@ import (
 var minutes = &job.Job{Name: "rides", KeyNames: []string{"city", "zone"}, Window: keyspace.Window{Kind: keyspace.Tumbling, Size: 60_000}}
 
 func keyPart(name string, v crdt.Value) *watershedv1.KeyFilter {
-	return &watershedv1.KeyFilter{Name: name, Value: toValue(v)}
+	return &watershedv1.KeyFilter{Name: name, Value: apivalue.Of(v)}
 }
 
 func mustSelect(t *testing.T, in *watershedv1.Selection) *selection {
@@ -123,7 +124,7 @@ func TestTopKeepsTheGreatestOfEachWindowInKeyOrder(t *testing.T) {
 		{1, "a", crdt.Int(5)}, {1, "b", crdt.Null()}, {1, "c", crdt.Float(5)}, {1, "d", crdt.Big("99999999999999999999")},
 		{2, "e", crdt.Null()}, {2, "f", crdt.Null()}, {2, "g", crdt.Int(-1)},
 	} {
-		if err := best.add(sortedRow{end: r.end, key: []byte(r.key), row: &watershedv1.Row{Values: []*watershedv1.Value{toValue(r.value)}}}); err != nil {
+		if err := best.add(sortedRow{end: r.end, key: []byte(r.key), row: &watershedv1.Row{Values: []*watershedv1.Value{apivalue.Of(r.value)}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

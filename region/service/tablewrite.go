@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	crdttable "github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/apivalue"
 	"github.com/watershed-db/watershed/keyspace/table"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -181,5 +182,5 @@ func keyValue(key []byte) (*watershedv1.Value, error) {
 	if err != nil {
 		return nil, fmt.Errorf("key %x: %w", key, err)
 	}
-	return toValue(v), nil
+	return apivalue.Of(v), nil
 }

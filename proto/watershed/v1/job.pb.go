@@ -272,6 +272,7 @@ type Job struct {
 	Pipe          bool                   `protobuf:"varint,7,opt,name=pipe,proto3" json:"pipe,omitempty"`
 	LeftOut       []*LeftOut             `protobuf:"bytes,8,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // the latest of each input and outcome, among the sources that the answering region reads
 	Stalls        []*Stall               `protobuf:"bytes,9,rep,name=stalls,proto3" json:"stalls,omitempty"`                  // only Show fills it
+	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`               // of its rows, in List and Show; unset if StateService can't read it, and from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -365,6 +366,13 @@ func (x *Job) GetLeftOut() []*LeftOut {
 func (x *Job) GetStalls() []*Stall {
 	if x != nil {
 		return x.Stalls
+	}
+	return nil
+}
+
+func (x *Job) GetColumns() *Columns {
+	if x != nil {
+		return x.Columns
 	}
 	return nil
 }
@@ -676,7 +684,7 @@ type ListJobsRequest struct {
 	WithPipes bool                   `protobuf:"varint,1,opt,name=with_pipes,json=withPipes,proto3" json:"with_pipes,omitempty"` // JobService lists pipes too
 	// If set, the answer is a page of about 1 MiB that begins after this name; "" for the first. Older builds list all.
 	After         *string `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
-	FilesOnly     bool    `protobuf:"varint,3,opt,name=files_only,json=filesOnly,proto3" json:"files_only,omitempty"` // a job has only name, generation, file and pipe; no other region or broker is asked
+	FilesOnly     bool    `protobuf:"varint,3,opt,name=files_only,json=filesOnly,proto3" json:"files_only,omitempty"` // a job has only name, generation, file, pipe and columns; no other region or broker is asked
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1030,7 +1038,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xa5\x02\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xd6\x02\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1042,7 +1050,9 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x12\n" +
 	"\x04pipe\x18\a \x01(\bR\x04pipe\x120\n" +
 	"\bleft_out\x18\b \x03(\v2\x15.watershed.v1.LeftOutR\aleftOut\x12+\n" +
-	"\x06stalls\x18\t \x03(\v2\x13.watershed.v1.StallR\x06stalls\"\x84\x01\n" +
+	"\x06stalls\x18\t \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12/\n" +
+	"\acolumns\x18\n" +
+	" \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\"\x84\x01\n" +
 	"\aLeftOut\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\tR\aoutcome\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
@@ -1142,43 +1152,45 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*ShowJobResponse)(nil),     // 11: watershed.v1.ShowJobResponse
 	(*DeleteJobRequest)(nil),    // 12: watershed.v1.DeleteJobRequest
 	(*DeleteJobResponse)(nil),   // 13: watershed.v1.DeleteJobResponse
-	(*SourcePoint)(nil),         // 14: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 15: watershed.v1.ShardState
+	(*Columns)(nil),             // 14: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 15: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 16: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	4,  // 0: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
 	7,  // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
 	5,  // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
 	6,  // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	14, // 4: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	4,  // 5: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	4,  // 6: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	15, // 7: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 8: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 9: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	8,  // 10: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	10, // 11: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	12, // 12: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 13: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 14: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	8,  // 15: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	10, // 16: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	12, // 17: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 18: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 19: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	9,  // 20: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	11, // 21: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	13, // 22: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 23: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 24: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	9,  // 25: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	11, // 26: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	13, // 27: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	18, // [18:28] is the sub-list for method output_type
-	8,  // [8:18] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	14, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	15, // 5: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	4,  // 6: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	4,  // 7: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	16, // 8: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 9: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 10: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	8,  // 11: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	10, // 12: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	12, // 13: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 14: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 15: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	8,  // 16: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	10, // 17: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	12, // 18: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 19: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 20: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	9,  // 21: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	11, // 22: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	13, // 23: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 24: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 25: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	9,  // 26: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	11, // 27: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	13, // 28: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	19, // [19:29] is the sub-list for method output_type
+	9,  // [9:19] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }

@@ -75,7 +75,76 @@ func (Consistency) EnumDescriptor() ([]byte, []int) {
 	return file_watershed_v1_state_proto_rawDescGZIP(), []int{0}
 }
 
+type ColumnType_Kind int32
+
+const (
+	ColumnType_KIND_ANY     ColumnType_Kind = 0 // the job does not determine it
+	ColumnType_KIND_BOOL    ColumnType_Kind = 1
+	ColumnType_KIND_INT     ColumnType_Kind = 2
+	ColumnType_KIND_FLOAT   ColumnType_Kind = 3 // a whole number may come as an int
+	ColumnType_KIND_NUMBER  ColumnType_Kind = 4 // int, float, big or decimal
+	ColumnType_KIND_TEXT    ColumnType_Kind = 5
+	ColumnType_KIND_DECIMAL ColumnType_Kind = 6
+	ColumnType_KIND_LIST    ColumnType_Kind = 7
+	ColumnType_KIND_TIME    ColumnType_Kind = 8 // a text such as 2026-03-05T09:00:00.000Z
+)
+
+// Enum value maps for ColumnType_Kind.
+var (
+	ColumnType_Kind_name = map[int32]string{
+		0: "KIND_ANY",
+		1: "KIND_BOOL",
+		2: "KIND_INT",
+		3: "KIND_FLOAT",
+		4: "KIND_NUMBER",
+		5: "KIND_TEXT",
+		6: "KIND_DECIMAL",
+		7: "KIND_LIST",
+		8: "KIND_TIME",
+	}
+	ColumnType_Kind_value = map[string]int32{
+		"KIND_ANY":     0,
+		"KIND_BOOL":    1,
+		"KIND_INT":     2,
+		"KIND_FLOAT":   3,
+		"KIND_NUMBER":  4,
+		"KIND_TEXT":    5,
+		"KIND_DECIMAL": 6,
+		"KIND_LIST":    7,
+		"KIND_TIME":    8,
+	}
+)
+
+func (x ColumnType_Kind) Enum() *ColumnType_Kind {
+	p := new(ColumnType_Kind)
+	*p = x
+	return p
+}
+
+func (x ColumnType_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ColumnType_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_watershed_v1_state_proto_enumTypes[1].Descriptor()
+}
+
+func (ColumnType_Kind) Type() protoreflect.EnumType {
+	return &file_watershed_v1_state_proto_enumTypes[1]
+}
+
+func (x ColumnType_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ColumnType_Kind.Descriptor instead.
+func (ColumnType_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{4, 0}
+}
+
 // Value is one value of a key or a result. With no field set, it is null.
+//
+// A decimal and a list are each sent twice: exactly, and as a `kind` for programs that know only those.
 type Value struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Kind:
@@ -86,6 +155,8 @@ type Value struct {
 	//	*Value_Text
 	//	*Value_Big
 	Kind          isValue_Kind `protobuf_oneof:"kind"`
+	Decimal       string       `protobuf:"bytes,6,opt,name=decimal,proto3" json:"decimal,omitempty"` // a decimal with all places of its scale, such as -0.30; `float` is the nearest float
+	List          *List        `protobuf:"bytes,7,opt,name=list,proto3" json:"list,omitempty"`       // a list; `text` is its JSON, unless it is an item of another list
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -172,6 +243,20 @@ func (x *Value) GetBig() string {
 	return ""
 }
 
+func (x *Value) GetDecimal() string {
+	if x != nil {
+		return x.Decimal
+	}
+	return ""
+}
+
+func (x *Value) GetList() *List {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
 type isValue_Kind interface {
 	isValue_Kind()
 }
@@ -206,6 +291,50 @@ func (*Value_Text) isValue_Kind() {}
 
 func (*Value_Big) isValue_Kind() {}
 
+type List struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         []*Value               `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *List) Reset() {
+	*x = List{}
+	mi := &file_watershed_v1_state_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *List) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*List) ProtoMessage() {}
+
+func (x *List) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_state_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use List.ProtoReflect.Descriptor instead.
+func (*List) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *List) GetItems() []*Value {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
 // Row is one result. Columns holds the names of its values.
 type Row struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -223,7 +352,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_watershed_v1_state_proto_msgTypes[1]
+	mi := &file_watershed_v1_state_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -235,7 +364,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[1]
+	mi := &file_watershed_v1_state_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -248,7 +377,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{1}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Row) GetWindowStartMs() int64 {
@@ -307,17 +436,21 @@ func (x *Row) GetRetracted() bool {
 	return false
 }
 
+// Columns describes the rows of a job. Older builds send only the names.
 type Columns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []string               `protobuf:"bytes,1,rep,name=key,proto3" json:"key,omitempty"`
 	Values        []string               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`
+	KeyTypes      []*ColumnType          `protobuf:"bytes,3,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`       // one for each name in key
+	ValueTypes    []*ColumnType          `protobuf:"bytes,4,rep,name=value_types,json=valueTypes,proto3" json:"value_types,omitempty"` // one for each name in values
+	Global        bool                   `protobuf:"varint,5,opt,name=global,proto3" json:"global,omitempty"`                          // the window is global: rows have no bounds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Columns) Reset() {
 	*x = Columns{}
-	mi := &file_watershed_v1_state_proto_msgTypes[2]
+	mi := &file_watershed_v1_state_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -329,7 +462,7 @@ func (x *Columns) String() string {
 func (*Columns) ProtoMessage() {}
 
 func (x *Columns) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[2]
+	mi := &file_watershed_v1_state_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -342,7 +475,7 @@ func (x *Columns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Columns.ProtoReflect.Descriptor instead.
 func (*Columns) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{2}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Columns) GetKey() []string {
@@ -357,6 +490,80 @@ func (x *Columns) GetValues() []string {
 		return x.Values
 	}
 	return nil
+}
+
+func (x *Columns) GetKeyTypes() []*ColumnType {
+	if x != nil {
+		return x.KeyTypes
+	}
+	return nil
+}
+
+func (x *Columns) GetValueTypes() []*ColumnType {
+	if x != nil {
+		return x.ValueTypes
+	}
+	return nil
+}
+
+func (x *Columns) GetGlobal() bool {
+	if x != nil {
+		return x.Global
+	}
+	return false
+}
+
+// ColumnType says what a column holds, besides null.
+type ColumnType struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          ColumnType_Kind        `protobuf:"varint,1,opt,name=kind,proto3,enum=watershed.v1.ColumnType_Kind" json:"kind,omitempty"`
+	Scale         uint32                 `protobuf:"varint,2,opt,name=scale,proto3" json:"scale,omitempty"` // the places of a decimal
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ColumnType) Reset() {
+	*x = ColumnType{}
+	mi := &file_watershed_v1_state_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ColumnType) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ColumnType) ProtoMessage() {}
+
+func (x *ColumnType) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_state_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ColumnType.ProtoReflect.Descriptor instead.
+func (*ColumnType) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ColumnType) GetKind() ColumnType_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return ColumnType_KIND_ANY
+}
+
+func (x *ColumnType) GetScale() uint32 {
+	if x != nil {
+		return x.Scale
+	}
+	return 0
 }
 
 // SourcePoint is a shard's progress in a source.
@@ -378,7 +585,7 @@ type SourcePoint struct {
 
 func (x *SourcePoint) Reset() {
 	*x = SourcePoint{}
-	mi := &file_watershed_v1_state_proto_msgTypes[3]
+	mi := &file_watershed_v1_state_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -390,7 +597,7 @@ func (x *SourcePoint) String() string {
 func (*SourcePoint) ProtoMessage() {}
 
 func (x *SourcePoint) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[3]
+	mi := &file_watershed_v1_state_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -403,7 +610,7 @@ func (x *SourcePoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcePoint.ProtoReflect.Descriptor instead.
 func (*SourcePoint) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{3}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SourcePoint) GetInput() uint32 {
@@ -496,7 +703,7 @@ type ShardState struct {
 
 func (x *ShardState) Reset() {
 	*x = ShardState{}
-	mi := &file_watershed_v1_state_proto_msgTypes[4]
+	mi := &file_watershed_v1_state_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -508,7 +715,7 @@ func (x *ShardState) String() string {
 func (*ShardState) ProtoMessage() {}
 
 func (x *ShardState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[4]
+	mi := &file_watershed_v1_state_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -521,7 +728,7 @@ func (x *ShardState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardState.ProtoReflect.Descriptor instead.
 func (*ShardState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{4}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ShardState) GetShard() uint32 {
@@ -619,7 +826,7 @@ type FoldState struct {
 
 func (x *FoldState) Reset() {
 	*x = FoldState{}
-	mi := &file_watershed_v1_state_proto_msgTypes[5]
+	mi := &file_watershed_v1_state_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -631,7 +838,7 @@ func (x *FoldState) String() string {
 func (*FoldState) ProtoMessage() {}
 
 func (x *FoldState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[5]
+	mi := &file_watershed_v1_state_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -644,7 +851,7 @@ func (x *FoldState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoldState.ProtoReflect.Descriptor instead.
 func (*FoldState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *FoldState) GetOwner() string {
@@ -726,7 +933,7 @@ type Selection struct {
 
 func (x *Selection) Reset() {
 	*x = Selection{}
-	mi := &file_watershed_v1_state_proto_msgTypes[6]
+	mi := &file_watershed_v1_state_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -738,7 +945,7 @@ func (x *Selection) String() string {
 func (*Selection) ProtoMessage() {}
 
 func (x *Selection) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[6]
+	mi := &file_watershed_v1_state_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -751,7 +958,7 @@ func (x *Selection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selection.ProtoReflect.Descriptor instead.
 func (*Selection) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Selection) GetJob() string {
@@ -810,7 +1017,8 @@ func (x *Selection) GetOmitPoints() bool {
 	return false
 }
 
-// KeyFilter matches one part of the key. A string also matches the number, boolean or null that it spells.
+// KeyFilter matches one part of the key. A string also matches the number, boolean or null that it spells. A decimal needs
+// only `decimal`.
 type KeyFilter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -822,7 +1030,7 @@ type KeyFilter struct {
 
 func (x *KeyFilter) Reset() {
 	*x = KeyFilter{}
-	mi := &file_watershed_v1_state_proto_msgTypes[7]
+	mi := &file_watershed_v1_state_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -834,7 +1042,7 @@ func (x *KeyFilter) String() string {
 func (*KeyFilter) ProtoMessage() {}
 
 func (x *KeyFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[7]
+	mi := &file_watershed_v1_state_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -847,7 +1055,7 @@ func (x *KeyFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyFilter.ProtoReflect.Descriptor instead.
 func (*KeyFilter) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *KeyFilter) GetName() string {
@@ -880,7 +1088,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	mi := &file_watershed_v1_state_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -892,7 +1100,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	mi := &file_watershed_v1_state_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -905,7 +1113,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetRequest) GetSelection() *Selection {
@@ -926,7 +1134,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[9]
+	mi := &file_watershed_v1_state_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -938,7 +1146,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[9]
+	mi := &file_watershed_v1_state_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -951,7 +1159,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetResponse) GetColumns() *Columns {
@@ -989,7 +1197,7 @@ type ScanRequest struct {
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	mi := &file_watershed_v1_state_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1209,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	mi := &file_watershed_v1_state_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1222,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ScanRequest) GetSelection() *Selection {
@@ -1060,7 +1268,7 @@ type ScanResponse struct {
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[11]
+	mi := &file_watershed_v1_state_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1072,7 +1280,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[11]
+	mi := &file_watershed_v1_state_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1085,7 +1293,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ScanResponse) GetPart() isScanResponse_Part {
@@ -1168,7 +1376,7 @@ type Rows struct {
 
 func (x *Rows) Reset() {
 	*x = Rows{}
-	mi := &file_watershed_v1_state_proto_msgTypes[12]
+	mi := &file_watershed_v1_state_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1388,7 @@ func (x *Rows) String() string {
 func (*Rows) ProtoMessage() {}
 
 func (x *Rows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[12]
+	mi := &file_watershed_v1_state_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1401,7 @@ func (x *Rows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rows.ProtoReflect.Descriptor instead.
 func (*Rows) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Rows) GetRows() []*Row {
@@ -1212,7 +1420,7 @@ type ScanSummary struct {
 
 func (x *ScanSummary) Reset() {
 	*x = ScanSummary{}
-	mi := &file_watershed_v1_state_proto_msgTypes[13]
+	mi := &file_watershed_v1_state_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1224,7 +1432,7 @@ func (x *ScanSummary) String() string {
 func (*ScanSummary) ProtoMessage() {}
 
 func (x *ScanSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[13]
+	mi := &file_watershed_v1_state_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1237,7 +1445,7 @@ func (x *ScanSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanSummary.ProtoReflect.Descriptor instead.
 func (*ScanSummary) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ScanSummary) GetShards() []*ShardState {
@@ -1256,7 +1464,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[14]
+	mi := &file_watershed_v1_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1268,7 +1476,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[14]
+	mi := &file_watershed_v1_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1281,7 +1489,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WatchRequest) GetSelection() *Selection {
@@ -1302,7 +1510,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[15]
+	mi := &file_watershed_v1_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1314,7 +1522,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[15]
+	mi := &file_watershed_v1_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1327,7 +1535,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchResponse) GetColumns() *Columns {
@@ -1363,7 +1571,7 @@ type WriteSession struct {
 
 func (x *WriteSession) Reset() {
 	*x = WriteSession{}
-	mi := &file_watershed_v1_state_proto_msgTypes[16]
+	mi := &file_watershed_v1_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1583,7 @@ func (x *WriteSession) String() string {
 func (*WriteSession) ProtoMessage() {}
 
 func (x *WriteSession) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[16]
+	mi := &file_watershed_v1_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1596,7 @@ func (x *WriteSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteSession.ProtoReflect.Descriptor instead.
 func (*WriteSession) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WriteSession) GetBornMs() int64 {
@@ -1414,7 +1622,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[17]
+	mi := &file_watershed_v1_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1426,7 +1634,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[17]
+	mi := &file_watershed_v1_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1439,7 +1647,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *OpenSessionRequest) GetTable() string {
@@ -1463,7 +1671,7 @@ type OpenSessionResponse struct {
 
 func (x *OpenSessionResponse) Reset() {
 	*x = OpenSessionResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[18]
+	mi := &file_watershed_v1_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1683,7 @@ func (x *OpenSessionResponse) String() string {
 func (*OpenSessionResponse) ProtoMessage() {}
 
 func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[18]
+	mi := &file_watershed_v1_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1696,7 @@ func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionResponse.ProtoReflect.Descriptor instead.
 func (*OpenSessionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *OpenSessionResponse) GetSession() *WriteSession {
@@ -1544,7 +1752,7 @@ type OperationID struct {
 
 func (x *OperationID) Reset() {
 	*x = OperationID{}
-	mi := &file_watershed_v1_state_proto_msgTypes[19]
+	mi := &file_watershed_v1_state_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1556,7 +1764,7 @@ func (x *OperationID) String() string {
 func (*OperationID) ProtoMessage() {}
 
 func (x *OperationID) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[19]
+	mi := &file_watershed_v1_state_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1569,7 +1777,7 @@ func (x *OperationID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationID.ProtoReflect.Descriptor instead.
 func (*OperationID) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *OperationID) GetSession() *WriteSession {
@@ -1597,7 +1805,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_watershed_v1_state_proto_msgTypes[20]
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1817,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[20]
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1830,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Version) GetEpoch() uint64 {
@@ -1667,7 +1875,7 @@ type WriteRequest struct {
 
 func (x *WriteRequest) Reset() {
 	*x = WriteRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[21]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1679,7 +1887,7 @@ func (x *WriteRequest) String() string {
 func (*WriteRequest) ProtoMessage() {}
 
 func (x *WriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[21]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1692,7 +1900,7 @@ func (x *WriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRequest.ProtoReflect.Descriptor instead.
 func (*WriteRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WriteRequest) GetTable() string {
@@ -1867,7 +2075,7 @@ type CompareAndSet struct {
 
 func (x *CompareAndSet) Reset() {
 	*x = CompareAndSet{}
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1879,7 +2087,7 @@ func (x *CompareAndSet) String() string {
 func (*CompareAndSet) ProtoMessage() {}
 
 func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1892,7 +2100,7 @@ func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSet.ProtoReflect.Descriptor instead.
 func (*CompareAndSet) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CompareAndSet) GetExpect() isCompareAndSet_Expect {
@@ -1966,7 +2174,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1978,7 +2186,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1991,7 +2199,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
 }
 
 type WriteResponse struct {
@@ -2006,7 +2214,7 @@ type WriteResponse struct {
 
 func (x *WriteResponse) Reset() {
 	*x = WriteResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2018,7 +2226,7 @@ func (x *WriteResponse) String() string {
 func (*WriteResponse) ProtoMessage() {}
 
 func (x *WriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2031,7 +2239,7 @@ func (x *WriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResponse.ProtoReflect.Descriptor instead.
 func (*WriteResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *WriteResponse) GetRegion() string {
@@ -2074,7 +2282,7 @@ type GetValueRequest struct {
 
 func (x *GetValueRequest) Reset() {
 	*x = GetValueRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2086,7 +2294,7 @@ func (x *GetValueRequest) String() string {
 func (*GetValueRequest) ProtoMessage() {}
 
 func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2099,7 +2307,7 @@ func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueRequest.ProtoReflect.Descriptor instead.
 func (*GetValueRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GetValueRequest) GetTable() string {
@@ -2144,7 +2352,7 @@ type GetValueResponse struct {
 
 func (x *GetValueResponse) Reset() {
 	*x = GetValueResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2156,7 +2364,7 @@ func (x *GetValueResponse) String() string {
 func (*GetValueResponse) ProtoMessage() {}
 
 func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2169,7 +2377,7 @@ func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueResponse.ProtoReflect.Descriptor instead.
 func (*GetValueResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetValueResponse) GetValue() *TableValue {
@@ -2231,7 +2439,7 @@ type TableValue struct {
 
 func (x *TableValue) Reset() {
 	*x = TableValue{}
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2243,7 +2451,7 @@ func (x *TableValue) String() string {
 func (*TableValue) ProtoMessage() {}
 
 func (x *TableValue) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2256,7 +2464,7 @@ func (x *TableValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableValue.ProtoReflect.Descriptor instead.
 func (*TableValue) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TableValue) GetKey() *Value {
@@ -2345,7 +2553,7 @@ type Elements struct {
 
 func (x *Elements) Reset() {
 	*x = Elements{}
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2357,7 +2565,7 @@ func (x *Elements) String() string {
 func (*Elements) ProtoMessage() {}
 
 func (x *Elements) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2370,7 +2578,7 @@ func (x *Elements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elements.ProtoReflect.Descriptor instead.
 func (*Elements) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Elements) GetElements() [][]byte {
@@ -2392,7 +2600,7 @@ type ScanTableRequest struct {
 
 func (x *ScanTableRequest) Reset() {
 	*x = ScanTableRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2612,7 @@ func (x *ScanTableRequest) String() string {
 func (*ScanTableRequest) ProtoMessage() {}
 
 func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2625,7 @@ func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableRequest.ProtoReflect.Descriptor instead.
 func (*ScanTableRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ScanTableRequest) GetTable() string {
@@ -2458,7 +2666,7 @@ type ScanTableResponse struct {
 
 func (x *ScanTableResponse) Reset() {
 	*x = ScanTableResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[30]
+	mi := &file_watershed_v1_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +2678,7 @@ func (x *ScanTableResponse) String() string {
 func (*ScanTableResponse) ProtoMessage() {}
 
 func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[30]
+	mi := &file_watershed_v1_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2483,7 +2691,7 @@ func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableResponse.ProtoReflect.Descriptor instead.
 func (*ScanTableResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ScanTableResponse) GetValues() []*TableValue {
@@ -2504,14 +2712,18 @@ var File_watershed_v1_state_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_state_proto_rawDesc = "" +
 	"\n" +
-	"\x18watershed/v1/state.proto\x12\fwatershed.v1\"{\n" +
+	"\x18watershed/v1/state.proto\x12\fwatershed.v1\"\xbd\x01\n" +
 	"\x05Value\x12\x14\n" +
 	"\x04bool\x18\x01 \x01(\bH\x00R\x04bool\x12\x12\n" +
 	"\x03int\x18\x02 \x01(\x12H\x00R\x03int\x12\x16\n" +
 	"\x05float\x18\x03 \x01(\x01H\x00R\x05float\x12\x14\n" +
 	"\x04text\x18\x04 \x01(\tH\x00R\x04text\x12\x12\n" +
-	"\x03big\x18\x05 \x01(\tH\x00R\x03bigB\x06\n" +
-	"\x04kind\"\xc1\x02\n" +
+	"\x03big\x18\x05 \x01(\tH\x00R\x03big\x12\x18\n" +
+	"\adecimal\x18\x06 \x01(\tR\adecimal\x12&\n" +
+	"\x04list\x18\a \x01(\v2\x12.watershed.v1.ListR\x04listB\x06\n" +
+	"\x04kind\"1\n" +
+	"\x04List\x12)\n" +
+	"\x05items\x18\x01 \x03(\v2\x13.watershed.v1.ValueR\x05items\"\xc1\x02\n" +
 	"\x03Row\x12+\n" +
 	"\x0fwindow_start_ms\x18\x01 \x01(\x12H\x00R\rwindowStartMs\x88\x01\x01\x12'\n" +
 	"\rwindow_end_ms\x18\x02 \x01(\x12H\x01R\vwindowEndMs\x88\x01\x01\x12%\n" +
@@ -2522,10 +2734,29 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x05shard\x18\a \x01(\rR\x05shard\x12\x1c\n" +
 	"\tretracted\x18\b \x01(\bR\tretractedB\x12\n" +
 	"\x10_window_start_msB\x10\n" +
-	"\x0e_window_end_ms\"3\n" +
+	"\x0e_window_end_ms\"\xbd\x01\n" +
 	"\aColumns\x12\x10\n" +
 	"\x03key\x18\x01 \x03(\tR\x03key\x12\x16\n" +
-	"\x06values\x18\x02 \x03(\tR\x06values\"\x8e\x02\n" +
+	"\x06values\x18\x02 \x03(\tR\x06values\x125\n" +
+	"\tkey_types\x18\x03 \x03(\v2\x18.watershed.v1.ColumnTypeR\bkeyTypes\x129\n" +
+	"\vvalue_types\x18\x04 \x03(\v2\x18.watershed.v1.ColumnTypeR\n" +
+	"valueTypes\x12\x16\n" +
+	"\x06global\x18\x05 \x01(\bR\x06global\"\xe9\x01\n" +
+	"\n" +
+	"ColumnType\x121\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1d.watershed.v1.ColumnType.KindR\x04kind\x12\x14\n" +
+	"\x05scale\x18\x02 \x01(\rR\x05scale\"\x91\x01\n" +
+	"\x04Kind\x12\f\n" +
+	"\bKIND_ANY\x10\x00\x12\r\n" +
+	"\tKIND_BOOL\x10\x01\x12\f\n" +
+	"\bKIND_INT\x10\x02\x12\x0e\n" +
+	"\n" +
+	"KIND_FLOAT\x10\x03\x12\x0f\n" +
+	"\vKIND_NUMBER\x10\x04\x12\r\n" +
+	"\tKIND_TEXT\x10\x05\x12\x10\n" +
+	"\fKIND_DECIMAL\x10\x06\x12\r\n" +
+	"\tKIND_LIST\x10\a\x12\r\n" +
+	"\tKIND_TIME\x10\b\"\x8e\x02\n" +
 	"\vSourcePoint\x12\x14\n" +
 	"\x05input\x18\x01 \x01(\rR\x05input\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x14\n" +
@@ -2717,105 +2948,113 @@ func file_watershed_v1_state_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_state_proto_rawDescData
 }
 
-var file_watershed_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_watershed_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_watershed_v1_state_proto_goTypes = []any{
 	(Consistency)(0),            // 0: watershed.v1.Consistency
-	(*Value)(nil),               // 1: watershed.v1.Value
-	(*Row)(nil),                 // 2: watershed.v1.Row
-	(*Columns)(nil),             // 3: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 4: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 5: watershed.v1.ShardState
-	(*FoldState)(nil),           // 6: watershed.v1.FoldState
-	(*Selection)(nil),           // 7: watershed.v1.Selection
-	(*KeyFilter)(nil),           // 8: watershed.v1.KeyFilter
-	(*GetRequest)(nil),          // 9: watershed.v1.GetRequest
-	(*GetResponse)(nil),         // 10: watershed.v1.GetResponse
-	(*ScanRequest)(nil),         // 11: watershed.v1.ScanRequest
-	(*ScanResponse)(nil),        // 12: watershed.v1.ScanResponse
-	(*Rows)(nil),                // 13: watershed.v1.Rows
-	(*ScanSummary)(nil),         // 14: watershed.v1.ScanSummary
-	(*WatchRequest)(nil),        // 15: watershed.v1.WatchRequest
-	(*WatchResponse)(nil),       // 16: watershed.v1.WatchResponse
-	(*WriteSession)(nil),        // 17: watershed.v1.WriteSession
-	(*OpenSessionRequest)(nil),  // 18: watershed.v1.OpenSessionRequest
-	(*OpenSessionResponse)(nil), // 19: watershed.v1.OpenSessionResponse
-	(*OperationID)(nil),         // 20: watershed.v1.OperationID
-	(*Version)(nil),             // 21: watershed.v1.Version
-	(*WriteRequest)(nil),        // 22: watershed.v1.WriteRequest
-	(*CompareAndSet)(nil),       // 23: watershed.v1.CompareAndSet
-	(*Delete)(nil),              // 24: watershed.v1.Delete
-	(*WriteResponse)(nil),       // 25: watershed.v1.WriteResponse
-	(*GetValueRequest)(nil),     // 26: watershed.v1.GetValueRequest
-	(*GetValueResponse)(nil),    // 27: watershed.v1.GetValueResponse
-	(*TableValue)(nil),          // 28: watershed.v1.TableValue
-	(*Elements)(nil),            // 29: watershed.v1.Elements
-	(*ScanTableRequest)(nil),    // 30: watershed.v1.ScanTableRequest
-	(*ScanTableResponse)(nil),   // 31: watershed.v1.ScanTableResponse
+	(ColumnType_Kind)(0),        // 1: watershed.v1.ColumnType.Kind
+	(*Value)(nil),               // 2: watershed.v1.Value
+	(*List)(nil),                // 3: watershed.v1.List
+	(*Row)(nil),                 // 4: watershed.v1.Row
+	(*Columns)(nil),             // 5: watershed.v1.Columns
+	(*ColumnType)(nil),          // 6: watershed.v1.ColumnType
+	(*SourcePoint)(nil),         // 7: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 8: watershed.v1.ShardState
+	(*FoldState)(nil),           // 9: watershed.v1.FoldState
+	(*Selection)(nil),           // 10: watershed.v1.Selection
+	(*KeyFilter)(nil),           // 11: watershed.v1.KeyFilter
+	(*GetRequest)(nil),          // 12: watershed.v1.GetRequest
+	(*GetResponse)(nil),         // 13: watershed.v1.GetResponse
+	(*ScanRequest)(nil),         // 14: watershed.v1.ScanRequest
+	(*ScanResponse)(nil),        // 15: watershed.v1.ScanResponse
+	(*Rows)(nil),                // 16: watershed.v1.Rows
+	(*ScanSummary)(nil),         // 17: watershed.v1.ScanSummary
+	(*WatchRequest)(nil),        // 18: watershed.v1.WatchRequest
+	(*WatchResponse)(nil),       // 19: watershed.v1.WatchResponse
+	(*WriteSession)(nil),        // 20: watershed.v1.WriteSession
+	(*OpenSessionRequest)(nil),  // 21: watershed.v1.OpenSessionRequest
+	(*OpenSessionResponse)(nil), // 22: watershed.v1.OpenSessionResponse
+	(*OperationID)(nil),         // 23: watershed.v1.OperationID
+	(*Version)(nil),             // 24: watershed.v1.Version
+	(*WriteRequest)(nil),        // 25: watershed.v1.WriteRequest
+	(*CompareAndSet)(nil),       // 26: watershed.v1.CompareAndSet
+	(*Delete)(nil),              // 27: watershed.v1.Delete
+	(*WriteResponse)(nil),       // 28: watershed.v1.WriteResponse
+	(*GetValueRequest)(nil),     // 29: watershed.v1.GetValueRequest
+	(*GetValueResponse)(nil),    // 30: watershed.v1.GetValueResponse
+	(*TableValue)(nil),          // 31: watershed.v1.TableValue
+	(*Elements)(nil),            // 32: watershed.v1.Elements
+	(*ScanTableRequest)(nil),    // 33: watershed.v1.ScanTableRequest
+	(*ScanTableResponse)(nil),   // 34: watershed.v1.ScanTableResponse
 }
 var file_watershed_v1_state_proto_depIdxs = []int32{
-	1,  // 0: watershed.v1.Row.key:type_name -> watershed.v1.Value
-	1,  // 1: watershed.v1.Row.values:type_name -> watershed.v1.Value
-	4,  // 2: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
-	6,  // 3: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
-	8,  // 4: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
-	0,  // 5: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
-	4,  // 6: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
-	1,  // 7: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
-	7,  // 8: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
-	3,  // 9: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
-	2,  // 10: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
-	5,  // 11: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
-	7,  // 12: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
-	3,  // 13: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
-	13, // 14: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
-	14, // 15: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
-	5,  // 16: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
-	2,  // 17: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
-	5,  // 18: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
-	7,  // 19: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
-	3,  // 20: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
-	2,  // 21: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
-	5,  // 22: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	17, // 23: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	17, // 24: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	1,  // 25: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	17, // 26: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	23, // 27: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	24, // 28: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	20, // 29: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	21, // 30: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	21, // 31: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	1,  // 32: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 33: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	28, // 34: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	20, // 35: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	1,  // 36: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	1,  // 37: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	29, // 38: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	21, // 39: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	1,  // 40: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 41: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	28, // 42: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	9,  // 43: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	11, // 44: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	15, // 45: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	18, // 46: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	22, // 47: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	26, // 48: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	30, // 49: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	10, // 50: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	12, // 51: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	16, // 52: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	19, // 53: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	25, // 54: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	27, // 55: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	31, // 56: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	50, // [50:57] is the sub-list for method output_type
-	43, // [43:50] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	3,  // 0: watershed.v1.Value.list:type_name -> watershed.v1.List
+	2,  // 1: watershed.v1.List.items:type_name -> watershed.v1.Value
+	2,  // 2: watershed.v1.Row.key:type_name -> watershed.v1.Value
+	2,  // 3: watershed.v1.Row.values:type_name -> watershed.v1.Value
+	6,  // 4: watershed.v1.Columns.key_types:type_name -> watershed.v1.ColumnType
+	6,  // 5: watershed.v1.Columns.value_types:type_name -> watershed.v1.ColumnType
+	1,  // 6: watershed.v1.ColumnType.kind:type_name -> watershed.v1.ColumnType.Kind
+	7,  // 7: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
+	9,  // 8: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
+	11, // 9: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
+	0,  // 10: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
+	7,  // 11: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
+	2,  // 12: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
+	10, // 13: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 14: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 15: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
+	8,  // 16: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
+	10, // 17: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 18: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
+	16, // 19: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
+	17, // 20: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
+	8,  // 21: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
+	4,  // 22: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
+	8,  // 23: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
+	10, // 24: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 25: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 26: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
+	8,  // 27: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
+	20, // 28: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	20, // 29: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	2,  // 30: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	20, // 31: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	26, // 32: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	27, // 33: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	23, // 34: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	24, // 35: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	24, // 36: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	2,  // 37: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 38: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	31, // 39: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	23, // 40: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	2,  // 41: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	2,  // 42: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	32, // 43: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	24, // 44: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	2,  // 45: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 46: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	31, // 47: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	12, // 48: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	14, // 49: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	18, // 50: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	21, // 51: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	25, // 52: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	29, // 53: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	33, // 54: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	13, // 55: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	15, // 56: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	19, // 57: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	22, // 58: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	28, // 59: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	30, // 60: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	34, // 61: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	55, // [55:62] is the sub-list for method output_type
+	48, // [48:55] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }
@@ -2830,15 +3069,15 @@ func file_watershed_v1_state_proto_init() {
 		(*Value_Text)(nil),
 		(*Value_Big)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[1].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[6].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[11].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[2].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[8].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[13].OneofWrappers = []any{
 		(*ScanResponse_Columns)(nil),
 		(*ScanResponse_Rows)(nil),
 		(*ScanResponse_Summary)(nil),
 		(*ScanResponse_Shard)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[21].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[23].OneofWrappers = []any{
 		(*WriteRequest_Put)(nil),
 		(*WriteRequest_CompareAndSet)(nil),
 		(*WriteRequest_Delete)(nil),
@@ -2846,13 +3085,13 @@ func file_watershed_v1_state_proto_init() {
 		(*WriteRequest_Add)(nil),
 		(*WriteRequest_Remove)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[22].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[24].OneofWrappers = []any{
 		(*CompareAndSet_Version)(nil),
 		(*CompareAndSet_Value)(nil),
 		(*CompareAndSet_Absent)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[25].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[27].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[27].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[29].OneofWrappers = []any{
 		(*TableValue_Bytes)(nil),
 		(*TableValue_Count)(nil),
 		(*TableValue_Elements)(nil),
@@ -2862,8 +3101,8 @@ func file_watershed_v1_state_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_state_proto_rawDesc), len(file_watershed_v1_state_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   31,
+			NumEnums:      2,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -78,7 +78,7 @@ func TestMalformedRowsAreRefused(t *testing.T) {
 		"no digits":    {Key: one, Values: big(`1,"x":2`)},
 		"empty":        {Key: one, Values: big("")},
 		"leading zero": {Key: one, Values: big("-01")},
-		"long":         {Key: one, Values: big(strings.Repeat("1", bigDigits+1))},
+		"long":         {Key: one, Values: big(strings.Repeat("1", 4097))},
 	} {
 		if _, err := NewRows(columns).AppendJSON(nil, row, true); !errors.Is(err, ErrRow) {
 			t.Errorf("%s as JSON: %v", name, err)

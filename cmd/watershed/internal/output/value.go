@@ -4,45 +4,22 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
-	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 // ErrRow marks a row that does not match the request, or has impossible values: the node that sent it has a bug.
 var ErrRow = errors.New("malformed row")
 
-// bigDigits bounds the digits of an integer beyond 64 bits.
-const bigDigits = 4096
-
 func toValue(v *watershedv1.Value) (crdt.Value, error) {
-	switch k := v.GetKind().(type) {
-	case *watershedv1.Value_Bool:
-		return crdt.Bool(k.Bool), nil
-	case *watershedv1.Value_Int:
-		return crdt.Int(k.Int), nil
-	case *watershedv1.Value_Float:
-		if math.IsNaN(k.Float) || math.IsInf(k.Float, 0) {
-			return crdt.Null(), fmt.Errorf("%w: a float of %v", ErrRow, k.Float)
-		}
-		return crdt.Float(k.Float), nil
-	case *watershedv1.Value_Text:
-		return crdt.Text(k.Text), nil
-	case *watershedv1.Value_Big:
-		if !digits(k.Big) {
-			return crdt.Null(), fmt.Errorf("%w: an integer of %.20q", ErrRow, k.Big)
-		}
-		return crdt.Big(k.Big), nil
+	x, err := apivalue.Read(v)
+	if err != nil {
+		return x, fmt.Errorf("%w: %w", ErrRow, err)
 	}
-	return crdt.Null(), nil
-}
-
-func digits(s string) bool {
-	s = strings.TrimPrefix(s, "-")
-	return s != "" && s[0] != '0' && len(s) <= bigDigits && strings.Trim(s, "0123456789") == ""
+	return x, nil
 }
 
 // Times outside this range, in ms, are not in the years 1 to 9999. They stand for minus and plus infinity.
