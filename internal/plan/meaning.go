@@ -73,6 +73,9 @@ func (d *description) slots(columns []string, w *Windows) {
 	if w.Having != nil {
 		d.meaning("having", "%s", canon(w.Having))
 	}
+	if w.Show != nil {
+		d.meaning("show", "%d", w.Show)
+	}
 	d.inPlace("window.every", "%d", w.Trigger.Every)
 	d.inPlace("window.count", "%d", w.Trigger.Count)
 }

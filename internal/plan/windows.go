@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -17,6 +18,7 @@ type Windows struct {
 	Aggregates []Aggregate   // of all inputs, in the order of the file; the columns of a cell
 	Derived    []Derived     // in order; each may use the key's members, the aggregates, and those before it
 	Having     *expr.Program // nil without; over the key's members, the aggregates and the derived values
+	Show       []int         // the values of a row, as indexes into the aggregates and then the derived values; nil for all of them
 }
 
 // Aggregate is one aggregate of a job: what a column of its cells holds.
@@ -43,13 +45,21 @@ type Trigger struct {
 // Set reports whether the job has a trigger.
 func (t Trigger) Set() bool { return t != Trigger{} }
 
-// Columns implements Body: the aggregates, then the derived values.
+// Shown returns those of all aggregates and derived values that Windows.Show names.
+func Shown[T any](show []int, all []T) []T {
+	if show == nil {
+		return all
+	}
+	return lists.Map(show, func(i int) T { return all[i] })
+}
+
+// Columns implements Body: the aggregates, then the derived values, or those of them that Show names.
 func (w *Windows) Columns() []RowColumn {
 	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn { return RowColumn{Name: a.Name, Type: a.rowType()} })
 	for _, d := range w.Derived {
 		columns = append(columns, RowColumn{Name: d.Name, Type: rowTypeOf(d.Program)})
 	}
-	return columns
+	return Shown(w.Show, columns)
 }
 
 // Needs implements Body.
@@ -83,6 +93,7 @@ func (w *Windows) pin(p *pins, sends bool) {
 		p.functions(d.Program)
 	}
 	p.functions(w.Having)
+	p.useIf(w.Show != nil && !mutant.On("show-not-pinned"), "show")
 	if w.Window.Kind == keyspace.Session && sends {
 		p.used[sessionPin] = 1
 	}

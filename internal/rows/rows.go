@@ -46,7 +46,7 @@ type Row struct {
 	Start, End int64
 	Key        []byte       // encoded, as in crdt.Slot
 	KeyValues  []crdt.Value // in the order of the key's members
-	Values     []crdt.Value // aggregates, then derived values
+	Values     []crdt.Value // aggregates, then derived values; or those of them that the job shows
 	Revision   uint64       // number of records merged into the row
 	// Complete says that the window has closed with no region left out. This package leaves it false.
 	Complete bool
@@ -153,12 +153,14 @@ type walk struct {
 	emit   func(*Row) error
 	row    Row
 	record []crdt.Value // of the row: key members, aggregates, derived values
+	shown  []crdt.Value // the row's values, if the job has a Show
 }
 
 func (m *Maker) newWalk(span Span, emit func(*Row) error) *walk {
 	k := &walk{Maker: *m, span: span, emit: emit, schema: m.Schema()}
 	k.span.From = max(span.From, span.Horizon)
 	k.record = make([]crdt.Value, m.Keys+len(m.Aggregates)+len(m.Derived))
+	k.shown = make([]crdt.Value, len(m.Show))
 	return k
 }
 
@@ -203,8 +205,14 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 			return nil
 		}
 	}
-	k.row = Row{Start: start, End: end, Key: key, KeyValues: k.record[:keys:keys], Values: k.record[keys:],
-		Revision: cell.Records, Hidden: hidden}
+	values := k.record[keys:]
+	if k.Show != nil {
+		for i, at := range k.Show {
+			k.shown[i] = values[at]
+		}
+		values = k.shown
+	}
+	k.row = Row{Start: start, End: end, Key: key, KeyValues: k.record[:keys:keys], Values: values, Revision: cell.Records, Hidden: hidden}
 	return k.emit(&k.row)
 }
 

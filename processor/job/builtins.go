@@ -49,6 +49,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"process", 1, 4},
 	{"record", 1, 5},
 	{"row_order", 1, 7},
+	{"show", 1, 8},
 	{"sink.filtered", 1, 5},
 	{"sink.global", 1, 5},
 	{"sink.session", 1, 5},

@@ -50,6 +50,7 @@ type Job struct {
 
 	Pipe *Pipe // nil, unless the file is that of a pipe
 
+	show      []int            // as in plan.Windows
 	sourcesAt map[int]position // in the file, by input
 	foldAt    position
 	unfit     strict.ErrorList // for RequireNames

@@ -88,6 +88,9 @@ func (p *parser) root(root *yaml.Node) {
 	if p.job.versions.has("fold") {
 		known = append(known, "fold")
 	}
+	if p.job.versions.has("show") {
+		known = slices.Insert(known, slices.Index(known, "emit"), "show")
+	}
 	m := p.Fields(root, "the job", known...)
 	if root.Kind != yaml.MappingNode {
 		return
@@ -108,6 +111,7 @@ func (p *parser) root(root *yaml.Node) {
 	}
 	p.checkSchemasUsed(m["schemas"])
 	p.derive(m)
+	p.show(m["show"])
 	if e := m["emit"]; e.Given() {
 		p.emit(e.Value)
 		p.foldEmit(e)

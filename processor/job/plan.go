@@ -41,7 +41,8 @@ func (j *Job) foldOrPipe() plan.Body {
 }
 
 func (j *Job) windows() *plan.Windows {
-	return &plan.Windows{Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Aggregates: j.Aggregates, Derived: j.Derived, Having: j.Having}
+	return &plan.Windows{Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Aggregates: j.Aggregates, Derived: j.Derived, Having: j.Having,
+		Show: j.show}
 }
 
 func (j *Job) outputs() (list []plan.Output) {

@@ -3,6 +3,7 @@ package job
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -99,7 +100,8 @@ func (j *Job) DecodeKey(key []byte) ([]crdt.Value, error) {
 // rowMembers are the members that a row has besides its values.
 var rowMembers = []string{"window_start", "window_end", "key", "revision", "complete", "retracted"}
 
-// valueNames returns the names of a row's values: the aggregates, then the derived values.
+// valueNames returns the names of a row's values: the aggregates, then the derived values, or those of them that it shows.
 func (j *Job) valueNames() []string {
-	return append(lists.Map(j.Aggregates, func(a Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d Derived) string { return d.Name })...)
+	all := append(lists.Map(j.Aggregates, func(a Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d Derived) string { return d.Name })...)
+	return plan.Shown(j.show, all)
 }

@@ -103,8 +103,9 @@ func newTable(j *job.Job, sink job.PostgresSink) *table {
 		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c.Type, true), unique: true, gives: c.Type})
 	}
 	t.identity = len(t.columns)
-	for i, c := range j.ValueColumns() {
-		estimate := i >= len(j.Aggregates) || j.Aggregates[i].Op.Spec().Gives == aggregate.Float // the first: derived
+	for _, c := range j.ValueColumns() {
+		i := slices.IndexFunc(j.Aggregates, func(a job.Aggregate) bool { return a.Name == c.Name })
+		estimate := i < 0 || j.Aggregates[i].Op.Spec().Gives == aggregate.Float // the first: derived
 		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c.Type, false), gives: c.Type, estimate: estimate})
 	}
 	t.values = len(t.columns) - t.identity

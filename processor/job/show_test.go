@@ -1,0 +1,42 @@
+package job
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+const showing = `name: a
+sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: count(), total: sum(x)}}]
+window: {tumbling: 1m}
+derive: {mean: total / n}
+`
+
+func TestShowChoosesAndOrdersTheValuesOfRows(t *testing.T) {
+	for show, want := range map[string]string{"[mean, n]": "[mean n]", "[]": "[]"} {
+		j := mustParse(t, showing+"show: "+show)
+		if got := fmt.Sprint(lists.Map(j.ValueColumns(), func(c RowColumn) string { return c.Name })); got != want {
+			t.Errorf("show: %s gives the columns %s", show, got)
+		}
+		if meaning, _ := j.Diff(mustParse(t, showing)); fmt.Sprint(meaning) != "[show]" {
+			t.Errorf("show: %s changes %v of the meaning", show, meaning)
+		}
+	}
+	for show, want := range map[string]string{"[maen]": `5:8: show: unknown value "maen" (did you mean "mean"?)`, "[n, n]": `5:11: duplicate "n"`, "[k]": "always have their window and key"} {
+		if _, err := Parse("f", []byte(showing+"show: "+show)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("show: %s: %v, want %s", show, err, want)
+		}
+	}
+}
+
+func TestAJobWithShowIsReadAgainWithItsPins(t *testing.T) {
+	j := mustParse(t, showing+"show: [n, total, mean]")
+	if _, err := ParsePinned("f", j.File, j.Builtins()); err != nil {
+		t.Error(err)
+	}
+	if _, err := ParsePinned("f", j.File, BuiltinsAt(7)); err == nil {
+		t.Error("show is taken at format 7")
+	}
+}
