@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,18 +26,30 @@ type connection struct {
 }
 
 // outputFlags holds the flag of all commands that print data.
-type outputFlags struct{ output string }
+type outputFlags struct {
+	output string
+	csv    bool // the command prints rows, and offers CSV too; set it before calling flags
+}
 
 func (p *outputFlags) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&p.output, "output", "", "how to print: table, json or jsonl (default table on a terminal, else jsonl)")
-	complete := cobra.FixedCompletions([]string{"table", "json", "jsonl"}, cobra.ShellCompDirectiveNoFileComp)
+	formats := []string{"table", "json", "jsonl"}
+	if p.csv {
+		formats = slices.Insert(formats, 1, "csv")
+	}
+	cmd.Flags().StringVar(&p.output, "output", "",
+		"how to print: "+listed(formats[:len(formats)-1])+" or jsonl (default table on a terminal, else jsonl)")
+	complete := cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)
 	if err := cmd.RegisterFlagCompletionFunc("output", complete); err != nil {
 		panic(err)
 	}
 }
 
 func (p *outputFlags) format(cmd *cobra.Command) (output.Format, error) {
-	f, err := output.ParseFormat(p.output, cmd.OutOrStdout())
+	parse := output.ParseFormat
+	if p.csv {
+		parse = output.ParseRowFormat
+	}
+	f, err := parse(p.output, cmd.OutOrStdout())
 	if err != nil {
 		return f, usageError{err}
 	}

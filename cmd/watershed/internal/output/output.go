@@ -1,4 +1,4 @@
-// Package output prints the results of commands: rows as JSON lines or as a table, and objects.
+// Package output prints the results of commands: rows as JSON lines, CSV or a table, and objects.
 package output
 
 import (
@@ -18,6 +18,7 @@ const (
 	Table Format = "table" // for people
 	JSON  Format = "json"  // one JSON value, indented
 	Lines Format = "jsonl" // one JSON object per line
+	CSV   Format = "csv"   // only for rows
 )
 
 // ParseFormat parses the value of --output. The default is a table on a terminal, and JSON lines otherwise.
@@ -32,6 +33,18 @@ func ParseFormat(s string, stdout io.Writer) (Format, error) {
 		return Lines, nil
 	}
 	return "", fmt.Errorf("--output %q: want table, json or jsonl", s)
+}
+
+// ParseRowFormat is ParseFormat for a command that prints rows, and so CSV too.
+func ParseRowFormat(s string, stdout io.Writer) (Format, error) {
+	if Format(s) == CSV {
+		return CSV, nil
+	}
+	f, err := ParseFormat(s, stdout)
+	if err != nil {
+		return f, fmt.Errorf("--output %q: want table, csv, json or jsonl", s)
+	}
+	return f, nil
 }
 
 // Object prints v as one JSON value, on one line or, for JSON, indented. It does not support Table.

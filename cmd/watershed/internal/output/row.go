@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -17,10 +16,7 @@ type Rows struct {
 
 // NewRows returns a printer of rows with the given members.
 func NewRows(c *watershedv1.Columns) *Rows {
-	label := func(names []string) (out [][]byte) {
-		return lists.Map(names, func(n string) []byte { return append(crdt.AppendQuoted(nil, n), ':') })
-	}
-	return &Rows{columns: c, keys: label(c.GetKey()), values: label(c.GetValues())}
+	return &Rows{columns: c, keys: labelsOf(c.GetKey()), values: labelsOf(c.GetValues())}
 }
 
 // check checks that a row has the expected number of members.
