@@ -3,7 +3,6 @@ package crdt
 import (
 	"cmp"
 	"math"
-	"strings"
 )
 
 // Cell is what one origin has contributed to one slot: a number of records and an accumulator for each column. Only methods
@@ -37,18 +36,29 @@ type moments struct {
 	sum        exact
 	squares    exact   // stddev: of the floats
 	intSquares uint192 // stddev: of the integers
+
+	decimals *decimalMoments // nil unless a decimal was added
 }
 
 func (m *moments) clone() extension {
 	c := &moments{floats: m.floats, intSquares: m.intSquares}
 	c.sum.copyFrom(&m.sum)
 	c.squares.copyFrom(&m.squares)
+	if m.decimals != nil {
+		c.decimals = new(*m.decimals)
+	}
 	return c
 }
 
-func (m *moments) size() int { return 192 + 8*cap(m.sum.limbs) + 8*cap(m.squares.limbs) }
+func (m *moments) size() int {
+	n := 192 + 8*cap(m.sum.limbs) + 8*cap(m.squares.limbs)
+	if m.decimals != nil {
+		n += 128
+	}
+	return n
+}
 
-// heldText is the value of min or max, where that is a text.
+// heldText is the text of the value of min or max, where that is a text, a decimal or a list.
 type heldText struct{ text string }
 
 func (h *heldText) clone() extension { return new(*h) }
@@ -163,6 +173,10 @@ func (a *column) addNumber(v Value) {
 		}
 		return
 	}
+	if v.kind == KindDecimal {
+		a.addDecimal(v)
+		return
+	}
 	m := a.moments()
 	m.floats = true
 	m.sum.add(v.Float())
@@ -182,10 +196,13 @@ func (a *column) moments() *moments {
 
 // extreme returns the value that min or max holds.
 func (a *column) extreme() Value {
-	if a.kind == KindText {
+	switch {
+	case a.kind < KindText:
+		return Value{kind: a.kind, bits: a.sum.lo}
+	case a.kind == KindText:
 		return Text(a.ext.(*heldText).text)
 	}
-	return Value{kind: a.kind, bits: a.sum.lo}
+	return Value{kind: a.kind, bits: a.sum.lo, text: a.ext.(*heldText).text}
 }
 
 // addExtreme keeps the lesser or greater value.
@@ -194,7 +211,7 @@ func (a *column) addExtreme(v Value) {
 		return
 	}
 	a.kind, a.sum.lo = v.kind, v.bits
-	if v.kind != KindText {
+	if v.kind < KindText {
 		return
 	}
 	h, ok := a.ext.(*heldText)
@@ -202,11 +219,11 @@ func (a *column) addExtreme(v Value) {
 		h = new(heldText)
 		a.ext = h
 	}
-	h.text = strings.Clone(v.text)
+	h.text = v.Clone().text
 }
 
-// replaces reports whether min or max keeps v instead of what it holds. If an integer and a float are equal, they keep the
-// integer.
+// replaces reports whether min or max keeps v instead of what it holds. Of equal numbers they keep an integer
+// before a float, and that before the decimal of the fewest places.
 func replaces(op Op, held, v Value) bool {
 	var d int
 	if v.kind == KindInt && held.kind == KindInt {
@@ -217,7 +234,7 @@ func replaces(op Op, held, v Value) bool {
 	if op == OpMax {
 		d = -d
 	}
-	return d < 0 || d == 0 && v.kind < held.kind
+	return d < 0 || d == 0 && compareForms(v, held) < 0
 }
 
 // Merge adds the content of o and leaves o unchanged. The cells share no mutable memory afterwards. Both must have the same
@@ -265,6 +282,9 @@ func (m *moments) merge(o *moments) {
 	m.sum.merge(&o.sum)
 	m.squares.merge(&o.squares)
 	m.intSquares.merge(o.intSquares)
+	if o.decimals != nil {
+		m.addDecimals(*o.decimals)
+	}
 }
 
 // Reset empties the cell and keeps memory where it can.
@@ -279,7 +299,7 @@ func (a *column) reset() {
 	m, _ := a.ext.(*moments)
 	*a = column{op: a.op}
 	if m != nil {
-		m.floats, m.intSquares = false, uint192{}
+		m.floats, m.intSquares, m.decimals = false, uint192{}, nil
 		m.sum.limbs, m.squares.limbs = m.sum.limbs[:0], m.squares.limbs[:0]
 		a.ext = m
 	}

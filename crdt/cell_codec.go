@@ -12,9 +12,10 @@ const cellVersion = 1
 
 // Bits of an encoded column.
 const (
-	colEmpty   = 0x80 // beside the op: nothing was added, no payload follows
-	partInts   = 1    // sums: the integers' part is not zero
-	partFloats = 2    // sums: a float was added
+	colEmpty     = 0x80 // beside the op: nothing was added, no payload follows
+	partInts     = 1    // sums: the integers' part is not zero
+	partFloats   = 2    // sums: a float was added
+	partDecimals = 4    // sums: a decimal was added
 )
 
 // AppendTo appends the cell's encoding. Cells of equal content have equal encodings.
@@ -83,6 +84,9 @@ func (a *column) appendSums(b []byte) []byte {
 	if m.floats {
 		parts |= partFloats
 	}
+	if m.decimals != nil {
+		parts |= partDecimals
+	}
 	b = append(b, parts)
 	if parts&partInts != 0 {
 		b = appendWide(b, a.sum.zigzag())
@@ -94,6 +98,12 @@ func (a *column) appendSums(b []byte) []byte {
 		b = m.sum.appendTo(b)
 		if a.op == OpStddev {
 			b = m.squares.appendTo(b)
+		}
+	}
+	if parts&partDecimals != 0 {
+		b = m.decimals.sum.appendTo(b)
+		if a.op == OpStddev {
+			b = m.decimals.squares.appendUnits(b)
 		}
 	}
 	return b
@@ -113,7 +123,7 @@ func appendValue(b []byte, v Value) []byte {
 	case KindFloat:
 		return appendBits(b, v.bits)
 	case KindDecimal:
-		return wire.AppendBytes(append(b, byte(v.Scale())), v.BigUnits().String())
+		return termOf(v).appendTo(b)
 	}
 	return wire.AppendBytes(b, v.text)
 }
@@ -243,7 +253,7 @@ func (r *reader) count() uint64 {
 
 func (a *column) mergeSums(r *reader) {
 	parts := r.Byte()
-	if parts&^(partInts|partFloats) != 0 {
+	if parts&^(partInts|partFloats|partDecimals) != 0 {
 		r.Fail("unknown parts of a sum")
 	}
 	if parts&partInts != 0 {
@@ -266,6 +276,9 @@ func (a *column) mergeSums(r *reader) {
 			m.squares.mergeFrom(r)
 		}
 	}
+	if parts&partDecimals != 0 {
+		a.mergeDecimals(r)
+	}
 }
 
 // value takes what appendValue wrote; a text shares the buffer's bytes.
@@ -285,15 +298,12 @@ func (r *reader) value() Value {
 		b := r.bytes()
 		return Value{kind: k, text: unsafe.String(unsafe.SliceData(b), len(b))}
 	case KindDecimal:
-		scale := r.Byte()
-		v, ok := ParseDecimal(string(r.bytes()))
-		if ok && scale <= MaxDecimalDigits {
-			v, ok = BigDecimalOf(v.BigUnits(), int(scale))
+		d := r.decimal()
+		if d.carried != nil && d.carried.BitLen() > maxUnitsBits {
+			r.Fail("a decimal of too many digits")
+			return Value{}
 		}
-		if !ok {
-			r.Fail("bad decimal")
-		}
-		return v
+		return d.value()
 	default:
 		r.Fail("value of kind %d", k)
 		return Value{}

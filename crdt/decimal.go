@@ -6,8 +6,11 @@ import (
 	"strings"
 )
 
-// MaxDecimalDigits bounds the digits of a decimal, and so its scale.
+// MaxDecimalDigits bounds the digits of a decimal, and so its scale. Only a sum or a mean may have more digits: they never overflow.
 const MaxDecimalDigits = 80
+
+// maxUnitsBits bounds the units of an encoded decimal. It is enough for the sum of 2^64 decimals of any scales.
+const maxUnitsBits = 600
 
 // points holds the scale of a decimal whose units fit 64 bits: the length of its text. A field for the scale would cost every Value a
 // register in every call. A wider decimal has its digits as its text.
@@ -20,14 +23,18 @@ func DecimalOf(units int64, scale int) Value {
 
 // BigDecimalOf is DecimalOf for units of any size. It reports whether they have at most MaxDecimalDigits.
 func BigDecimalOf(units *big.Int, scale int) (Value, bool) {
+	if v := decimalOfUnits(units, scale); len(v.text)+min(units.Sign(), 0) <= MaxDecimalDigits {
+		return v, true
+	}
+	return Value{}, false
+}
+
+// decimalOfUnits is BigDecimalOf without the bound.
+func decimalOfUnits(units *big.Int, scale int) Value {
 	if units.IsInt64() {
-		return DecimalOf(units.Int64(), scale), true
+		return DecimalOf(units.Int64(), scale)
 	}
-	digits := units.Append(nil, 10)
-	if len(digits)+min(units.Sign(), 0) > MaxDecimalDigits {
-		return Value{}, false
-	}
-	return Value{kind: KindDecimal, bits: uint64(scale), text: string(digits)}, true
+	return Value{kind: KindDecimal, bits: uint64(scale), text: units.String()}
 }
 
 // ParseDecimal returns the decimal that a text such as -12.50 or 1.5e-3 spells. Its scale is the number of places that are written.
@@ -70,6 +77,30 @@ func ParseDecimal(s string) (Value, bool) {
 		wide.Neg(wide)
 	}
 	return BigDecimalOf(wide, max(scale, 0))
+}
+
+// AsDecimal returns a number as a decimal: a float by the digits that it prints, a text by those that it spells, an untyped text in
+// its notation. It reports whether v is such a number, of at most MaxDecimalDigits.
+func (v Value) AsDecimal() (Value, bool) {
+	switch v.kind {
+	case KindDecimal:
+		return v, true
+	case KindInt:
+		return DecimalOf(v.Int(), 0), true
+	case KindFloat:
+		var room [32]byte
+		digits := strconv.AppendFloat(room[:0], v.Float(), 'e', -1, 64)
+		return ParseDecimal(string(digits))
+	case KindRaw:
+		if v.bits != 0 {
+			s, _ := Notation(v.bits).plain(v.text)
+			return ParseDecimal(s)
+		}
+		fallthrough
+	case KindText, KindBig:
+		return ParseDecimal(v.text)
+	}
+	return Value{}, false
 }
 
 // wide reports whether the units of a decimal are beyond 64 bits.

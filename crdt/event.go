@@ -83,7 +83,7 @@ func decodeEvent(member []byte, likely *Source) (e Event, err error) {
 	return e, r.Done()
 }
 
-// AppendValues appends values that are null, booleans, integers, floats or texts. Each keeps its kind.
+// AppendValues appends values that are null, booleans, numbers or texts. Each keeps its kind.
 func AppendValues(b []byte, values ...Value) []byte {
 	for _, v := range values {
 		if v.IsNull() {

@@ -20,7 +20,7 @@ func (p *picked) add(v Value, at Order) {
 	d := at.Compare(p.at)
 	if d == 0 {
 		if d = Compare(v, p.v); d == 0 {
-			d = int(v.kind) - int(p.v.kind)
+			d = compareForms(v, p.v)
 		}
 	}
 	if p.last {

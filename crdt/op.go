@@ -118,7 +118,7 @@ func Check(op Op, v Value) (Value, error) {
 
 func checkNumber(op Op, v Value) (Value, error) {
 	switch v.kind {
-	case KindInt, KindFloat:
+	case KindInt, KindFloat, KindDecimal:
 		return v, nil
 	case KindRaw:
 		n, ok := v.Spelled()

@@ -11,6 +11,9 @@ import (
 // The result stays valid when the cell changes.
 func (c *Cell) Result(col int) Value {
 	a := &c.cols[col]
+	if m, ok := a.ext.(*moments); ok && m.decimals != nil {
+		return a.decimalResult(m)
+	}
 	switch a.op {
 	case OpRecords, OpCount:
 		return uintValue(a.n)

@@ -8,7 +8,7 @@ import (
 
 // Tallies describes the compact form of a schema's cells. A tally is a few words without pointers, all zero when empty, and
 // encodes like a Cell with the same content. Most cells of counts, sums and extremes always fit. The rest (texts, sums of
-// very large and very small floats) need a Cell.
+// very large and very small floats, decimals beyond 64 bits or beside floats) need a Cell.
 type Tallies struct {
 	ops    []Op
 	spans  bool
@@ -20,8 +20,11 @@ const (
 	// tallyUnit is what the lowest bit of a tally's sum of floats is worth, as a power of two: 128 bits then hold sums up to 2^46 of floats
 	// such as 0.00000001.
 	tallyUnit = -80
-	// tallyFloats is set beside the number of a sum's values once there was a float.
-	tallyFloats = 1
+	// One of these is set below the number of a sum's values once there was a float, or a decimal. The sum's last two words then hold
+	// the sum of the floats, or the units and the scale of that of the decimals.
+	tallyFloats   = 1
+	tallyDecimals = 2
+	tallyFlags    = 2 // bits
 )
 
 // NewTallies returns the compact form of a schema's cells, or nil if one of its aggregates has none.
@@ -36,9 +39,9 @@ func NewTallies(s *Schema) *Tallies {
 		case OpRecords, OpCount:
 			t.width++ // the number
 		case OpSum, OpAvg:
-			t.width += 4 // twice the number, and tallyFloats; the integers' sum; the floats'
+			t.width += 4 // the number and the flags; the integers' sum; that of the floats or decimals
 		case OpMin, OpMax:
-			t.width += 2 // kind and bits
+			t.width += 2 // kind and a decimal's scale; bits
 		default:
 			return nil
 		}
@@ -90,37 +93,52 @@ func (t *Tallies) Add(w []uint64, col int, v Value) bool {
 		a[0]++
 	case op == OpSum || op == OpAvg:
 		return addTallySum((*[4]uint64)(a), op, v)
-	case v.kind == KindText:
+	case v.kind >= KindText && (v.kind != KindDecimal || v.wide()):
 		return false
 	default:
-		if held := (Value{kind: Kind(a[0]), bits: a[1]}); held.kind == KindNull || replaces(op, held, v) {
-			a[0], a[1] = uint64(v.kind), v.bits
+		if held := tallyExtreme(a); held.kind == KindNull || replaces(op, held, v) {
+			a[0], a[1] = uint64(v.kind)|uint64(len(v.text))<<8, v.bits
 		}
 	}
 	return true
 }
 
+// tallyExtreme returns the value that min or max holds.
+func tallyExtreme(a []uint64) Value {
+	return Value{kind: Kind(a[0]), bits: a[1], text: points[:a[0]>>8]}
+}
+
 // addTallySum adds a number to a sum.
 func addTallySum(a *[4]uint64, op Op, v Value) bool {
-	if v.kind == KindInt {
+	switch v.kind {
+	case KindInt:
 		i, before := v.Int(), int64(a[1])
 		sum := before + i
 		if (sum^before)&(sum^i) < 0 {
 			return false
 		}
 		a[1] = uint64(sum)
-	} else {
+	case KindDecimal:
+		if v.wide() || a[0]&tallyFloats != 0 {
+			return false
+		}
+		sum, ok := addUnits(int64(a[2]), int(a[3]), v.Int(), v.Scale())
+		if !ok {
+			return false
+		}
+		a[0], a[2], a[3] = a[0]|tallyDecimals, uint64(sum), max(a[3], uint64(v.Scale()))
+	default:
 		x, ok := fixedPoint(v.Float())
 		x.merge(int128{a[2], a[3]})
-		if !ok || x.hi+1<<62 >= 1<<63 && !mutant.On("tally-runs-over") { // beyond 126 bits
+		if !ok || a[0]&tallyDecimals != 0 || x.hi+1<<62 >= 1<<63 && !mutant.On("tally-runs-over") { // beyond 126 bits
 			return false
 		}
 		a[0], a[2], a[3] = a[0]|tallyFloats, x.lo, x.hi
 	}
 	if op == OpSum {
-		a[0] |= 1 << 1
+		a[0] |= 1 << tallyFlags
 	} else {
-		a[0] += 1 << 1
+		a[0] += 1 << tallyFlags
 	}
 	return true
 }
@@ -168,7 +186,7 @@ func (t *Tallies) AppendTo(b []byte, w []uint64) []byte {
 		case OpRecords, OpCount:
 			b = appendUvarint(b, a[0])
 		case OpMin, OpMax:
-			b = appendValue(b, Value{kind: Kind(a[0]), bits: a[1]})
+			b = appendValue(b, tallyExtreme(a))
 		default:
 			b = appendTallySum(b, op, (*[4]uint64)(a))
 		}
@@ -178,7 +196,7 @@ func (t *Tallies) AppendTo(b []byte, w []uint64) []byte {
 
 func appendTallySum(b []byte, op Op, a *[4]uint64) []byte {
 	if op != OpSum {
-		b = appendUvarint(b, a[0]>>1)
+		b = appendUvarint(b, a[0]>>tallyFlags)
 	}
 	var parts byte
 	if a[1] != 0 {
@@ -186,6 +204,9 @@ func appendTallySum(b []byte, op Op, a *[4]uint64) []byte {
 	}
 	if a[0]&tallyFloats != 0 {
 		parts |= partFloats
+	}
+	if a[0]&tallyDecimals != 0 {
+		parts |= partDecimals
 	}
 	b = append(b, parts)
 	if parts&partInts != 0 {
@@ -197,6 +218,9 @@ func appendTallySum(b []byte, op Op, a *[4]uint64) []byte {
 			x = x.negative()
 		}
 		b = appendOdd(b, x, tallyUnit, neg)
+	}
+	if parts&partDecimals != 0 {
+		b = decimalSum{scale: int(a[3]), units: int64(a[2])}.appendTo(b)
 	}
 	return b
 }

@@ -94,18 +94,22 @@ func (v Value) Text() string { return v.text }
 
 // Clone returns a copy of v that shares no bytes.
 func (v Value) Clone() Value {
-	v.text = strings.Clone(v.text)
+	if v.kind != KindDecimal || v.wide() {
+		v.text = strings.Clone(v.text)
+	}
 	return v
 }
 
 // Canonical returns v as keys, distinct and topk see it: a float of integral value within 64 bits becomes that integer,
-// an untyped text becomes a text.
+// a decimal the integer or float that equals it, if there is one, or else has its fewest places, and an untyped text becomes a text.
 func (v Value) Canonical() Value {
 	switch v.kind {
 	case KindFloat:
 		if f := v.Float(); f == math.Trunc(f) && f >= -(1<<63) && f < 1<<63 {
 			return Int(int64(f))
 		}
+	case KindDecimal:
+		return v.canonicalDecimal()
 	case KindRaw:
 		v.kind = KindText
 	}
@@ -119,13 +123,14 @@ func (v Value) rank() int {
 		return 0
 	case KindBool:
 		return 1
-	case KindInt, KindFloat, KindBig:
+	case KindInt, KindFloat, KindBig, KindDecimal:
 		return 2
 	}
 	return 3
 }
 
-// Compare orders values: null, false, true, numbers by size (exactly, over integers and floats), texts by bytes.
+// Compare orders values: null, false, true, numbers by size (exactly, over integers, floats and decimals), texts by bytes.
+// Beside a decimal, a float counts as the digits that it prints: 0.1 equals 0.10.
 func Compare(a, b Value) int {
 	if c := cmp.Compare(a.rank(), b.rank()); c != 0 {
 		return c
@@ -145,6 +150,8 @@ func compareNumbers(a, b Value) int {
 		return cmp.Compare(a.Int(), b.Int())
 	case a.kind == KindFloat && b.kind == KindFloat:
 		return cmp.Compare(a.Float(), b.Float())
+	case a.kind == KindDecimal || b.kind == KindDecimal:
+		return compareDecimal(a, b)
 	case a.kind == KindBig || b.kind == KindBig:
 		return bigOf(a).Cmp(bigOf(b))
 	case a.kind == KindInt:
@@ -192,10 +199,10 @@ const (
 )
 
 // AppendKey appends v in its order-preserving encoding: bytes.Compare over encodings is Compare over values, part by
-// part, and an integer and a float of equal value are the same bytes. v must not be KindBig.
+// part, and equal numbers are the same bytes, whatever their kind or scale. v must not be KindBig.
 //
 // A number is its float64 rounded towards minus infinity, as ordered bits, then the rest (below 1,024) as 16 bits. A
-// text has 0x00 escaped as 0x00 0xff and ends with 0x00 0x01.
+// decimal between two of these goes on with its digits; see appendDecimalKey. A text has 0x00 escaped as 0x00 0xff and ends with 0x00 0x01.
 func (v Value) AppendKey(b []byte) []byte {
 	v = v.Canonical()
 	switch v.kind {
@@ -212,6 +219,8 @@ func (v Value) AppendKey(b []byte) []byte {
 		b = append(b, tagNumber)
 		b = binary.BigEndian.AppendUint64(b, orderedBits(v.Float()))
 		return append(b, 0, 0)
+	case KindDecimal:
+		return appendDecimalKey(b, v)
 	case KindText:
 		b = append(b, tagText)
 		for s := v.text; ; {
@@ -252,7 +261,7 @@ func fromOrderedBits(u uint64) float64 {
 	return math.Float64frombits(^u)
 }
 
-// CutKey decodes the first value of an encoded key. A text's bytes are copied. It fails with ErrKey.
+// CutKey decodes the first value of an encoded key, which is Canonical. A text's bytes are copied. It fails with ErrKey.
 func CutKey(b []byte) (v Value, rest []byte, err error) {
 	if len(b) == 0 {
 		return v, nil, ErrKey
@@ -280,8 +289,8 @@ func keySize(b []byte) int {
 	case tagNull, tagFalse, tagTrue:
 		return 1
 	case tagNumber:
-		if _, _, err := cutNumber(b[1:]); err == nil {
-			return 11
+		if _, rest, err := cutNumber(b[1:]); err == nil {
+			return len(b) - len(rest)
 		}
 	case tagText:
 		for n := 1; ; n += 2 {
@@ -318,6 +327,9 @@ func cutNumber(b []byte) (Value, []byte, error) {
 		if f2, r2 := floorFloat(v.Int()); f2 != f || r2 != r {
 			return Value{}, nil, ErrKey
 		}
+	}
+	if len(b) > 10 && b[10] == tagFigures {
+		return cutDecimal(v, b[10:])
 	}
 	return v, b[10:], nil
 }

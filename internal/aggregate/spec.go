@@ -49,6 +49,9 @@ const (
 	OneOfInput                   // one of the values that the aggregate took
 )
 
+// QuotientPlaces is how many more places a mean of decimals, or a quotient, has than what is divided.
+const QuotientPlaces = 6
+
 // Pick says which record's value an aggregate keeps, if the order of records alone decides that.
 type Pick uint8
 

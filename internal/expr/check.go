@@ -30,6 +30,7 @@ type Binding struct {
 	Slot    int
 	Type    Type
 	Numbers Numbers
+	Scale   int
 	Texts   *crdt.Notation
 }
 
@@ -185,7 +186,7 @@ func (c *check) field(at int, path []string) *Node {
 	if problem != "" {
 		return c.fail(at, "a field of "+c.Scope.What, "%s", problem)
 	}
-	return &Node{Op: Field, Type: b.Type, Numbers: b.Numbers, At: at, Name: strings.Join(path, "."), Path: path, Slot: b.Slot, Texts: b.Texts}
+	return &Node{Op: Field, Type: b.Type, Numbers: b.Numbers, Scale: b.Scale, At: at, Name: strings.Join(path, "."), Path: path, Slot: b.Slot, Texts: b.Texts}
 }
 
 func (c *check) unary(at int, n *ast.UnaryNode) *Node {

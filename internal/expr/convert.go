@@ -9,7 +9,7 @@ import (
 
 // converted returns p with a Convert node over its tree.
 func (p *Program) converted(function string, eval evalFn) *Program {
-	tree := &Node{Op: Convert, Type: p.tree.Type, Numbers: p.tree.Numbers, At: p.tree.At, Name: function, Args: []*Node{p.tree}, Texts: p.tree.Texts}
+	tree := &Node{Op: Convert, Type: p.tree.Type, Numbers: p.tree.Numbers, Scale: p.tree.Scale, At: p.tree.At, Name: function, Args: []*Node{p.tree}, Texts: p.tree.Texts}
 	return &Program{source: p.source, tree: tree, eval: eval, bare: p.bare}
 }
 

@@ -36,13 +36,14 @@ func (t Type) String() string {
 // fits reports whether a value of type t may be of a type in want. Null fits everywhere.
 func (t Type) fits(want Type) bool { return t&^Null == 0 || t&want != 0 }
 
-// Numbers says which numbers a part gives. That is known only of a declared column, and of a call of int or float.
+// Numbers says which numbers a part gives. Integers and Floats are known only of a declared column and of some calls.
 type Numbers uint8
 
-// The kinds of numbers. The zero Numbers stands for both.
+// The kinds of numbers. The zero Numbers stands for all.
 const (
 	Integers Numbers = iota + 1
 	Floats
+	Decimals // all of one scale
 )
 
 // Op says what a Node does.
@@ -66,6 +67,7 @@ type Node struct {
 	Op      Op
 	Type    Type
 	Numbers Numbers
+	Scale   int // of Decimals
 	// NullFails says that the part is an error where it would give null.
 	NullFails bool
 	At        int // the character of the expression where it stands, from 0

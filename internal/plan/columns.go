@@ -80,7 +80,7 @@ func rowTypeOf(p *expr.Program) RowType {
 	case expr.Text:
 		return RowText
 	case expr.Number:
-		return [...]RowType{0: RowNumber, expr.Integers: RowInt, expr.Floats: RowFloat}[tree.Numbers]
+		return [...]RowType{0: RowNumber, expr.Integers: RowInt, expr.Floats: RowFloat, expr.Decimals: RowNumber}[tree.Numbers]
 	}
 	return RowAny
 }

@@ -145,10 +145,11 @@ var may = map[string][]string{
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat"},
 
-	"internal/sql":  {"internal/strict"},
-	"internal/rows": {"crdt", "keyspace", "internal/plan"},
-	"internal/expr": {"crdt", "internal/strict"},
-	"internal/plan": {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
+	"internal/sql":     {"internal/strict"},
+	"internal/rows":    {"crdt", "internal/decimal", "keyspace", "internal/plan"},
+	"internal/decimal": {"crdt"},
+	"internal/expr":    {"crdt", "internal/decimal", "internal/strict"},
+	"internal/plan":    {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
 	"processor/schema": {"internal/schema"},
 
@@ -315,7 +316,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"internal/sinks", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"internal/sinks", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -347,7 +348,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"internal/sinks", "crdt", "crdt/table", "processor", "processor/job", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
+	pure := []string{"internal/sinks", "crdt", "crdt/table", "processor", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue
