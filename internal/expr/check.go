@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // Scope says what the names in an expression mean.
@@ -268,46 +267,4 @@ func firstOf(at int, name string, parts []*Node) *Node {
 		out.Type |= p.Type &^ Null
 	}
 	return out
-}
-
-func (c *check) call(at int, n *ast.CallNode) *Node {
-	oneOf := "one of " + strings.Join(Functions, ", ")
-	id, ok := n.Callee.(*ast.IdentifierNode)
-	if !ok {
-		return c.fail(at, oneOf, "a call of what is no function")
-	}
-	name, given := id.Value, len(n.Arguments)
-	if given > MaxArguments {
-		return c.fail(at, fmt.Sprintf("at most %d arguments", MaxArguments), "%s with %d arguments", strict.Shorten(name), given)
-	}
-	if name == coalesceName {
-		if given < 1 {
-			return c.fail(at, "coalesce(x, y, ...)", "coalesce with %d arguments", given)
-		}
-		return firstOf(at, name, lists.Map(n.Arguments, c.node))
-	}
-	f, ok := functions[name]
-	if !ok || !c.job.HasFunction(name) {
-		hint := strict.DidYouMean(name, Functions)
-		if c.job.IsAggregate(name) {
-			hint = ", an aggregate: those stand alone, under aggregates"
-		} else if hint == "" {
-			oneOf += ", or " + oddName
-		}
-		return c.fail(at, oneOf, "unknown function %q%s", strict.Shorten(name), hint)
-	}
-	if given < f.least || given > cmp.Or(f.most, MaxArguments) {
-		return c.fail(at, f.usage, "%s with %d arguments", name, given)
-	}
-	out := &Node{Op: Call, Type: f.gives, Numbers: numbersOf[name], At: at, Name: name}
-	for i, a := range n.Arguments {
-		arg := c.node(a)
-		c.want(arg, f.takes, "argument "+strconv.Itoa(i+1)+" of "+name)
-		out.Args = append(out.Args, arg)
-		out.Type |= arg.Type & Null
-		if arg.Op == Literal && name == "geohash" && i == 2 && !lengthOK(arg.Value) {
-			c.fail(arg.At, f.usage, "a geohash of length %s", plain(arg.Value))
-		}
-	}
-	return c.passesNull(out)
 }

@@ -66,7 +66,7 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 	case Conditional:
 		return conditional(c.truth(args[0]), args[1], args[2], c.fault(n, "the condition of ?: is neither true nor false"))
 	case Call:
-		return call(n.Name, args, c.Where, n.At)
+		return once(n, call(n, args, c.Where))
 	}
 	panic(fmt.Sprintf("expr: a checked tree has a node of kind %d", n.Op))
 }

@@ -16,12 +16,13 @@ func (p *Program) converted(function string, eval evalFn) *Program {
 // As returns a program that gives what p gives as a value of one type, as the built-in function string, int or float does. Null
 // stays null. where names it in messages.
 func As(p *Program, function, where string) *Program {
-	eval := call(function, []evalFn{p.eval}, where, 0)
+	f := functions[function]
+	eval := call(&Node{Name: function, evaluate: f.evaluate}, []evalFn{p.eval}, where)
 	if mutant.On("values-as-they-stand") {
 		eval = p.eval
 	}
 	out := p.converted(function, eval)
-	out.tree.Type, out.tree.Numbers, out.tree.Texts = functions[function].gives|p.tree.Type&Null, numbersOf[function], nil
+	out.tree.Type, out.tree.Numbers, out.tree.Texts = f.gives|p.tree.Type&Null, f.numbers, nil
 	return out
 }
 

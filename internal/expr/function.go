@@ -1,7 +1,6 @@
 package expr
 
 import (
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -13,102 +12,54 @@ import (
 
 // function is one built-in of expressions. Running jobs pin its version, so a change of what it computes is a new version.
 type function struct {
-	least    int // arguments
-	most     int // at most 3; 0: any number, folded two by two from the left
-	takes    Type
-	gives    Type
 	usage    string
-	evaluate func(x, y, z crdt.Value) (v crdt.Value, reason string)
+	takes    []Type // of each argument
+	optional int    // the last arguments that a call may leave out
+	folds    bool   // it takes any number of its one argument, two by two from the left
+	nulls    bool   // it is evaluated with null arguments too; else one of them makes the result null
+	// later is the first number of arguments that came after the function itself, or 0. Such a call has a pin of its own, NAME.more.
+	later int
+
+	gives   Type
+	numbers Numbers
+
+	evaluate evaluator
+	// prepare looks at a call whose arguments are checked. It reads those that must be literals, and may narrow the call's type. If it
+	// returns an evaluator, that takes the place of evaluate.
+	prepare func(c *check, call *Node) evaluator
 }
 
-// functions is the allow-list. Except for coalesce, which compiles to control flow, each is called with arguments that are
-// not null: a null argument makes the result null.
+// evaluator computes a function of its first three arguments. Those that a call leaves out are null. The reason of a failure is one of
+// functionReasons.
+type evaluator func(x, y, z crdt.Value) (v crdt.Value, reason string)
+
+// functions is the allow-list, beside coalesce, which compiles to control flow.
 //
 // lower, upper and trim follow the Unicode tables of the Go release: another Unicode version is another version of them.
 var functions = map[string]function{
-	"abs":   {1, 1, Number, Number, "abs(x)", fnAbs},
-	"ceil":  {1, 1, Number, Number, "ceil(x)", rounding(math.Ceil)},
-	"floor": {1, 1, Number, Number, "floor(x)", rounding(math.Floor)},
-	"round": {1, 1, Number, Number, "round(x), halves away from zero", rounding(math.Round)},
-	"min":   {1, 0, Number, Number, "min(x, y, ...) of numbers", fnLeast(-1)},
-	"max":   {1, 0, Number, Number, "max(x, y, ...) of numbers", fnLeast(1)},
-	"int":   {1, 1, Number | Text, Number, "int(x), cut towards zero", fnInt},
-	"float": {1, 1, Number | Text, Number, "float(x)", fnFloat},
-	"string": {1, 1, Bool | Number | Text, Text, "string(x)",
-		func(x, _, _ crdt.Value) (crdt.Value, string) { return crdt.Text(plain(x)), "" }},
-	"len": {1, 1, Text, Number, "len(text), in characters",
-		func(x, _, _ crdt.Value) (crdt.Value, string) {
-			return crdt.Int(int64(utf8.RuneCountInString(x.Text()))), ""
-		}},
-	"lower":   {1, 1, Text, Text, "lower(text)", textFunction(strings.ToLower)},
-	"upper":   {1, 1, Text, Text, "upper(text)", textFunction(strings.ToUpper)},
-	"trim":    {1, 1, Text, Text, "trim(text)", textFunction(strings.TrimSpace)},
-	"geohash": {3, 3, Number, Text, "geohash(latitude, longitude, length 1 to 12)", fnGeohash},
-}
+	"abs":   {usage: "abs(x)", takes: []Type{Number}, gives: Number, evaluate: fnAbs},
+	"ceil":  {usage: "ceil(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Ceil)},
+	"floor": {usage: "floor(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Floor)},
+	"round": {usage: "round(x), halves away from zero", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Round)},
+	"min":   {usage: "min(x, y, ...) of numbers", takes: []Type{Number}, folds: true, gives: Number, evaluate: fnLeast(-1)},
+	"max":   {usage: "max(x, y, ...) of numbers", takes: []Type{Number}, folds: true, gives: Number, evaluate: fnLeast(1)},
 
-// numbersOf has the functions that give numbers of one kind.
-var numbersOf = map[string]Numbers{"int": Integers, "float": Floats}
+	"int":    {usage: "int(x), cut towards zero", takes: []Type{Number | Text}, gives: Number, numbers: Integers, evaluate: fnInt},
+	"float":  {usage: "float(x)", takes: []Type{Number | Text}, gives: Number, numbers: Floats, evaluate: fnFloat},
+	"string": {usage: "string(x)", takes: []Type{Bool | Number | Text}, gives: Text, evaluate: fnString},
+
+	"geohash": {usage: geohashUsage, takes: []Type{Number, Number, Number}, gives: Text, evaluate: fnGeohash, prepare: checkGeohash},
+
+	"len":   {usage: "len(text), in characters", takes: []Type{Text}, gives: Number, evaluate: fnLen},
+	"lower": {usage: "lower(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.ToLower)},
+	"upper": {usage: "upper(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.ToUpper)},
+	"trim":  {usage: "trim(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.TrimSpace)},
+}
 
 const coalesceName = "coalesce"
 
 // Functions lists the names of the built-in functions, sorted.
 var Functions = slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(functions)), coalesceName)))
-
-// call evaluates the arguments in order, up to the first that fails or is null, and then the function. It stands at a character of
-// the expression where.
-func call(name string, evals []evalFn, where string, at int) evalFn {
-	f := functions[name]
-	wrong := &EvalError{Where: where, At: at + 1, Reason: fmt.Sprintf("%s takes %s", name, f.takes)}
-	faults := make(map[string]*EvalError)
-	for _, reason := range functionReasons {
-		faults[reason] = &EvalError{Where: where, At: at + 1, Reason: name + " " + reason}
-	}
-	one := func(e evalFn, rec []crdt.Value) (crdt.Value, error) {
-		v, err := e(rec)
-		if err != nil || v.IsNull() {
-			return v, err
-		}
-		arg, ok := argument(v, f.takes)
-		if !ok {
-			return arg, wrong.of(v)
-		}
-		return arg, nil
-	}
-	apply := func(x, y, z crdt.Value) (crdt.Value, error) {
-		v, reason := f.evaluate(x, y, z)
-		if reason != "" {
-			return crdt.Value{}, faults[reason].of(x)
-		}
-		return v, nil
-	}
-	if f.most == 0 {
-		return func(rec []crdt.Value) (crdt.Value, error) {
-			out, err := one(evals[0], rec)
-			for _, e := range evals[1:] {
-				if err != nil || out.IsNull() {
-					break
-				}
-				var v crdt.Value
-				if v, err = one(e, rec); err != nil || v.IsNull() {
-					return v, err
-				}
-				out, err = apply(out, v, crdt.Null())
-			}
-			return out, err
-		}
-	}
-	return func(rec []crdt.Value) (crdt.Value, error) {
-		var args [3]crdt.Value
-		for i, e := range evals {
-			v, err := one(e, rec)
-			if err != nil || v.IsNull() {
-				return v, err
-			}
-			args[i] = v
-		}
-		return apply(args[0], args[1], args[2])
-	}
-}
 
 // argument converts v to a type that a function takes: an untyped text to a number where it takes no texts.
 func argument(v crdt.Value, takes Type) (crdt.Value, bool) {
@@ -151,7 +102,7 @@ func fnAbs(v, _, _ crdt.Value) (crdt.Value, string) {
 }
 
 // rounding leaves integers unchanged and rounds a float to a float.
-func rounding(f func(float64) float64) func(x, y, z crdt.Value) (crdt.Value, string) {
+func rounding(f func(float64) float64) evaluator {
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		if x.Kind() == crdt.KindInt {
 			return x, ""
@@ -161,7 +112,7 @@ func rounding(f func(float64) float64) func(x, y, z crdt.Value) (crdt.Value, str
 }
 
 // fnLeast returns x unless y compares as sign to it.
-func fnLeast(sign int) func(x, y, z crdt.Value) (crdt.Value, string) {
+func fnLeast(sign int) evaluator {
 	return func(x, y, _ crdt.Value) (crdt.Value, string) {
 		if crdt.Compare(y, x) == sign {
 			return y, ""
@@ -202,7 +153,13 @@ func fnFloat(v, _, _ crdt.Value) (crdt.Value, string) {
 	return crdt.Float(asFloat(v)), ""
 }
 
-func textFunction(f func(string) string) func(x, y, z crdt.Value) (crdt.Value, string) {
+func fnString(x, _, _ crdt.Value) (crdt.Value, string) { return crdt.Text(plain(x)), "" }
+
+func fnLen(x, _, _ crdt.Value) (crdt.Value, string) {
+	return crdt.Int(int64(utf8.RuneCountInString(x.Text()))), ""
+}
+
+func textFunction(f func(string) string) evaluator {
 	return func(x, _, _ crdt.Value) (crdt.Value, string) { return crdt.Text(f(x.Text())), "" }
 }
 
@@ -212,6 +169,15 @@ func plain(v crdt.Value) string {
 		return v.Text()
 	}
 	return string(v.AppendJSON(nil))
+}
+
+const geohashUsage = "geohash(latitude, longitude, length 1 to 12)"
+
+func checkGeohash(c *check, call *Node) evaluator {
+	if length := call.Args[2]; length.Op == Literal && !lengthOK(length.Value) {
+		c.fail(length.At, geohashUsage, "a geohash of length %s", plain(length.Value))
+	}
+	return nil
 }
 
 func lengthOK(n crdt.Value) bool {

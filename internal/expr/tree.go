@@ -80,6 +80,8 @@ type Node struct {
 	Value crdt.Value // of a Literal
 	Path  []string   // of a Field
 	Slot  int        // of a Field, in the record or row
+
+	evaluate evaluator // of a Call
 }
 
 // Canon returns a form of the expression that does not depend on how it is written. A job's meaning is a hash over it, so it never
@@ -108,11 +110,14 @@ func (n *Node) walk(visit func(*Node) bool) {
 	}
 }
 
-// Functions returns the name of the built-in function of each call in the expression.
+// Functions returns the names under which the expression's calls of built-in functions are pinned.
 func (n *Node) Functions() (names []string) {
 	n.walk(func(part *Node) bool {
 		if part.Op == Call || part.Op == Coalesce && part.Name == coalesceName || part.Op == Convert && part.Name != "" {
 			names = append(names, part.Name)
+		}
+		if part.Op == Call && functions[part.Name].isLater(len(part.Args)) {
+			names = append(names, part.Name+moreArguments)
 		}
 		return true
 	})

@@ -67,7 +67,14 @@ func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
 	if got := documented(t, page, "Aggregates"); !slices.Equal(got, aggregatorNames) {
 		t.Errorf("aggregates: the page has %v, the parser %v", got, aggregatorNames)
 	}
-	if got := documented(t, page, "Expressions"); !slices.Equal(got, expr.Functions) {
+}
+
+func TestTheExpressionsPageHasEveryFunction(t *testing.T) {
+	page, err := os.ReadFile("../../docs/reference/expressions.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := documented(t, string(page), "Functions"); !slices.Equal(got, expr.Functions) {
 		t.Errorf("functions: the page has %v, the parser %v", got, expr.Functions)
 	}
 }
