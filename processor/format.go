@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/zone"
 )
 
 // clock reads event times, in the version that the job has pinned.

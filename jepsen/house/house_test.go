@@ -41,12 +41,12 @@ var may = map[string][]string{
 	"internal/logtest":     {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"internal/expr", "internal/recordformat", "internal/plan", "internal/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "processor/zone"},
+	"processor":         {"internal/expr", "internal/recordformat", "internal/plan", "internal/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
-	"processor/job":     {"internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
-	"processor/decode":  {"internal/schema", "crdt", "processor/zone"},
-	"processor/zone":    {},
+	"processor/job":     {"internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
+	"processor/decode":  {"internal/schema", "crdt", "internal/zone"},
+	"internal/zone":     {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
 	"processor/bounded": {"processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
 	"processor/worker":  {"internal/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
@@ -145,11 +145,12 @@ var may = map[string][]string{
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat"},
 
-	"internal/sql":     {"internal/strict"},
-	"internal/rows":    {"crdt", "internal/decimal", "keyspace", "internal/plan"},
-	"internal/decimal": {"crdt"},
-	"internal/expr":    {"crdt", "internal/decimal", "internal/strict"},
-	"internal/plan":    {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
+	"internal/sql":        {"internal/strict"},
+	"internal/sql/scalar": {"internal/sql", "internal/strict", "internal/zone"},
+	"internal/rows":       {"crdt", "internal/decimal", "keyspace", "internal/plan"},
+	"internal/decimal":    {"crdt"},
+	"internal/expr":       {"crdt", "internal/decimal", "internal/strict"},
+	"internal/plan":       {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
 	"processor/schema": {"internal/schema"},
 
@@ -316,7 +317,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"internal/sinks", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -348,7 +349,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"internal/sinks", "crdt", "crdt/table", "processor", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
+	pure := []string{"internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/zone"
+	"github.com/watershed-db/watershed/internal/zone"
 )
 
 func clockOf(t testing.TB, unit, layout, name string) *Clock {

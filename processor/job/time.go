@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/zone"
+	"github.com/watershed-db/watershed/internal/zone"
 )
 
 const timeExpected = "the name of a field (RFC 3339), {field: ts, unit: ms} or " +

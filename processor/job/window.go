@@ -8,8 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/zone"
 )
 
 const windowExpected = "one of {tumbling: 30s}, {hopping: 1m, every: 10s}, {cumulative: 1d, every: 1h}, {session: 5m}, {global: true}"
