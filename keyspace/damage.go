@@ -8,6 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // DamageError reports that the disk does not hold what was written. It matches ErrCorrupt.
@@ -35,8 +37,14 @@ func openDamage(dir string, err error) error {
 		errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	if number, ok := errors.AsType[syscall.Errno](err); ok && number != syscall.ENOENT && number != syscall.EIO {
+	if number, ok := errors.AsType[syscall.Errno](err); ok && number != syscall.ENOENT && !unreadable(err) {
 		return err
 	}
 	return &DamageError{File: dir, Err: err}
+}
+
+// unreadable reports whether the disk could not give back what it holds. One that fails to write may hold everything, and work again.
+func unreadable(err error) bool {
+	call, ok := errors.AsType[*fs.PathError](err)
+	return ok && errors.Is(err, syscall.EIO) && (call.Op == "read" || mutant.On("failed-write-is-damage"))
 }
