@@ -52,7 +52,7 @@ func judgeService(book *verdict.Book, ops []journal.Op, faults []journal.Fault, 
 		during := lists.Map(lists.Filter(faults, func(f journal.Fault) bool { return f.Begin < gap.To && f.End >= gap.From }), func(f journal.Fault) string {
 			return fmt.Sprintf("%.1f s to %.1f s: %s of %s: %s", f.Begin.Seconds(), f.End.Seconds(), f.Name, f.On, f.Note)
 		})
-		if machine.Spare(g.From, g.To) >= serviceWithin {
+		if machine.Idled(g.From, g.To, serviceWithin) {
 			book.Violated(verdict.Service, summary, during...)
 		} else {
 			book.Undecided(verdict.Service, summary+", but the machine was busy", during...)

@@ -36,9 +36,9 @@ func offeredBy(workloads []string) map[nemesis.Need]bool {
 // Draw returns the schedule of a seed. Each part has random numbers of its own, so that narrowing one leaves the others as they are.
 func (c Choices) Draw(seed uint64) schedule.Schedule {
 	random := func(part uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, part)) }
-	s := schedule.Schedule{Seed: seed, Length: c.Length, Workloads: c.Workloads, Size: drawSize(random(1))}
+	s := schedule.Schedule{Seed: seed, Length: c.Length, Workloads: c.Workloads, Topology: c.Topologies[random(2).IntN(len(c.Topologies))]}
+	s.Size = drawSize(random(1), len(s.Topology.Regions()))
 	s.Size.Rate, s.Flush = c.Rate, []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond}[random(7).IntN(3)]
-	s.Topology = c.Topologies[random(2).IntN(len(c.Topologies))]
 	if len(s.Topology.Regions()) > 1 {
 		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]
 	}
@@ -82,12 +82,12 @@ func (c *Choices) Narrow() error {
 }
 
 // drawSize makes one dimension large in about every third schedule.
-func drawSize(r *rand.Rand) schedule.Size {
+func drawSize(r *rand.Rand, regions int) schedule.Size {
 	size := schedule.Usual
 	size.Shards = 1 + r.IntN(3)
 	switch r.IntN(18) {
 	case 0:
-		size.Jobs = 40
+		size.Jobs = 40 / regions // each runs in every region, and all share one machine
 	case 1:
 		size.Partitions = 32
 	case 2:

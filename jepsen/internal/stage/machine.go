@@ -56,6 +56,12 @@ func (m *Machine) Spare(from, to time.Duration) (spare time.Duration) {
 	return spare
 }
 
+// Idled reports whether a span had enough time to spare that work which did not happen in it is stuck. On a machine with over four times
+// more work than cores no length is enough: a lease lapses there before it is renewed.
+func (m *Machine) Idled(from, to, enough time.Duration) bool {
+	return m.Spare(from, to) >= max(enough, (to-from)/4)
+}
+
 // runnable returns how many threads want to run, or 0 where the system does not say.
 func runnable() (n int) {
 	text, _ := os.ReadFile("/proc/loadavg")

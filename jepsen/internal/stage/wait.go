@@ -75,7 +75,7 @@ func (s *Stage) Eventually(ctx context.Context, p verdict.Promise, what string, 
 // short.
 func (s *Stage) judgeWait(begin, changed, now time.Duration) verdict.Status {
 	switch {
-	case s.Machine.Spare(changed, now) > stuckAfter:
+	case s.Machine.Idled(changed, now, stuckAfter):
 		return verdict.Violated
 	case now-begin > giveUpAfter, now-begin > sayAfter && verdict.Worst(s.Verdicts.All()) == verdict.Violated:
 		return verdict.Undecided

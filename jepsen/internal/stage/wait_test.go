@@ -19,6 +19,7 @@ func TestAWaitIsAViolationOnlyIfNothingMovesOnAMachineWithTimeToSpare(t *testing
 		{"moving", 0.5, 3 * time.Minute, 3 * time.Minute, verdict.Unchecked},
 		{"moving for ever", 0.5, 5 * time.Minute, 5 * time.Minute, verdict.Undecided},
 		{"busy", 6, 0, 3 * time.Minute, verdict.Unchecked},
+		{"busy for long", 5, 0, 230 * time.Second, verdict.Unchecked},
 		{"busy to the end", 6, 0, giveUpAfter + time.Second, verdict.Undecided},
 	} {
 		s := &Stage{Machine: new(Machine), Verdicts: new(verdict.Book)}
