@@ -10,12 +10,45 @@ import (
 // Tumbling, hopping and cumulative windows begin and end on a regular grid of wall-clock time, which is in ms like event
 // time, and equal to it without a zone. A bound is the first instant at which the zone's clocks show its wall-clock time or
 // a later one. So bounds that the clocks skip coincide, and a bound that they show twice counts once.
+//
+// Windows of months have a wall-clock time on which every month has 31 days. The days that a month lacks are skipped, as hours are.
 
 // Day is a day of wall-clock time in ms.
 const Day = int64(24 * time.Hour / time.Millisecond)
 
-// zoned reports whether the zone applies to t. Times far beyond the year 9999 occur only as limits, and are not converted.
-func (w Window) zoned(t int64) bool { return w.Zone != nil && t > -1<<50 && t < 1<<50 }
+// Month is a month of wall-clock time in ms, for a Window with Months. ShortestMonth is the part of it that is never skipped.
+const Month, ShortestMonth = 31 * Day, 28 * Day
+
+// regular reports whether wall-clock time is event time.
+func (w Window) regular() bool { return w.Zone == nil && !w.Months }
+
+// dated reports whether t is converted. Times far beyond the year 9999 occur only as limits.
+func dated(t int64) bool { return t > -1<<50 && t < 1<<50 }
+
+// wall returns the wall-clock time at t.
+func (w Window) wall(t int64) int64 {
+	if w.Zone != nil && dated(t) {
+		t = w.shown(t)
+	}
+	if !w.Months || !dated(t) {
+		return t
+	}
+	year, month, day := time.UnixMilli(t).UTC().Date()
+	return (int64(year-1970)*12+int64(month-1))*Month + int64(day-1)*Day + floorMod(t, Day)
+}
+
+// instant returns the first t whose wall(t) is at or after a wall-clock time.
+func (w Window) instant(wall int64) int64 {
+	if w.Months && dated(wall) {
+		rest := floorMod(wall, Month)
+		first := time.Date(1970, time.January+time.Month((wall-rest)/Month), 1, 0, 0, 0, 0, time.UTC)
+		wall = min(first.UnixMilli()+rest, first.AddDate(0, 1, 0).UnixMilli())
+	}
+	if w.Zone == nil || !dated(wall) {
+		return wall
+	}
+	return w.firstShown(wall)
+}
 
 // shift returns how far the zone's clocks are ahead of UTC at t, in ms.
 func shift(t time.Time) int64 {
@@ -23,11 +56,8 @@ func shift(t time.Time) int64 {
 	return int64(seconds) * 1000
 }
 
-// wall returns the latest time that the zone's clocks have shown up to t. It stands still while they repeat an hour.
-func (w Window) wall(t int64) int64 {
-	if !w.zoned(t) {
-		return t
-	}
+// shown returns the latest time that the zone's clocks have shown up to t. It stands still while they repeat an hour.
+func (w Window) shown(t int64) int64 {
 	at := time.UnixMilli(t).In(w.Zone)
 	shown := t + shift(at)
 	if since, _ := at.ZoneBounds(); !since.IsZero() && t-since.UnixMilli() < Day && !mutant.On("zone-hour-twice") {
@@ -36,11 +66,8 @@ func (w Window) wall(t int64) int64 {
 	return shown
 }
 
-// instant returns the first t whose wall(t) is at or after a wall-clock time.
-func (w Window) instant(wall int64) int64 {
-	if !w.zoned(wall) {
-		return wall
-	}
+// firstShown returns the first t whose shown(t) is at or after a time of the zone's clocks.
+func (w Window) firstShown(wall int64) int64 {
 	for from := wall - Day; ; { // no zone is a day ahead of UTC
 		at := time.UnixMilli(from).In(w.Zone)
 		t := max(from, wall-shift(at))

@@ -130,6 +130,33 @@ func TestWindowsInTimeZonesAgreeWithTheirDefinition(t *testing.T) {
 	}
 }
 
+func TestWindowsOfMonthsAgreeWithTheCalendar(t *testing.T) {
+	zurich, err := time.LoadLocation("Europe/Zurich")
+	if err != nil {
+		t.Fatal(err)
+	}
+	windows := []Window{{Kind: Tumbling, Size: Month}, {Kind: Tumbling, Size: 3 * Month}, {Kind: Tumbling, Size: 12 * Month},
+		{Kind: Hopping, Size: 3 * Month, Every: Month}, {Kind: Hopping, Size: 3 * Month, Every: 2 * Month},
+		{Kind: Cumulative, Size: Month, Every: Day}, {Kind: Cumulative, Size: 2 * Month, Every: Day}, {Kind: Cumulative, Size: 12 * Month, Every: Month}}
+	rapid.Check(t, func(t *rapid.T) {
+		w := rapid.SampledFrom(windows).Draw(t, "window")
+		w.Months, w.Offset = true, rapid.SampledFrom([]int64{0, 0, 6 * hour, 27 * Day, w.Period() - Month}).Draw(t, "offset")
+		place := time.UTC
+		if rapid.Bool().Draw(t, "zoned") {
+			place, w.Zone = zurich, zurich
+		}
+		year := rapid.SampledFrom([]int64{1969, 2023, 2024, 2100}).Draw(t, "year")
+		all := listed(w, (year-1972)*12*Month, (year-1966)*12*Month, func(wall int64) int64 {
+			month, rest := time.January+time.Month(floorDiv(wall, Month)), floorMod(wall, Month)
+			return min(time.Date(1970, month, 1, 0, int(rest/minute), 0, 0, place).UnixMilli(), time.Date(1970, month+1, 1, 0, 0, 0, 0, place).UnixMilli())
+		})
+		for month := time.January; month <= time.December; month++ {
+			et := time.Date(int(year), month, 1, 0, 0, 0, 0, place).UnixMilli() + 6*hour*rapid.Int64Range(-6, 6).Draw(t, "et") - rapid.Int64Range(0, 1).Draw(t, "ms")
+			checkGrid(t, w, all, et, et+Day*rapid.Int64Range(-5, 50).Draw(t, "wm"), hour)
+		}
+	})
+}
+
 func TestDailyWindowsFollowDaylightSavingTime(t *testing.T) {
 	place, err := time.LoadLocation("Europe/Zurich")
 	if err != nil {

@@ -52,6 +52,8 @@ type Window struct {
 	Offset int64
 	// Zone is the time zone whose clocks Size, Every and Offset are measured by; nil for UTC, and for Session and Global.
 	Zone *time.Location
+	// Months says that Size, Every and Offset are measured by the calendar, on which every month counts as a Month.
+	Months bool
 }
 
 // ErrWindow marks a Window that breaks a rule of its kind.
@@ -84,6 +86,9 @@ func (w Window) Validate() error {
 	if w.Zone != nil && (w.Period() == 0 || w.Period()%Day != 0 || w.Size%Day != 0) {
 		return fmt.Errorf("%w: %s with a zone is not of whole days", ErrWindow, w.Kind)
 	}
+	if w.Months && (w.Period() == 0 || w.Period()%Month != 0 || w.Size%Month != 0 || w.Offset%Month >= ShortestMonth) {
+		return fmt.Errorf("%w: %s is not of whole months, from a day that each of them has", ErrWindow, w.Kind)
+	}
 	return nil
 }
 
@@ -98,9 +103,9 @@ func (w Window) Period() int64 {
 	return 0
 }
 
-// Plain reports whether w has no offset and no zone, is not cumulative, and has slices of one length.
+// Plain reports whether w has no offset, zone or months, is not cumulative, and has slices of one length.
 func (w Window) Plain() bool {
-	return w.Offset == 0 && w.Zone == nil && w.Kind != Cumulative && (w.Kind != Hopping || w.Size%w.Every == 0)
+	return w.Offset == 0 && w.regular() && w.Kind != Cumulative && (w.Kind != Hopping || w.Size%w.Every == 0)
 }
 
 // Place returns the Time and Class of the slot for a record at event time et. ok is false if the record is late for all its
@@ -162,7 +167,7 @@ func (w Window) Windows(time int64, class uint16) (firstEnd, lastEnd int64) {
 	if !w.Sliced() {
 		return time, time
 	}
-	if w.Zone == nil {
+	if w.regular() {
 		return subTime(time, (w.slices()-1-int64(class))*w.Every), time
 	}
 	return w.instant(addTime(w.firstEnd(time), int64(class)*w.Every)), time
@@ -200,7 +205,7 @@ func (w Window) Start(end int64) int64 {
 		return crdt.MinTime
 	case w.Kind == Cumulative:
 		return w.instant(w.lastStart(subTime(end, 1)))
-	case w.Zone != nil:
+	case !w.regular():
 		return w.instant(subTime(w.endAfter(subTime(end, 1)), w.Size))
 	}
 	return subTime(end, w.Size)

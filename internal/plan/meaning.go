@@ -62,6 +62,9 @@ func (d *description) slots(columns []string, w *Windows) {
 	if w.Window.Offset != 0 {
 		d.meaning("window.offset", "%d", w.Window.Offset)
 	}
+	if w.Window.Months {
+		d.meaning("window.months", "true")
+	}
 	if w.Window.Zone != nil {
 		d.meaning("window.zone", "%s", w.Window.Zone)
 	}

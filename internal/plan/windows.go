@@ -85,6 +85,7 @@ func (w *Windows) describe(d *description, s *Stage) {
 func (w *Windows) pin(p *pins, sends bool) {
 	p.useIf(PinsWindow(w.Window), "window")
 	p.useIf(w.Window.Zone != nil, "zones")
+	p.useIf(w.Window.Months, "months")
 	for _, a := range w.Aggregates {
 		p.use(a.Op.Spec().Pin())
 		p.functions(a.Arg)

@@ -45,6 +45,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"function.trim", 1, 1},
 	{"function.upper", 1, 1},
 	{"max_past", 1, 3},
+	{"months", 1, 8},
 	{"pipe", 1, 5},
 	{"process", 1, 4},
 	{"record", 1, 5},

@@ -2,6 +2,8 @@ package job
 
 import (
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -65,7 +67,11 @@ func (p *parser) lengths(n *yaml.Node, m map[string]strict.Pair) {
 		return
 	}
 	var ok, ok2 bool
-	w.Size, ok = p.Duration(size, "window."+w.Kind.String(), 1)
+	w.Months = inMonths.MatchString(size.Value) && w.Kind != keyspace.Session
+	if w.Months && !p.job.versions.has("months") {
+		p.Fail(size, "a newer format in force (watershed upgrade)", "a window of months needs format 8")
+	}
+	w.Size, ok = p.length(size, "window."+w.Kind.String(), 1)
 	if !sliced {
 		return
 	}
@@ -73,10 +79,12 @@ func (p *parser) lengths(n *yaml.Node, m map[string]strict.Pair) {
 		p.Fail(n, fmt.Sprintf("such as {%s: 1m, every: 10s}", w.Kind), "a %s window lacks \"every\"", w.Kind)
 		return
 	}
-	w.Every, ok2 = p.Duration(every.Value, "window.every", 1)
-	length, step := strict.FormatDuration(w.Size), strict.FormatDuration(w.Every)
+	w.Every, ok2 = p.length(every.Value, "window.every", 1)
+	length, step := p.formatLength(w.Size), p.formatLength(w.Every)
 	switch {
 	case !ok || !ok2:
+	case w.Months && !inMonths.MatchString(every.Value.Value) && (w.Kind == keyspace.Hopping || keyspace.Day%w.Every != 0):
+		p.Fail(every.Value, "whole months, such as 1mo; or for a cumulative window a divisor of 1d", "window.every %s does not fit every month", every.Value.Value)
 	case w.Every > w.Size:
 		p.Fail(every.Value, "at most "+length+", so that every event is in a window", "window.every %s is longer than %s %s", step, w.Kind, length)
 	case w.Kind == keyspace.Cumulative && w.Size%w.Every != 0:
@@ -84,6 +92,33 @@ func (p *parser) lengths(n *yaml.Node, m map[string]strict.Pair) {
 	case w.Size > keyspace.MaxSlices*w.Every:
 		p.Fail(every.Value, fmt.Sprintf("at most %d slices", keyspace.MaxSlices), "a %s window of %d slices", w.Kind, (w.Size+w.Every-1)/w.Every)
 	}
+}
+
+// inMonths matches a number of months or years, such as 3mo or 1y.
+var inMonths = regexp.MustCompile(`^([1-9]\d{0,2})(mo|y)$`)
+
+// length reads a duration of the window, in its wall-clock time.
+func (p *parser) length(n *yaml.Node, what string, least int64) (int64, bool) {
+	m := inMonths.FindStringSubmatch(n.Value)
+	switch {
+	case m == nil:
+		return p.Duration(n, what, least)
+	case !p.job.Window.Months:
+		p.Fail(n, "a duration such as 30d; only tumbling, hopping and cumulative windows of months have months", "%s is %s", what, n.Value)
+		return 0, false
+	}
+	months, _ := strconv.ParseInt(m[1], 10, 64)
+	if m[2] == "y" {
+		months *= 12
+	}
+	return months * keyspace.Month, true
+}
+
+func (p *parser) formatLength(ms int64) string {
+	if p.job.Window.Months && ms%keyspace.Month == 0 {
+		return fmt.Sprint(ms/keyspace.Month, "mo")
+	}
+	return strict.FormatDuration(ms)
 }
 
 // alignment reads where windows begin.
@@ -110,11 +145,13 @@ func (p *parser) offset(n *yaml.Node) {
 	if n.ShortTag() == "!!str" {
 		length.Value, negative = strings.CutPrefix(n.Value, "-")
 	}
-	offset, ok := p.Duration(&length, "window.offset", 0)
+	offset, ok := p.length(&length, "window.offset", 0)
 	switch {
 	case !ok:
+	case w.Months && !inMonths.MatchString(length.Value) && (negative || offset >= keyspace.ShortestMonth):
+		p.Fail(n, "0s to less than 28d, which every month has; or whole months", "window.offset is %s", strict.Shorten(n.Value))
 	case offset >= w.Period():
-		p.Fail(n, "less than "+strict.FormatDuration(w.Period())+", the time from one window's start to the next", "window.offset is %s", strict.Shorten(n.Value))
+		p.Fail(n, "less than "+p.formatLength(w.Period())+", the time from one window's start to the next", "window.offset is %s", strict.Shorten(n.Value))
 	case negative && offset > 0:
 		w.Offset = w.Period() - offset
 	default:

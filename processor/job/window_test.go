@@ -34,11 +34,35 @@ func TestOffsetAndZoneAreMeaning(t *testing.T) {
 		{"{tumbling: 1d, offset: -8h}", "{tumbling: 1d, offset: 16h}", ""},
 		{"{tumbling: 1d}", "{tumbling: 1d, offset: 1h}", "window.offset"},
 		{"{tumbling: 1d, zone: Europe/London}", "{tumbling: 1d, zone: Europe/Zurich}", "window.zone"},
+		{"{tumbling: 1y, offset: -9mo}", "{tumbling: 12mo, offset: 3mo}", ""},
+		{"{tumbling: 31d}", "{tumbling: 1mo}", "window.months"},
 		{"{hopping: 1d, every: 1h}", "{cumulative: 1d, every: 1h}", "window"},
 	} {
 		a, b := rowsJob(t, c.a, ""), rowsJob(t, c.b, "")
 		if meaning, _ := a.Diff(b); strings.Join(meaning, ",") != c.differs || (a.Meaning() == b.Meaning()) != (c.differs == "") {
 			t.Errorf("%s and %s differ in %q", c.a, c.b, meaning)
+		}
+	}
+}
+
+func TestWindowsOfMonthsArePinnedAndFitEveryMonth(t *testing.T) {
+	j := rowsJob(t, "{cumulative: 1mo, every: 1h, offset: 6h, zone: Asia/Tokyo}", "")
+	if _, err := ParsePinned("job.yaml", j.File, BuiltinsAt(7)); err == nil || !slices.Contains(j.Builtins(), Pinned{"months", 1}) {
+		t.Errorf("the job pins %v, and format 7 says %v", j.Builtins(), err)
+	}
+	good := string(rowsJob(t, "{tumbling: 1mo}", "").File)
+	for window, want := range map[string]string{
+		"{hopping: 1mo, every: 1d}":     "does not fit every month",
+		"{cumulative: 1mo, every: 31d}": "does not fit every month",
+		"{cumulative: 1y, every: 5mo}":  "12mo is no multiple of every 5mo",
+		"{hopping: 90d, every: 1mo}":    "window.every is 1mo",
+		"{session: 1mo}":                "window.session is 1mo",
+		"{tumbling: 1mo, offset: 28d}":  "less than 28d",
+		"{tumbling: 1mo, offset: -10d}": "less than 28d",
+		"{tumbling: 1mo, offset: 1mo}":  "less than 1mo",
+	} {
+		if _, err := Parse("job.yaml", []byte(strings.Replace(good, "{tumbling: 1mo}", window, 1))); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", window, err)
 		}
 	}
 }
