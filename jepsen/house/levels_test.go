@@ -15,6 +15,8 @@ var levels = [][]string{
 	{"internal/expr"},
 	{"internal/plan", "internal/logtest"},
 	{"internal/rows", "internal/apivalue"},
+	{"internal/sql/query"},
+	{"internal/sql/remote"},
 	{"processor", "failover"},
 	{"region", "jepsen"},
 	{"cmd", "bench", "deploy", "examples"},
