@@ -33,7 +33,7 @@ var ops = [...]struct {
 	OpRecords: {Spec: aggregate.Spec{Name: "count", Takes: aggregate.Nothing, Gives: aggregate.Count, Formats: []uint32{1}, Additive: true}},
 	OpCount:   {Spec: aggregate.Spec{Name: "count", Takes: aggregate.Any, Gives: aggregate.Count, Formats: []uint32{1}, Additive: true}},
 	OpSum:     {Spec: aggregate.Spec{Name: "sum", Takes: aggregate.Number, Gives: aggregate.Total, Formats: []uint32{1}, Additive: true}},
-	OpAvg:     {Spec: aggregate.Spec{Name: "avg", Takes: aggregate.Number, Gives: aggregate.Float, Formats: []uint32{1}}},
+	OpAvg:     {Spec: aggregate.Spec{Name: "avg", Takes: aggregate.Number, Gives: aggregate.Float, Formats: []uint32{1}, Mean: true}},
 	OpStddev:  {Spec: aggregate.Spec{Name: "stddev", Takes: aggregate.Number, Gives: aggregate.Float, Formats: []uint32{1}}},
 	OpMin:     {Spec: aggregate.Spec{Name: "min", Takes: aggregate.Ordered, Gives: aggregate.OneOfInput, Formats: []uint32{1, 2}}},
 	OpMax:     {Spec: aggregate.Spec{Name: "max", Takes: aggregate.Ordered, Gives: aggregate.OneOfInput, Formats: []uint32{1, 2}}},

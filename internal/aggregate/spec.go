@@ -12,7 +12,9 @@ type Spec struct {
 	Formats []uint32
 	// Additive says that the result is the total of what each record contributes, so a later record can undo an earlier one.
 	Additive bool
-	Picks    Pick
+	// Mean says that over decimals the result is a decimal of QuotientPlaces more, and not a Float.
+	Mean  bool
+	Picks Pick
 }
 
 // Pin returns the name under which a job pins the aggregate's version.
@@ -30,12 +32,12 @@ type Argument uint8
 const (
 	Any       Argument = iota // any value, as it is
 	Nothing                   // no argument
-	Number                    // an integer or a float; an untyped text must spell one
+	Number                    // an integer, a float or a decimal; an untyped text must spell one
 	Ordered                   // any value, to compare it by size; a job file reads an untyped text that spells a number as that number
 	Canonical                 // any value, to tell it from others: 1 and 1.0 are one
 )
 
-// KeepsNumbers reports whether crdt.Check returns every integer and float as it is, so that a caller may skip it for them.
+// KeepsNumbers reports whether crdt.Check returns every integer, float and decimal as it is, so that a caller may skip it for them.
 func (a Argument) KeepsNumbers() bool { return a == Any || a == Number || a == Ordered }
 
 // Result is the type of an aggregate's result. Over no values a Count is 0, and every other result is null.
@@ -44,7 +46,7 @@ type Result uint8
 // The types of results.
 const (
 	Count      Result = iota + 1 // an integer
-	Total                        // an integer of any size, or a float
+	Total                        // an integer or a decimal of any size, or a float
 	Float                        // a rounded float, whose digits need not end
 	OneOfInput                   // one of the values that the aggregate took
 )

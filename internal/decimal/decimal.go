@@ -3,11 +3,13 @@
 package decimal
 
 import (
+	"bytes"
 	"math"
 	"math/big"
 	"math/bits"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
@@ -70,6 +72,27 @@ func Divide(a, b crdt.Value, scale int) (crdt.Value, bool) {
 		return crdt.DecimalOf(rounded(x, y), scale), true
 	}
 	return crdt.BigDecimalOf(bigRounded(bigAt(a, common+scale), bigAt(b, common)), scale)
+}
+
+// quotientDigits is about what a float holds.
+const quotientDigits = 16
+
+// Quotient is Divide where no scale is known. It keeps aggregate.QuotientPlaces more places than a needs, and at least 16 digits. So it
+// depends on the numbers alone, and not on how they are written.
+func Quotient(a, b crdt.Value) (crdt.Value, bool) {
+	scale := max(Trim(a).Scale()+aggregate.QuotientPlaces, quotientDigits-wholeDigits(a)+wholeDigits(b))
+	q, ok := Divide(a, b, min(scale, crdt.MaxDecimalDigits))
+	if !ok {
+		return q, false
+	}
+	return Trim(q), true
+}
+
+// wholeDigits returns the number of digits before the point, or minus that of the zeros behind it.
+func wholeDigits(v crdt.Value) int {
+	var room [24]byte
+	digits := bytes.TrimLeft(v.AppendJSON(room[:0]), "-0.")
+	return len(digits) - bytes.Count(digits, []byte(".")) - v.Scale()
 }
 
 // Whole returns how often b goes into a, cut towards zero, and whether that fits 64 bits. b must not be zero.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/decimal"
 )
 
 // maxText bounds a text that an expression makes.
@@ -28,6 +29,11 @@ func (c *compiler) sign(n *Node, x evalFn) evalFn {
 			return num, nil
 		case num.Kind() == crdt.KindFloat:
 			return crdt.Float(-num.Float()), nil
+		case num.Kind() == crdt.KindDecimal:
+			if num, ok = decimal.Negate(num); !ok {
+				return num, over
+			}
+			return num, nil
 		case num.Int() == math.MinInt64:
 			return crdt.Value{}, over
 		}
@@ -43,11 +49,11 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 		finite:   c.fault(n, "%s gives no finite number", n.Name),
 		long:     c.fault(n, "+ makes a text of more than %d bytes", maxText),
 	}
-	op := map[string]func(x, y crdt.Value, f *arithmeticFaults) (crdt.Value, error){
-		"+": add, "-": subtract, "*": multiply, "/": divide, "%": modulo}[n.Name]
+	op := map[string]operator{"+": add, "-": subtract, "*": multiply, "/": divide, "%": modulo}[n.Name]
 	if n.Name == "+" && c.Scope.Digits && !c.Scope.Raw {
 		op = joinTexts
 	}
+	exact := c.decimalOperator(n, op)
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		x, err := l(rec)
 		if err != nil {
@@ -60,6 +66,10 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 		if x.IsNull() || y.IsNull() {
 			return crdt.Null(), nil
 		}
+		op := op
+		if x.Kind() == crdt.KindDecimal || y.Kind() == crdt.KindDecimal {
+			op = exact
+		}
 		v, err := op(x, y, f)
 		if err == f.types {
 			err = f.types.of(x, y)
@@ -70,10 +80,10 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 
 type arithmeticFaults struct{ types, overflow, zero, finite, long *EvalError }
 
-// number returns v as an integer or float, converting an untyped text.
+// number returns v as an integer, a float or a decimal, converting an untyped text.
 func number(v crdt.Value) (crdt.Value, bool) {
 	switch v.Kind() {
-	case crdt.KindInt, crdt.KindFloat:
+	case crdt.KindInt, crdt.KindFloat, crdt.KindDecimal:
 		return v, true
 	case crdt.KindRaw:
 		n, ok := v.Spelled()
@@ -107,10 +117,10 @@ func numbers(x, y crdt.Value) (a, b crdt.Value, floats, ok bool) {
 
 // asFloat returns a number as a float, rounded to the nearest.
 func asFloat(v crdt.Value) float64 {
-	if v.Kind() == crdt.KindInt {
-		return float64(v.Int())
+	if v.Kind() == crdt.KindFloat {
+		return v.Float()
 	}
-	return v.Float()
+	return v.NearestFloat()
 }
 
 func finite(f float64, fault *EvalError) (crdt.Value, error) {

@@ -86,14 +86,19 @@ func (c *check) literal(call *Node, argument int, kind crdt.Kind, what string) (
 		return crdt.Value{}, false
 	}
 	arg := call.Args[argument]
-	v := arg.Value
-	if arg.Op == Unary && arg.Name == "-" && arg.Args[0].Value.Kind() == crdt.KindInt {
-		v = crdt.Int(-arg.Args[0].Value.Int())
-	}
+	v, _ := arg.written()
 	if v.Kind() != kind {
 		c.fail(arg.At, what, "argument %d of %s must be written out", argument+1, call.Name)
 	}
 	return v, v.Kind() == kind
+}
+
+// written returns the value of a literal, or of an integer behind a minus, and whether the part is one of these.
+func (n *Node) written() (crdt.Value, bool) {
+	if n.Op == Unary && n.Name == "-" && n.Args[0].Value.Kind() == crdt.KindInt {
+		return crdt.Int(-n.Args[0].Value.Int()), true
+	}
+	return n.Value, n.Op == Literal
 }
 
 // once evaluates a call of literals when it is compiled. One that fails does so for each record.

@@ -127,7 +127,9 @@ func (c *check) passesNull(n *Node) *Node {
 	return n
 }
 
-func (c *check) node(n ast.Node) *Node {
+func (c *check) node(n ast.Node) *Node { return scaled(c.unscaled(n)) }
+
+func (c *check) unscaled(n ast.Node) *Node {
 	at := n.Location().From
 	c.parts++
 	if c.tooLarge {

@@ -8,7 +8,9 @@ import (
 
 func isText(v crdt.Value) bool { return v.Kind() == crdt.KindText || v.Kind() == crdt.KindRaw }
 
-func isNumber(v crdt.Value) bool { return v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat }
+func isNumber(v crdt.Value) bool {
+	return v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat || v.Kind() == crdt.KindDecimal
+}
 
 // logic is three-valued && (stop = false) or || (stop = true): null means unknown. The right side is not evaluated if the
 // left one decides.
@@ -45,7 +47,7 @@ func equal(x, y crdt.Value) bool {
 	}
 	if y.Kind() == crdt.KindRaw {
 		switch x.Kind() {
-		case crdt.KindInt, crdt.KindFloat:
+		case crdt.KindInt, crdt.KindFloat, crdt.KindDecimal:
 			n, ok := number(y)
 			return ok && crdt.Compare(x, n) == 0
 		case crdt.KindBool:

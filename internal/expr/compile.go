@@ -13,7 +13,9 @@ import (
 //   - An operator or function over null gives null. But == and != compare null like any value, && and ||
 //     are three-valued, ?? and coalesce look for the first that is not null, and in is a chain of ==.
 //   - Integers stay integers under + - * % and unary -; a result beyond 64 bits is an error. One float makes the result a
-//     float. / always divides as floats. A result that is NaN or infinite is an error, and so is % of a float.
+//     float. / divides integers as floats. A result that is NaN or infinite is an error, and so is % of a float.
+//   - A decimal beside a decimal, an integer or a float that comes from literals gives a decimal. That is exact, or an error beyond
+//     crdt.MaxDecimalDigits, except that / rounds.
 //   - An untyped text of a CSV file counts as a number where a number is asked for, and in comparisons with a number or with
 //     another untyped text; beside a text proper it is a text. + joins texts where one side is a text proper; two untyped ones
 //     are added. In version 1 of expressions two untyped texts compare as texts.
@@ -31,7 +33,7 @@ func (c *compiler) fault(n *Node, format string, args ...any) *EvalError {
 }
 
 func (c *compiler) compile(n *Node) evalFn {
-	eval := c.part(n, lists.Map(n.Args, c.compile))
+	eval := c.padded(n, c.part(n, lists.Map(n.Args, c.compile)))
 	if !n.NullFails {
 		return eval
 	}
@@ -66,6 +68,9 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 	case Conditional:
 		return conditional(c.truth(args[0]), args[1], args[2], c.fault(n, "the condition of ?: is neither true nor false"))
 	case Call:
+		if n.Name == decimalName {
+			return once(n, c.decimal(n, args[0]))
+		}
 		return once(n, call(n, args, c.Where))
 	}
 	panic(fmt.Sprintf("expr: a checked tree has a node of kind %d", n.Op))

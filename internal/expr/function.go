@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/decimal"
 )
 
 // function is one built-in of expressions. Running jobs pin its version, so a change of what it computes is a new version.
@@ -38,15 +39,18 @@ type evaluator func(x, y, z crdt.Value) (v crdt.Value, reason string)
 // lower, upper and trim follow the Unicode tables of the Go release: another Unicode version is another version of them.
 var functions = map[string]function{
 	"abs":   {usage: "abs(x)", takes: []Type{Number}, gives: Number, evaluate: fnAbs},
-	"ceil":  {usage: "ceil(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Ceil)},
-	"floor": {usage: "floor(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Floor)},
-	"round": {usage: "round(x), halves away from zero", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Round)},
+	"ceil":  {usage: "ceil(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Ceil, 1)},
+	"floor": {usage: "floor(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Floor, -1)},
+	"round": {usage: roundUsage, takes: []Type{Number, Number}, optional: 1, later: 2, gives: Number, evaluate: rounding(math.Round, 0), prepare: checkRound},
+	"div":   {usage: "div(x, y), cut towards zero", takes: []Type{Number, Number}, gives: Number, numbers: Integers, evaluate: fnDiv},
 	"min":   {usage: "min(x, y, ...) of numbers", takes: []Type{Number}, folds: true, gives: Number, evaluate: fnLeast(-1)},
 	"max":   {usage: "max(x, y, ...) of numbers", takes: []Type{Number}, folds: true, gives: Number, evaluate: fnLeast(1)},
 
 	"int":    {usage: "int(x), cut towards zero", takes: []Type{Number | Text}, gives: Number, numbers: Integers, evaluate: fnInt},
 	"float":  {usage: "float(x)", takes: []Type{Number | Text}, gives: Number, numbers: Floats, evaluate: fnFloat},
 	"string": {usage: "string(x)", takes: []Type{Bool | Number | Text}, gives: Text, evaluate: fnString},
+
+	decimalName: {usage: decimalUsage, takes: []Type{Number | Text, Number}, gives: Number, numbers: Decimals, prepare: checkDecimal},
 
 	"geohash": {usage: geohashUsage, takes: []Type{Number, Number, Number}, gives: Text, evaluate: fnGeohash, prepare: checkGeohash},
 
@@ -64,7 +68,7 @@ var Functions = slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(func
 // argument converts v to a type that a function takes: an untyped text to a number where it takes no texts.
 func argument(v crdt.Value, takes Type) (crdt.Value, bool) {
 	switch v.Kind() {
-	case crdt.KindInt, crdt.KindFloat:
+	case crdt.KindInt, crdt.KindFloat, crdt.KindDecimal:
 		return v, takes&Number != 0
 	case crdt.KindText:
 		return v, takes&Text != 0
@@ -87,12 +91,15 @@ const (
 	wrongLength = "has a length that is not 1 to 12"
 )
 
-var functionReasons = []string{overflows, noNumber, offEarth, wrongLength}
+var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces}
 
 func fnAbs(v, _, _ crdt.Value) (crdt.Value, string) {
 	switch {
 	case v.Kind() == crdt.KindFloat:
 		return crdt.Float(math.Abs(v.Float())), ""
+	case v.Kind() == crdt.KindDecimal && decimal.Sign(v) < 0:
+		return decimalResult(decimal.Negate(v))
+	case v.Kind() == crdt.KindDecimal:
 	case v.Int() == math.MinInt64:
 		return v, overflows
 	case v.Int() < 0:
@@ -101,11 +108,14 @@ func fnAbs(v, _, _ crdt.Value) (crdt.Value, string) {
 	return v, ""
 }
 
-// rounding leaves integers unchanged and rounds a float to a float.
-func rounding(f func(float64) float64) evaluator {
+// rounding leaves integers unchanged, rounds a float to a float by f, and a decimal as toWhole does.
+func rounding(f func(float64) float64, sign int) evaluator {
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
-		if x.Kind() == crdt.KindInt {
+		switch x.Kind() {
+		case crdt.KindInt:
 			return x, ""
+		case crdt.KindDecimal:
+			return decimalResult(toWhole(x, sign))
 		}
 		return crdt.Float(f(x.Float())), ""
 	}
@@ -131,6 +141,9 @@ func fnInt(v, _, _ crdt.Value) (crdt.Value, string) {
 			return v, overflows
 		}
 		v = n
+	}
+	if v.Kind() == crdt.KindDecimal {
+		return fnDiv(v, crdt.Int(1), crdt.Null())
 	}
 	if v.Kind() == crdt.KindFloat {
 		f := math.Trunc(v.Float())

@@ -43,7 +43,10 @@ type Numbers uint8
 const (
 	Integers Numbers = iota + 1
 	Floats
-	Decimals // all of one scale
+	// Each of these holds the one before it exactly. Only Decimals decide the type of a column.
+	Counted  // integers, as counts, literals and arithmetic give them
+	Written  // floats that come from literals, and so have at most Scale places: beside a decimal they are decimals
+	Decimals // decimals of exactly Scale places
 )
 
 // Op says what a Node does.
@@ -67,7 +70,7 @@ type Node struct {
 	Op      Op
 	Type    Type
 	Numbers Numbers
-	Scale   int // of Decimals
+	Scale   int // of Written and Decimals
 	// NullFails says that the part is an error where it would give null.
 	NullFails bool
 	At        int // the character of the expression where it stands, from 0

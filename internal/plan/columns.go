@@ -1,8 +1,11 @@
 package plan
 
 import (
+	"cmp"
+
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // RowType is what a plan determines about the values in a column of rows. Every column may also hold null.
@@ -14,7 +17,7 @@ const (
 	RowBool                   // crdt.KindBool
 	RowInt                    // crdt.KindInt
 	RowFloat                  // crdt.KindFloat, or crdt.KindInt for a whole number
-	RowNumber                 // crdt.KindInt, crdt.KindFloat, or crdt.KindBig for a sum beyond 64 bits
+	RowNumber                 // crdt.KindInt, crdt.KindFloat, crdt.KindDecimal, or crdt.KindBig for a sum beyond 64 bits
 	RowText                   // crdt.KindText
 	RowDecimal                // crdt.KindDecimal, of the column's Scale
 	RowList                   // crdt.KindList
@@ -37,10 +40,13 @@ type RowColumn struct {
 func (s *Stage) KeyColumns() []RowColumn {
 	columns := make([]RowColumn, len(s.Key))
 	for i, name := range s.Key {
-		columns[i] = RowColumn{Name: name, Type: rowTypeOf(s.Inputs[0].Key[i])}
-		for _, in := range s.Inputs[1:] {
-			columns[i].Type = columns[i].Type.or(rowTypeOf(in.Key[i]))
+		members := lists.Map(s.Inputs, func(in Input) *expr.Program { return in.Key[i] })
+		t := rowTypeOf(members[0])
+		for _, p := range members[1:] {
+			t = t.or(rowTypeOf(p))
 		}
+		numbers, scale := KeyNumbers(members)
+		columns[i] = column(name, t, numbers, scale)
 	}
 	return columns
 }
@@ -72,7 +78,7 @@ func (t RowType) or(o RowType) RowType {
 	return RowAny
 }
 
-// rowTypeOf returns the type of an expression's values.
+// rowTypeOf returns the type of an expression's values. Decimals are RowNumber here; see column.
 func rowTypeOf(p *expr.Program) RowType {
 	switch tree := expr.Tree(p); tree.Type &^ expr.Null {
 	case expr.Bool:
@@ -80,7 +86,7 @@ func rowTypeOf(p *expr.Program) RowType {
 	case expr.Text:
 		return RowText
 	case expr.Number:
-		return [...]RowType{0: RowNumber, expr.Integers: RowInt, expr.Floats: RowFloat, expr.Decimals: RowNumber}[tree.Numbers]
+		return cmp.Or(map[expr.Numbers]RowType{expr.Integers: RowInt, expr.Floats: RowFloat}[tree.Numbers], RowNumber)
 	}
 	return RowAny
 }

@@ -54,12 +54,19 @@ func Shown[T any](show []int, all []T) []T {
 }
 
 // Columns implements Body: the aggregates, then the derived values, or those of them that Show names.
-func (w *Windows) Columns() []RowColumn {
-	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn { return RowColumn{Name: a.Name, Type: a.rowType()} })
+func (w *Windows) Columns() []RowColumn { return Shown(w.Show, w.AllColumns()) }
+
+// AllColumns is Columns without Show.
+func (w *Windows) AllColumns() []RowColumn {
+	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn {
+		numbers, scale := ResultNumbers(a)
+		return column(a.Name, a.rowType(), numbers, scale)
+	})
 	for _, d := range w.Derived {
-		columns = append(columns, RowColumn{Name: d.Name, Type: rowTypeOf(d.Program)})
+		tree := expr.Tree(d.Program)
+		columns = append(columns, column(d.Name, rowTypeOf(d.Program), tree.Numbers, tree.Scale))
 	}
-	return Shown(w.Show, columns)
+	return columns
 }
 
 // Needs implements Body.

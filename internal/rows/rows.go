@@ -68,7 +68,8 @@ func (r *Row) Clone() *Row {
 // Maker makes the rows of a stage whose body is Windows.
 type Maker struct {
 	plan.Windows
-	Keys int // the members of the key
+	Keys    int              // the members of the key
+	Columns []plan.RowColumn // of these, and of all aggregates and derived values
 }
 
 // SlotTimes returns the least and greatest slot time that a walk for s over a window must cover; from > to if there is nothing to see.
@@ -190,12 +191,16 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	for i := range k.Aggregates {
 		k.record[keys+i] = cell.Result(i)
 	}
+	plan.Fit(k.record[:keys+len(k.Aggregates)], k.Columns)
 	for i, d := range k.Derived {
 		v, err := d.Program.Eval(k.record)
 		if err != nil {
 			v = crdt.Null()
 		}
 		k.record[keys+len(k.Aggregates)+i] = v
+	}
+	if len(k.Derived) > 0 {
+		plan.Fit(k.record, k.Columns)
 	}
 	hidden := false
 	if k.Having != nil {

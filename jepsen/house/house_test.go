@@ -149,10 +149,10 @@ var may = map[string][]string{
 	"internal/sql/query":  {"crdt", "internal/sql", "internal/sql/scalar"},
 	"internal/sql/remote": {"crdt", "internal/apivalue", "internal/sql/query", "internal/sql/scalar", "proto"},
 	"internal/sql/scalar": {"internal/sql", "internal/strict", "internal/zone"},
-	"internal/rows":       {"crdt", "internal/decimal", "keyspace", "internal/plan"},
+	"internal/rows":       {"crdt", "keyspace", "internal/plan"},
 	"internal/decimal":    {"crdt"},
 	"internal/expr":       {"crdt", "internal/decimal", "internal/strict"},
-	"internal/plan":       {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
+	"internal/plan":       {"crdt", "keyspace", "internal/decimal", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
 	"processor/schema": {"internal/schema"},
 

@@ -6,7 +6,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/plan"
-	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 )
@@ -90,7 +89,7 @@ func (j *Job) Refusals() *Job {
 	other, f := *j, *j.Fold
 	f.Gives = []Column{{Name: "source", Type: Text}, {Name: "offset", Type: Integer}, {Name: "timer", Type: Text}, {Name: "reason", Type: Text}}
 	other.Fold, other.Emit = &f, Emit{Sinks: []Sink{KafkaSink{Topic: j.SideOutputs.Invalid}}}
-	other.json = rows.NewJSON(other.stage())
+	other.prepareRows()
 	return &other
 }
 

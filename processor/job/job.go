@@ -55,6 +55,7 @@ type Job struct {
 	foldAt    position
 	unfit     strict.ErrorList // for RequireNames
 	json      rows.JSON
+	columns   []RowColumn // as in rows.Maker
 	versions  versions
 	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
 	aliases, longLists bool

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/expr"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -53,7 +53,7 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 		return nil, p.Errs.Sorted()
 	}
 	p.job.aliases, p.job.longLists = p.Aliased, p.expressions.LongLists
-	p.job.json = rows.NewJSON(p.job.stage())
+	p.job.prepareRows()
 	return p.job, nil
 }
 
@@ -207,9 +207,11 @@ func (p *parser) derive(m map[string]strict.Pair) {
 	s := &scope{what: "the row", types: make(map[string]expr.Type), slots: make(map[string]int), digits: p.job.readsDigits()}
 	for i, name := range p.job.KeyNames {
 		s.add(name, expr.Any, p.untypedKey(i))
+		s.know(p.keyNumbers(i))
 	}
 	for _, a := range p.job.Aggregates {
 		s.add(a.Name, resultType(a.Op), p.untypedResult(a))
+		s.know(plan.ResultNumbers(a))
 	}
 	for _, name := range p.wrong {
 		s.add(name, expr.Any, nil) // what went wrong there is told already, here as below
@@ -232,6 +234,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 					s.add(name, expr.Any, nil)
 				} else {
 					s.add(name, expr.Tree(prog).Type|expr.Null, expr.Tree(prog).Texts)
+					s.know(expr.CommonNumbers(expr.Tree(prog)))
 				}
 			}
 		}
@@ -239,6 +242,18 @@ func (p *parser) derive(m map[string]strict.Pair) {
 	if h := m["having"]; h.Given() {
 		p.job.Having = p.expression(h.Value, "having", s, expr.Bool)
 	}
+}
+
+// keyNumbers is plan.KeyNumbers for a key that may have errors.
+func (p *parser) keyNumbers(i int) (expr.Numbers, int) {
+	var members []*Program
+	for _, in := range p.job.Inputs {
+		if i >= len(in.Key) || in.Key[i] == nil {
+			return 0, 0
+		}
+		members = append(members, in.Key[i])
+	}
+	return plan.KeyNumbers(members)
 }
 
 // untypedKey returns how the texts of a key's member were written, if those of every source come from columns without a type,

@@ -26,7 +26,15 @@ func Everything() Span { return rows.Everything() }
 // MergeStreams returns one stream in slot order over several. It keeps the streams and closes none of them.
 func MergeStreams(streams ...Stream) Stream { return rows.MergeStreams(streams...) }
 
-func (j *Job) maker() *rows.Maker { return &rows.Maker{Windows: *j.windows(), Keys: len(j.KeyNames)} }
+// prepareRows works out once what making and writing each row needs.
+func (j *Job) prepareRows() {
+	stage := j.stage()
+	j.json, j.columns = rows.NewJSON(stage), append(stage.KeyColumns(), j.windows().AllColumns()...)
+}
+
+func (j *Job) maker() *rows.Maker {
+	return &rows.Maker{Windows: *j.windows(), Keys: len(j.KeyNames), Columns: j.columns}
+}
 
 // SlotTimes returns the least and greatest slot time that a walk for s must cover; from > to if there is nothing to see.
 func (j *Job) SlotTimes(s Span) (from, to int64) { return rows.SlotTimes(j.Window, s) }
@@ -94,6 +102,7 @@ func (j *Job) DecodeKey(key []byte) ([]crdt.Value, error) {
 	if len(key) > 0 {
 		return nil, crdt.ErrKey
 	}
+	plan.Fit(values, j.columns)
 	return values, nil
 }
 

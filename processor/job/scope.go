@@ -42,6 +42,7 @@ type scope struct {
 	nested   bool   // of nested objects
 	types    map[string]expr.Type
 	texts    map[string]*crdt.Notation // of a row: members whose texts come from columns without a type
+	exact    map[int]expr.Binding      // of a row, by slot: the Numbers and Scale of its members
 	notation *crdt.Notation            // of a CSV record: how its numbers are written
 	columns  map[string]Type           // CSV: declared columns
 	names    []string                  // all of types, in order
@@ -71,6 +72,18 @@ func (s *scope) add(name string, t expr.Type, texts *crdt.Notation) {
 	s.types[name] = t
 	s.slots[name] = len(s.names)
 	s.names = append(s.names, name)
+}
+
+// know says which numbers the member that was added last has.
+func (s *scope) know(numbers expr.Numbers, scale int) {
+	slot := len(s.names) - 1
+	if s.exact == nil {
+		s.exact = make(map[int]expr.Binding)
+	}
+	s.exact[slot] = expr.Binding{Numbers: numbers, Scale: scale}
+	if numbers == expr.Decimals {
+		s.types[s.names[slot]] = expr.Number | expr.Null
+	}
 }
 
 // declare makes a CSV column known.
@@ -127,6 +140,10 @@ func (s *scope) required(programs []*Program) (slots []int) {
 func (s *scope) forExpressions() expr.Scope {
 	return expr.Scope{What: s.what, Record: s.record, Raw: s.raw(), Digits: s.digits, Field: func(path []string) (expr.Binding, string) {
 		slot, t, problem := s.field(path)
+		if b, ok := s.exact[slot]; ok && !s.unknown {
+			b.Slot, b.Type, b.Texts = slot, t, s.untyped(path)
+			return b, problem
+		}
 		numbers := map[Type]expr.Numbers{Integer: expr.Integers, Float: expr.Floats}[s.columns[strings.Join(path, ".")]]
 		return expr.Binding{Slot: slot, Type: t, Numbers: numbers, Texts: s.untyped(path)}, problem
 	}}
