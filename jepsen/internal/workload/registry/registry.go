@@ -36,6 +36,8 @@ const (
 	patience = 10 * time.Second
 	// Each operator keeps so many jobs and tables. A job costs the nodes work, and a table does not.
 	keptJobs, keptTables = 1, 8
+	// provisionalFormat is the first shard format in which a region on old disks gives no entry the number of a forgotten one.
+	provisionalFormat = 8
 )
 
 type workload struct {
@@ -123,6 +125,10 @@ func (o *operator) record(c *change, call func() (missing []string, err error)) 
 
 func (w *workload) Check(ctx context.Context) {
 	s := w.stage
+	oldDisks := slices.ContainsFunc(tables.Losses(s.Journal.Faults()).Amnesias(), func(a journal.Amnesia) bool { return !a.Restored })
+	if oldDisks && s.Formats[0] < provisionalFormat && len(s.Cluster.Regions) == 2 {
+		return // the regions may differ for good (docs/operations/restore.md)
+	}
 	listed, ok := tables.Agree(ctx, s, "the lists of jobs and tables", list)
 	if !ok {
 		return
