@@ -8,6 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 const (
@@ -22,7 +24,7 @@ func Timed(value []byte, logTime int64) (e Event, ok bool) {
 	return e, err == nil && e.TS != 0 && e.TS <= logTime+MaxFuture.Milliseconds()
 }
 
-// Shown reports whether an event has shown in an output by now.
+// Shown reports whether an output has an event yet.
 type Shown func(context.Context) bool
 
 // Follow records in a series how long some of a region's events take to show in an output, until ctx ends. await gets events
@@ -67,6 +69,14 @@ func poll(ctx context.Context, shown Shown) bool {
 		}
 	}
 	return false
+}
+
+// ReadBy returns whether all shards of a job have a record of the topic, in the region of a client.
+func (t *Topic) ReadBy(c *client.Client, job string, r Record) Shown {
+	return func(ctx context.Context) bool {
+		a, err := Scan(ctx, c, &watershedv1.Selection{Job: job, ToMs: new(int64(1))}) // no rows, only points
+		return err == nil && a.Reached(Offsets{t.source(r.Region, r.Partition): r.Offset + 1}) == nil
+	}
 }
 
 // Holds returns whether the topic has a record that matches.

@@ -178,7 +178,7 @@ func (t *Topic) Await(ctx context.Context, offsets Offsets) error {
 	}
 }
 
-// CatchUp waits until the tail has all that the brokers have committed by now. An open transaction hides what follows its start.
+// CatchUp waits until the tail has read every committed record. Records behind an open transaction don't count as committed.
 func (t *Topic) CatchUp(ctx context.Context) error {
 	read, ends := t.Ends(), Offsets{}
 	for _, region := range t.regions {

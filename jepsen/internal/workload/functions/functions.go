@@ -11,10 +11,8 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
-	"github.com/watershed-db/watershed/jepsen/oracle"
 	processor "github.com/watershed-db/watershed/processor/sdk/go"
 	"github.com/watershed-db/watershed/proto/client"
-	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 // Kind is the workload.
@@ -85,20 +83,12 @@ func (w *workload) Load(ctx context.Context) {
 	for region, c := range w.clients {
 		wg.Go(func() {
 			w.in.Follow(ctx, "function results in "+region, region, func(r stream.Record, _ stream.Event) stream.Shown {
-				return taken(c, stream.Offsets{oracle.Source{Region: region, Topic: w.in.Name, Partition: r.Partition}: r.Offset + 1})
+				return w.in.ReadBy(c, job, r)
 			})
 		})
 	}
 	w.in.Run(ctx)
 	wg.Wait()
-}
-
-// taken returns whether all shards of a region have the job's results up to offsets.
-func taken(c *client.Client, offsets stream.Offsets) stream.Shown {
-	return func(ctx context.Context) bool {
-		a, err := stream.Scan(ctx, c, &watershedv1.Selection{Job: job, ToMs: new(int64(1))}) // no rows, only points
-		return err == nil && a.Reached(offsets) == nil
-	}
 }
 
 func (w *workload) Check(ctx context.Context) {
