@@ -38,6 +38,7 @@ var additions = []addition{
 		trials: []func(*upgradeRun) upgradeJob{envelopeTrial, avroTrial, foldTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{expiredTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{elementsTrial, syntaxTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{summaryTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -227,6 +228,15 @@ func syntaxTrial(u *upgradeRun) upgradeJob {
 	return comparedJob{name: "syntax", source: "format: json, time: {field: n, unit: ms}, key: [who], aggregates: {total: &sum sum(n), again: *sum}, " +
 		"where: 'n in [" + strings.Join(ids, ", ") + "]'",
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
+}
+
+// summaryTrial has decimals in keys and cells, each kind of accumulator, typed columns, and functions of texts and times.
+func summaryTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "summary", source: `format: json, time: {field: n, unit: ms}, columns: {price: decimal(2)}, ` +
+		`key: {band: "decimal(n % 3, 1) / 4", letter: "substring(who, 0, 1)"}, aggregates: {total: sum(price), mean: avg(price), ` +
+		`users: approx_distinct(who), p90: "quantile(n, 0.9)", busiest: "topk(who, 2)", best: "topn(row(who, price), price, 2)", ` +
+		`even: {of: count(), where: "n % 2 == 0"}, latest: "max(timestamp(n, 'ms'))"}`, more: "nulls: sql\n",
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":"u%d","price":%[1]d.10}`, n, n%7) }}.trial(u)
 }
 
 func avroTrial(u *upgradeRun) upgradeJob {
