@@ -148,18 +148,19 @@ func decimal(t *schema.Type, v any) (any, error) {
 func unscaled(r *big.Rat, scale, size int) (_ octets, ok bool) {
 	factor, _ := new(big.Rat).SetString(fmt.Sprintf("1e%d", scale))
 	r = new(big.Rat).Mul(r, factor)
-	n := new(big.Int).Set(r.Num())
+	b := twosComplement(r.Num(), size)
+	return b, r.IsInt() && (size == 0 || len(b) == size)
+}
+
+// twosComplement returns a number in as many bytes as it takes, and at least size.
+func twosComplement(n *big.Int, size int) []byte {
 	negative := n.Sign() < 0
 	if negative {
-		n.Not(n)
+		n = new(big.Int).Not(n)
 	}
-	least := n.BitLen()/8 + 1
-	if !r.IsInt() || size > 0 && least > size {
-		return nil, false
-	}
-	b := n.FillBytes(make([]byte, max(least, size)))
+	b := n.FillBytes(make([]byte, max(n.BitLen()/8+1, size)))
 	for i := 0; negative && i < len(b); i++ {
 		b[i] = ^b[i]
 	}
-	return b, true
+	return b
 }

@@ -24,14 +24,20 @@ import (
 
 // FromJSON returns a function that encodes a JSON object as a record of type t and appends it. Avro unions may be written
 // plainly or in Avro's JSON encoding, Avro timestamps as numbers or in RFC 3339, and decimals as numbers with or without
-// quotes. Protobuf follows its JSON mapping.
+// quotes. Protobuf follows its JSON mapping, and takes such decimals too.
 func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte, error), error) {
 	if s.Format == schema.Protobuf {
 		d, err := Descriptor(s, t)
 		if err != nil {
 			return nil, err
 		}
-		return func(b, object []byte) ([]byte, error) {
+		decimals := hasDecimals(d, make(map[protoreflect.FullName]bool))
+		return func(b, object []byte) (_ []byte, err error) {
+			if decimals {
+				if object, err = spellDecimals(d, object); err != nil {
+					return b, err
+				}
+			}
 			m := dynamicpb.NewMessage(d)
 			if err := protojson.Unmarshal(object, m); err != nil {
 				return b, err
