@@ -92,8 +92,8 @@ func (k *looker) doubtTexts() string {
 		case s == "":
 		case s == unavailable:
 			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
-		case f.Number && k.input.Format == recordformat.JSON && likeDecimalBytes(s):
-			return f.Name + " is compared as a text, and looks like a decimal in base64: set decimal.handling.mode=string, or schemas.enable=true"
+		case f.Number && f.Type == plan.Untyped && k.input.Format == recordformat.JSON && likeDecimalBytes(s):
+			return f.Name + " is compared as a text, and looks like a decimal in base64: declare it as decimal(s) under columns, with decimals: base64"
 		}
 	}
 	return ""
@@ -146,16 +146,18 @@ func (k *looker) doubtUpdate(old *oldRow, value []byte) string {
 	case same || k.input.Explode != "":
 		return ""
 	}
-	was := append(k.view.was[:0], k.row.Values...)
-	k.view.was = was
+	was := k.view.was
+	copy(was.Values, k.row.Values)
+	copy(was.States, k.row.States)
 	for _, f := range old.fields {
 		if old.row.States[f.slot] != decode.Absent {
-			was[f.field] = old.row.Values[f.slot]
+			was.Values[f.field], was.States[f.field] = old.row.Values[f.slot], old.row.States[f.slot]
 		}
 	}
+	k.view.ofRecord.apply(was)
 	differs := func(p *expr.Program) bool {
 		now, _ := p.Eval(k.row.Values) // an error is null here, and the record's outcome tells of it
-		then, _ := p.Eval(was)
+		then, _ := p.Eval(was.Values)
 		return now != then && (p != k.input.Where || now.Bool() != then.Bool()) && crdt.Compare(now, then) != 0
 	}
 	switch {

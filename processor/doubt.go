@@ -2,10 +2,12 @@ package processor
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
@@ -28,7 +30,8 @@ func textExtremes(in *plan.Input, ops []crdt.Op, programs []*expr.Program) []*de
 	return remarks
 }
 
-// unitWatch notices fields whose unit of time changes within a source. That happens where the job's schema does not fix a unit.
+// unitWatch notices fields whose unit of time changes within a source. That happens where the job's schema does not fix a unit. It also
+// tells once of each decimal that is read as a float.
 type unitWatch struct {
 	last  *decode.Remark
 	units []schema.Logical // by field
@@ -52,7 +55,13 @@ func (w *unitWatch) doubt(in *plan.Input, r *decode.Remark) string {
 			continue
 		}
 		w.units[f] = unit
-		if was != "" && was.Unit() != unit.Unit() {
+		switch {
+		case unit == schema.Decimal:
+			if was != unit && (in.Fields[f].Number || slices.Contains(in.KeyFields, f)) && !mutant.On("rounded-decimal-untold") {
+				why = in.Fields[f].Name + " is a decimal, and this job reads it as the nearest float: exact sums and keys need a new job, " +
+					"and format 8 in every region (watershed upgrade)"
+			}
+		case was != "" && was.Unit() != unit.Unit():
 			why = fmt.Sprintf("%s was %s and is %s now, and its numbers count as they are written",
 				in.Fields[f].Name, was, unit)
 		}

@@ -32,6 +32,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 				k.row.Values[f], k.row.States[f] = from.row.Values[slot], from.row.States[slot]
 			}
 		}
+		k.view.ofItem.apply(k.row)
 		passes, reason := k.element(&one)
 		l.key = one.key[:0]
 		if reason != "" && !mutant.On("elements-judged-alone") {

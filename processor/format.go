@@ -38,28 +38,38 @@ func newClock(t plan.Time) (clock, error) {
 // newDecoder returns the decoder of an input's records, in the version that the job has pinned.
 func newDecoder(in *plan.Input, layout decode.Layout) (decode.Decoder, error) {
 	if in.Format == recordformat.CSV {
-		names, numbers := make([]string, len(in.Fields)), make([]bool, len(in.Fields))
-		for i, f := range in.Fields {
-			names[i], numbers[i] = f.Name, f.Number
-		}
-		if in.Decoder > 1 {
-			return decode.NewDelimited(layout, names, numbers)
-		}
-		return decode.NewCSV(layout.Columns, names)
+		return newCSV(in, layout, lists.Map(in.Fields, func(f plan.Field) string { return f.Name }))
 	}
-	paths := lists.Map(in.Fields, func(f plan.Field) []string { return strings.Split(f.Name, ".") })
-	return newJSON(in, paths)
+	d, err := newJSON(in, lists.Map(in.Fields, func(f plan.Field) []string { return strings.Split(f.Name, ".") }))
+	if err != nil {
+		return nil, err
+	}
+	d.KeepDigits(digitSlots(in, func(field int) int { return field }))
+	return d, nil
 }
 
-func newJSON(in *plan.Input, paths [][]string) (decode.Decoder, error) {
+// newCSV returns the decoder of some columns.
+func newCSV(in *plan.Input, layout decode.Layout, names []string) (decode.Decoder, error) {
+	if in.Decoder < 2 {
+		return decode.NewCSV(layout.Columns, names)
+	}
+	return decode.NewDelimited(layout, names, lists.Map(names, func(name string) bool {
+		return slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Name == name && (f.Number || f.Type == plan.Decimal) })
+	}))
+}
+
+func newJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
 	if in.Connect && slices.ContainsFunc(paths, func(p []string) bool { return len(p) > 1 && p[0] == payload && p[1] != plan.OpPath[0] }) {
-		return decode.NewConnect(paths)
+		d, err := decode.NewConnect(paths)
+		d.Exact = in.KeepsDecimals
+		return d, err
 	}
 	return decode.NewJSON(paths)
 }
 
 var columnTypes = [...]decode.ColumnType{plan.Untyped: decode.Untyped, plan.Text: decode.TextColumn,
-	plan.Integer: decode.IntColumn, plan.Float: decode.FloatColumn, plan.Boolean: decode.BoolColumn}
+	plan.Integer: decode.IntColumn, plan.Float: decode.FloatColumn, plan.Boolean: decode.BoolColumn,
+	plan.Decimal: decode.Untyped} // its digits are left to a conversion
 
 // DeclaredLayout returns what the job file declares of a CSV input; its columns are nil if it declares none.
 func DeclaredLayout(in *plan.Input) decode.Layout {

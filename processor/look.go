@@ -69,7 +69,7 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 	if needsView(in) {
 		k.view, err = newView(in, source, layout)
 	} else {
-		k.decoder, err = newDecoder(in, layout)
+		k.decoder, err = newConverter(in, layout)
 	}
 	if err != nil {
 		return k, fmt.Errorf("topic %s: %w", in.Topic, err)

@@ -50,6 +50,7 @@ type Operator struct {
 	point  crdt.Point
 	sight  *Sight // nil if nobody asks for it
 	units  unitWatch
+	money  *moneyWatch // nil unless a sum may turn out to be of money
 
 	// What the last counted record folds into. Key and arguments are valid until the next one.
 	slot crdt.Slot
@@ -70,7 +71,7 @@ func NewOperator(stage *plan.Stage, source crdt.Source, layout decode.Layout, at
 		return nil, err
 	}
 	cells := stage.Cells()
-	o := &Operator{looker: k, window: cells.Window.Placer(cells.Lateness), source: &source, point: at}
+	o := &Operator{looker: k, window: cells.Window.Placer(cells.Lateness), source: &source, point: at, money: newMoneyWatch(stage, k.input)}
 	o.own.args = make([]crdt.Value, k.width())
 	return o, nil
 }
@@ -123,6 +124,9 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	}
 	if l.remark != nil && v.Reason == "" {
 		v.Reason = o.units.doubt(o.input, l.remark)
+	}
+	if o.money != nil && v.Outcome == crdt.Counted && v.Reason == "" {
+		v.Reason, o.money = o.money.doubt(l)
 	}
 	if len(v.Reason) > maxReason {
 		v.Reason = v.Reason[:maxReason]

@@ -69,7 +69,7 @@ func (s *Sight) extreme(i int, takes aggregate.Argument, v crdt.Value) {
 	}
 	m := &s.Mixed[i]
 	switch v.Kind() {
-	case crdt.KindInt, crdt.KindFloat:
+	case crdt.KindInt, crdt.KindFloat, crdt.KindDecimal:
 		s.News = s.News || m.Texts && !m.Numbers
 		m.Numbers = true
 	case crdt.KindText:

@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 )
 
-// view fills a row where one decoder is not enough: from a record with a schema, from an envelope, from the elements of an array, or from what
-// a record has besides its value. Other inputs have none, and pay nothing for it.
+// view fills a row where one decoder is not enough: from a record with a schema, from an envelope, from the elements of an array, from what
+// a record has besides its value, or with one member for two fields. Other inputs have none, and pay nothing for it.
 type view struct {
 	input *plan.Input
 	// sides are by whether the envelope lies in Kafka Connect's "payload", and by whether the row before a change is read. The first one always
@@ -27,8 +27,10 @@ type view struct {
 	sides     [2][2]*side
 	last      *side // that has read the record
 	partition int32
-	op        string       // of the envelope
-	was       []crdt.Value // see doubtUpdate
+	op        string      // of the envelope
+	was       *decode.Row // see doubtUpdate
+	// The conversions of the record's fields, and those of an element's.
+	ofRecord, ofItem conversions
 }
 
 // side is one way in which the job's fields can lie in a value.
@@ -84,11 +86,13 @@ func (o *Operator) settleSchema(offset int64, l *look) error {
 }
 
 func needsView(in *plan.Input) bool {
-	return in.Encoding != nil || in.Envelope != plan.NoEnvelope || in.Explode != "" || slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Own != 0 })
+	return in.Encoding != nil || in.Envelope != plan.NoEnvelope || in.Explode != "" ||
+		slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Own != 0 || sharesDigits(in, f) })
 }
 
 func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view, err error) {
-	v = &view{input: in, partition: source.Partition}
+	v = &view{input: in, partition: source.Partition, was: decode.NewRow(len(in.Fields))}
+	v.ofRecord, v.ofItem = newConversions(in)
 	for wrapped, prefix := range [][]string{nil, {payload}} {
 		for before, image := range []plan.Image{plan.After, plan.Before} {
 			if in.Envelope == plan.NoEnvelope && wrapped+before > 0 {
@@ -107,8 +111,6 @@ func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.I
 	s = new(side)
 	var paths wanted
 	slot := paths.slot
-	columns := *in // for CSV
-	columns.Fields = nil
 	var items []int
 	for _, f := range in.Fields {
 		path := in.Path(f, image)
@@ -121,8 +123,8 @@ func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.I
 			s.slots = append(s.slots, -1)
 			continue
 		}
-		s.slots, columns.Fields = append(s.slots, slot(slices.Concat(prefix, path))), append(columns.Fields, f)
-		if f.Item {
+		s.slots = append(s.slots, slot(slices.Concat(prefix, path)))
+		if f.Item && !slices.Contains(items, s.slots[len(s.slots)-1]) {
 			items = append(items, s.slots[len(s.slots)-1])
 		}
 	}
@@ -143,20 +145,33 @@ func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.I
 	if s.old != nil && s.old.decoder == nil {
 		s.old.row = s.row
 	}
+	return s, s.open(in, layout, paths)
+}
+
+// open gives the side its decoder.
+func (s *side) open(in *plan.Input, layout decode.Layout, paths wanted) (err error) {
+	var d decode.DigitKeeper
 	switch {
-	case in.Encoding != nil:
-		s.decoder, err = newBinary(in, layout, paths)
 	case in.Format == recordformat.CSV:
-		s.decoder, err = newDecoder(&columns, layout)
+		s.decoder, err = newCSV(in, layout, slices.Concat(paths...))
+		return err
+	case in.Encoding != nil:
+		d, err = newBinary(in, layout, paths)
 	default:
-		s.decoder, err = newJSON(in, paths)
+		d, err = newJSON(in, paths)
 	}
-	return s, err
+	if err != nil {
+		return err
+	}
+	s.decoder = d
+	d.KeepDigits(digitSlots(in, func(field int) int { return s.slots[field] }))
+	return nil
 }
 
 func newBinary(in *plan.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
 	e := in.Encoding
-	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First}
+	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First,
+		Exact: in.KeepsDecimals}
 	if schemas.Writer == nil && !e.Confluent {
 		schemas.Writer = e.Type
 	}
@@ -212,6 +227,7 @@ func (k *looker) see(r *log.Record, l *look) error {
 			k.row.Values[i], k.row.States[i] = v.own(f, r)
 		}
 	}
+	v.ofRecord.apply(k.row)
 	k.row.Remark = v.last.remarked()
 	if v.input.Envelope != plan.NoEnvelope {
 		k.doubtChange(r.Value)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -22,6 +23,8 @@ type Scope struct {
 	Digits bool   // texts may be Debezium's decimals; see loosen
 	// Field returns what a name stands for, or what is wrong with it.
 	Field func(path []string) (b Binding, problem string)
+	// Exact is Field for a name under decimal(x, s), which must not have gone through a float. It may be nil.
+	Exact func(path []string) (b Binding, problem string)
 }
 
 // Binding is what a Scope knows of a name. Its members are as in Node.
@@ -31,6 +34,8 @@ type Binding struct {
 	Numbers Numbers
 	Scale   int
 	Texts   *crdt.Notation
+	// Declared says that the field has its type even where it is named plainly.
+	Declared bool
 }
 
 // Use says where an expression stands, and what is asked of it there.
@@ -84,13 +89,16 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 }
 
 // Named returns the program of a field that is named plainly, as in a list of a key's members. It gives the value as it is, and
-// declares no type.
+// has no type unless its binding is Declared.
 func Named(path []string, s Scope) (p *Program, problem string) {
 	b, problem := s.Field(path)
 	if problem != "" {
 		return nil, problem
 	}
 	tree := &Node{Op: Field, Type: Any, Name: strings.Join(path, "."), Path: path, Slot: b.Slot, Texts: b.Texts}
+	if b.Declared {
+		tree.Type, tree.Numbers, tree.Scale = b.Type, b.Numbers, b.Scale
+	}
 	return &Program{source: tree.Name, tree: tree, eval: s.bareField(b.Slot, path), bare: b.Slot}, ""
 }
 
@@ -99,9 +107,10 @@ type check struct {
 	Use
 	job      *Checker
 	problems []Problem
-	tooLarge bool // that has been reported
-	parts    int  // checked so far
-	listed   int  // of these, in lists of numbers and texts, which maxParts does not count
+	exact    []ast.Node // see exactParts
+	tooLarge bool       // that has been reported
+	parts    int        // checked so far
+	listed   int        // of these, in lists of numbers and texts, which maxParts does not count
 }
 
 // fail reports a problem at a character. It returns a node that stands for the broken part, and fits everywhere.
@@ -149,7 +158,7 @@ func (c *check) unscaled(n ast.Node) *Node {
 		return literal(crdt.Null(), Null, "nil")
 	}
 	if path, ok := pathOf(n); ok {
-		return c.field(at, path)
+		return c.field(at, path, slices.Contains(c.exact, n))
 	}
 	switch n := n.(type) {
 	case *ast.NilNode:
@@ -182,8 +191,12 @@ func (c *check) unscaled(n ast.Node) *Node {
 	return c.fail(at, "fields, literals, operators and functions: "+strings.Join(Functions, ", "), "%s is not supported", construct(n))
 }
 
-func (c *check) field(at int, path []string) *Node {
-	b, problem := c.Scope.Field(path)
+func (c *check) field(at int, path []string, exact bool) *Node {
+	bind := c.Scope.Field
+	if exact && c.Scope.Exact != nil {
+		bind = c.Scope.Exact
+	}
+	b, problem := bind(path)
 	if problem != "" {
 		return c.fail(at, "a field of "+c.Scope.What, "%s", problem)
 	}

@@ -17,7 +17,7 @@ type Input struct {
 	Index   int
 	Topic   string
 	Format  recordformat.Format
-	Columns []Column // CSV: declared columns, nil if the file's header names them
+	Columns []Column // declared ones: of CSV in the order of a record, nil if the file's header names them; else by name
 	CSV     CSVOptions
 	Decoder uint16 // the pinned version of the format
 
@@ -31,6 +31,11 @@ type Input struct {
 	Connect     bool // JSON with the schema of Kafka Connect is read by that schema
 	CountsItems bool // the array's elements count although no expression reads them
 	OrdersRows  bool // first and last go by the order of a record's elements, or of its function's rows
+	Typed       bool // columns are declared for a format other than CSV, or one is a decimal
+	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
+	KeepsDecimals bool
+
+	Decimals DecimalTexts
 
 	// Undoes says that an aggregate reads the row before a change or the kind of change, as one does that is meant to follow a table.
 	Undoes bool
@@ -55,10 +60,29 @@ type Input struct {
 	Aggregates     int
 }
 
-// Column is a declared column of a CSV source.
+// DecimalTexts says what a text means that stands in place of a decimal. It is empty where the job does not say.
+type DecimalTexts string
+
+// The ways to write a decimal as a text.
+const (
+	AsDigits DecimalTexts = "text"
+	AsBase64 DecimalTexts = "base64" // its units in two's complement, at the scale of its column
+)
+
+// Column is a name with a declared type.
 type Column struct {
 	Name string
 	Type Type
+	// Of a Decimal: how many digits it has at most, and how many of them are places.
+	Precision, Scale int
+}
+
+// TypeName returns the column's type as a job file has it.
+func (c Column) TypeName() string {
+	if c.Type == Decimal {
+		return fmt.Sprintf("%s(%d,%d)", c.Type, c.Precision, c.Scale)
+	}
+	return c.Type.String()
 }
 
 // Type is the declared type of a column.
@@ -71,10 +95,11 @@ const (
 	Integer
 	Float
 	Boolean
+	Decimal // of a source's columns only
 )
 
 // TypeNames has the name of each Type in a job file.
-var TypeNames = []string{"", "text", "int", "float", "bool"}
+var TypeNames = []string{"", "text", "int", "float", "bool", "decimal"}
 
 // String returns the type's name in a job file.
 func (t Type) String() string { return TypeNames[t] }
@@ -82,7 +107,12 @@ func (t Type) String() string { return TypeNames[t] }
 // Field is a member of a record that a job reads.
 type Field struct {
 	Name string // of a CSV column, or a path of names into nested JSON objects, joined by dots
-	Type Type   // the declared type of its CSV column
+	Type Type   // of its declared column
+	// Precision and Scale are those of a column of type Decimal.
+	Precision, Scale int
+	// Exact says that the field has no column, and is read from its digits, for decimal(x, s). Where the job reads it plainly too, it is
+	// among the fields twice.
+	Exact bool
 	// Number says that the job computes with the field or compares it.
 	Number bool
 	Own    Own  // what it is of the record, if not a field of its value
@@ -119,6 +149,9 @@ func (in *Input) describe(d *description, prefix string, keys []string) {
 	d.meaning(prefix+"topic", "%s", in.Topic)
 	d.meaning(prefix+"format", "%s", in.Format)
 	d.meaning(prefix+"columns", "%s", describeColumns(in.Columns))
+	if in.Decimals != "" {
+		d.meaning(prefix+"decimals", "%s", in.Decimals)
+	}
 	in.CSV.describe(d, prefix)
 	in.describeRecord(d, prefix)
 	time := ""
@@ -153,6 +186,7 @@ func (in *Input) pin(p *pins) {
 	p.useIf(in.Explode != "", "explode")
 	p.useIf(in.Envelope != NoEnvelope, "envelope")
 	p.useIf(in.Connect, "connect")
+	p.useIf(in.Typed || in.Decimals != "", "columns")
 	p.useIf(in.OrdersRows, "row_order")
 	p.useIf(in.Time.Zone != "", "zones")
 	p.useIf(in.MaxPast != NoMaxFuture, "max_past")
@@ -166,5 +200,5 @@ func (in *Input) pin(p *pins) {
 
 // describeColumns returns the canonical form of a list of columns.
 func describeColumns(columns []Column) string {
-	return strings.Join(lists.Map(columns, func(c Column) string { return fmt.Sprintf("%q %s", c.Name, c.Type) }), ", ")
+	return strings.Join(lists.Map(columns, func(c Column) string { return fmt.Sprintf("%q %s", c.Name, c.TypeName()) }), ", ")
 }

@@ -34,9 +34,11 @@ type Taken struct {
 func (p *Process) Call() string { return p.Processor + "." + p.Function }
 
 // Signature returns all that a processor must agree with to have the function: names, version, and the fields with their types.
+// Nodes of different builds compare it, so its form never changes.
 func (p *Process) Signature() string {
-	takes := lists.Map(p.Takes, func(t Taken) Column { return t.Column })
-	return fmt.Sprint(p.Call(), " ", p.Version, " ", takes, " ", p.Gives)
+	field := func(c Column) string { return fmt.Sprintf("{%s %s}", c.Name, c.Type) }
+	takes := lists.Map(p.Takes, func(t Taken) string { return field(t.Column) })
+	return fmt.Sprint(p.Call(), " ", p.Version, " ", takes, " ", lists.Map(p.Gives, field))
 }
 
 func (p *Process) describe(d *description, prefix string) {

@@ -41,7 +41,7 @@ var may = map[string][]string{
 	"internal/logtest":     {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"internal/expr", "internal/recordformat", "internal/plan", "internal/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone"},
+	"processor":         {"internal/decimal", "internal/expr", "internal/recordformat", "internal/plan", "internal/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
 	"processor/job":     {"internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},

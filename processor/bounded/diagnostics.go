@@ -222,7 +222,7 @@ func (a *diagnostics) warnings(known bool) []string {
 			out = append(out, fmt.Sprintf("no record of %s has the field %s%s", a.input.Topic, name, strict.DidYouMean(name, names(a.sample))))
 		}
 	}
-	return out
+	return slices.Compact(out) // a field may be read plainly and from its digits
 }
 
 // names lists the fields of a JSON record, nested ones by path.

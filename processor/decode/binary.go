@@ -26,13 +26,15 @@ type Schemas struct {
 	JSON    bool // records that are not in the wire format are JSON
 	Connect bool // and are read as Connect reads them
 	First   bool // the job has pinned version 1 of the format; Reader and Writer are of that version
+	Exact   bool // decimals stay decimals, as they do from version 3 on; else they become floats
 }
 
 // Binary decodes Avro or Protobuf records. For each writer's type it makes a plan once, which reads the wanted fields and steps over the others.
 type Binary struct {
 	Schemas
+	paths [][]string
 	want  *schema.Want
-	json  Decoder
+	json  DigitKeeper
 	plans map[*schema.Type]*plan
 	last  struct {
 		id int32
@@ -53,13 +55,22 @@ type plan struct {
 
 // NewBinary returns a decoder of the wanted fields, each a path of names.
 func NewBinary(s Schemas, wanted [][]string) (d *Binary, err error) {
-	d = &Binary{Schemas: s, want: schema.NewWant(wanted), plans: make(map[*schema.Type]*plan)}
+	d = &Binary{Schemas: s, paths: wanted, want: schema.NewWant(wanted), plans: make(map[*schema.Type]*plan)}
 	if s.JSON && s.Connect {
-		d.json, err = NewConnect(wanted)
+		var c *Connect
+		c, err = NewConnect(wanted)
+		d.json, c.Exact = c, s.Exact
 	} else if s.JSON {
 		d.json, err = NewJSON(wanted)
 	}
 	return d, err
+}
+
+// KeepDigits is as for JSON, and concerns the records that are JSON.
+func (d *Binary) KeepDigits(slots []int) {
+	if d.json != nil {
+		d.json.KeepDigits(slots)
+	}
 }
 
 // Written returns the hash of the type that the last record was read with, or zeros if it got none.
@@ -183,7 +194,7 @@ func (d *Binary) read(writer *schema.Type, previous *plan, record []byte, start 
 	row.Reset()
 	row.Remark = d.plan.remark
 	s := &d.scan
-	*s = scan{b: record, i: start, row: row, scratch: s.scratch[:0], steps: stepsFor(len(record)), first: d.First}
+	*s = scan{b: record, i: start, row: row, scratch: s.scratch[:0], steps: stepsFor(len(record)), first: d.First, exact: d.Exact}
 	if d.plan.message != nil {
 		s.enter(d.plan.message)
 		s.message(d.plan.message, len(record))
@@ -213,6 +224,9 @@ func (d *Binary) planOf(writer *schema.Type) *plan {
 			p.message.misfit = misfit(d.want, writer, reader)
 		}
 	}
+	if !d.Exact {
+		p.remark = roundedFields(p.remark, writer, d.paths)
+	}
 	d.plans[writer] = p
 	return p
 }
@@ -233,6 +247,7 @@ type scan struct {
 	scratch []byte // texts that are not in the record as they are
 	steps   int    // that are left
 	first   bool   // see Schemas
+	exact   bool   // the same
 	err     error
 }
 

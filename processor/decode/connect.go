@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/base64"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -18,6 +20,8 @@ const maxConnectBytes = 1 << 20
 // Connect decodes JSON that may be written by Kafka Connect's converter: {"schema": ..., "payload": ...}. It reads the fields of the payload by the
 // logical types of that schema, and any other record as JSON does.
 type Connect struct {
+	Exact bool // as in Schemas; set it before Decode
+
 	json    *JSON
 	skipper JSON
 	wanted  [][]string
@@ -32,9 +36,11 @@ type connectPlan struct {
 	text   string // of the schema
 	fields []connectField
 	remark *Remark
-	// parts reads the scale and the digits of variable-scale decimals; it is nil if there are none.
+	exact  bool
+	// parts reads the scale and the digits of variable-scale decimals, and the digits of decimals that are numbers.
 	parts    *JSON
 	partsRow *Row
+	unread   []byte // the record, until parts has read it
 }
 
 type connectField struct {
@@ -52,6 +58,9 @@ func NewConnect(wanted [][]string) (*Connect, error) {
 	return &Connect{json: json, wanted: wanted, plans: make(map[string]*connectPlan)}, err
 }
 
+// KeepDigits is as for JSON.
+func (d *Connect) KeepDigits(slots []int) { d.json.KeepDigits(slots) }
+
 // Decode implements Decoder.
 func (d *Connect) Decode(record []byte, row *Row) error {
 	if err := d.json.Decode(record, row); err != nil {
@@ -61,13 +70,7 @@ func (d *Connect) Decode(record []byte, row *Row) error {
 	if p == nil || mutant.On("connect-schema-ignored") {
 		return nil
 	}
-	row.Remark = p.remark
-	if p.parts != nil {
-		p.partsRow.Items.Clear()
-		if err := p.parts.Decode(record, p.partsRow); err != nil {
-			return err
-		}
-	}
+	row.Remark, p.unread = p.remark, record
 	for i := range p.fields {
 		f := &p.fields[i]
 		for item := range row.occurrences(f.slot) {
@@ -84,14 +87,19 @@ func (p *connectPlan) convert(f *connectField, row *Row, item int) error {
 	v, state := row.at(f.slot, item)
 	switch text := v.Kind() == crdt.KindText; {
 	case f.t.Logical == schema.VariableDecimal && *state == Unusable:
-		scale, _ := p.partsRow.at(f.scale, item)
-		if digits, _ := p.partsRow.at(f.digits, item); scale.Kind() == crdt.KindInt {
-			*v, *state = connectDecimal(*digits, scale.Int())
+		if scale := p.part(f.scale, item); scale.Kind() == crdt.KindInt {
+			*v, *state = connectDecimal(p.part(f.digits, item), scale.Int(), p.exact)
 		}
 	case f.t.Logical == schema.BrokenDecimal && text:
 		return fmt.Errorf("%w: field %s is a %s", ErrMalformed, f.path, f.t.Logical)
-	case f.t.Logical == schema.Decimal && text: // with decimal.format=NUMERIC it is a number already
-		*v, *state = connectDecimal(*v, int64(f.t.Scale))
+	case f.t.Logical == schema.Decimal && text:
+		*v, *state = connectDecimal(*v, int64(f.t.Scale), p.exact)
+	case f.t.Logical == schema.Decimal && *state == Digits:
+		*state = Present // it stands for no float
+	case f.t.Logical == schema.Decimal && p.exact && v.Kind() == crdt.KindFloat: // with decimal.format=NUMERIC
+		*v = p.part(f.slot, item)
+	case f.t.Logical == schema.Decimal && p.exact && v.Kind() == crdt.KindBig && *state == Present:
+		*v, *state = exactly(v.Text())
 	case text && (f.t.Kind == schema.Float || f.t.Kind == schema.Double): // NaN or an infinity
 		*v, *state = crdt.Unusable(notFinite), Unusable
 	case v.Kind() == crdt.KindInt:
@@ -100,14 +108,40 @@ func (p *connectPlan) convert(f *connectField, row *Row, item int) error {
 	return nil
 }
 
+// part returns what parts reads in the record, or in one of its elements.
+func (p *connectPlan) part(slot, item int) crdt.Value {
+	if p.unread != nil {
+		p.partsRow.Items.Clear()
+		_ = p.parts.Decode(p.unread, p.partsRow) // it is well formed
+		p.unread = nil
+	}
+	v, _ := p.partsRow.at(slot, item)
+	return *v
+}
+
+// variableDecimal matches Debezium's decimal of a variable scale. Its object tells all that a schema would.
+var variableDecimal = regexp.MustCompile(`^\{\s*"scale"\s*:\s*(-?\d{1,4})\s*,\s*"value"\s*:\s*"([^"]*)"\s*\}$`)
+
+// decimalObject reads the object at i, where the digits of a number are wanted.
+func (d *JSON) decimalObject(b []byte, i int, n *node, depth int) int {
+	end := d.object(b, i+1, n, depth+1)
+	if parts := variableDecimal.FindSubmatch(b[i:max(i, end)]); parts != nil {
+		scale, _ := strconv.Atoi(string(parts[1]))
+		if v := Base64Decimal(borrow(parts[2]), scale); !v.IsUnusable() {
+			d.row.set(n.slot, v)
+		}
+	}
+	return end
+}
+
 // connectDecimal reads the bytes of a decimal, which JSON holds in base64.
-func connectDecimal(digits crdt.Value, scale int64) (crdt.Value, State) {
+func connectDecimal(digits crdt.Value, scale int64, exact bool) (crdt.Value, State) {
 	var buffer [maxDecimal]byte
 	b, err := base64.StdEncoding.AppendDecode(buffer[:0], []byte(digits.Text()))
 	if err != nil || digits.Kind() != crdt.KindText {
 		return crdt.Unusable("a decimal that is not in base64"), Unusable
 	}
-	return decimalOf(b, scale)
+	return decimalOf(b, scale, exact)
 }
 
 // planOf returns the plan for a well-formed record, or nil if it has no schema.
@@ -155,11 +189,11 @@ func (d *Connect) skip(b []byte, i int) int {
 }
 
 func (d *Connect) plan(text []byte) *connectPlan {
-	p, payload := &connectPlan{text: string(text)}, schema.ParseConnect(text)
+	p, payload := &connectPlan{text: string(text), exact: d.Exact}, schema.ParseConnect(text)
 	if payload == nil {
 		return p
 	}
-	paths, parts := slices.Clone(d.wanted), false
+	paths, decimals := slices.Clone(d.wanted), []int(nil)
 	slot := func(path []string, name string) int {
 		path = append(slices.Clip(path), name)
 		i := slices.IndexFunc(paths, func(p []string) bool { return slices.Equal(p, path) }) // the job may read it too
@@ -179,20 +213,24 @@ func (d *Connect) plan(text []byte) *connectPlan {
 		}
 		f := connectField{slot: i, path: strings.Join(path, "."), t: t, state: stateOf(t.Logical)}
 		if t.Logical == schema.VariableDecimal {
-			f.scale, f.digits, parts = slot(path, "scale"), slot(path, "value"), true
+			f.scale, f.digits = slot(path, "scale"), slot(path, "value")
+		}
+		if t.Logical == schema.Decimal {
+			decimals = append(decimals, i)
 		}
 		p.fields = append(p.fields, f)
 		if t.Logical.Unit().From != 0 {
 			p.remark = p.remark.withUnit(i, t.Logical)
+		} else if hasPlaces(t) && !d.Exact {
+			p.remark = p.remark.withUnit(i, schema.Decimal)
 		}
 	}
-	if parts {
-		p.parts, _ = NewJSON(paths) // they are distinct
-		p.partsRow = NewRow(len(paths))
-		for i, path := range paths {
-			if slices.Contains(path, schema.Each) {
-				p.partsRow.Items.Slots = append(p.partsRow.Items.Slots, i)
-			}
+	p.parts, _ = NewJSON(paths) // they are distinct
+	p.parts.KeepDigits(decimals)
+	p.partsRow = NewRow(len(paths))
+	for i, path := range paths {
+		if slices.Contains(path, schema.Each) {
+			p.partsRow.Items.Slots = append(p.partsRow.Items.Slots, i)
 		}
 	}
 	return p

@@ -34,6 +34,7 @@ const (
 	Millis
 	Micros
 	Nanos
+	Digits // there is, with a decimal in place of the float that a JSON number would be; see JSON.KeepDigits
 )
 
 // What an Unusable field holds, for messages.
@@ -48,8 +49,10 @@ const (
 
 // Remark is what a job's owner may have to hear about a record. It changes no result. It is immutable.
 type Remark struct {
-	Doubt string           // why the record may not count as the job means it to
-	Units []schema.Logical // by field: the unit of time that its numbers have, where the record's schema says so
+	Doubt string // why the record may not count as the job means it to
+	// Units has by field the unit of time that its numbers have, where the record's schema says so. It has schema.Decimal for a decimal that is
+	// read as a float.
+	Units []schema.Logical
 }
 
 // withUnit returns r, which may be nil, with the unit of one more field.
@@ -104,6 +107,12 @@ type Decoder interface {
 	// Decode fills row with the wanted fields of record. An error wraps ErrMalformed; its text is short and does not
 	// repeat the record. After an error the row's content is unspecified.
 	Decode(record []byte, row *Row) error
+}
+
+// DigitKeeper is a Decoder whose records may be JSON.
+type DigitKeeper interface {
+	Decoder
+	KeepDigits(slots []int) // see JSON.KeepDigits
 }
 
 func (r *Row) spoil(i int, holds string) {

@@ -117,7 +117,8 @@ func TestAFilesHeaderAndSeparatorAreRecognized(t *testing.T) {
 		"empty":                     {" \n\r\n", sales, "the file is empty"},
 		"declared separator":        {"a|b;c\n", Known{Wanted: []string{"a|b"}, Dialect: Dialect{Separator: ';'}, Separator: true, Skip: -1}, "1 6 ';'"},
 		"declared columns":          {"x\na , b,\n", Known{Wanted: []string{"a"}, Columns: columnsOf("a", "b"), Skip: -1}, "2 9 ','"},
-		"other columns":             {"b,a\n", Known{Wanted: []string{"a"}, Columns: columnsOf("a", "b"), Skip: -1}, `column 1 is "b" in the header (line 1), "a" in the job`},
+		"another order":             {"b,a\n", Known{Wanted: []string{"a"}, Columns: columnsOf("a", "b"), Skip: -1}, "1 4 ','"},
+		"a declared column less":    {"c,a\n", Known{Wanted: []string{"a"}, Columns: columnsOf("a", "b"), Skip: -1}, `has "c", "a": there is no column "b"`},
 		"not UTF-8":                 {"time,gr\xf6sse\n", sales, "line 1 is not UTF-8; declare csv: {encoding: windows-1252}"},
 		"a quote that never closes": {"time,shop,\"amount\n1,2,3\n", sales, "a quoted field without end"},
 	} {

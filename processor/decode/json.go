@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -39,6 +40,7 @@ type node struct {
 	slot     int // index among the wanted fields, -1 for a prefix alone
 	children []child
 	item     *node // of each element; only a node with a slot has one
+	digits   bool  // see KeepDigits
 }
 
 type child struct {
@@ -72,6 +74,20 @@ func NewJSON(wanted [][]string) (*JSON, error) {
 		}
 	}
 	return d, nil
+}
+
+// KeepDigits makes the decoder read the fractions of some wanted fields as decimals, in the state Digits. One that is too long for a decimal
+// stays a float. Call it before Decode.
+func (d *JSON) KeepDigits(slots []int) { d.root.keepDigits(slots) }
+
+func (n *node) keepDigits(slots []int) {
+	n.digits = slices.Contains(slots, n.slot)
+	for _, c := range n.children {
+		c.node.keepDigits(slots)
+	}
+	if n.item != nil {
+		n.item.keepDigits(slots)
+	}
 }
 
 func (n *node) grow(part string) *node {
@@ -343,6 +359,9 @@ func (d *JSON) value(b []byte, i int, n *node, depth int) int {
 	case '{':
 		if n != nil && n.slot >= 0 {
 			d.row.spoil(n.slot, anObject)
+			if n.digits {
+				return d.decimalObject(b, i, n, depth)
+			}
 		}
 		return d.object(b, i+1, n, depth+1)
 	case '[':

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // escapeLen returns the length of the escape sequence that b begins with (both halves of a surrogate pair), 0 if it is
@@ -172,6 +173,12 @@ func (d *JSON) number(b []byte, i int, n *node) int {
 			return d.fail(i, "a digit expected")
 		}
 		exponent = true
+	}
+	if n.digits && !mutant.On("digits-through-a-float") {
+		if v, ok := crdt.ParseDecimal(borrow(b[start:i])); ok {
+			d.row.Values[n.slot], d.row.States[n.slot] = v, Digits
+			return i
+		}
 	}
 	if f, ok := float(b[start:i], mantissa, count+places, places, exponent); ok {
 		d.row.set(n.slot, crdt.Float(f))

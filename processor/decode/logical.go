@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,12 +19,15 @@ const maxDecimal = 64
 
 var badDecimal = crdt.Unusable(fmt.Sprintf("a decimal without digits, of more than %d bytes, or with a scale beyond %d", maxDecimal, schema.MaxScale))
 
-// decimalOf returns what JSON makes of the same digits: an integer without places, else the nearest float. b is the unscaled number in
-// two's complement.
-func decimalOf(b []byte, scale int64) (crdt.Value, State) {
+var longDecimal = crdt.Unusable(fmt.Sprintf("a decimal of more than %d digits", crdt.MaxDecimalDigits))
+
+// decimalOf returns the value of a decimal whose units b has in two's complement. Without places it is an integer, if it fits 64 bits.
+// Any other is a decimal if exact is set, and else what JSON makes of the same digits.
+func decimalOf(b []byte, scale int64, exact bool) (crdt.Value, State) {
 	if len(b) == 0 || len(b) > maxDecimal || scale < -schema.MaxScale || scale > schema.MaxScale {
 		return badDecimal, Unusable
 	}
+	exact = exact && !mutant.On("decimal-becomes-a-float")
 	for len(b) > 1 && b[0] == byte(int8(b[1])>>7) { // only repeats the sign
 		b = b[1:]
 	}
@@ -33,10 +37,12 @@ func decimalOf(b []byte, scale int64) (crdt.Value, State) {
 		for _, c := range b[1:] {
 			v = v<<8 | int64(c)
 		}
-		if scale == 0 || scale < 0 && v == 0 {
+		switch {
+		case scale == 0 || scale < 0 && v == 0:
 			return crdt.Int(v), Present
-		}
-		if scale > 0 && scale < int64(len(tens)) && v > -1<<53 && v < 1<<53 { // both are exact, so the quotient is rounded once
+		case exact && scale > 0 && scale <= crdt.MaxDecimalDigits:
+			return crdt.DecimalOf(v, int(scale)), Present
+		case scale > 0 && scale < int64(len(tens)) && v > -1<<53 && v < 1<<53: // both are exact, so the quotient is rounded once
 			return crdt.Float(float64(v) / float64(tens[scale])), Present
 		}
 		digits = strconv.FormatInt(v, 10)
@@ -48,18 +54,48 @@ func decimalOf(b []byte, scale int64) (crdt.Value, State) {
 		digits = v.String()
 	}
 	if scale > 0 {
-		f, _ := strconv.ParseFloat(digits+"e-"+strconv.FormatInt(scale, 10), 64) // never out of range
-		return crdt.Float(f), Present
+		digits += "e-" + strconv.FormatInt(scale, 10)
+	} else {
+		digits += strings.Repeat("0", int(-scale))
 	}
-	digits += strings.Repeat("0", int(-scale))
-	if v, err := strconv.ParseInt(digits, 10, 64); err == nil {
-		return crdt.Int(v), Present
+	v, _ := crdt.ParseNumber(digits) // never out of range
+	if exact && v.Kind() != crdt.KindInt {
+		return exactly(digits)
 	}
-	return crdt.Big(digits), Present
+	return v, Present
+}
+
+// exactly returns the decimal that a number's text spells.
+func exactly(number string) (crdt.Value, State) {
+	if v, ok := crdt.ParseDecimal(number); ok {
+		return v, Present
+	}
+	return longDecimal, Unusable
+}
+
+// Base64Decimal returns the decimal whose units a text holds as Kafka Connect writes them, or a value that is unusable.
+func Base64Decimal(text string, scale int) crdt.Value {
+	v, _ := connectDecimal(crdt.Text(text), int64(scale), true)
+	return v
+}
+
+// roundedFields adds to a remark the wanted fields that are decimals with places in a type.
+func roundedFields(r *Remark, t *schema.Type, wanted [][]string) *Remark {
+	for slot, path := range wanted {
+		if types, found, _ := t.Find(path); found == len(path) && slices.ContainsFunc(types, hasPlaces) {
+			r = r.withUnit(slot, schema.Decimal)
+		}
+	}
+	return r
+}
+
+// hasPlaces reports whether a type is a decimal that may have places.
+func hasPlaces(t *schema.Type) bool {
+	return t.Logical == schema.Decimal && t.Scale > 0 || t.Logical == schema.BigDecimal || t.Logical == schema.VariableDecimal || t.Logical == schema.TextDecimal
 }
 
 func (s *scan) decimal(slot int, b []byte, scale int64) {
-	s.row.Values[slot], s.row.States[slot] = decimalOf(b, scale)
+	s.row.Values[slot], s.row.States[slot] = decimalOf(b, scale, s.exact)
 }
 
 // bigDecimal reads Avro's big-decimal: the unscaled number as bytes, then the scale.

@@ -12,7 +12,7 @@ import (
 // since a branch for each byte costs more than all else. It returns where the value ends, or 0 for another one and for what is wrong, which
 // value then scans.
 func (d *JSON) plain(b []byte, i int, n *node) int {
-	if len(b)-i <= 16 || n != nil && n.slot < 0 {
+	if len(b)-i <= 16 || n != nil && (n.slot < 0 || n.digits) {
 		return 0
 	}
 	if b[i] == '"' {

@@ -63,10 +63,14 @@ func (s *scan) messageValue(slot int, t *schema.Type, p *parts) {
 			s.setScratchText(slot, fmt.Appendf(s.scratch, "%04d-%02d-%02d", day.year, day.month, day.day))
 		}
 	case schema.TextDecimal:
-		if v, err := crdt.ParseNumber(cmp.Or(string(p.bytes[1]), "0")); err == nil {
-			s.row.set(slot, v)
-		} else {
+		text := cmp.Or(string(p.bytes[1]), "0")
+		switch v, err := crdt.ParseNumber(text); {
+		case err != nil:
 			s.row.spoil(slot, "a decimal that spells no number")
+		case s.exact && v.Kind() != crdt.KindInt:
+			s.row.Values[slot], s.row.States[slot] = exactly(text)
+		default:
+			s.row.set(slot, v)
 		}
 	default:
 		if digits, scale := int(t.Field("value").Number), int(t.Field("scale").Number); max(digits, scale) < len(n) && min(digits, scale) > 0 {

@@ -166,18 +166,7 @@ func (k *Known) try(line, size int, text []byte, separator byte) *candidate {
 		c.err = c.declared(k.Columns)
 		return c
 	}
-	for _, name := range k.Wanted {
-		at, err := c.find(name)
-		if err != nil {
-			c.err = errors.Join(c.err, err)
-			continue
-		}
-		c.found++
-		c.columns[at].Name = name
-	}
-	if c.err != nil {
-		c.err = fmt.Errorf("%w: line %d, read as the header, has %s: %w", ErrColumns, line, listed(c.columns), c.err)
-	}
+	c.err = c.adopt(lists.Map(k.Wanted, func(name string) Column { return Column{Name: name} }))
 	return c
 }
 
@@ -211,22 +200,33 @@ func foldName(name string) string {
 	return cases.Fold().String(norm.NFC.String(strings.Join(words, " ")))
 }
 
-// declared compares the line with columns that the job declares, and takes their names and types.
+// declared finds the columns that the job declares in the line, and takes their names and types. The line may have more, and another order.
 func (c *candidate) declared(columns []Column) error {
 	for len(c.columns) > len(columns) && strings.TrimSpace(c.columns[len(c.columns)-1].Name) == "" {
 		c.columns = c.columns[:len(c.columns)-1]
 	}
-	for i := range min(len(c.columns), len(columns)) {
-		if foldName(c.columns[i].Name) != foldName(columns[i].Name) {
-			return fmt.Errorf("%w: column %d is %q in the header (line %d), %q in the job", ErrColumns, i+1, c.columns[i].Name, c.line,
-				columns[i].Name)
+	if slices.EqualFunc(c.columns, columns, func(a, b Column) bool { return foldName(a.Name) == foldName(b.Name) }) {
+		c.found, c.columns = len(columns), slices.Clone(columns) // their order tells apart names that are alike
+		return nil
+	}
+	c.columns = slices.Clone(c.columns)
+	return c.adopt(columns)
+}
+
+// adopt gives the line's columns the names and types of those that the job has.
+func (c *candidate) adopt(columns []Column) (missing error) {
+	for _, column := range columns {
+		at, err := c.find(column.Name)
+		if err != nil {
+			missing = errors.Join(missing, err)
+			continue
 		}
 		c.found++
+		c.columns[at] = column
 	}
-	if len(c.columns) != len(columns) {
-		return fmt.Errorf("%w: the header (line %d) has %d, the job names %d", ErrColumns, c.line, len(c.columns), len(columns))
+	if missing != nil {
+		return fmt.Errorf("%w: line %d, read as the header, has %s: %w", ErrColumns, c.line, listed(c.columns), missing)
 	}
-	c.columns = slices.Clone(columns)
 	return nil
 }
 

@@ -40,7 +40,10 @@ type pieceValue struct {
 	depth int
 }
 
-type wantedPiece struct{ piece, slot int }
+type wantedPiece struct {
+	piece, slot int
+	digits      bool // as in its node
+}
 
 // What follows a piece's text.
 const (
@@ -114,7 +117,11 @@ func (d *JSON) byTemplate(b []byte) bool {
 			d.row.set(w.slot, crdt.Text(borrow(b[s.start:s.number])))
 		case foundOther:
 		default:
-			d.row.set(w.slot, crdt.Float(crdt.Decimal(s.number, int(s.found))))
+			if w.digits {
+				d.row.Values[w.slot], d.row.States[w.slot] = crdt.DecimalOf(s.number, int(s.found)), Digits
+			} else {
+				d.row.set(w.slot, crdt.Float(crdt.Decimal(s.number, int(s.found))))
+			}
 		}
 	}
 	return true
@@ -183,7 +190,7 @@ func (l *templateBuilder) object(i int, n *node, depth int) int {
 		}
 		if wanted {
 			l.cut(i, thenWanted, pieceValue{next, depth})
-			d.template.wanted = append(d.template.wanted, wantedPiece{len(d.template.pieces) - 1, next.slot})
+			d.template.wanted = append(d.template.wanted, wantedPiece{len(d.template.pieces) - 1, next.slot, next.digits})
 		} else {
 			l.cut(i, thenValue, pieceValue{next, depth})
 		}

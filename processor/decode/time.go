@@ -127,6 +127,8 @@ func (f *TimeFormat) number(v crdt.Value) (int64, error) {
 		return inRange(floorDiv(i*f.millis, f.perMilli))
 	case crdt.KindFloat:
 		return f.float(v.Float())
+	case crdt.KindDecimal:
+		return f.number(crdt.Raw(string(v.AppendJSON(nil))))
 	}
 	return 0, ErrTime
 }

@@ -13,7 +13,9 @@ import (
 // meaning of an old one, is a new row with the format that is not released yet. The rows of released formats never change, and a
 // name's rows stand in the order of their versions. docs/upgrade.md says what each version means.
 var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
+	{"columns", 1, 8},
 	{"connect", 1, 7},
+	{"connect", 2, 8},
 	{"envelope", 1, 5},
 	{"envelope", 2, 7},
 	{"explode", 1, 5},
@@ -24,11 +26,13 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"fold", 2, 7},
 	{"format.avro", 1, 5},
 	{"format.avro", 2, 7},
+	{"format.avro", 3, 8},
 	{"format.csv", 1, 1},
 	{"format.csv", 2, 2},
 	{"format.json", 1, 1},
 	{"format.protobuf", 1, 5},
 	{"format.protobuf", 2, 7},
+	{"format.protobuf", 3, 8},
 	{"function.abs", 1, 1},
 	{"function.ceil", 1, 1},
 	{"function.coalesce", 1, 1},

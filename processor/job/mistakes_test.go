@@ -44,7 +44,7 @@ var mistakes = []mistake{
 	{"bad topic", "", "events", "a b", `3:12: sources[0].topic is "a b"; expected a topic of letters`, 0},
 	{"no format", "", "    format: json\n", "", `3:5: sources[0] lacks "format"; expected json | csv | avro | protobuf`, 0},
 	{"unknown format", "", "json", "jsno", `4:13: sources[0].format is "jsno" (did you mean "json"?)`, 0},
-	{"columns of json", "", "time:", "columns: {a: text}\n    time:", "5:5: sources[0] has columns, which json has not", 0},
+	{"columns of json", "", "time:", "columns: {a.: text}\n    time:", `5:15: sources[0].columns has "a."`, 0},
 	{"unknown type of a column", csvJob, "fare: float", "fare: flaot",
 		`5:51: the type of column fare is "flaot" (did you mean "float"?); expected text | int | float | bool`, 0},
 	{"duplicate column", csvJob, "who: text", "who: text, who: text", `5:45: duplicate "who" in sources[0].columns`, 0},

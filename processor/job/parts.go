@@ -53,6 +53,7 @@ const (
 	Integer = plan.Integer
 	Float   = plan.Float
 	Boolean = plan.Boolean
+	Decimal = plan.Decimal
 )
 
 // What a Field can be of a record. The zero Own is a field of its value.

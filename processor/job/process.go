@@ -92,7 +92,7 @@ func (p *parser) typed(n *yaml.Node, what, expected string) []declared {
 			p.Fail(member.Key, "a name of letters, digits and _", "%s has the name %q", what, strict.Shorten(name))
 			continue
 		}
-		if t, ok := p.Choice(member.Value, "the type of "+strict.Shorten(name), plan.TypeNames[1:]...); ok {
+		if t, ok := p.Choice(member.Value, "the type of "+strict.Shorten(name), plainTypes...); ok {
 			out = append(out, declared{Column{Name: name, Type: typeNamed(t)}, member})
 		}
 	}
@@ -128,30 +128,31 @@ func (p *parser) argument(c declared, expression strict.Pair, what string, s *sc
 
 // behind returns the scope of what comes after a function: its fields hide those of the record that have their names.
 func (s *scope) behind(gives []Column) *scope {
-	after := &scope{what: s.what, record: true, nested: s.nested, notation: s.notation, slots: make(map[string]int), before: s, digits: s.digits,
-		columns: make(map[string]Type), given: len(gives)}
+	after := &scope{what: s.what, record: true, nested: s.nested, notation: s.notation, slots: make(map[string]int), before: s, digits: s.digits, typed: s.typed,
+		columns: make(map[string]Column), given: len(gives)}
 	for i, c := range gives {
-		after.slots[c.Name], after.columns[c.Name] = i, c.Type
+		after.slots[c.Name], after.columns[c.Name] = i, c
 		after.fields = append(after.fields, Field{Name: c.Name, Type: c.Type})
 	}
 	return after
 }
 
 // keep returns the slot of a field that the function gives or, where it gives none of that name, of the record's.
-func (s *scope) keep(path []string) (slot int, t expr.Type, problem string) {
+func (s *scope) keep(path []string, exact bool) (slot int, t expr.Type, problem string) {
 	name := strings.Join(path, ".")
 	slot, known := s.slots[name]
 	if known && slot < s.given {
-		return slot, declaredType(s.columns[name]), ""
+		return slot, declaredType(s.columns[name].Type), ""
 	}
-	from, t, problem := s.before.field(path)
+	from, t, problem := s.before.field(path, exact)
 	if problem != "" {
 		return 0, t, problem
 	}
-	if !known {
+	f := s.before.fields[from]
+	if slot, known = s.slots[slotName(f)]; !known {
 		slot = len(s.fields)
-		s.slots[name], s.columns[name] = slot, s.before.fields[from].Type
-		s.fields, s.kept = append(s.fields, s.before.fields[from]), append(s.kept, from)
+		s.slots[slotName(f)], s.columns[name] = slot, s.before.column(name)
+		s.fields, s.kept = append(s.fields, f), append(s.kept, from)
 	}
 	return slot, t, ""
 }

@@ -36,7 +36,7 @@ func fieldNames(fields []Field) string {
 func TestAFunctionTakesTheRecordsFieldsAndItsResultsHideThem(t *testing.T) {
 	in := mustParse(t, zonesJob).Inputs[0]
 	f := in.Process
-	if f.Call() != "zones.zone" || f.Version != 3 || len(f.Takes) != 4 || fmt.Sprint(f.Gives) != "[{zone text} {fare float}]" {
+	if f.Call() != "zones.zone" || f.Version != 3 || f.Signature() != "zones.zone 3 [{lat float} {n int} {who text} {ok bool}] [{zone text} {fare float}]" {
 		t.Errorf("%+v", f)
 	}
 	if got := fieldNames(in.Fields); got != "ts city pos.lat n who fare tip" {

@@ -44,6 +44,7 @@ func (p *parser) pinRecord(in *Input) {
 	in.OrdersRows = v.has("row_order") && needsRowOrder(in, aggregates)
 	in.Connect = v.has("connect") && (in.Format == JSON || in.Encoding != nil && in.Encoding.JSON) &&
 		(in.Envelope != NoEnvelope || slices.ContainsFunc(in.Fields, func(f Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
+	in.KeepsDecimals = in.Encoding != nil && v.of("format."+in.Format.String()) > 2 || in.Connect && v.of("connect") > 1
 	in.Undoes = in.Envelope != NoEnvelope && in.Process == nil && slices.ContainsFunc(aggregates, func(a Aggregate) bool {
 		if a.Arg == nil || !a.Op.Spec().Additive {
 			return false
@@ -153,7 +154,8 @@ func (s *scope) ownType(path []string) (t expr.Type, problem string, ok bool) {
 
 // describe returns the field of a name in a record.
 func (s *scope) describe(name string, own bool) Field {
-	f := Field{Name: name, Type: s.columns[name]}
+	c := s.column(name)
+	f := Field{Name: name, Type: c.Type, Precision: c.Precision, Scale: c.Scale}
 	if own {
 		f.Own = ownOf(name)
 	} else if s.input != nil && s.input.Explode != "" {

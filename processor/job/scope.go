@@ -16,7 +16,7 @@ func declaredType(t Type) expr.Type {
 	switch t {
 	case Text:
 		return expr.Text | expr.Null
-	case Integer, Float:
+	case Integer, Float, Decimal:
 		return expr.Number | expr.Null
 	case Boolean:
 		return expr.Bool | expr.Null
@@ -44,7 +44,8 @@ type scope struct {
 	texts    map[string]*crdt.Notation // of a row: members whose texts come from columns without a type
 	exact    map[int]expr.Binding      // of a row, by slot: the Numbers and Scale of its members
 	notation *crdt.Notation            // of a CSV record: how its numbers are written
-	columns  map[string]Type           // CSV: declared columns
+	columns  map[string]Column         // declared ones
+	typed    bool                      // a field that is named plainly has the type of its column
 	names    []string                  // all of types, in order
 	unknown  bool                      // any name will do: what names there are could not be read
 	slots    map[string]int
@@ -86,23 +87,13 @@ func (s *scope) know(numbers expr.Numbers, scale int) {
 	}
 }
 
-// declare makes a CSV column known.
-func (s *scope) declare(name string, t Type) {
-	if s.columns == nil {
-		s.columns = make(map[string]Type)
-	}
-	s.columns[name] = t
-	s.types[name] = declaredType(t)
-	s.names = append(s.names, name)
-}
-
 // untyped returns how the texts of a field or member were written if they come from a column without a type, else nil.
 func (s *scope) untyped(path []string) *crdt.Notation {
 	name := strings.Join(path, ".")
 	if !s.record {
 		return s.texts[name]
 	}
-	if s.columns[name] != Untyped {
+	if s.columns[name].Type != Untyped {
 		return nil
 	}
 	return s.notation
@@ -138,27 +129,33 @@ func (s *scope) required(programs []*Program) (slots []int) {
 
 // forExpressions returns the scope as it stands, for an expression.
 func (s *scope) forExpressions() expr.Scope {
-	return expr.Scope{What: s.what, Record: s.record, Raw: s.raw(), Digits: s.digits, Field: func(path []string) (expr.Binding, string) {
-		slot, t, problem := s.field(path)
+	return expr.Scope{What: s.what, Record: s.record, Raw: s.raw(), Digits: s.digits, Field: s.binder(false), Exact: s.binder(true)}
+}
+
+// binder returns what tells an expression of the scope's names. exact is as for field.
+func (s *scope) binder(exact bool) func(path []string) (expr.Binding, string) {
+	return func(path []string) (expr.Binding, string) {
+		slot, t, problem := s.field(path, exact)
 		if b, ok := s.exact[slot]; ok && !s.unknown {
 			b.Slot, b.Type, b.Texts = slot, t, s.untyped(path)
 			return b, problem
 		}
-		numbers := map[Type]expr.Numbers{Integer: expr.Integers, Float: expr.Floats}[s.columns[strings.Join(path, ".")]]
-		return expr.Binding{Slot: slot, Type: t, Numbers: numbers, Texts: s.untyped(path)}, problem
-	}}
+		c := s.column(strings.Join(path, "."))
+		numbers := map[Type]expr.Numbers{Integer: expr.Integers, Float: expr.Floats, Decimal: expr.Decimals}[c.Type]
+		return expr.Binding{Slot: slot, Type: t, Numbers: numbers, Scale: c.Scale, Texts: s.untyped(path), Declared: s.typed && c.Type != Untyped}, problem
+	}
 }
 
 // raw reports whether an expression may meet untyped texts.
 func (s *scope) raw() bool { return s.notation != nil || s.texts != nil }
 
-// field returns the slot and type of a name, or what is wrong with it.
-func (s *scope) field(path []string) (slot int, t expr.Type, problem string) {
+// field returns the slot and type of a name, or what is wrong with it. exact asks for the field's digits.
+func (s *scope) field(path []string, exact bool) (slot int, t expr.Type, problem string) {
 	if !s.record {
 		return s.member(strings.Join(path, "."))
 	}
 	if s.before != nil {
-		return s.keep(path)
+		return s.keep(path, exact)
 	}
 	name := strings.Join(path, ".")
 	t, problem, own := s.ownType(path)
@@ -172,7 +169,7 @@ func (s *scope) field(path []string) (slot int, t expr.Type, problem string) {
 				return 0, t, fmt.Sprintf("%q: a json name with a dot in it is not supported (nested names are written a.b)", part)
 			}
 		}
-		if t, problem = typeOf(s.input, s.describe(name, false)); problem != "" {
+		if t, problem = columnType(s.input, s.describe(name, false)); problem != "" {
 			return 0, expr.Any, problem
 		}
 	} else {
@@ -187,18 +184,28 @@ func (s *scope) field(path []string) (slot int, t expr.Type, problem string) {
 			t = known
 		}
 	}
-	slot, ok := s.slots[name]
+	f := s.describe(name, own)
+	f.Exact = exact && !own && f.Type == Untyped
+	slot, ok := s.slots[slotName(f)]
 	if !ok {
 		if len(s.fields) == MaxFields {
 			return 0, t, fmt.Sprintf("more than %d fields of one source", MaxFields)
 		}
 		slot = len(s.fields)
-		s.slots[name] = slot
-		s.fields = append(s.fields, s.describe(name, own))
+		s.slots[slotName(f)] = slot
+		s.fields = append(s.fields, f)
 	} else if s.again != nil {
 		s.again[slot] = true
 	}
 	return slot, t, ""
+}
+
+// slotName tells a field that is read from its digits from the same one read plainly.
+func slotName(f Field) string {
+	if f.Exact {
+		return "\xff" + f.Name // no name is like it, since names are UTF-8
+	}
+	return f.Name
 }
 
 func (s *scope) member(name string) (slot int, t expr.Type, problem string) {

@@ -8,7 +8,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/expr"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
@@ -32,6 +31,9 @@ func (p *parser) source(n *yaml.Node, index int) {
 		"aggregates"}
 	if p.job.versions.of("format.csv") > 1 {
 		known = slices.Insert(known, 2, "csv")
+	}
+	if p.job.versions.has("columns") {
+		known = slices.Insert(known, slices.Index(known, "columns")+1, "decimals")
 	}
 	if p.job.versions.has("max_past") {
 		known = slices.Insert(known, slices.Index(known, "max_future")+1, "max_past")
@@ -105,36 +107,10 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 		notation := in.CSV.Notation()
 		s.notation, in.Decoder = &notation, p.job.versions.of("format.csv")
 	}
-	c := m["columns"]
-	if !c.Given() {
-		return s
-	}
-	if in.Format != CSV && in.Format != 0 {
-		p.Fail(c.Key, "columns with format: csv only", "%s has columns, which %s has not", what, in.Format)
-		return s
-	}
-	s.types = make(map[string]expr.Type)
-	for i, member := range p.Pairs(c.Value, what+".columns", "names and types such as {city: text, fare: float}") {
-		if i == MaxColumns {
-			p.Fail(member.Key, "", "more than %d columns", MaxColumns)
-			break
-		}
-		name := member.Key.Value
-		if t, ok := p.Choice(member.Value, "the type of column "+strict.Shorten(name), plan.TypeNames[1:]...); ok {
-			in.Columns = append(in.Columns, Column{Name: name, Type: typeNamed(t)})
-		}
-		s.declare(name, typeNamed(member.Value.Value))
-	}
-	if len(s.names) == 0 {
-		s.types = nil // names can't be checked
-	}
-	if len(in.Columns) == 0 && c.Value.Kind == yaml.MappingNode && len(c.Value.Content) == 0 {
-		p.Fail(c.Value, "the file's columns, or no columns at all", "%s.columns is empty", what)
-	}
+	p.columns(m["columns"], what, in, s)
+	p.decimalTexts(m["decimals"], what, in)
 	return s
 }
-
-func typeNamed(name string) Type { return Type(max(0, slices.Index(plan.TypeNames, name))) }
 
 const keyExpected = `a list of fields such as [channel], or names and expressions such as {cell: "geohash(lat, lon, 6)"}`
 

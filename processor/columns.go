@@ -1,0 +1,196 @@
+package processor
+
+import (
+	"encoding/base64"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/decimal"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/processor/decode"
+)
+
+// conversion turns what a decoder has read of a field into what the job declares. What does not fit becomes unusable, so the record is
+// invalid where the job uses the field.
+type conversion struct {
+	slot   int
+	column plan.Column // Untyped for a field that is Exact, or shares the digits of one
+	exact  bool
+	texts  plan.DecimalTexts
+	// ambiguous says that a text may be a decimal in base64, and the job does not say.
+	ambiguous bool
+	limit     int64 // the units of a decimal column are nearer to zero
+}
+
+// conversions are those of some fields of an input. A job that declares nothing has none.
+type conversions []conversion
+
+// newConversions returns the conversions of a record's fields, and those of the fields of an element.
+func newConversions(in *plan.Input) (ofRecord, ofItem conversions) {
+	for i, f := range in.Fields {
+		typed := f.Type == plan.Decimal || f.Type != plan.Untyped && in.Format != recordformat.CSV // CSV's decoder knows the other types
+		if !typed && !f.Exact && !sharesDigits(in, f) {
+			continue
+		}
+		c := conversion{slot: i, column: plan.Column{Type: f.Type, Precision: f.Precision, Scale: f.Scale}, exact: f.Exact, texts: in.Decimals,
+			ambiguous: in.Decimals == "" && in.Envelope != plan.NoEnvelope && in.Format == recordformat.JSON, limit: 1}
+		for range f.Precision {
+			c.limit *= 10
+		}
+		if f.Item {
+			ofItem = append(ofItem, c)
+		} else {
+			ofRecord = append(ofRecord, c)
+		}
+	}
+	return ofRecord, ofItem
+}
+
+// sharesDigits reports whether a field is read plainly, and from its digits too.
+func sharesDigits(in *plan.Input, f plan.Field) bool {
+	return !f.Exact && slices.ContainsFunc(in.Fields, func(other plan.Field) bool { return other.Exact && other.Name == f.Name })
+}
+
+// digitSlots returns the slots of a decoder that must keep the digits of JSON's numbers.
+func digitSlots(in *plan.Input, slotOf func(field int) int) (slots []int) {
+	for i, f := range in.Fields {
+		if (f.Exact || f.Type == plan.Decimal || f.Type == plan.Integer) && slotOf(i) >= 0 {
+			slots = append(slots, slotOf(i))
+		}
+	}
+	return slots
+}
+
+// converter is a decoder with conversions.
+type converter struct {
+	decode.Decoder
+	conversions
+}
+
+// newConverter returns the decoder of an input that needs no view.
+func newConverter(in *plan.Input, layout decode.Layout) (decode.Decoder, error) {
+	d, err := newDecoder(in, layout)
+	if all, _ := newConversions(in); all != nil {
+		d = &converter{d, all}
+	}
+	return d, err
+}
+
+// Decode implements decode.Decoder.
+func (c *converter) Decode(record []byte, row *decode.Row) error {
+	err := c.Decoder.Decode(record, row)
+	if err == nil {
+		c.apply(row)
+	}
+	return err
+}
+
+// plainKinds has the kind of value that a type takes as it is. The others have none.
+var plainKinds = [plan.Decimal + 1]crdt.Kind{plan.Text: crdt.KindText, plan.Integer: crdt.KindInt, plan.Float: crdt.KindFloat, plan.Boolean: crdt.KindBool}
+
+func (all conversions) apply(row *decode.Row) {
+	for i := range all {
+		c := &all[i]
+		v, state := &row.Values[c.slot], &row.States[c.slot]
+		if v.Kind() == plainKinds[c.column.Type] || v.IsNull() || v.IsUnusable() {
+			continue
+		}
+		switch converted := c.convert(*v, *state); {
+		case converted.IsUnusable():
+			*v, *state = converted, decode.Unusable
+		case converted.Kind() != v.Kind() || converted.Kind() == crdt.KindDecimal:
+			*v, *state = converted, decode.Present
+		}
+	}
+}
+
+func (c *conversion) convert(v crdt.Value, state decode.State) crdt.Value {
+	text := v.Kind() == crdt.KindText || v.Kind() == crdt.KindRaw
+	number := !text && v.Kind() != crdt.KindBool
+	switch t := c.column.Type; {
+	case t == plan.Decimal && text:
+		return c.fit(c.spelled(v))
+	case t == plan.Decimal && number:
+		return c.fit(v)
+	case t == plan.Integer && number:
+		return c.integer(v)
+	case t == plan.Float && number, t == plan.Untyped && !c.exact && state == decode.Digits:
+		if f := v.NearestFloat(); !math.IsInf(f, 0) {
+			return crdt.Float(f)
+		}
+		return c.refuse("a number that is too large")
+	case c.exact && text:
+		return c.spelled(v)
+	case c.exact && v.Kind() == crdt.KindBig:
+		if d, ok := v.AsDecimal(); ok {
+			return d
+		}
+		return v
+	case t == plan.Untyped, mutant.On("column-type-unchecked"):
+		return v
+	case text:
+		return c.refuse("a text")
+	case number:
+		return c.refuse("a number")
+	}
+	return c.refuse("true or false")
+}
+
+func (c *conversion) refuse(holds string) crdt.Value {
+	return crdt.Unusable(holds + " (its column is " + c.column.TypeName() + ")")
+}
+
+// integer takes a number without a fraction, such as the 5.0 that programs write for an integer beside nulls.
+func (c *conversion) integer(v crdt.Value) crdt.Value {
+	if v.Kind() == crdt.KindFloat && math.Abs(v.Float()) > 1<<53 {
+		return c.refuse("a float that may have lost digits")
+	}
+	if v = v.Canonical(); v.Kind() != crdt.KindInt {
+		return c.refuse("a fraction, or a number beyond 64 bits")
+	}
+	return v
+}
+
+// fit gives a number the scale of its column.
+func (c *conversion) fit(v crdt.Value) crdt.Value {
+	if v.IsUnusable() {
+		return v
+	}
+	d, ok := decimal.Round(v, c.column.Scale)
+	if units, small := d.Units(); ok && (small && units < c.limit && units > -c.limit || mutant.On("precision-unchecked")) {
+		return d
+	}
+	return c.refuse("a number that is too large")
+}
+
+// spelled returns the decimal that a text stands for.
+func (c *conversion) spelled(v crdt.Value) crdt.Value {
+	s := v.Text()
+	switch {
+	case c.texts == plan.AsBase64 && c.exact:
+		return crdt.Unusable("base64 without a scale (declare it as a decimal under columns)")
+	case c.texts == plan.AsBase64:
+		return decode.Base64Decimal(s, c.column.Scale)
+	case s == unavailable:
+		return crdt.Unusable("Debezium's placeholder (the table needs REPLICA IDENTITY FULL)")
+	case c.ambiguous && isBase64(s) && !mutant.On("base64-taken-for-digits"):
+		return crdt.Unusable(fmt.Sprintf("%.24q, maybe a decimal in base64 (say decimals: base64, or decimals: text)", s))
+	}
+	if d, ok := v.AsDecimal(); ok {
+		return d
+	}
+	return crdt.Unusable(fmt.Sprintf("%.40q, a text that is no number", s))
+}
+
+func isBase64(s string) bool {
+	if s == "" || len(s)%4 != 0 || strings.Contains(s, ".") {
+		return false
+	}
+	_, err := base64.StdEncoding.DecodeString(s)
+	return err == nil
+}

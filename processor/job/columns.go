@@ -1,0 +1,148 @@
+package job
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// maxPrecision bounds the digits of a decimal column, whose units have 64 bits.
+const maxPrecision = 18
+
+const newerFormat = "format 8 in every region (watershed upgrade)"
+
+var (
+	plainTypes  = plan.TypeNames[Text:Decimal] // those without parameters
+	decimalType = regexp.MustCompile(`^decimal\(\s*(?:(\d{1,4})\s*,\s*)?(\d{1,4})\s*\)$`)
+)
+
+func typeNamed(name string) Type { return Type(1 + slices.Index(plainTypes, name)) }
+
+// columns reads the declared types of a source's fields. Those of CSV are all the names that its expressions may use.
+func (p *parser) columns(c strict.Pair, what string, in *Input, s *scope) {
+	if !c.Given() {
+		return
+	}
+	nested := in.Format != CSV && in.Format != 0
+	if nested && !p.job.versions.has("columns") {
+		p.Fail(c.Key, "columns with format: csv only, or "+newerFormat, "%s has columns, which %s has not", what, in.Format)
+		return
+	}
+	joinDecimals(c.Value)
+	s.columns, s.types = make(map[string]Column), make(map[string]expr.Type)
+	for i, member := range p.Pairs(c.Value, what+".columns", "names and types such as {city: text, fare: float}") {
+		if i == MaxColumns {
+			p.Fail(member.Key, "", "more than %d columns", MaxColumns)
+			break
+		}
+		column := p.column(member, what)
+		if nested && (slices.Contains(strings.Split(column.Name, "."), "") || ownOf(column.Name) != 0) {
+			p.Fail(member.Key, "a field of the record's value, such as fare or user.id", "%s.columns has %q", what, strict.Shorten(column.Name))
+		}
+		if column.Type != Untyped {
+			in.Columns = append(in.Columns, column)
+		}
+		in.Typed = in.Typed || nested || column.Type == Decimal
+		s.columns[column.Name], s.types[column.Name], s.names = column, declaredType(column.Type), append(s.names, column.Name)
+	}
+	s.typed = in.Typed
+	if nested {
+		slices.SortFunc(in.Columns, func(a, b Column) int { return strings.Compare(a.Name, b.Name) }) // their order means nothing
+	}
+	if len(s.names) == 0 {
+		s.types = nil // names can't be checked
+	}
+	if c.Value.Kind == yaml.MappingNode && len(c.Value.Content) == 0 {
+		p.Fail(c.Value, "the file's columns, or no columns at all", "%s.columns is empty", what)
+	}
+}
+
+// joinDecimals mends {a: decimal(12,2)}, which YAML reads as a member with the value "decimal(12" and one with the name "2)".
+func joinDecimals(n *yaml.Node) {
+	for i := 1; n.Kind == yaml.MappingNode && i+2 < len(n.Content); i += 2 {
+		value := n.Content[i]
+		if whole := value.Value + "," + n.Content[i+1].Value; n.Content[i+2].Value == "" && decimalType.MatchString(whole) {
+			value.Value, n.Content = whole, slices.Delete(n.Content, i+1, i+3)
+		}
+	}
+}
+
+// column reads a name and its type. The type is Untyped if it is wrong.
+func (p *parser) column(member strict.Pair, what string) Column {
+	c, n := Column{Name: member.Key.Value}, member.Value
+	its, decimals := "the type of column "+strict.Shorten(c.Name), p.job.versions.has("columns")
+	if !strings.HasPrefix(n.Value, Decimal.String()) {
+		allowed := plainTypes
+		if decimals {
+			allowed = append(slices.Clip(allowed), "decimal(p,s)")
+		}
+		name, _ := p.Choice(n, its, allowed...)
+		c.Type = typeNamed(name)
+		return c
+	}
+	parts := decimalType.FindStringSubmatch(n.Value)
+	if parts != nil {
+		c.Precision = maxPrecision
+		c.Scale, _ = strconv.Atoi(parts[2])
+		if parts[1] != "" {
+			c.Precision, _ = strconv.Atoi(parts[1])
+		}
+	}
+	switch {
+	case !decimals:
+		p.Fail(n, newerFormat, "%s is a decimal", its)
+	case c.Precision < max(1, c.Scale) || c.Precision > maxPrecision:
+		p.Fail(n, fmt.Sprintf("decimal(s) or decimal(p,s), with s places among p digits, at most %d", maxPrecision), "%s is %q", its, strict.Shorten(n.Value))
+	default:
+		c.Type = Decimal
+	}
+	return c
+}
+
+// decimalTexts reads how a source writes decimals as texts.
+func (p *parser) decimalTexts(m strict.Pair, what string, in *Input) {
+	in.Decimals = plan.DecimalTexts(p.choice(m, what+".decimals", string(plan.AsDigits), string(plan.AsBase64)))
+	switch {
+	case in.Decimals != "" && in.Format == CSV:
+		p.Fail(m.Key, "decimals with format: json, avro or protobuf only", "%s.decimals of a csv source", what)
+	case in.Decimals == plan.AsBase64 && len(p.Errs) == 0 && !slices.ContainsFunc(in.Columns, func(c Column) bool { return c.Type == Decimal }):
+		p.Fail(m.Value, "the scales of the table's decimals, such as columns: {price: decimal(2)}", "%s.decimals is base64, which has no scale", what)
+	}
+}
+
+// column returns the declared column of a field, or the zero Column. Both rows in an envelope have the source's columns.
+func (s *scope) column(name string) Column {
+	if c, ok := s.columns[name]; ok || s.input == nil || s.input.Envelope == NoEnvelope {
+		return c
+	}
+	for _, image := range []Image{Before, After} {
+		if field, ok := strings.CutPrefix(name, plan.EnvelopePrefix+string(image)+"."); ok {
+			return s.columns[field]
+		}
+	}
+	return Column{}
+}
+
+// columnType is typeOf for a field that may have a declared column.
+func columnType(in *Input, f Field) (t expr.Type, problem string) {
+	t, problem = typeOf(in, f)
+	if problem != "" || f.Type == Untyped {
+		return t, problem
+	}
+	takes := declaredType(f.Type) &^ expr.Null
+	if f.Type == Decimal {
+		takes |= expr.Text
+	}
+	if t&takes == 0 {
+		return 0, fmt.Sprintf("%s is %s in the schema, and %s in columns", f.Name, t, f.Type)
+	}
+	return declaredType(f.Type), ""
+}

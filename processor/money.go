@@ -1,0 +1,105 @@
+package processor
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
+)
+
+// moneyWatch notices a sum or an average that takes money as floats. Values alone don't tell 21.50 euros from 21.50 degrees, so it watches only
+// what is named like money, and only until its first fraction: that has cents, or more places. It changes no result.
+type moneyWatch struct {
+	sums []moneySum
+	left int // records until it gives up
+}
+
+type moneySum struct {
+	aggregate int // among those of the input
+	doubt     string
+}
+
+// moneyRecords is how many records without a fraction show that amounts are whole.
+const moneyRecords = 1000
+
+var (
+	moneyWords = strings.Fields(`amount amt balance charge commission cost credit debit discount fare fee income payment payout price profit refund
+		revenue salary sales spend subtotal tax tip toll turnover vat wage usd eur gbp chf dollar euro betrag preis umsatz montant prix importe precio`)
+	nameWord = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+`)
+)
+
+// namesMoney reports whether a name such as unit_price or totalAmount ends in a word for money. tax_rate does not.
+func namesMoney(name string) bool {
+	words := append([]string{""}, nameWord.FindAllString(name, -1)...)
+	last := strings.ToLower(words[len(words)-1])
+	return slices.Contains(moneyWords, last) || slices.Contains(moneyWords, strings.TrimSuffix(last, "s"))
+}
+
+// newMoneyWatch returns nil for an input that has nothing to watch.
+func newMoneyWatch(stage *plan.Stage, in *plan.Input) *moneyWatch {
+	windows, ok := stage.Body.(*plan.Windows)
+	if !ok || in.Encoding != nil || mutant.On("money-as-floats-untold") {
+		return nil
+	}
+	var sums []moneySum
+	for i, a := range windows.Aggregates[in.FirstAggregate:][:in.Aggregates] {
+		if a.Op != crdt.OpSum && a.Op != crdt.OpAvg {
+			continue
+		}
+		if field := moneyField(a); field != "" {
+			sums = append(sums, moneySum{i, fmt.Sprintf("%s adds what looks like money as floats, where 0.10 + 0.20 is not 0.30: write decimal(%s, 2), "+
+				"or float(%[2]s) if that is meant", a.Name, field)})
+		}
+	}
+	if sums == nil {
+		return nil
+	}
+	return &moneyWatch{sums, moneyRecords}
+}
+
+// moneyField returns the field that makes an aggregate one of money, or "". Whoever declares a type, or calls float, has chosen.
+func moneyField(a plan.Aggregate) string {
+	tree := expr.Tree(a.Arg)
+	fields := slices.DeleteFunc(tree.Fields(), func(f *expr.Node) bool { return f.Numbers != 0 })
+	if len(fields) == 0 || slices.Contains(tree.Functions(), "float") || slices.Contains(tree.Functions(), "decimal") {
+		return ""
+	}
+	if i := slices.IndexFunc(fields, func(f *expr.Node) bool { return namesMoney(f.Name) || f.Name == "total" }); i >= 0 {
+		return fields[i].Name
+	}
+	if namesMoney(a.Name) {
+		return fields[0].Name
+	}
+	return ""
+}
+
+// doubt looks at a counted record. It returns what to say of it, and the watch for the next one, which is nil at the end.
+func (w *moneyWatch) doubt(l *look) (why string, next *moneyWatch) {
+	args := l.args
+	if l.made != nil {
+		if len(l.made.rows) == 0 {
+			return "", w
+		}
+		args = l.made.rows[0].args
+	}
+	w.sums = slices.DeleteFunc(w.sums, func(s moneySum) bool {
+		v := args[s.aggregate].Canonical()
+		if v.Kind() != crdt.KindFloat {
+			return false
+		}
+		if cents := float64(v.Float() * 100); math.Abs(cents-math.Round(cents)) < 1e-4 { // a product may be slightly off
+			why = s.doubt
+		}
+		return true
+	})
+	if w.left--; why != "" || w.left == 0 || len(w.sums) == 0 {
+		return why, nil
+	}
+	return "", w
+}
