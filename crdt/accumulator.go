@@ -31,8 +31,8 @@ type accumulator interface {
 	result() Value
 }
 
-// streamer works on the encodings of an aggregate that grows with the number of its values, without building an accumulator. Only
-// with one can SplitCell cut within a column.
+// streamer works on the encodings of an aggregate that grows with the number of its values, without building an accumulator. With
+// one, SplitCell cuts within a column.
 type streamer interface {
 	// skip checks one encoding and returns the reader behind it.
 	skip(r reader) reader
@@ -54,5 +54,5 @@ func (a *column) begin() {
 	if !a.op.valid() {
 		panic(fmt.Sprintf("crdt: a schema with the unknown aggregate %s", a.op))
 	}
-	a.ext = ops[a.op].new()
+	a.ext = ops[a.op].new(a.op, a.param)
 }

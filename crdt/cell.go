@@ -3,6 +3,8 @@ package crdt
 import (
 	"cmp"
 	"math"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
 )
 
 // Cell is what one origin has contributed to one slot: a number of records and an accumulator for each column. Only methods
@@ -23,11 +25,12 @@ type Cell struct {
 // column is the state of one column. Counts, sums and extremes are inline, since most jobs have nothing else: they need no call through
 // an interface and seldom memory of their own. Every other aggregate is an accumulator.
 type column struct {
-	op   Op
-	kind Kind      // min, max: of the value held, whose bits stand in sum.lo; null before the first
-	n    uint64    // number of values taken; for sum 1 for any
-	sum  int128    // of the integers
-	ext  extension // nil, or the *moments of a sum, the *heldText of min or max, or an accumulator
+	op    Op
+	kind  Kind // min, max: of the value held, whose bits stand in sum.lo; null before the first
+	param aggregate.Param
+	n     uint64    // number of values taken; for sum 1 for any
+	sum   int128    // of the integers
+	ext   extension // nil, or the *moments of a sum, the *heldText of min or max, or an accumulator
 }
 
 // moments holds what sums need beyond integers.
@@ -70,6 +73,9 @@ func NewCell(s *Schema) *Cell {
 	c := newCell(len(s.Ops), s.Spans)
 	for i, o := range s.Ops {
 		c.cols[i].op = o
+	}
+	for i, p := range s.Params {
+		c.cols[i].param = p
 	}
 	return c
 }
@@ -250,7 +256,7 @@ func (c *Cell) Merge(o *Cell) {
 }
 
 func (a *column) merge(o *column) {
-	if a.op != o.op {
+	if a.op != o.op || a.param != o.param {
 		panic("crdt: cells of different schemas merged")
 	}
 	switch a.op {
@@ -297,7 +303,7 @@ func (c *Cell) Reset() {
 
 func (a *column) reset() {
 	m, _ := a.ext.(*moments)
-	*a = column{op: a.op}
+	*a = column{op: a.op, param: a.param}
 	if m != nil {
 		m.floats, m.intSquares, m.decimals = false, uint192{}, nil
 		m.sum.limbs, m.squares.limbs = m.sum.limbs[:0], m.squares.limbs[:0]

@@ -2,9 +2,10 @@ package crdt
 
 import (
 	"fmt"
-	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // cellVersion is the first byte of an encoded cell.
@@ -21,18 +22,40 @@ const (
 // AppendTo appends the cell's encoding. Cells of equal content have equal encodings.
 //
 // The layout is: the version; the number of columns with a flag for spans as the lowest bit; Records; with spans and
-// records First and Last - First; for each column its op, colEmpty added where nothing was added, else its payload.
+// records First and Last - First; for each column its head, and its payload if anything was added.
 func (c *Cell) AppendTo(b []byte) []byte {
 	b = c.appendHead(b, len(c.cols))
 	for i := range c.cols {
 		a := &c.cols[i]
-		if a.isEmpty() {
-			b = append(b, byte(a.op)|colEmpty)
-			continue
+		empty := a.isEmpty()
+		if b = a.appendHead(b, empty); !empty {
+			b = a.appendPayload(b)
 		}
-		b = a.appendPayload(append(b, byte(a.op)))
 	}
 	return b
+}
+
+// appendHead appends the column's op, with colEmpty if no payload follows, and its parameter if the op has one.
+func (a *column) appendHead(b []byte, empty bool) []byte {
+	b = append(b, byte(a.op)|wire.Flag(empty, colEmpty))
+	if a.op.valid() && ops[a.op].Parameter != aggregate.NoParameter {
+		b = appendUvarint(b, uint64(a.param))
+	}
+	return b
+}
+
+// columnHead takes what column.appendHead wrote.
+func (r *reader) columnHead() (op Op, p aggregate.Param, empty bool) {
+	o := r.Byte()
+	switch op = Op(o &^ colEmpty); {
+	case !op.valid():
+		r.Fail("a column of op %d", op)
+	case ops[op].Parameter != aggregate.NoParameter:
+		if p = aggregate.Param(r.Uint32()); !ops[op].Parameter.Allows(p) {
+			r.Fail("%s with the parameter %d", op, p)
+		}
+	}
+	return op, p, o&colEmpty != 0
 }
 
 func (c *Cell) appendHead(b []byte, columns int) []byte {
@@ -202,18 +225,17 @@ func (c *Cell) mergeBody(r *reader, fresh bool) {
 	c.mergeHead(r)
 	for i := range c.cols {
 		a := &c.cols[i]
-		o := r.Byte()
-		op := Op(o &^ colEmpty)
+		op, param, empty := r.columnHead()
 		if fresh {
-			a.op = op
+			a.op, a.param = op, param
 		}
-		if !op.valid() || op != a.op {
-			r.Fail("column %d has op %d", i, op)
+		if op != a.op || param != a.param && !mutant.On("unlike-parameters-merge") {
+			r.Fail("column %d has op %d with the parameter %d", i, op, param)
 		}
 		if r.Failed() {
 			return
 		}
-		if o&colEmpty == 0 {
+		if !empty {
 			a.mergeFrom(r)
 		}
 	}
@@ -294,9 +316,10 @@ func (r *reader) value() Value {
 		return Int(r.Varint())
 	case KindFloat:
 		return r.float()
-	case KindText, KindList:
-		b := r.bytes()
-		return Value{kind: k, text: unsafe.String(unsafe.SliceData(b), len(b))}
+	case KindText:
+		return Text(textOf(r.bytes()))
+	case KindList:
+		return r.list()
 	case KindDecimal:
 		d := r.decimal()
 		if d.carried != nil && d.carried.BitLen() > maxUnitsBits {

@@ -100,6 +100,9 @@ func compareForms(a, b Value) int {
 	if a.kind == KindDecimal && b.kind == KindDecimal && !mutant.On("equal-decimals-by-arrival") {
 		return cmp.Compare(a.Scale(), b.Scale())
 	}
+	if a.kind == KindList {
+		return cmp.Compare(a.text, b.text)
+	}
 	return cmp.Compare(a.kind, b.kind)
 }
 

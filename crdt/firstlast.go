@@ -1,5 +1,7 @@
 package crdt
 
+import "github.com/watershed-db/watershed/internal/aggregate"
+
 // picked is the accumulator of first and last: a value with its record's Order.
 type picked struct {
 	v    Value // null before the first
@@ -7,9 +9,7 @@ type picked struct {
 	last bool
 }
 
-func newFirst() accumulator { return &picked{} }
-
-func newLast() accumulator { return &picked{last: true} }
+func newPicked(op Op, _ aggregate.Param) accumulator { return &picked{last: op == OpLast} }
 
 // add keeps the value of the first or last record. Two values of the same record, which real data never has, are ordered by value.
 func (p *picked) add(v Value, at Order) {
@@ -30,7 +30,7 @@ func (p *picked) add(v Value, at Order) {
 		return
 	}
 	p.at = at
-	if v.kind == KindText && p.v.kind == KindText && v.text == p.v.text {
+	if v == p.v {
 		return
 	}
 	p.v = v.Clone()

@@ -23,7 +23,7 @@ func (v Value) AppendJSON(b []byte) []byte {
 	case KindDecimal:
 		return appendDecimal(b, v)
 	case KindList:
-		return appendList(b, v)
+		return appendListJSON(b, v)
 	}
 	return append(b, "null"...)
 }

@@ -5,14 +5,26 @@ import (
 	"unsafe"
 )
 
+// maxListDepth bounds how deep the lists in a cell or a key nest. A list without lists has depth 1.
+const maxListDepth = 16
+
 // ListOf returns a list of values, which may be null or lists themselves, but not of KindRaw or KindBig. It shares no bytes with them.
 func ListOf(items ...Value) Value {
-	var b []byte
+	v, _ := AppendList(nil, items...)
+	return v
+}
+
+// AppendList is ListOf with the list's bytes appended to b. The list is valid until they are overwritten.
+func AppendList(b []byte, items ...Value) (Value, []byte) {
+	start := len(b)
 	for _, item := range items {
 		b = appendItem(b, item)
 	}
-	return Value{kind: KindList, text: unsafe.String(unsafe.SliceData(b), len(b))}
+	return Value{kind: KindList, text: textOf(b[start:])}, b
 }
+
+// textOf returns a text that shares the bytes of b.
+func textOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // appendItem is appendValue for a value that may be null.
 func appendItem(b []byte, v Value) []byte {
@@ -22,25 +34,139 @@ func appendItem(b []byte, v Value) []byte {
 	return appendValue(b, v)
 }
 
-// item takes what appendItem wrote.
+// items returns a reader of a list's items.
+func (v Value) items() reader { return open(unsafe.Slice(unsafe.StringData(v.text), len(v.text))) }
+
+// item takes what appendItem wrote. It does not look into a list.
 func (r *reader) item() Value {
-	if len(r.B) > 0 && r.B[0] == byte(KindNull) {
+	switch {
+	case len(r.B) == 0:
+	case Kind(r.B[0]) == KindNull:
 		r.Byte()
 		return Null()
+	case Kind(r.B[0]) == KindList:
+		r.Byte()
+		return Value{kind: KindList, text: textOf(r.bytes())}
 	}
 	return r.value()
+}
+
+// list takes the bytes of a list, with their length before them, and checks every item.
+func (r *reader) list() Value {
+	v := Value{kind: KindList, text: textOf(r.bytes())}
+	if !v.isList(maxListDepth) {
+		r.Fail("a list that is malformed, or nests deeper than %d", maxListDepth)
+		return Value{}
+	}
+	return v
+}
+
+// isList reports whether the bytes of v are those of a list of at most that depth.
+func (v Value) isList(depth int) bool {
+	if depth == 0 {
+		return false
+	}
+	r := v.items()
+	for len(r.B) > 0 {
+		if item := r.item(); item.kind == KindList && !item.isList(depth-1) {
+			return false
+		}
+	}
+	return !r.Failed()
 }
 
 // Items returns the items of a value of KindList, which share its bytes.
 func (v Value) Items() iter.Seq[Value] {
 	return func(yield func(Value) bool) {
-		r := open(unsafe.Slice(unsafe.StringData(v.text), len(v.text)))
-		for len(r.B) > 0 && !r.Failed() && yield(r.item()) {
+		r := v.items()
+		for len(r.B) > 0 && yield(r.item()) {
 		}
 	}
 }
 
-func appendList(b []byte, v Value) []byte {
+// compareLists orders lists item by item. A list comes before the longer ones that begin with it.
+func compareLists(a, b Value) int {
+	r, s := a.items(), b.items()
+	for len(r.B) > 0 && len(s.B) > 0 {
+		if c := Compare(r.item(), s.item()); c != 0 {
+			return c
+		}
+	}
+	return min(len(r.B), 1) - min(len(s.B), 1)
+}
+
+// canonicalList returns a list of the canonical forms of v's items. It allocates only if one of them differs.
+func canonicalList(v Value) Value {
+	var b []byte // nil until an item differs
+	for r := v.items(); len(r.B) > 0; {
+		before := v.text[:len(v.text)-len(r.B)]
+		item := r.item()
+		canonical := item.Canonical()
+		if b == nil && canonical != item {
+			b = append(make([]byte, 0, len(v.text)), before...)
+		}
+		if b != nil {
+			b = appendItem(b, canonical)
+		}
+	}
+	if b != nil {
+		v.text = textOf(b)
+	}
+	return v
+}
+
+// listEnd ends the key of a list. It is below every tag.
+const listEnd = 0
+
+// appendListKey appends tagList, the keys of the items, and listEnd.
+func appendListKey(b []byte, v Value) []byte {
+	b = append(b, tagList)
+	for r := v.items(); len(r.B) > 0; {
+		b = r.item().AppendKey(b)
+	}
+	return append(b, listEnd)
+}
+
+// listKeySize is keySize for a key that begins with tagList.
+func listKeySize(b []byte) int {
+	for n, depth := 0, 0; n < len(b) && depth <= maxListDepth; {
+		size := 1
+		switch b[n] {
+		case tagList:
+			depth++
+		case listEnd:
+			depth--
+		default:
+			size = keySize(b[n:])
+		}
+		if size == 0 {
+			break
+		}
+		if n += size; depth == 0 {
+			return n
+		}
+	}
+	return 0
+}
+
+// cutListKey is CutKey for a key that begins with tagList.
+func cutListKey(b []byte) (Value, []byte, error) {
+	size := listKeySize(b)
+	if size == 0 {
+		return Value{}, nil, ErrKey
+	}
+	var items []byte
+	for keys := b[1 : size-1]; len(keys) > 0; {
+		item, rest, err := CutKey(keys)
+		if err != nil {
+			return Value{}, nil, err
+		}
+		items, keys = appendItem(items, item), rest
+	}
+	return Value{kind: KindList, text: textOf(items)}, b[size:], nil
+}
+
+func appendListJSON(b []byte, v Value) []byte {
 	b = append(b, '[')
 	first := len(b)
 	for item := range v.Items() {

@@ -48,27 +48,27 @@ func mergeCells(dst []byte, r, s *reader) []byte {
 }
 
 func mergeColumn(dst []byte, r, s *reader, scratch *[opEnd]column) []byte {
-	x, y := r.Byte(), s.Byte()
-	op := Op(x &^ colEmpty)
-	if !op.valid() || op != Op(y&^colEmpty) {
-		r.Fail("columns of ops %d and %d", x, y)
+	op, param, rEmpty := r.columnHead()
+	op2, param2, sEmpty := s.columnHead()
+	if op != op2 || param != param2 {
+		r.Fail("columns of ops %d and %d, with the parameters %d and %d", op, op2, param, param2)
 	}
 	if r.Failed() || s.Failed() {
 		return dst
 	}
-	if x&y&colEmpty != 0 {
-		return append(dst, x)
-	}
-	dst = append(dst, byte(op))
-	if stream := ops[op].stream; stream != nil {
-		return mergeStreamed(dst, stream, r, s, x, y)
-	}
 	a := &scratch[op]
+	a.param = param
+	if dst = a.appendHead(dst, rEmpty && sEmpty); rEmpty && sEmpty {
+		return dst
+	}
+	if stream := ops[op].stream; stream != nil {
+		return mergeStreamed(dst, stream, r, s, rEmpty, sEmpty)
+	}
 	a.reset()
-	if x&colEmpty == 0 {
+	if !rEmpty {
 		a.mergeFrom(r)
 	}
-	if y&colEmpty == 0 {
+	if !sEmpty {
 		a.mergeFrom(s)
 	}
 	if r.Failed() || s.Failed() {
@@ -77,12 +77,12 @@ func mergeColumn(dst []byte, r, s *reader, scratch *[opEnd]column) []byte {
 	return a.appendPayload(dst)
 }
 
-// mergeStreamed merges two columns of which at least one is not empty. x and y are their first bytes.
-func mergeStreamed(dst []byte, stream streamer, r, s *reader, x, y byte) []byte {
+// mergeStreamed merges two columns of which at least one is not empty.
+func mergeStreamed(dst []byte, stream streamer, r, s *reader, rEmpty, sEmpty bool) []byte {
 	switch {
-	case x&colEmpty != 0:
+	case rEmpty:
 		return append(dst, s.payload(stream)...)
-	case y&colEmpty != 0:
+	case sEmpty:
 		return append(dst, r.payload(stream)...)
 	}
 	dst, *r, *s = stream.merge(dst, *r, *s)

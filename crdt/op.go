@@ -22,13 +22,22 @@ const (
 	OpStddev   Op = 8  // of the sample, from exact sums, rounded once before the root
 	OpFirst    Op = 9  // the value of the first record by Order
 	OpLast     Op = 10 // the value of the last record by Order
+
+	OpApproxDistinct Op = 11 // an estimate of OpDistinct, with a standard error of 0.8%
+	OpQuantile       Op = 12 // the least value that a fraction of all values does not exceed, within 0.4%
+	OpTopK           Op = 13 // the most frequent canonical values, with their counts
+	OpArgMin         Op = 14 // of lists [by, x], the x of the least by; among equals, of the first record
+	OpArgMax         Op = 15 // the same for the greatest by
+	OpBottomN        Op = 16 // a list of the first n as OpArgMin ranks them
+	OpTopN           Op = 17 // a list of the first n as OpArgMax ranks them
+	OpCollect        Op = 18 // of lists [x], a list of the x of the first n records
 )
 
 // ops is the table of aggregates, by Op. DESIGN.md says how to add one.
 var ops = [...]struct {
 	aggregate.Spec
-	new    func() accumulator // nil for those that are inline
-	stream streamer           // nil where an encoding is small, or can't be cut
+	new    func(Op, aggregate.Param) accumulator // nil for those that are inline
+	stream streamer                              // nil where an encoding is small, can't be cut, or is a ranking
 }{
 	OpRecords: {Spec: aggregate.Spec{Name: "count", Takes: aggregate.Nothing, Gives: aggregate.Count, Formats: []uint32{1}, Additive: true}},
 	OpCount:   {Spec: aggregate.Spec{Name: "count", Takes: aggregate.Any, Gives: aggregate.Count, Formats: []uint32{1}, Additive: true}},
@@ -40,10 +49,27 @@ var ops = [...]struct {
 
 	OpDistinct: {new: newSet, stream: setStreamer{},
 		Spec: aggregate.Spec{Name: "distinct", Takes: aggregate.Canonical, Gives: aggregate.Count, Formats: []uint32{1}}},
-	OpFirst: {new: newFirst,
+	OpFirst: {new: newPicked,
 		Spec: aggregate.Spec{Name: "first", Takes: aggregate.Any, Gives: aggregate.OneOfInput, Formats: []uint32{1}, Picks: aggregate.FirstRecord}},
-	OpLast: {new: newLast,
+	OpLast: {new: newPicked,
 		Spec: aggregate.Spec{Name: "last", Takes: aggregate.Any, Gives: aggregate.OneOfInput, Formats: []uint32{1}, Picks: aggregate.LastRecord}},
+
+	OpApproxDistinct: {new: newRegisters,
+		Spec: aggregate.Spec{Name: "approx_distinct", Takes: aggregate.Canonical, Gives: aggregate.Count, Formats: []uint32{8}}},
+	OpQuantile: {new: newCounts, stream: countStreamer{OpQuantile},
+		Spec: aggregate.Spec{Name: "quantile", Takes: aggregate.Number, Parameter: aggregate.Fraction, Gives: aggregate.Float, Formats: []uint32{8}}},
+	OpTopK: {new: newCounts, stream: countStreamer{OpTopK},
+		Spec: aggregate.Spec{Name: "topk", Takes: aggregate.Canonical, Parameter: aggregate.Length, Gives: aggregate.List, Formats: []uint32{8}}},
+	OpArgMin: {new: newRanking,
+		Spec: aggregate.Spec{Name: "argmin", Takes: aggregate.Ranked, Gives: aggregate.OneOfInput, Formats: []uint32{8}}},
+	OpArgMax: {new: newRanking,
+		Spec: aggregate.Spec{Name: "argmax", Takes: aggregate.Ranked, Gives: aggregate.OneOfInput, Formats: []uint32{8}}},
+	OpBottomN: {new: newRanking,
+		Spec: aggregate.Spec{Name: "bottomn", Takes: aggregate.Ranked, Parameter: aggregate.LengthTies, Gives: aggregate.List, Formats: []uint32{8}}},
+	OpTopN: {new: newRanking,
+		Spec: aggregate.Spec{Name: "topn", Takes: aggregate.Ranked, Parameter: aggregate.LengthTies, Gives: aggregate.List, Formats: []uint32{8}}},
+	OpCollect: {new: newRanking,
+		Spec: aggregate.Spec{Name: "collect", Takes: aggregate.Listed, Parameter: aggregate.Length, Gives: aggregate.List, Formats: []uint32{8}}},
 }
 
 // opEnd follows the last Op. Ops are numbered from 1, without gaps.
@@ -68,7 +94,7 @@ func (o Op) String() string {
 	return fmt.Sprintf("op(%d)", uint8(o))
 }
 
-// ParseOp returns the aggregate that takes one argument under that name in a job file: "count" is OpCount, and without
+// ParseOp returns the aggregate that takes a value under that name in a job file: "count" is OpCount, and without
 // an argument the caller takes OpRecords instead. It reports whether this package has such an aggregate.
 func ParseOp(name string) (Op, bool) {
 	for o := OpRecords; o < opEnd; o++ {
@@ -86,6 +112,8 @@ const MaxColumns = 1024
 type Schema struct {
 	Ops   []Op // at most MaxColumns
 	Spans bool // cells keep their least and greatest event time, as sessions need
+	// Params has a constant for each of Ops, such as the n of topk, or is nil. Only Watershed's own packages make these.
+	Params []aggregate.Param
 }
 
 // ErrArgument marks a value that an aggregate does not accept; its record is invalid.
@@ -106,12 +134,28 @@ func Check(op Op, v Value) (Value, error) {
 		return Null(), nil
 	case v.kind == KindBig:
 		return Value{}, fmt.Errorf("%w: %s of an integer beyond 64 bits", ErrArgument, op)
+	case takes.Ranks() || v.kind == KindList:
+		return checkList(op, takes, v)
 	case takes == aggregate.Number:
 		return checkNumber(op, v)
 	case takes == aggregate.Canonical:
 		return v.Canonical(), nil
 	case v.kind == KindRaw:
 		v.kind = KindText
+	}
+	return v, nil
+}
+
+func checkList(op Op, takes aggregate.Argument, v Value) (Value, error) {
+	switch {
+	case takes == aggregate.Number:
+		return Value{}, fmt.Errorf("%w: %s of a list", ErrArgument, op)
+	case takes.Ranks() && !isEntry(op, v):
+		return Value{}, fmt.Errorf("%w: %s of another value than the list that it takes", ErrArgument, op)
+	case !v.isList(maxListDepth):
+		return Value{}, fmt.Errorf("%w: %s of lists that nest deeper than %d", ErrArgument, op, maxListDepth)
+	case takes == aggregate.Canonical:
+		return v.Canonical(), nil
 	}
 	return v, nil
 }

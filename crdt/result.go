@@ -35,6 +35,12 @@ func (c *Cell) Result(col int) Value {
 	return Null()
 }
 
+// Overflowed reports whether a column's result is null because it took more values than it can count.
+func (c *Cell) Overflowed(col int) bool {
+	x, ok := c.cols[col].ext.(*counts)
+	return ok && x.overflowed
+}
+
 func uintValue(n uint64) Value { return int128{lo: n}.value() }
 
 // finite returns f, or null where it left the range of a float.

@@ -7,7 +7,8 @@ import (
 )
 
 // SplitCell cuts an encoded cell into cells that add up to it, and calls each with them until it returns false. It cuts between
-// columns and between the members of a set. A piece has about size bytes at most, unless it holds a single larger value. Only the
+// columns and between the members of a set, of counts and of a ranking.
+// A piece has about size bytes at most, unless it holds a single larger value. Only the
 // first piece counts the records. A piece is valid during the call. SplitCell fails with ErrEncoding, before the first call.
 func SplitCell(cell []byte, size int, each func(piece []byte) bool) error {
 	s := &splitter{size: size, each: each}
@@ -15,13 +16,14 @@ func SplitCell(cell []byte, size int, each func(piece []byte) bool) error {
 		return fmt.Errorf("cell: %w", err)
 	}
 	for i, payload := range s.payloads {
-		switch stream := ops[s.ops[i]].stream; {
+		switch row := &ops[s.columns[i].op]; {
 		case payload == nil:
-		case stream != nil:
-			stream.split(s, i, payload)
+		case row.stream != nil:
+			row.stream.split(s, i, payload)
+		case row.Takes.Ranks():
+			splitRanking(s, i, payload)
 		default:
-			s.makeRoom(len(payload))
-			s.put(i, payload)
+			s.putWhole(i, payload)
 		}
 	}
 	s.flush()
@@ -33,7 +35,7 @@ type splitter struct {
 	size int
 	each func([]byte) bool // nil once it has returned false
 
-	ops      []Op
+	columns  []column // their ops and parameters
 	payloads [][]byte // of the whole cell, by column; nil for an empty one
 
 	head  Cell     // of the current piece
@@ -49,28 +51,32 @@ func (s *splitter) read(cell []byte) error {
 	s.head.spans = spans
 	s.head.mergeHead(&r)
 	for i := 0; i < n && !r.Failed(); i++ {
-		o := r.Byte()
-		a, from := column{op: Op(o &^ colEmpty)}, r.B
+		op, param, empty := r.columnHead()
+		a, from := column{op: op, param: param}, r.B
 		var payload []byte
 		switch {
-		case !a.op.valid():
-			r.Fail("column %d has op %d", i, a.op)
-		case o&colEmpty != 0:
+		case empty || r.Failed():
 		case ops[a.op].stream != nil:
 			payload = r.payload(ops[a.op].stream)
 		default:
 			a.mergeFrom(&r)
 			payload = from[:len(from)-len(r.B)]
 		}
-		s.ops, s.payloads = append(s.ops, a.op), append(s.payloads, payload)
+		s.columns, s.payloads = append(s.columns, column{op: op, param: param}), append(s.payloads, payload)
 	}
-	s.piece = make([][]byte, len(s.ops))
+	s.piece = make([][]byte, len(s.columns))
 	return r.Done()
 }
 
 // put gives a column of the current piece its payload.
 func (s *splitter) put(col int, payload []byte) {
 	s.piece[col], s.held = payload, s.held+len(payload)
+}
+
+// putWhole is put for a payload that is not cut.
+func (s *splitter) putWhole(col int, payload []byte) {
+	s.makeRoom(len(payload))
+	s.put(col, payload)
 }
 
 // makeRoom begins another piece if n more bytes don't fit into the current one.
@@ -82,12 +88,9 @@ func (s *splitter) makeRoom(n int) {
 
 // flush hands out the current piece.
 func (s *splitter) flush() {
-	b := s.head.appendHead(s.buf[:0], len(s.ops))
-	for i, op := range s.ops {
-		if s.piece[i] == nil {
-			op |= colEmpty
-		}
-		b = append(append(b, byte(op)), s.piece[i]...)
+	b := s.head.appendHead(s.buf[:0], len(s.columns))
+	for i, payload := range s.piece {
+		b = append(s.columns[i].appendHead(b, payload == nil), payload...)
 	}
 	if s.each != nil && !s.each(b) {
 		s.each = nil

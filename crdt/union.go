@@ -67,21 +67,35 @@ func (setStreamer) merge(dst []byte, r, s reader) ([]byte, reader, reader) {
 
 // split cuts between keys.
 func (setStreamer) split(s *splitter, col int, set []byte) {
-	r, w := open(set), newSetWriter(nil)
-	end := func() {
-		if w.n > 0 {
-			s.put(col, w.end())
-			w = newSetWriter(nil)
-		}
-	}
+	r, w := open(set), pieceWriter{s, col, newSetWriter(nil)}
 	for k := newKeys(&r); s.each != nil && k.next(&r); {
-		if s.held+len(w.b)+len(k.key) > s.size {
-			end()
-			s.makeRoom(len(k.key))
-		}
+		w.makeRoom(k.key)
 		w.put(k.key)
 	}
-	end()
+	w.flush()
+}
+
+// pieceWriter writes the keys of one column into as many of a splitter's pieces as it takes.
+type pieceWriter struct {
+	s   *splitter
+	col int
+	setWriter
+}
+
+// makeRoom begins another piece if a key doesn't fit into the current one.
+func (w *pieceWriter) makeRoom(key []byte) {
+	if w.s.held+len(w.b)+len(key) > w.s.size {
+		w.flush()
+		w.s.makeRoom(len(key))
+	}
+}
+
+// flush gives the keys so far to the current piece.
+func (w *pieceWriter) flush() {
+	if w.n > 0 {
+		w.s.put(w.col, w.end())
+		w.setWriter = newSetWriter(nil)
+	}
 }
 
 // setCursor stands at a key of an encoded set.

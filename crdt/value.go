@@ -102,6 +102,7 @@ func (v Value) Clone() Value {
 
 // Canonical returns v as keys, distinct and topk see it: a float of integral value within 64 bits becomes that integer,
 // a decimal the integer or float that equals it, if there is one, or else has its fewest places, and an untyped text becomes a text.
+// A list has canonical items.
 func (v Value) Canonical() Value {
 	switch v.kind {
 	case KindFloat:
@@ -112,11 +113,13 @@ func (v Value) Canonical() Value {
 		return v.canonicalDecimal()
 	case KindRaw:
 		v.kind = KindText
+	case KindList:
+		return canonicalList(v)
 	}
 	return v
 }
 
-// rank orders kinds as rows and keys do: null, booleans, numbers, texts.
+// rank orders kinds as rows and keys do: null, booleans, numbers, texts, lists.
 func (v Value) rank() int {
 	switch v.kind {
 	case KindNull:
@@ -125,12 +128,15 @@ func (v Value) rank() int {
 		return 1
 	case KindInt, KindFloat, KindBig, KindDecimal:
 		return 2
+	case KindList:
+		return 4
 	}
 	return 3
 }
 
 // Compare orders values: null, false, true, numbers by size (exactly, over integers, floats and decimals), texts by bytes.
 // Beside a decimal, a float counts as the digits that it prints: 0.1 equals 0.10.
+// Lists come last, and are compared item by item.
 func Compare(a, b Value) int {
 	if c := cmp.Compare(a.rank(), b.rank()); c != 0 {
 		return c
@@ -140,6 +146,8 @@ func Compare(a, b Value) int {
 		return cmp.Compare(a.bits, b.bits)
 	case 2:
 		return compareNumbers(a, b)
+	case 4:
+		return compareLists(a, b)
 	}
 	return strings.Compare(a.text, b.text)
 }
@@ -196,6 +204,7 @@ const (
 	tagTrue   byte = 0x03
 	tagNumber byte = 0x04
 	tagText   byte = 0x05
+	tagList   byte = 0x06
 )
 
 // AppendKey appends v in its order-preserving encoding: bytes.Compare over encodings is Compare over values, part by
@@ -233,6 +242,8 @@ func (v Value) AppendKey(b []byte) []byte {
 			s = s[i+1:]
 		}
 		return append(b, 0x00, 0x01)
+	case KindList:
+		return appendListKey(b, v)
 	}
 	panic(fmt.Sprintf("crdt: a value of kind %d as a key", v.kind))
 }
@@ -266,6 +277,9 @@ func CutKey(b []byte) (v Value, rest []byte, err error) {
 	if len(b) == 0 {
 		return v, nil, ErrKey
 	}
+	if b[0] == tagList {
+		return cutListKey(b)
+	}
 	tag, b := b[0], b[1:]
 	switch tag {
 	case tagNull:
@@ -292,6 +306,8 @@ func keySize(b []byte) int {
 		if _, rest, err := cutNumber(b[1:]); err == nil {
 			return len(b) - len(rest)
 		}
+	case tagList:
+		return listKeySize(b)
 	case tagText:
 		for n := 1; ; n += 2 {
 			i := bytes.IndexByte(b[n:], 0)

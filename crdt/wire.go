@@ -14,6 +14,11 @@ func appendUvarint(b []byte, u uint64) []byte { return binary.AppendUvarint(b, u
 
 func appendVarint(b []byte, i int64) []byte { return binary.AppendVarint(b, i) }
 
+// append24 appends the lowest three bytes of u, big-endian. get24 reads them.
+func append24(b []byte, u uint32) []byte { return append(b, byte(u>>16), byte(u>>8), byte(u)) }
+
+func get24(b []byte) uint32 { return uint32(b[0])<<16 | uint32(b[1])<<8 | uint32(b[2]) }
+
 // appendWide appends u as a varint.
 func appendWide(b []byte, u uint192) []byte {
 	for u[2]|u[1] != 0 {

@@ -45,7 +45,7 @@ func newCaller(k *looker) *caller {
 	in := *k.input
 	in.Fields = in.Process.Fields
 	return &caller{takes: make([]crdt.Value, len(in.Process.Takes)),
-		looker: looker{input: &in, ops: k.ops, takes: k.takes, programs: k.programs, event: k.event, row: decode.NewRow(len(in.Fields))}}
+		looker: looker{input: &in, ops: k.ops, takes: k.takes, programs: k.programs, composed: k.composed, event: k.event, row: decode.NewRow(len(in.Fields))}}
 }
 
 // ask evaluates what the function takes. It returns why the record is invalid, or nothing.
@@ -142,6 +142,7 @@ func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
 	var scratch []byte
 	kept := len(s.input.Process.Record)
 	gives := len(s.input.Process.Gives)
+	s.call.lists = to.lists
 	for i, number := range to.asked.looks {
 		l := &to.looks[number]
 		l.made = new(made)
@@ -153,6 +154,7 @@ func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
 		copy(s.call.row.States[gives:], to.asked.states[i*kept:(i+1)*kept])
 		l.decision.Outcome, l.decision.Reason = s.answer(to, l.made, answer, i)
 	}
+	to.lists, s.call.lists = s.call.lists, nil
 	s.spare, to.asked = to.asked, asked{}
 }
 
@@ -172,6 +174,7 @@ func (s *Scout) answer(to *Looked, m *made, answer *sheet.Answer, record int) (c
 			k.row.Values[i], k.row.States[i] = answer.Value(row, i), decode.Present
 		}
 		l := look{key: s.key, args: make([]crdt.Value, k.width())}
+		k.rowNumber = len(m.rows)
 		reason := k.key(&l)
 		s.key = l.key
 		if reason == "" {

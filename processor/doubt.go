@@ -19,7 +19,7 @@ import (
 func textExtremes(in *plan.Input, ops []crdt.Op, programs []*expr.Program) []*decode.Remark {
 	remarks := make([]*decode.Remark, len(ops))
 	for i, op := range ops {
-		if op.Spec().Takes != aggregate.Ordered || in.Format == recordformat.CSV || in.Process != nil {
+		if op.Spec().Takes != aggregate.Ordered || in.Format == recordformat.CSV || in.Process != nil || programs[i] == nil {
 			continue
 		}
 		if f, ok := programs[i].Bare(); ok {

@@ -23,7 +23,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 		return crdt.Invalid, k.input.Explode + " is no array"
 	}
 	var rows []madeRow
-	size := 0
+	size, lists := 0, len(k.lists)
 	one := look{key: l.key, args: make([]crdt.Value, k.width())}
 	for i := range from.row.Items.N {
 		from.row.LoadItem(i)
@@ -33,8 +33,9 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 			}
 		}
 		k.view.ofItem.apply(k.row)
+		k.rowNumber = len(rows)
 		passes, reason := k.element(&one)
-		l.key = one.key[:0]
+		l.key, k.lists = one.key[:0], k.lists[:lists] // the row gets copies below
 		if reason != "" && !mutant.On("elements-judged-alone") {
 			return crdt.Invalid, fmt.Sprintf("%s[%d]: %s", k.input.Explode, i, reason)
 		}

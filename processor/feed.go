@@ -210,7 +210,7 @@ func (f *Feed) Reader(source crdt.Source) (Reader, error) {
 // with a function must go through a Scout.
 func (r Reader) Read(rec *log.Record) (Decision, error) {
 	o := r.fed.op
-	o.look(rec, &o.own)
+	o.lookAlone(rec)
 	defer r.feed.foldWaiting()
 	return r.take(rec.Offset, &o.own)
 }

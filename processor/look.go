@@ -44,6 +44,11 @@ type looker struct {
 	row      *decode.Row
 	call     *caller // nil if the input has no function
 
+	// composed has the aggregates whose argument is more than a value of one expression. Their programs are nil.
+	composed  []composed
+	lists     []byte // of the lists among the arguments; who owns the looker empties it
+	rowNumber int    // which of its record's rows is evaluated
+
 	textExtremes []*decode.Remark // by aggregate; nil behind a function
 }
 
@@ -56,6 +61,9 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 	switch body := stage.Body.(type) {
 	case *plan.Windows:
 		for _, a := range body.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
+			if isComposed(a) {
+				k.composed, a.Arg = append(k.composed, composed{a, a.Op.Spec().Takes, len(k.ops)}), nil
+			}
 			k.ops, k.takes, k.programs = append(k.ops, a.Op), append(k.takes, a.Op.Spec().Takes), append(k.programs, a.Arg)
 		}
 	case *plan.Fold:
@@ -168,11 +176,14 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 var errNoCondition = errors.New("where is neither true nor false")
 
 // where reports whether the looker's row passes the input's where. Null does not pass. An error makes the record invalid.
-func (k *looker) where() (passes bool, err error) {
-	if k.input.Where == nil {
+func (k *looker) where() (passes bool, err error) { return k.holds(k.input.Where) }
+
+// holds is where for any condition, or none.
+func (k *looker) holds(condition *expr.Program) (passes bool, err error) {
+	if condition == nil {
 		return true, nil
 	}
-	v, err := k.input.Where.Eval(k.row.Values)
+	v, err := condition.Eval(k.row.Values)
 	if err == nil && v.Kind() != crdt.KindBool && !v.IsNull() {
 		err = errNoCondition
 	}
@@ -276,7 +287,7 @@ func (k *looker) arguments(l *look) (reason string) {
 	for i, takes := range k.takes {
 		p := k.programs[i]
 		if p == nil {
-			continue // count(), whose argument stays null
+			continue // count(), whose argument stays null, or one that is composed
 		}
 		if f, ok := p.Bare(); ok && takes.KeepsNumbers() {
 			v := k.row.Values[f]
@@ -301,6 +312,9 @@ func (k *looker) arguments(l *look) (reason string) {
 			k.row.Remark = k.textExtremes[i]
 		}
 		l.args[i], l.taken = v, i+1
+	}
+	if k.composed != nil {
+		return k.compose(l)
 	}
 	return ""
 }

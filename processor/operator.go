@@ -85,8 +85,14 @@ func (o *Operator) Source() crdt.Source { return *o.source }
 // Judge takes the next record and advances the point past it. It does not retain the record beyond the next call. It fails
 // with ErrOrder, and then leaves the point unchanged.
 func (o *Operator) Judge(r *log.Record) (Decision, error) {
-	o.look(r, &o.own)
+	o.lookAlone(r)
 	return o.settle(r.Offset, &o.own)
+}
+
+// lookAlone looks at a record in the place of the one before.
+func (o *Operator) lookAlone(r *log.Record) {
+	o.lists = o.lists[:0]
+	o.look(r, &o.own)
 }
 
 // settle finishes judging a record that was looked at. It does the part that depends on earlier records: it advances the

@@ -29,6 +29,7 @@ type Looked struct {
 	looks    []look
 	args     []crdt.Value
 	bytes    []byte // keys and texts; none is written twice before the next Look
+	lists    []byte // the same for lists
 	decimals decode.Decimals
 	asked    asked
 	passed   []int // see PassOver
@@ -69,10 +70,7 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 	args := s.width()
 	to.looks = slices.Grow(to.looks[:0], len(records))[:len(records)]
 	to.args = slices.Grow(to.args[:0], args*len(records))[:args*len(records)]
-	to.bytes = to.bytes[:0]
-	if cap(to.bytes) > keepBytes {
-		to.bytes = nil
-	}
+	to.bytes, s.lists = emptied(to.bytes), emptied(to.lists)
 	clear(to.args)
 	if s.call != nil {
 		takes, _ := SheetFields(s.input.Process)
@@ -112,10 +110,19 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 			s.wait(to, i)
 		}
 	}
+	to.lists, s.lists = s.lists, nil
 	if s.decimals != nil {
 		to.decimals = *s.decimals
 		*s.decimals = decode.Decimals{Comma: to.decimals.Comma}
 	}
+}
+
+// emptied returns b without its content, or nil if it is too large to keep.
+func emptied(b []byte) []byte {
+	if cap(b) > keepBytes {
+		return nil
+	}
+	return b[:0]
 }
 
 // showsMore reports whether a record has a field that none before it had. Only such a record's states are news to a Sight.

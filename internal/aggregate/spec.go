@@ -5,9 +5,10 @@ package aggregate
 // Spec describes an aggregate.
 type Spec struct {
 	// Name is what a job file calls. Two aggregates may share it if one of them takes Nothing.
-	Name  string
-	Takes Argument
-	Gives Result
+	Name      string
+	Takes     Argument
+	Parameter Parameter
+	Gives     Result
 	// Formats lists, for each version from 1 on, the first shard format whose builds all have it. Released ones never change.
 	Formats []uint32
 	// Additive says that the result is the total of what each record contributes, so a later record can undo an earlier one.
@@ -35,7 +36,15 @@ const (
 	Number                    // an integer, a float or a decimal; an untyped text must spell one
 	Ordered                   // any value, to compare it by size; a job file reads an untyped text that spells a number as that number
 	Canonical                 // any value, to tell it from others: 1 and 1.0 are one
+	// Ranked is a list [by, x]: a value that is not null, as for Ordered, and any value to keep. The number of the row among
+	// those of its record may follow them.
+	Ranked
+	// Listed is a list [x] of a value that is not null. The number of the row may follow it.
+	Listed
 )
+
+// Ranks reports whether the argument is Ranked or Listed.
+func (a Argument) Ranks() bool { return a == Ranked || a == Listed }
 
 // KeepsNumbers reports whether crdt.Check returns every integer, float and decimal as it is, so that a caller may skip it for them.
 func (a Argument) KeepsNumbers() bool { return a == Any || a == Number || a == Ordered }
@@ -49,6 +58,7 @@ const (
 	Total                        // an integer or a decimal of any size, or a float
 	Float                        // a rounded float, whose digits need not end
 	OneOfInput                   // one of the values that the aggregate took
+	List                         // a list
 )
 
 // QuotientPlaces is how many more places a mean of decimals, or a quotient, has than what is divided.

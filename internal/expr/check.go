@@ -69,6 +69,9 @@ const maxParts = 2000
 func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	c := &check{job: k, Use: use}
 	tree := c.node(p.root)
+	if use.Want == Any && tree.Type&List != 0 {
+		c.fail(tree.At, "a single value", "%s can't be a list", use.Where)
+	}
 	c.want(tree, use.Want, use.Where)
 	if c.problems != nil {
 		return nil, c.problems
@@ -78,6 +81,9 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	if path, ok := pathOf(p.root); ok { // so the word null alone reads a field too, which running jobs may rely on
 		b, _ := use.Scope.Field(path)
 		prog.bare, prog.eval = b.Slot, use.Scope.loosen(use.Scope.bareField(b.Slot, path))
+	} else if tree.Op == Row {
+		prog.row = g.row(tree)
+		prog.eval = prog.row.eval
 	} else {
 		prog.eval = g.compile(tree)
 	}
@@ -186,7 +192,14 @@ func (c *check) unscaled(n ast.Node) *Node {
 		c.want(cond, Bool, "the condition of ?:")
 		return &Node{Op: Conditional, Type: a.Type | b.Type, At: at, Name: "?", Args: []*Node{cond, a, b}, Texts: eitherTexts(a, b)}
 	case *ast.CallNode:
+		if id, ok := n.Callee.(*ast.IdentifierNode); ok && id.Value == rowName && c.job.HasFunction(rowName) {
+			return c.row(at, n)
+		}
 		return c.call(at, n)
+	case *ast.MemberNode:
+		if _, named := n.Property.(*ast.StringNode); !named && !n.Optional {
+			return c.index(at, n)
+		}
 	}
 	return c.fail(at, "fields, literals, operators and functions: "+strings.Join(Functions, ", "), "%s is not supported", construct(n))
 }

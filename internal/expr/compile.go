@@ -33,6 +33,9 @@ func (c *compiler) fault(n *Node, format string, args ...any) *EvalError {
 }
 
 func (c *compiler) compile(n *Node) evalFn {
+	if n.Op == Row {
+		return c.row(n).eval
+	}
 	eval := c.padded(n, c.part(n, lists.Map(n.Args, c.compile)))
 	if !n.NullFails {
 		return eval
@@ -67,6 +70,8 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 		return coalesce(args)
 	case Conditional:
 		return conditional(c.truth(args[0]), args[1], args[2], c.fault(n, "the condition of ?: is neither true nor false"))
+	case Index:
+		return index(args[0], args[1], c.fault(n, "an index that is no integer, or of what is no list"))
 	case Call:
 		if n.Name == decimalName {
 			return once(n, c.decimal(n, args[0]))

@@ -65,7 +65,8 @@ type Program struct {
 	source string
 	tree   *Node
 	eval   evalFn
-	bare   int // the slot where the expression is one field alone, else -1
+	row    *rowMaker // where the expression is a call of row
+	bare   int       // the slot where the expression is one field alone, else -1
 }
 
 // Eval computes the expression over a record's values or a row's (key members, aggregates, derived values). The result may

@@ -63,7 +63,7 @@ var functions = map[string]function{
 const coalesceName = "coalesce"
 
 // Functions lists the names of the built-in functions, sorted.
-var Functions = slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(functions)), coalesceName)))
+var Functions = slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(functions)), coalesceName, rowName)))
 
 // argument converts v to a type that a function takes: an untyped text to a number where it takes no texts.
 func argument(v crdt.Value, takes Type) (crdt.Value, bool) {

@@ -11,6 +11,7 @@ import (
 	"github.com/expr-lang/expr/file"
 	"github.com/expr-lang/expr/parser"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
@@ -50,6 +51,19 @@ func (p Parsed) Call() (name string, args []Parsed, ok bool) {
 		name = id.Value
 	}
 	return name, lists.Map(call.Arguments, func(arg ast.Node) Parsed { return Parsed{p.source, arg} }), true
+}
+
+// Literal returns the number or text that the expression is, or null if it is anything else.
+func (p Parsed) Literal() crdt.Value {
+	switch n := p.root.(type) {
+	case *ast.IntegerNode:
+		return crdt.Int(int64(n.Value))
+	case *ast.FloatNode:
+		return crdt.Float(n.Value)
+	case *ast.StringNode:
+		return crdt.Text(n.Value)
+	}
+	return crdt.Null()
 }
 
 // Parse reads the syntax of an expression. where names it in messages.

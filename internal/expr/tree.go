@@ -17,6 +17,8 @@ const (
 	Bool
 	Number
 	Text
+	List
+	// Any is what a field of a record may hold, which is never a List.
 	Any = Null | Bool | Number | Text
 )
 
@@ -25,11 +27,11 @@ func (t Type) String() string {
 	if t&^Null == 0 {
 		return "null"
 	}
-	if t|Null == Any {
+	if (t|Null)&Any == Any {
 		return "anything"
 	}
-	names := map[Type]string{Bool: "true or false", Number: "a number", Text: "a text"}
-	has := lists.Filter([]Type{Bool, Number, Text}, func(one Type) bool { return t&one != 0 })
+	names := map[Type]string{Bool: "true or false", Number: "a number", Text: "a text", List: "a list"}
+	has := lists.Filter([]Type{Bool, Number, Text, List}, func(one Type) bool { return t&one != 0 })
 	return strings.Join(lists.Map(has, func(one Type) string { return names[one] }), " or ")
 }
 
@@ -63,6 +65,8 @@ const (
 	Conditional               // Args are the condition and the two branches
 	Call                      // Name is the function
 	Convert                   // changes the kind of its one argument, by the function Name if there is one; no text writes it
+	Row                       // makes a list of its arguments
+	Index                     // Args are a list and the number of an item
 )
 
 // Node is a part of a checked expression. It never changes once its Program is made.
@@ -118,6 +122,8 @@ func (n *Node) Functions() (names []string) {
 	n.walk(func(part *Node) bool {
 		if part.Op == Call || part.Op == Coalesce && part.Name == coalesceName || part.Op == Convert && part.Name != "" {
 			names = append(names, part.Name)
+		} else if part.Op == Row || part.Op == Index {
+			names = append(names, rowName)
 		}
 		if part.Op == Call && functions[part.Name].isLater(len(part.Args)) {
 			names = append(names, part.Name+moreArguments)

@@ -61,6 +61,8 @@ func (a Aggregate) rowType() RowType {
 		return RowNumber
 	case aggregate.OneOfInput:
 		return rowTypeOf(a.Arg)
+	case aggregate.List:
+		return RowList
 	}
 	return RowAny
 }
@@ -85,6 +87,8 @@ func rowTypeOf(p *expr.Program) RowType {
 		return RowBool
 	case expr.Text:
 		return RowText
+	case expr.List:
+		return RowList
 	case expr.Number:
 		return cmp.Or(map[expr.Numbers]RowType{expr.Integers: RowInt, expr.Floats: RowFloat}[tree.Numbers], RowNumber)
 	}

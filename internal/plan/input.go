@@ -52,6 +52,7 @@ type Input struct {
 	Where     *expr.Program   // nil without
 	Process   *Process        // nil without; Key, KeyFields and the aggregates' arguments are then over its Fields
 	Key       []*expr.Program // in the order of Stage.Key
+	Keyless   bool            // a job with windows has no key: all records of a window make one row
 	KeyFields []int           // Fields that the key reads: a record that lacks one of them is invalid
 
 	// FirstAggregate and Aggregates say which of the aggregates of Windows this input feeds: [FirstAggregate :
@@ -188,6 +189,7 @@ func (in *Input) pin(p *pins) {
 	p.useIf(in.Connect, "connect")
 	p.useIf(in.Typed || in.Decimals != "", "columns")
 	p.useIf(in.OrdersRows, "row_order")
+	p.useIf(in.Keyless, "no_key")
 	p.useIf(in.Time.Zone != "", "zones")
 	p.useIf(in.MaxPast != NoMaxFuture, "max_past")
 	p.functions(in.Where)

@@ -2,8 +2,10 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
@@ -27,6 +29,25 @@ type Aggregate struct {
 	Input int // whose records it folds
 	Op    crdt.Op
 	Arg   *expr.Program // over the Input's Fields; nil for count()
+	// By is what argmin, argmax, bottomn and topn rank their Arg by; else nil.
+	By    *expr.Program
+	Where *expr.Program // nil without; the aggregate takes only the records of which it is true
+	Param aggregate.Param
+}
+
+// describe returns what the aggregate means.
+func (a Aggregate) describe() string {
+	s := fmt.Sprintf("%d %s(%s)", a.Op, a.Op, canon(a.Arg))
+	if a.By != nil {
+		s += " by " + canon(a.By)
+	}
+	if a.Param != 0 {
+		s += fmt.Sprint(" with ", a.Param)
+	}
+	if a.Where != nil {
+		s += " where " + canon(a.Where)
+	}
+	return s
 }
 
 // Derived is one derived value of a row.
@@ -76,7 +97,11 @@ func (w *Windows) Needs() Needs {
 
 // Schema returns what the cells hold.
 func (w *Windows) Schema() *crdt.Schema {
-	return &crdt.Schema{Spans: w.Window.Kind == keyspace.Session, Ops: lists.Map(w.Aggregates, func(a Aggregate) crdt.Op { return a.Op })}
+	s := &crdt.Schema{Spans: w.Window.Kind == keyspace.Session, Ops: lists.Map(w.Aggregates, func(a Aggregate) crdt.Op { return a.Op })}
+	if slices.ContainsFunc(w.Aggregates, func(a Aggregate) bool { return a.Param != 0 }) {
+		s.Params = lists.Map(w.Aggregates, func(a Aggregate) aggregate.Param { return a.Param })
+	}
+	return s
 }
 
 func (w *Windows) cells() Cells { return Cells{w.Window, w.Lateness, w.Schema()} }
@@ -84,7 +109,7 @@ func (w *Windows) cells() Cells { return Cells{w.Window, w.Lateness, w.Schema()}
 func (w *Windows) describe(d *description, s *Stage) {
 	d.keyedInputs(s)
 	for _, a := range w.Aggregates {
-		d.meaning(fmt.Sprintf("sources[%d].aggregates.%s", a.Input, a.Name), "%d %s(%s)", a.Op, a.Op, canon(a.Arg))
+		d.meaning(fmt.Sprintf("sources[%d].aggregates.%s", a.Input, a.Name), "%s", a.describe())
 	}
 	d.slots(lists.Map(w.Aggregates, func(a Aggregate) string { return a.Name }), w)
 }
@@ -95,7 +120,8 @@ func (w *Windows) pin(p *pins, sends bool) {
 	p.useIf(w.Window.Months, "months")
 	for _, a := range w.Aggregates {
 		p.use(a.Op.Spec().Pin())
-		p.functions(a.Arg)
+		p.useIf(a.Where != nil, "aggregate_where")
+		p.functions(a.Arg, a.By, a.Where)
 	}
 	for _, d := range w.Derived {
 		p.functions(d.Program)

@@ -13,6 +13,7 @@ import (
 // meaning of an old one, is a new row with the format that is not released yet. The rows of released formats never change, and a
 // name's rows stand in the order of their versions. docs/upgrade.md says what each version means.
 var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
+	{"aggregate_where", 1, 8},
 	{"columns", 1, 8},
 	{"connect", 1, 7},
 	{"connect", 2, 8},
@@ -48,11 +49,13 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"function.min", 1, 1},
 	{"function.round", 1, 1},
 	{"function.round.more", 1, 8},
+	{"function.row", 1, 8},
 	{"function.string", 1, 1},
 	{"function.trim", 1, 1},
 	{"function.upper", 1, 1},
 	{"max_past", 1, 3},
 	{"months", 1, 8},
+	{"no_key", 1, 8},
 	{"pipe", 1, 5},
 	{"process", 1, 4},
 	{"record", 1, 5},

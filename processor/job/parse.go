@@ -210,11 +210,11 @@ func (p *parser) derive(m map[string]strict.Pair) {
 		s.know(p.keyNumbers(i))
 	}
 	for _, a := range p.job.Aggregates {
-		s.add(a.Name, resultType(a.Op), p.untypedResult(a))
+		s.add(a.Name, resultType(a), p.untypedResult(a))
 		s.know(plan.ResultNumbers(a))
 	}
 	for _, name := range p.wrong {
-		s.add(name, expr.Any, nil) // what went wrong there is told already, here as below
+		s.add(name, expr.Any|expr.List, nil) // what went wrong there is told already, here as below
 	}
 	if len(p.job.Inputs) == 0 || len(p.job.Aggregates) == 0 {
 		s.unknown = true
@@ -227,11 +227,11 @@ func (p *parser) derive(m map[string]strict.Pair) {
 			}
 			name := member.Key.Value
 			claimed := p.claim(member.Key, "derived value", name, memberName)
-			prog := p.expression(member.Value, "derive."+name, s, expr.Any)
+			prog := p.expression(member.Value, "derive."+name, s, expr.Any|expr.List)
 			if claimed {
 				p.job.Derived = append(p.job.Derived, Derived{Name: name, Program: prog})
 				if prog == nil {
-					s.add(name, expr.Any, nil)
+					s.add(name, expr.Any|expr.List, nil)
 				} else {
 					s.add(name, expr.Tree(prog).Type|expr.Null, expr.Tree(prog).Texts)
 					s.know(expr.CommonNumbers(expr.Tree(prog)))
@@ -275,7 +275,7 @@ func (p *parser) untypedKey(i int) *crdt.Notation {
 
 // untypedResult is untypedKey for an aggregate that keeps texts as they are.
 func (p *parser) untypedResult(a Aggregate) *crdt.Notation {
-	if spec := a.Op.Spec(); a.Arg == nil || spec.Takes != aggregate.Any || spec.Gives != aggregate.OneOfInput {
+	if spec := a.Op.Spec(); a.Arg == nil || spec.Takes == aggregate.Ordered || spec.Gives != aggregate.OneOfInput {
 		return nil
 	}
 	return expr.Tree(a.Arg).Texts

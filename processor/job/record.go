@@ -46,12 +46,14 @@ func (p *parser) pinRecord(in *Input) {
 		(in.Envelope != NoEnvelope || slices.ContainsFunc(in.Fields, func(f Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
 	in.KeepsDecimals = in.Encoding != nil && v.of("format."+in.Format.String()) > 2 || in.Connect && v.of("connect") > 1
 	in.Undoes = in.Envelope != NoEnvelope && in.Process == nil && slices.ContainsFunc(aggregates, func(a Aggregate) bool {
-		if a.Arg == nil || !a.Op.Spec().Additive {
-			return false
-		}
-		return slices.ContainsFunc(expr.Tree(a.Arg).Fields(), func(f *expr.Node) bool {
-			return len(f.Path) > 1 && f.Path[0]+"." == plan.EnvelopePrefix && (f.Path[1] == string(Before) || f.Path[1] == OpPath[0])
-		})
+		return a.Op.Spec().Additive && (readsChange(a.Arg) || readsChange(a.Where))
+	})
+}
+
+// readsChange reports whether an expression, which may be nil, reads the row before a change or the kind of change.
+func readsChange(p *Program) bool {
+	return p != nil && slices.ContainsFunc(expr.Tree(p).Fields(), func(f *expr.Node) bool {
+		return len(f.Path) > 1 && f.Path[0]+"." == plan.EnvelopePrefix && (f.Path[1] == string(Before) || f.Path[1] == OpPath[0])
 	})
 }
 

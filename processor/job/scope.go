@@ -24,14 +24,19 @@ func declaredType(t Type) expr.Type {
 	return expr.Any
 }
 
-func resultType(op crdt.Op) expr.Type {
-	switch op.Spec().Gives {
+func resultType(a Aggregate) expr.Type {
+	switch a.Op.Spec().Gives {
 	case aggregate.Count:
 		return expr.Number
 	case aggregate.Total, aggregate.Float:
 		return expr.Number | expr.Null
+	case aggregate.List:
+		return expr.List | expr.Null
 	}
-	return expr.Any
+	if t := expr.Tree(a.Arg).Type; t&^expr.Null == expr.List {
+		return expr.List | expr.Null
+	}
+	return expr.Any | expr.Tree(a.Arg).Type&expr.List
 }
 
 // scope says what the names in an expression mean: fields of a record, which are gathered as they are used, or members
@@ -213,7 +218,7 @@ func (s *scope) member(name string) (slot int, t expr.Type, problem string) {
 		return slot, s.types[name], ""
 	}
 	if s.unknown {
-		return 0, expr.Any, ""
+		return 0, expr.Any | expr.List, ""
 	}
 	return 0, expr.Any, fmt.Sprintf("unknown name %q%s", strict.Shorten(name), strict.DidYouMean(name, s.names))
 }

@@ -69,7 +69,9 @@ func (p *parser) source(n *yaml.Node, index int) {
 		in.Where = p.decision(w.Value, what+".where", s, expr.Bool)
 	}
 	after := p.process(m["process"], what+".process", s, &in)
-	if k, ok := p.Need(n, m, what, "key", keyExpected); ok {
+	if k := m["key"]; p.mayLackKey() && (!k.Given() || k.Value.Kind != yaml.ScalarNode && len(k.Value.Content) == 0) {
+		p.noKey(n, what, &in)
+	} else if k, ok := p.Need(n, m, what, "key", keyExpected); ok {
 		p.key(k, what+".key", after, &in)
 	}
 	in.FirstAggregate = len(p.job.Aggregates)
@@ -113,6 +115,17 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 }
 
 const keyExpected = `a list of fields such as [channel], or names and expressions such as {cell: "geohash(lat, lon, 6)"}`
+
+// mayLackKey reports whether the job may do without a key.
+func (p *parser) mayLackKey() bool { return p.job.Fold == nil && p.job.versions.has("no_key") }
+
+// noKey notes that a source has no key. The first source must have none either.
+func (p *parser) noKey(n *yaml.Node, what string, in *Input) {
+	in.Keyless = true
+	if len(p.job.KeyNames) > 0 {
+		p.Fail(n, "the key of the first source: "+strings.Join(p.job.KeyNames, ", "), "%s has no key", what)
+	}
+}
 
 // key reads the key of a source and puts it in the order of the first source's.
 func (p *parser) key(n *yaml.Node, what string, s *scope, in *Input) {
@@ -165,6 +178,9 @@ func (p *parser) agreeOnKey(n *yaml.Node, what string, names []string, nodes []*
 			}
 		}
 		return
+	}
+	if len(p.job.Inputs) > 0 && p.job.Inputs[0].Keyless {
+		p.Fail(n, "no key, as the first source has none", "%s has the members %s", what, strings.Join(names, ", "))
 	}
 	want := p.job.KeyNames
 	if len(want) == 0 {

@@ -1,0 +1,266 @@
+package crdt
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/mutant"
+)
+
+// ranking is the accumulator of argmin, argmax, bottomn, topn and collect: the first entries in an order in which each has its own place.
+//
+// Whether an entry is kept depends only on those before it, and more of them never make room for it. So what any part of the entries
+// drops, the whole drops too, and grouping does not show.
+type ranking struct {
+	op      Op
+	param   aggregate.Param
+	bytes   int     // the weight of all entries
+	entries []entry // in order
+}
+
+// entry is what one row of a record has added.
+type entry struct {
+	list Value // [by, x], or [x] for collect
+	by   Value // shares the list's bytes; null for collect
+	at   Order
+	row  uint32 // which of its record's rows
+}
+
+const (
+	// maxRankingBytes bounds the weight of a ranking. The entry that reaches it is the last one. Leaving out one that doesn't fit would let
+	// a smaller one behind it in, but only in some groupings.
+	maxRankingBytes = 1 << 20
+	// entryWeight is what an entry weighs besides its values. The names of sources don't count, so they change no result.
+	entryWeight = 32
+)
+
+func newRanking(op Op, p aggregate.Param) accumulator { return &ranking{op: op, param: p} }
+
+func (e *entry) weight() int { return entryWeight + len(e.list.text) }
+
+// own makes the entry share no bytes.
+func (e *entry) own() {
+	e.list = e.list.Clone()
+	if !e.by.IsNull() {
+		r := e.list.items()
+		e.by = r.item()
+	}
+}
+
+// cutEntry reads the values of an entry from the start of a list, and returns the reader behind them. That has failed if they are missing.
+func cutEntry(op Op, list Value) (entry, reader) {
+	var e entry
+	r := list.items()
+	first := r.item()
+	if op != OpCollect {
+		e.by = first
+		r.item()
+	}
+	if first.IsNull() {
+		r.Fail("an entry of null")
+	}
+	e.list = Value{kind: KindList, text: list.text[:len(list.text)-len(r.B)]}
+	return e, r
+}
+
+// isEntry reports whether v is what ranking.add takes.
+func isEntry(op Op, v Value) bool {
+	if v.kind != KindList {
+		return false
+	}
+	_, r := cutEntry(op, v)
+	if len(r.B) > 0 && r.item().kind != KindInt {
+		return false
+	}
+	return r.Done() == nil
+}
+
+// compare orders entries by value, then by record and row. Those of one row, which real data never has, are ordered by their bytes.
+func (k *ranking) compare(a, b *entry) int {
+	if c := Compare(a.by, b.by); c != 0 {
+		if k.op == OpArgMax || k.op == OpTopN {
+			return -c
+		}
+		return c
+	}
+	if mutant.On("ties-by-arrival") {
+		return 0
+	}
+	if c := a.at.Compare(b.at); c != 0 {
+		return c
+	}
+	return cmp.Or(cmp.Compare(a.row, b.row), strings.Compare(a.list.text, b.list.text))
+}
+
+// keeps reports whether e is kept behind the first i entries, which have that weight.
+func (k *ranking) keeps(e *entry, i, weight int) bool {
+	if mutant.On("ranking-keeps-what-fits") {
+		weight += e.weight()
+	}
+	n := k.param.Length()
+	return weight < maxRankingBytes && (i < n || k.param.Ties() && Compare(e.by, k.entries[n-1].by) == 0)
+}
+
+// admits reports whether adding e changes the ranking.
+func (k *ranking) admits(e *entry) bool {
+	n := len(k.entries)
+	return k.keeps(e, n, k.bytes) || n > 0 && k.compare(e, &k.entries[n-1]) < 0
+}
+
+func (k *ranking) add(v Value, at Order) {
+	e, r := cutEntry(k.op, v)
+	if e.at = at; len(r.B) > 0 {
+		e.row = uint32(r.item().Int())
+	}
+	if k.admits(&e) {
+		e.own()
+		k.absorb([]entry{e})
+	}
+}
+
+// absorb adds entries that are in order. It keeps their bytes, which never change.
+func (k *ranking) absorb(more []entry) {
+	left := len(k.entries) // those that have not moved yet
+	k.entries = append(k.entries, more...)
+	for i := len(more) - 1; i >= 0; i-- {
+		at := k.place(&more[i], left)
+		copy(k.entries[at+i+1:], k.entries[at:left])
+		k.entries[at+i], left = more[i], at
+		k.bytes += more[i].weight()
+	}
+	for last := len(k.entries) - 1; last > 0; last-- {
+		e := &k.entries[last]
+		before := k.bytes - e.weight()
+		if k.keeps(e, last, before) {
+			break
+		}
+		k.entries, k.bytes = slices.Delete(k.entries, last, last+1), before
+	}
+}
+
+// place returns how many of the first n entries do not come after e.
+func (k *ranking) place(e *entry, n int) int {
+	low := 0
+	for low < n {
+		if middle := (low + n) / 2; k.compare(&k.entries[middle], e) <= 0 {
+			low = middle + 1
+		} else {
+			n = middle
+		}
+	}
+	return low
+}
+
+// admitted returns the first of some entries in order, up to one that the ranking does not admit.
+func (k *ranking) admitted(entries []entry) []entry {
+	for i := range entries {
+		if !k.admits(&entries[i]) {
+			return entries[:i]
+		}
+	}
+	return entries
+}
+
+func (k *ranking) merge(o accumulator) { k.absorb(k.admitted(o.(*ranking).entries)) }
+
+func (k *ranking) mergeEncoded(r reader) reader {
+	o := ranking{op: k.op, param: k.param}
+	var source *Source
+	for n := r.count(); n > 0; n-- {
+		e, i := r.entry(k.op, source), len(o.entries)
+		if !r.Failed() && (!o.keeps(&e, i, o.bytes) || i > 0 && o.compare(&o.entries[i-1], &e) > 0) {
+			r.Fail("a ranking that is too long, or out of order")
+		}
+		if r.Failed() {
+			return r
+		}
+		o.entries, o.bytes, source = append(o.entries, e), o.bytes+e.weight(), e.at.Source
+	}
+	more := k.admitted(o.entries)
+	for i := range more {
+		more[i].own()
+	}
+	k.absorb(more)
+	return r
+}
+
+// entry takes what appendEntry wrote. Its values share the buffer's bytes. It shares the Source of the entry before, if it has the same.
+func (r *reader) entry(op Op, before *Source) entry {
+	e, rest := cutEntry(op, r.list())
+	if rest.Done() != nil {
+		r.Fail("an entry of other values")
+	}
+	e.at = Order{Time: r.Varint(), Offset: r.Varint(), Source: before}
+	e.row = r.Uint32()
+	if before == nil || !r.takeSame(before) {
+		e.at.Source = new(r.source())
+	}
+	return e
+}
+
+func appendEntry(b []byte, e *entry) []byte {
+	b = appendVarint(appendVarint(wire.AppendBytes(b, e.list.text), e.at.Time), e.at.Offset)
+	return AppendSource(appendUvarint(b, uint64(e.row)), *e.at.Source)
+}
+
+func (k *ranking) appendTo(b []byte) []byte {
+	b = appendUvarint(b, uint64(len(k.entries)))
+	for i := range k.entries {
+		b = appendEntry(b, &k.entries[i])
+	}
+	return b
+}
+
+// splitRanking cuts a valid encoding between entries.
+func splitRanking(s *splitter, col int, payload []byte) {
+	r := open(payload)
+	var source *Source
+	var piece []byte
+	var entries uint64 // in it
+	flush := func() {
+		if entries > 0 {
+			s.put(col, append(appendUvarint(nil, entries), piece...))
+			piece, entries = piece[:0], 0
+		}
+	}
+	for n := r.count(); n > 0 && s.each != nil; n-- {
+		from := r.B
+		source = r.entry(s.columns[col].op, source).at.Source
+		size := len(from) - len(r.B)
+		if s.held+len(piece)+size > s.size {
+			flush()
+			s.makeRoom(size)
+		}
+		piece, entries = append(piece, from[:size]...), entries+1
+	}
+	flush()
+}
+
+func (k *ranking) result() Value {
+	var b []byte
+	for i := range k.entries {
+		r := k.entries[i].list.items()
+		if k.op != OpCollect {
+			r.item()
+		}
+		if k.op == OpArgMin || k.op == OpArgMax {
+			return r.item()
+		}
+		b = append(b, r.B...)
+	}
+	return Value{kind: KindList, text: textOf(b)}
+}
+
+func (k *ranking) clone() extension {
+	c := *k
+	c.entries = slices.Clone(k.entries)
+	return &c
+}
+
+func (k *ranking) size() int {
+	return 48 + int(unsafe.Sizeof(entry{}))*cap(k.entries) + k.bytes - entryWeight*len(k.entries)
+}

@@ -1,0 +1,64 @@
+package aggregate
+
+import (
+	"math"
+	"math/bits"
+)
+
+// Parameter says which constant an aggregate is called with, besides its values.
+type Parameter uint8
+
+// The kinds of parameters.
+const (
+	NoParameter Parameter = iota
+	Length                // how many items the result has at most; see Keep
+	LengthTies            // the same, and whether items that tie with the last one are kept too
+	Fraction              // from 0 to 1; see At
+)
+
+// Param is the value of a Parameter, as cells store it. The zero Param is a length of 1, or the fraction 0.
+type Param uint32
+
+// MaxLength bounds a Length.
+const MaxLength = 10_000
+
+// whole is the fraction 1. Fractions are decimal, so that 0.07 of 100 values are 7: with floats they would be a little more.
+const whole = 1_000_000_000
+
+// Keep returns the Param of a length from 1 to MaxLength.
+func Keep(n int, ties bool) Param {
+	p := Param(n-1) << 1
+	if ties {
+		p |= 1
+	}
+	return p
+}
+
+// At returns the Param of a fraction from 0 to 1, rounded to nine places.
+func At(fraction float64) Param { return Param(math.Round(fraction * whole)) }
+
+// Length returns the n of Keep.
+func (p Param) Length() int { return int(p>>1) + 1 }
+
+// Ties returns the ties of Keep.
+func (p Param) Ties() bool { return p&1 != 0 }
+
+// Of returns a fraction of n, rounded up.
+func (p Param) Of(n uint64) uint64 {
+	hi, lo := bits.Mul64(n, uint64(p))
+	quotient, rest := bits.Div64(hi, lo, whole)
+	return quotient + min(rest, 1)
+}
+
+// Allows reports whether p is a value of the Parameter.
+func (k Parameter) Allows(p Param) bool {
+	switch k {
+	case Length:
+		return p.Length() <= MaxLength && !p.Ties()
+	case LengthTies:
+		return p.Length() <= MaxLength
+	case Fraction:
+		return p <= whole
+	}
+	return p == 0
+}

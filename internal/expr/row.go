@@ -1,0 +1,156 @@
+package expr
+
+import (
+	"github.com/expr-lang/expr/ast"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+// rowName is the function that makes a list. Its version is that of indexes too.
+const rowName = "row"
+
+// Bounds of what row makes. Derived values can put rows into rows, so they are checked when it is made.
+const (
+	maxRowBytes = 1 << 20
+	maxRowDepth = 8
+)
+
+// RowOf returns the expression row(items...), or the item if there is only one.
+func RowOf(items []Parsed) Parsed {
+	if len(items) == 1 {
+		return items[0]
+	}
+	call := &ast.CallNode{Callee: &ast.IdentifierNode{Value: rowName}, Arguments: lists.Map(items, func(p Parsed) ast.Node { return p.root })}
+	call.SetLocation(items[0].root.Location())
+	return Parsed{items[0].source, call}
+}
+
+// True returns the program of the literal true.
+func True() *Program {
+	v := crdt.Bool(true)
+	return &Program{source: "true", tree: &Node{Op: Literal, Type: Bool, Name: "true", Value: v}, eval: constant(v), bare: -1}
+}
+
+// row checks row(a, b, ...).
+func (c *check) row(at int, n *ast.CallNode) *Node {
+	if given := len(n.Arguments); given == 0 || given > MaxArguments {
+		return c.fail(at, "row(x, y, ...) of 1 to 16 values", "row with %d arguments", given)
+	}
+	return &Node{Op: Row, Type: List, At: at, Name: rowName, Args: lists.Map(n.Arguments, c.node)}
+}
+
+// index checks list[i].
+func (c *check) index(at int, n *ast.MemberNode) *Node {
+	before := len(c.problems)
+	list, i := c.node(n.Node), c.node(n.Property)
+	switch {
+	case len(c.problems) > before:
+	case list.Type&List == 0:
+		c.fail(at, "a row, or the result of topn, topk or the like; explode reads the arrays of a record", "an index is not supported of what is no list")
+	case i.Op == Unary && i.Name == "-" && i.Args[0].Op == Literal:
+		c.fail(i.At, "0 for the first item", "an index below 0")
+	default:
+		c.want(i, Number, "the index")
+	}
+	return &Node{Op: Index, Type: Any | List, At: at, Name: "[]", Args: []*Node{list, i}}
+}
+
+// index is the item of a list, from 0. It is null if the list has no such item.
+func index(list, number evalFn, f *EvalError) evalFn {
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		v, err := list(rec)
+		if err != nil || v.IsNull() {
+			return v, err
+		}
+		i, err := number(rec)
+		if err != nil || i.IsNull() {
+			return i, err
+		}
+		if i, _ = argument(i, Number); v.Kind() != crdt.KindList || i.Canonical().Kind() != crdt.KindInt {
+			return crdt.Value{}, f
+		}
+		skip := i.Canonical().Int()
+		for item := range v.Items() {
+			if skip == 0 {
+				return item, nil
+			}
+			skip--
+		}
+		return crdt.Null(), nil
+	}
+}
+
+// rowMaker is a compiled call of row.
+type rowMaker struct {
+	items    []Program
+	tooLarge *EvalError
+}
+
+func (c *compiler) row(n *Node) *rowMaker {
+	m := &rowMaker{tooLarge: c.fault(n, "a row of more than %d bytes, or more than %d lists deep,", maxRowBytes, maxRowDepth)}
+	for _, arg := range n.Args {
+		var item Program
+		switch {
+		case arg.Op == Row:
+			item.row = c.row(arg)
+		case arg.Op == Field && c.Scope.Record: // a long id is not to lose digits as a float
+			item.eval = c.Scope.bareField(arg.Slot, arg.Path)
+		default:
+			item.eval = c.compile(arg)
+		}
+		m.items = append(m.items, item)
+	}
+	return m
+}
+
+func (m *rowMaker) eval(rec []crdt.Value) (crdt.Value, error) {
+	v, _, err := m.evalInto(nil, rec)
+	return v, err
+}
+
+func (m *rowMaker) evalInto(b []byte, rec []crdt.Value) (v crdt.Value, _ []byte, err error) {
+	items := make([]crdt.Value, 0, MaxArguments)
+	size := 0
+	for i := range m.items {
+		if v, b, err = EvalInto(b, &m.items[i], rec); err != nil {
+			return v, b, err
+		}
+		if size += len(v.Text()); size > maxRowBytes || v.Kind() == crdt.KindList && depthOf(v) >= maxRowDepth {
+			return crdt.Value{}, b, m.tooLarge
+		}
+		items = append(items, Item(v))
+	}
+	v, b = crdt.AppendList(b, items...)
+	return v, b, nil
+}
+
+func depthOf(list crdt.Value) (depth int) {
+	for item := range list.Items() {
+		if item.Kind() == crdt.KindList {
+			depth = max(depth, depthOf(item))
+		}
+	}
+	return depth + 1
+}
+
+// Item returns a value of an expression as a list holds it: an untyped text is a text, or null if it is empty.
+func Item(v crdt.Value) crdt.Value {
+	switch {
+	case v.Kind() != crdt.KindRaw:
+		return v
+	case v.Text() == "":
+		return crdt.Null()
+	}
+	return crdt.Text(v.Text())
+}
+
+// EvalInto is Program.Eval, except that a call of row appends its bytes to b, and so need not allocate. The row is valid until they are
+// overwritten.
+func EvalInto(b []byte, p *Program, rec []crdt.Value) (crdt.Value, []byte, error) {
+	if p.row != nil {
+		return p.row.evalInto(b, rec)
+	}
+	v, err := p.eval(rec)
+	return v, b, err
+}

@@ -1,0 +1,78 @@
+package processor
+
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
+)
+
+// composed is an aggregate that has a condition, or takes a list. The others have a shorter way.
+type composed struct {
+	plan.Aggregate
+	takes aggregate.Argument
+	arg   int // its place among the input's aggregates
+}
+
+func isComposed(a plan.Aggregate) bool {
+	return a.Where != nil || a.Op.Spec().Takes.Ranks() || a.Arg != nil && expr.Tree(a.Arg).Type&expr.List != 0
+}
+
+// compose evaluates the arguments of the composed aggregates. It returns why the record is invalid, or nothing.
+func (k *looker) compose(l *look) (reason string) {
+	for i := range k.composed {
+		a := &k.composed[i]
+		v, err := k.argument(a)
+		if err != nil {
+			return err.Error()
+		}
+		l.args[a.arg] = v
+	}
+	l.taken = len(k.ops)
+	return ""
+}
+
+// argument returns what an aggregate takes of the looker's row, or null. The bytes of a list are appended to k.lists.
+func (k *looker) argument(a *composed) (v crdt.Value, err error) {
+	if passes, err := k.holds(a.Where); !passes {
+		return crdt.Null(), err
+	}
+	if a.takes.Ranks() {
+		return k.entry(a)
+	}
+	if v, err = k.eval(a.Arg); err != nil {
+		return v, err
+	}
+	if v, err = crdt.Check(a.Op, v); err != nil {
+		return v, fmt.Errorf("%.*s: %w", expr.MaxBytes, a.Arg, err)
+	}
+	return v, nil
+}
+
+// entry returns the list that an aggregate which ranks takes, or null.
+func (k *looker) entry(a *composed) (crdt.Value, error) {
+	items := make([]crdt.Value, 0, 3)
+	for _, p := range [...]*expr.Program{a.By, a.Arg} {
+		if p == nil {
+			continue
+		}
+		v, err := k.eval(p)
+		if items = append(items, expr.Item(v)); err != nil || items[0].IsNull() {
+			return crdt.Null(), err
+		}
+	}
+	if k.rowNumber > 0 && !mutant.On("ranked-rows-ordered-by-value") {
+		items = append(items, crdt.Int(int64(k.rowNumber)))
+	}
+	var list crdt.Value
+	list, k.lists = crdt.AppendList(k.lists, items...)
+	return list, nil
+}
+
+func (k *looker) eval(p *expr.Program) (v crdt.Value, err error) {
+	v, k.lists, err = expr.EvalInto(k.lists, p, k.row.Values)
+	return v, err
+}

@@ -1,0 +1,114 @@
+package job
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// aggregateCall is a call of an aggregate whose expressions are not checked yet.
+type aggregateCall struct {
+	op      crdt.Op
+	arg, by expr.Parsed // where the op takes them
+	param   aggregate.Param
+}
+
+// signature says how an aggregate is called.
+type signature struct {
+	least, most int // arguments
+	usage       string
+}
+
+func signatureOf(spec aggregate.Spec) signature {
+	s := signature{1, 1, "(x)"}
+	switch {
+	case spec.Takes == aggregate.Nothing:
+		s = signature{0, 0, "()"}
+	case spec.Parameter == aggregate.Fraction:
+		s = signature{2, 2, "(x, 0.99)"}
+	case spec.Parameter == aggregate.Length:
+		s = signature{2, 2, "(x, n)"}
+	case spec.Parameter == aggregate.LengthTies:
+		s = signature{3, 4, "(x, by, n) or " + spec.Name + `(x, by, n, "ties")`}
+	case spec.Takes == aggregate.Ranked:
+		s = signature{2, expr.MaxArguments, "(v, x...)"}
+	}
+	s.usage = spec.Name + s.usage
+	return s
+}
+
+func problemAt(at expr.Parsed, expected, format string, args ...any) *expr.Problem {
+	return &expr.Problem{At: at.At(), What: fmt.Sprintf(format, args...), Expected: expected}
+}
+
+// readCall returns the aggregate that an expression calls, or what is wrong.
+func readCall(call expr.Parsed, what string) (aggregateCall, *expr.Problem) {
+	one := "one of " + strings.Join(aggregatorNames, ", ")
+	name, arguments, ok := call.Call()
+	switch {
+	case !ok:
+		return aggregateCall{}, problemAt(call, "an aggregate such as sum(fare): "+one, "%s is no call of an aggregate", what)
+	case name == "":
+		return aggregateCall{}, problemAt(call, one, "%s is no call of an aggregate", what)
+	case !isAggregate(name):
+		return aggregateCall{}, problemAt(call, one, "unknown aggregate %q%s", strict.Shorten(name), strict.DidYouMean(name, aggregatorNames))
+	}
+	var usages []string
+	for _, op := range aggregators[name] {
+		s := signatureOf(op.Spec())
+		if len(arguments) >= s.least && len(arguments) <= s.most {
+			return readArguments(op, arguments)
+		}
+		usages = append(usages, s.usage)
+	}
+	return aggregateCall{}, problemAt(call, strings.Join(usages, " or "), "%s with %d arguments", name, len(arguments))
+}
+
+// readArguments gives each argument its part. There are as many as the op's signature allows.
+func readArguments(op crdt.Op, arguments []expr.Parsed) (c aggregateCall, problem *expr.Problem) {
+	c.op = op
+	switch spec := op.Spec(); {
+	case spec.Takes == aggregate.Nothing:
+	case spec.Parameter == aggregate.Fraction:
+		c.arg = arguments[0]
+		c.param, problem = readFraction(op, arguments[1])
+	case spec.Parameter == aggregate.Length:
+		c.arg = arguments[0]
+		c.param, problem = readLength(op, arguments[1:])
+	case spec.Parameter == aggregate.LengthTies:
+		c.arg, c.by = arguments[0], arguments[1]
+		c.param, problem = readLength(op, arguments[2:])
+	case spec.Takes == aggregate.Ranked:
+		c.by, c.arg = arguments[0], expr.RowOf(arguments[1:])
+	default:
+		c.arg = arguments[0]
+	}
+	return c, problem
+}
+
+func readFraction(op crdt.Op, argument expr.Parsed) (aggregate.Param, *expr.Problem) {
+	q := argument.Literal()
+	if q.Kind() == crdt.KindInt {
+		q = crdt.Float(float64(q.Int()))
+	}
+	if q.Kind() != crdt.KindFloat || q.Float() > 1 {
+		return 0, problemAt(argument, "a number from 0 to 1, such as 0.99 for the 99th percentile", "the last argument of %s is no fraction", op)
+	}
+	return aggregate.At(q.Float()), nil
+}
+
+// readLength reads n, and "ties" if it follows.
+func readLength(op crdt.Op, arguments []expr.Parsed) (aggregate.Param, *expr.Problem) {
+	n, ties := arguments[0].Literal(), len(arguments) > 1
+	if n.Kind() != crdt.KindInt || n.Int() < 1 || n.Int() > aggregate.MaxLength {
+		return 0, problemAt(arguments[0], fmt.Sprintf("an integer from 1 to %d", aggregate.MaxLength), "the n of %s is no length", op)
+	}
+	if ties && arguments[1].Literal() != crdt.Text("ties") {
+		return 0, problemAt(arguments[1], `"ties", or nothing`, "the last argument of %s is not known", op)
+	}
+	return aggregate.Keep(int(n.Int()), ties), nil
+}
