@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unsafe"
 
 	"pgregory.net/rapid"
 
@@ -30,6 +29,7 @@ func TestEveryAggregateKeepsTheContract(t *testing.T) {
 		{"it shares no memory", overRecords(sharesNothing)},
 		{"pieces add up", overRecords(piecesAddUp)},
 		{"damaged bytes are refused or canonical", overRecords(survivesDamage)},
+		{"other parameters are refused", refusesOtherParams},
 		{"many values merge, split and are measured", holdsManyValues},
 	}
 	for _, op := range allOps {
@@ -42,9 +42,11 @@ func TestEveryAggregateKeepsTheContract(t *testing.T) {
 // overRecords checks a law over random records. The schema has the op twice, so that an encoding must say where it ends.
 func overRecords(law func(*rapid.T, *Schema, []record)) func(*testing.T, Op) {
 	return func(t *testing.T, op Op) {
-		s := &Schema{Ops: []Op{op, op}}
-		records := genRecords(s.Ops)
-		rapid.Check(t, func(t *rapid.T) { law(t, s, records.Draw(t, "records")) })
+		ops := []Op{op, op}
+		records, params := genRecordsOf(ops, genNested(2)), rapid.SliceOfN(genParam(op), 2, 2)
+		rapid.Check(t, func(t *rapid.T) {
+			law(t, &Schema{Ops: ops, Params: params.Draw(t, "parameters")}, records.Draw(t, "records"))
+		})
 	}
 }
 
@@ -64,9 +66,9 @@ func rowIsWhole(t *testing.T, op Op) {
 func checkFollowsTakes(t *testing.T, op Op) {
 	takes := op.Spec().Takes
 	rapid.Check(t, func(t *rapid.T) {
-		v := genValue().Draw(t, "value")
+		v := genNested(2).Draw(t, "value")
 		got, err := Check(op, v)
-		number := v.kind == KindInt || v.kind == KindFloat
+		number := (v.kind == KindInt || v.kind == KindFloat) && !takes.Ranks()
 		switch {
 		case err != nil && (number || !errors.Is(err, ErrArgument)):
 			t.Fatalf("%v is refused: %v", v, err)
@@ -121,10 +123,14 @@ func resultFollowsSpec(t *rapid.T, s *Schema, records []record) {
 		ok = got == taken[0].values[0]
 	case spec.Picks == aggregate.LastRecord:
 		ok = got == taken[len(taken)-1].values[0]
+	case spec.Gives == aggregate.List:
+		ok = got.kind == KindList && got.text != "" && got.isList(maxListDepth)
+	case spec.Takes == aggregate.Ranked:
+		ok = slices.ContainsFunc(taken, func(r record) bool { return slices.Collect(r.values[0].Items())[1] == got })
 	case spec.Gives == aggregate.OneOfInput:
 		ok = slices.ContainsFunc(taken, func(r record) bool { return r.values[0] == got })
 	case spec.Gives == aggregate.Float:
-		ok = got.IsNull() || got.kind == KindFloat
+		ok = got.IsNull() || got.kind == KindFloat || s.Ops[0] == OpAvg && got.kind == KindDecimal
 	case spec.Gives == aggregate.Total:
 		ok = got.kind != KindBool && got.kind != KindText
 	}
@@ -140,7 +146,9 @@ func sharesNothing(t *rapid.T, s *Schema, records []record) {
 		c.Touch(r.at.Time)
 		for col, v := range r.values {
 			buffer := []byte(v.text)
-			v.text = unsafe.String(unsafe.SliceData(buffer), len(buffer))
+			if v.kind != KindDecimal { // its text is no buffer's
+				v.text = textOf(buffer)
+			}
 			c.Add(col, v, r.at)
 			clear(buffer)
 		}
@@ -185,6 +193,25 @@ func survivesDamage(t *rapid.T, s *Schema, records []record) {
 	}
 }
 
+func refusesOtherParams(t *testing.T, op Op) {
+	if op.Spec().Parameter == aggregate.NoParameter {
+		return
+	}
+	var cells [][]byte
+	for _, p := range []aggregate.Param{2, 4, 1<<32 - 1} {
+		c := NewCell(&Schema{Ops: []Op{op}, Params: []aggregate.Param{p}})
+		c.Add(0, argumentOf(op, Int(1), Int(1), 0), Order{Source: &testSources[0]})
+		cells = append(cells, c.AppendTo(nil))
+	}
+	_, unlike := MergeCells(nil, cells[0], cells[1])
+	_, beyond := DecodeCell(cells[2])
+	for _, err := range []error{unlike, mustDecode(t, cells[0]).MergeEncoded(cells[1]), beyond} {
+		if !errors.Is(err, ErrEncoding) {
+			t.Errorf("the error is %v", err)
+		}
+	}
+}
+
 // checkAnyBytes checks that all decoders refuse b with ErrEncoding, or else that b is the one encoding of a cell that works.
 func checkAnyBytes(t rapid.TB, b []byte) {
 	c, err := DecodeCell(b)
@@ -207,12 +234,15 @@ func checkAnyBytes(t rapid.TB, b []byte) {
 // holdsManyValues reaches the forms that an accumulator takes only when it is large.
 func holdsManyValues(t *testing.T, op Op) {
 	const values, copies, pieceSize = 20_000, 8, 64 << 10
-	s := &Schema{Ops: []Op{op}}
+	s := &Schema{Ops: []Op{op}, Params: []aggregate.Param{0}}
+	if op.Spec().Parameter != aggregate.NoParameter {
+		s.Params[0] = aggregate.Keep(aggregate.MaxLength, false)
+	}
 	whole, halves := NewCell(s), []*Cell{NewCell(s), NewCell(s)}
 	for i := range values {
-		v, err := Check(op, Text(fmt.Sprint(i, strings.Repeat("x", 100))))
-		if err != nil {
-			v, _ = Check(op, Float(float64(i)/3))
+		v := argumentOf(op, Text(fmt.Sprint(i, strings.Repeat("x", 100))), Int(int64(i)), 0)
+		if v.IsNull() {
+			v = Float(float64(i) / 3)
 		}
 		at := Order{Source: &testSources[0], Offset: int64(i)}
 		whole.Add(0, v, at)
@@ -232,7 +262,9 @@ func holdsManyValues(t *testing.T, op Op) {
 	const slack = 2 << 10
 	before, clones := liveBytes(), make([]*Cell, copies)
 	for i := range clones {
-		clones[i] = whole.Clone()
+		if clones[i] = whole.Clone(); op.Spec().Takes.Ranks() { // its clones share the values, which never change
+			clones[i] = mustDecode(t, merged)
+		}
 	}
 	if each, size := (liveBytes()-before)/copies, clones[0].Size(); each > 2*size+slack || size > 2*each+slack {
 		t.Errorf("Size is %d, and a cell takes %d bytes", size, each)

@@ -4,6 +4,9 @@ import (
 	"math"
 
 	"pgregory.net/rapid"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // allOps has every row of the table.
@@ -45,6 +48,33 @@ func genValue() *rapid.Generator[Value] {
 		rapid.Map(genFloat(), Float), rapid.Map(genText(), Text))
 }
 
+// genNested draws values of every kind that a cell keeps, and often such as are equal in another form.
+func genNested(depth int) *rapid.Generator[Value] {
+	ones := rapid.SampledFrom([]Value{Int(1), Float(1), DecimalOf(10, 1), DecimalOf(100, 2), DecimalOf(15, 1), Float(1.5), DecimalOf(1<<62+1, 3)})
+	if depth == 0 {
+		return rapid.OneOf(genValue(), ones)
+	}
+	return rapid.OneOf(genValue(), ones, rapid.Map(rapid.SliceOfN(genNested(depth-1), 0, 3), func(items []Value) Value { return ListOf(items...) }))
+}
+
+// argumentOf returns what an op takes of values, or null if it refuses them. Only rankings use more than the first.
+func argumentOf(op Op, v, x Value, row int64) Value {
+	if takes := op.Spec().Takes; takes == aggregate.Ranked {
+		v = ListOf(v, x, Int(row))
+	} else if takes == aggregate.Listed {
+		v = ListOf(v, Int(row))
+	}
+	v, _ = Check(op, v)
+	return v
+}
+
+// genParam draws the parameters of an op.
+func genParam(op Op) *rapid.Generator[aggregate.Param] {
+	all := []aggregate.Param{0, aggregate.Keep(1, true), aggregate.Keep(3, false), aggregate.Keep(3, true), aggregate.Keep(aggregate.MaxLength, false),
+		aggregate.At(0.5), aggregate.At(1)}
+	return rapid.SampledFrom(lists.Filter(all, op.Spec().Parameter.Allows))
+}
+
 var testSources = []Source{
 	{0, "us-east", "rides", 0, 0}, {1, "us-east", "rides", 0, 0}, {0, "us-east", "pings", 7, 0},
 	{0, "eu-west", "rides", 0, 0}, {0, "us-east", "rides", 0, 2}, {300, "eu-west", "ünicode", 1 << 30, 1 << 31},
@@ -57,7 +87,9 @@ type record struct {
 }
 
 // genRecords draws records with unequal Orders.
-func genRecords(ops []Op) *rapid.Generator[[]record] {
+func genRecords(ops []Op) *rapid.Generator[[]record] { return genRecordsOf(ops, genValue()) }
+
+func genRecordsOf(ops []Op, values *rapid.Generator[Value]) *rapid.Generator[[]record] {
 	var sources []*Source
 	for i := range testSources {
 		sources = append(sources, &testSources[i])
@@ -70,11 +102,11 @@ func genRecords(ops []Op) *rapid.Generator[[]record] {
 			Offset: rapid.Int64Range(0, 5).Draw(t, "offset"),
 		}}
 		for _, op := range ops {
-			v, err := Check(op, genValue().Draw(t, "value"))
-			if err != nil {
-				v = Null()
+			v, x, row := values.Draw(t, "value"), Null(), int64(0)
+			if op.Spec().Takes.Ranks() {
+				x, row = values.Draw(t, "kept"), rapid.Int64Range(0, 1).Draw(t, "row")
 			}
-			r.values = append(r.values, v)
+			r.values = append(r.values, argumentOf(op, v, x, row))
 		}
 		return r
 	})

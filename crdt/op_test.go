@@ -23,7 +23,8 @@ func TestOnlyTheNamesOfOpsParseAsOps(t *testing.T) {
 
 // Numbers of ops are on disk.
 func TestOpsKeepTheirStoredNumbers(t *testing.T) {
-	for i, op := range []Op{OpRecords, OpCount, OpSum, OpMin, OpMax, OpAvg, OpDistinct, OpStddev, OpFirst, OpLast} {
+	for i, op := range []Op{OpRecords, OpCount, OpSum, OpMin, OpMax, OpAvg, OpDistinct, OpStddev, OpFirst, OpLast,
+		OpApproxDistinct, OpQuantile, OpTopK, OpArgMin, OpArgMax, OpBottomN, OpTopN, OpCollect} {
 		if op != Op(i+1) {
 			t.Errorf("%s has become %d", op, op)
 		}

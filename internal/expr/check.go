@@ -71,8 +71,9 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	tree := c.node(p.root)
 	if use.Want == Any && tree.Type&List != 0 {
 		c.fail(tree.At, "a single value", "%s can't be a list", use.Where)
+	} else {
+		c.want(tree, use.Want, use.Where)
 	}
-	c.want(tree, use.Want, use.Where)
 	if c.problems != nil {
 		return nil, c.problems
 	}

@@ -44,7 +44,7 @@ var badRuns = []badRun{
 		want: []string{"max_session"}},
 	{name: "hop longer than the window", change: [2]string{"{tumbling: 1m}", "{hopping: 1m, every: 70s}"}, status: 1, want: []string{":8:"}},
 	{name: "duplicate aggregate", change: [2]string{"total: sum(x)", "n: sum(x)"}, status: 1, want: []string{":7:", `"n"`}},
-	{name: "not supported yet", change: [2]string{"sum(x)", `"topk(x, 3)"`}, status: 1, want: []string{":7:", "topk", "not supported yet"}},
+	{name: "a quantile in percent", change: [2]string{"sum(x)", `"quantile(x, 99)"`}, status: 1, want: []string{":7:", "quantile", "from 0 to 1"}},
 	{name: "no job file", args: "--job DIR/none.yaml --input events=IN", status: 1, want: []string{"none.yaml"}},
 	{name: "job file is a folder", args: "--job DIR --input events=IN", status: 1},
 	{name: "unknown topic", args: "--job JOB --input evnts=IN", status: 1, want: []string{"evnts"}},

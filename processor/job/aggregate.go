@@ -76,8 +76,6 @@ func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (Aggregate, bool
 	return a, ok && a.Where != nil
 }
 
-const newerFormat = "a newer format in force (watershed upgrade)"
-
 // aggregateCall reads one call of an aggregate.
 func (p *parser) aggregateCall(n *yaml.Node, what string, s *scope) (Aggregate, bool) {
 	parsed, ok := p.syntax(n, what)

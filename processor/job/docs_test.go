@@ -64,9 +64,6 @@ func TestTheJobsPageAgreesWithTheParser(t *testing.T) {
 			t.Errorf("%s: the page has %v, the parser %v", heading, got, known)
 		}
 	}
-	if got := documented(t, page, "Aggregates"); !slices.Equal(got, aggregatorNames) {
-		t.Errorf("aggregates: the page has %v, the parser %v", got, aggregatorNames)
-	}
 }
 
 func TestTheExpressionsPageHasEveryFunction(t *testing.T) {
@@ -76,5 +73,20 @@ func TestTheExpressionsPageHasEveryFunction(t *testing.T) {
 	}
 	if got := documented(t, string(page), "Functions"); !slices.Equal(got, expr.Functions) {
 		t.Errorf("functions: the page has %v, the parser %v", got, expr.Functions)
+	}
+}
+
+func TestTheAggregatesPageAgreesWithTheParser(t *testing.T) {
+	text, err := os.ReadFile("../../docs/reference/aggregates.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, example, _ := strings.Cut(string(text), "```yaml\n")
+	example, _, _ = strings.Cut(example, "```")
+	if _, err := Parse("aggregates.md", []byte(example)); err != nil {
+		t.Errorf("the example: %v", err)
+	}
+	if got := documented(t, string(text), "All aggregates"); !slices.Equal(got, aggregatorNames) {
+		t.Errorf("the page has %v, the parser %v", got, aggregatorNames)
 	}
 }
