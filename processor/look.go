@@ -143,7 +143,7 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		v.Outcome, v.Reason = k.explode(l)
 		return v
 	}
-	if k.input.Where != nil {
+	if k.input.Where != nil || k.input.NotNull != nil {
 		switch passes, err := k.where(); {
 		case err != nil:
 			v.Reason = err.Error()
@@ -175,10 +175,17 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 
 var errNoCondition = errors.New("where is neither true nor false")
 
-// where reports whether the looker's row passes the input's where. Null does not pass. An error makes the record invalid.
-func (k *looker) where() (passes bool, err error) { return k.holds(k.input.Where) }
+// where reports whether the looker's row passes the input's not_null and where. Null does not pass. An error makes the record invalid.
+func (k *looker) where() (passes bool, err error) {
+	for _, f := range k.input.NotNull {
+		if k.row.Values[f].IsNull() && !mutant.On("null-passes-not-null") {
+			return false, fmt.Errorf("%s is null or absent, and is declared not null", k.input.Fields[f].Name)
+		}
+	}
+	return k.holds(k.input.Where)
+}
 
-// holds is where for any condition, or none.
+// holds reports whether a condition, or none, is true of the looker's row.
 func (k *looker) holds(condition *expr.Program) (passes bool, err error) {
 	if condition == nil {
 		return true, nil

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/expr"
@@ -49,6 +50,7 @@ type Input struct {
 	MaxPast   int64 // the same
 	IdleAfter int64
 
+	NotNull   []int           // Fields: a record in which one of them is null is invalid
 	Where     *expr.Program   // nil without
 	Process   *Process        // nil without; Key, KeyFields and the aggregates' arguments are then over its Fields
 	Key       []*expr.Program // in the order of Stage.Key
@@ -169,6 +171,9 @@ func (in *Input) describe(d *description, prefix string, keys []string) {
 		d.meaning(prefix+"max_past", "%d", in.MaxPast)
 	}
 	d.inPlace(prefix+"idle_after", "%d", in.IdleAfter)
+	if in.NotNull != nil {
+		d.meaning(prefix+"not_null", "%q", slices.Sorted(slices.Values(lists.Map(in.NotNull, func(f int) string { return in.Fields[f].Name }))))
+	}
 	if in.Where != nil {
 		d.meaning(prefix+"where", "%s", canon(in.Where))
 	}
@@ -188,6 +193,7 @@ func (in *Input) pin(p *pins) {
 	p.useIf(in.Envelope != NoEnvelope, "envelope")
 	p.useIf(in.Connect, "connect")
 	p.useIf(in.Typed || in.Decimals != "", "columns")
+	p.useIf(in.NotNull != nil, "not_null")
 	p.useIf(in.OrdersRows, "row_order")
 	p.useIf(in.Keyless, "no_key")
 	p.useIf(in.Time.Zone != "", "zones")

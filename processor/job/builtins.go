@@ -54,6 +54,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"function.trim", 1, 1},
 	{"function.upper", 1, 1},
 	{"max_past", 1, 3},
+	{"not_null", 1, 8},
 	{"months", 1, 8},
 	{"no_key", 1, 8},
 	{"pipe", 1, 5},

@@ -35,6 +35,9 @@ func (p *parser) source(n *yaml.Node, index int) {
 	if p.job.versions.has("columns") {
 		known = slices.Insert(known, slices.Index(known, "columns")+1, "decimals")
 	}
+	if p.job.versions.has("not_null") {
+		known = slices.Insert(known, slices.Index(known, "where"), "not_null")
+	}
 	if p.job.versions.has("max_past") {
 		known = slices.Insert(known, slices.Index(known, "max_future")+1, "max_past")
 	}
@@ -65,6 +68,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 	}
 	p.duration(&in.MaxPast, m["max_past"], what+".max_past", 1)
 	p.checkStart(m["start"])
+	in.NotNull = p.notNull(m["not_null"], what+".not_null", s)
 	if w := m["where"]; w.Given() {
 		in.Where = p.decision(w.Value, what+".where", s, expr.Bool)
 	}
