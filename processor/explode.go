@@ -32,6 +32,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 				k.row.Values[f], k.row.States[f] = from.row.Values[slot], from.row.States[slot]
 			}
 		}
+		k.view.times.fill(k.row)
 		k.view.ofItem.apply(k.row)
 		k.rowNumber = len(rows)
 		passes, reason := k.element(&one)

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/decode"
 )
@@ -23,14 +24,14 @@ func newClock(t plan.Time) (clock, error) {
 		if err != nil {
 			return nil, err
 		}
-		return decode.NewClock(t.Unit, t.Layout, z)
+		return times.NewClock(t.Unit, t.Layout, z)
 	}
-	f, err := decode.TimeFormat{}, error(nil)
+	f, err := times.Format{}, error(nil)
 	switch {
 	case t.Unit != "":
-		f, err = decode.UnitTime(t.Unit)
+		f, err = times.UnitTime(t.Unit)
 	case t.Layout != "":
-		f, err = decode.LayoutTime(t.Layout, "UTC")
+		f, err = times.LayoutTime(t.Layout, "UTC")
 	}
 	return &f, err
 }

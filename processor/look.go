@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -132,6 +133,9 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		return v
 	}
 	v.Time = et
+	if k.view != nil && k.view.times.event >= 0 {
+		k.row.Values[k.view.times.event] = crdt.Int(et)
+	}
 	v.Reason = k.implausible(et, r.Timestamp)
 	if v.Reason != "" {
 		v.Outcome = crdt.Implausible
@@ -209,19 +213,19 @@ func (k *looker) eventTime() (int64, error) {
 		if v.Kind() == crdt.KindRaw {
 			n, _ = crdt.Raw(v.Text()).Spelled() // null if it spells none
 		}
-		if n.Kind() == crdt.KindInt && decode.IsEventTime(n.Int()) {
+		if n.Kind() == crdt.KindInt && times.InRange(n.Int()) {
 			return n.Int(), nil
 		}
 	case decode.Absent:
 		return 0, fmt.Errorf("the time field %s is absent", k.input.Fields[f].Name)
 	case decode.Instant: // whatever unit or layout the job declares
-		if decode.IsEventTime(v.Int()) {
+		if times.InRange(v.Int()) {
 			return v.Int(), nil
 		}
 		return 0, fmt.Errorf("%s is not in the years 1 to 9999", k.input.Fields[f].Name)
 	case decode.Days, decode.Millis, decode.Micros, decode.Nanos:
-		if c, ok := k.time.(*decode.Clock); ok {
-			ms, err := c.Counted(v.Int(), k.row.States[f])
+		if c, ok := k.time.(*times.Clock); ok {
+			ms, err := decode.Counted(c, v.Int(), k.row.States[f])
 			if err != nil {
 				err = fmt.Errorf("%s is not in the years 1 to 9999", k.input.Fields[f].Name)
 			}

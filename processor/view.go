@@ -27,6 +27,7 @@ type view struct {
 	sides     [2][2]*side
 	last      *side // that has read the record
 	partition int32
+	times     fieldTimes
 	op        string      // of the envelope
 	was       *decode.Row // see doubtUpdate
 	// The conversions of the record's fields, and those of an element's.
@@ -93,6 +94,7 @@ func needsView(in *plan.Input) bool {
 func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view, err error) {
 	v = &view{input: in, partition: source.Partition, was: decode.NewRow(len(in.Fields))}
 	v.ofRecord, v.ofItem = newConversions(in)
+	v.times = newFieldTimes(in)
 	for wrapped, prefix := range [][]string{nil, {payload}} {
 		for before, image := range []plan.Image{plan.After, plan.Before} {
 			if in.Envelope == plan.NoEnvelope && wrapped+before > 0 {
@@ -227,6 +229,7 @@ func (k *looker) see(r *log.Record, l *look) error {
 			k.row.Values[i], k.row.States[i] = v.own(f, r)
 		}
 	}
+	v.times.fill(k.row)
 	v.ofRecord.apply(k.row)
 	k.row.Remark = v.last.remarked()
 	if v.input.Envelope != plan.NoEnvelope {
@@ -285,6 +288,8 @@ func (v *view) own(f *plan.Field, r *log.Record) (crdt.Value, decode.State) {
 			return crdt.Null(), decode.Present
 		}
 		return crdt.Int(r.Timestamp), decode.Instant
+	case plan.OwnTime:
+		return crdt.Null(), decode.Present // until fieldTimes knows better
 	case plan.OwnPartition:
 		return crdt.Int(int64(v.partition)), decode.Present
 	case plan.OwnOffset:

@@ -3,7 +3,6 @@ package expr
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/expr-lang/expr/ast"
 
@@ -11,6 +10,9 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 )
+
+// someFunction is what a message asks for, since there are too many to list.
+const someFunction = "a function of docs/reference/expressions.md"
 
 // moreArguments ends the pin of a call with more arguments than its function had at first.
 const moreArguments = ".more"
@@ -23,7 +25,7 @@ func (f function) typeOf(argument int) Type { return f.takes[min(argument, len(f
 func (c *check) call(at int, n *ast.CallNode) *Node {
 	id, ok := n.Callee.(*ast.IdentifierNode)
 	if !ok {
-		return c.fail(at, "one of "+strings.Join(Functions, ", "), "a call of what is no function")
+		return c.fail(at, someFunction, "a call of what is no function")
 	}
 	name, given := id.Value, len(n.Arguments)
 	if given > MaxArguments {
@@ -49,7 +51,7 @@ func (c *check) call(at int, n *ast.CallNode) *Node {
 }
 
 func (c *check) unknownFunction(at int, name string) *Node {
-	expected, hint := "one of "+strings.Join(Functions, ", "), strict.DidYouMean(name, Functions)
+	expected, hint := someFunction, strict.DidYouMean(name, Functions)
 	if c.job.IsAggregate(name) {
 		hint = ", an aggregate: those stand alone, under aggregates"
 	} else if hint == "" {
@@ -64,9 +66,12 @@ func (c *check) apply(at int, name string, args ...*Node) *Node {
 	if !c.job.HasFunction(name) || f.isLater(len(args)) && !c.job.HasFunction(name+moreArguments) {
 		return c.fail(at, "a newer format in force (watershed upgrade)", "this call of %s is newer than the job's versions", name)
 	}
-	out := &Node{Op: Call, Type: f.gives, Numbers: f.numbers, At: at, Name: name, Args: args, evaluate: f.evaluate}
+	out := &Node{Op: Call, Type: f.gives, Numbers: f.numbers, Time: f.time, At: at, Name: name, Args: args, evaluate: f.evaluate}
 	for i, arg := range args {
 		c.want(arg, f.typeOf(i), "argument "+strconv.Itoa(i+1)+" of "+name)
+		if f.typeOf(i) == moment {
+			c.takesTime(out, arg)
+		}
 		if !f.nulls {
 			out.Type |= arg.Type & Null
 		}
@@ -154,8 +159,12 @@ func call(n *Node, evals []evalFn, where string) evalFn {
 	}
 }
 
-// converting evaluates an argument as a value of a type that its function takes, or as null.
+// converting evaluates an argument as a value of a type that its function takes, or as null. A function that takes null takes
+// every value as it is.
 func converting(eval evalFn, takes Type, wrong *EvalError) evalFn {
+	if takes&Null != 0 || takes == moment {
+		return eval
+	}
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := eval(rec)
 		if err != nil || v.IsNull() {

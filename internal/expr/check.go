@@ -25,6 +25,9 @@ type Scope struct {
 	Field func(path []string) (b Binding, problem string)
 	// Exact is Field for a name under decimal(x, s), which must not have gone through a float. It may be nil.
 	Exact func(path []string) (b Binding, problem string)
+	// TimeOf returns a slot that holds the milliseconds of a field's time where its source knows them, as it does of its event time and of
+	// a schema's timestamps, and null elsewhere. It may be nil.
+	TimeOf func(path []string) (slot int, ok bool)
 }
 
 // Binding is what a Scope knows of a name. Its members are as in Node.
@@ -33,6 +36,7 @@ type Binding struct {
 	Type    Type
 	Numbers Numbers
 	Scale   int
+	Time    bool
 	Texts   *crdt.Notation
 	// Declared says that the field has its type even where it is named plainly.
 	Declared bool
@@ -53,10 +57,13 @@ type Checker struct {
 	Version     uint16                 // of the meaning of expressions
 	HasFunction func(name string) bool // the job may use a built-in function
 	IsAggregate func(name string) bool // for a hint where one is called as a function
+	// SQLNulls makes ==, != and in give null for a null operand, and lets null pass wherever a Use says NullFails.
+	SQLNulls bool
 	// LongLists is set once an expression is within its limits only because lists don't count.
 	LongLists bool
 
-	listed int // numbers and texts in lists; see MaxListItems
+	listed   int // numbers and texts in lists; see MaxListItems
+	patterns int // see MaxPatterns
 }
 
 // MaxProblems bounds what is reported of one expression, since an inner error often causes outer ones.
@@ -67,6 +74,7 @@ const maxParts = 2000
 
 // Check checks an expression and compiles it. It returns a program or problems, never both.
 func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
+	use.NullFails = use.NullFails && !k.SQLNulls
 	c := &check{job: k, Use: use}
 	tree := c.node(p.root)
 	if use.Want == Any && tree.Type&List != 0 {
@@ -77,9 +85,11 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	if c.problems != nil {
 		return nil, c.problems
 	}
-	g := compiler{Use: use, version: k.Version}
+	g := compiler{Use: use, version: k.Version, sqlNulls: k.SQLNulls}
 	prog := &Program{source: p.source, tree: tree, bare: -1}
-	if path, ok := pathOf(p.root); ok { // so the word null alone reads a field too, which running jobs may rely on
+	if path, ok := pathOf(p.root); ok && tree.Op == Literal && k.HasFunction(nullWord) {
+		return prog.converted(nullWord, constant(crdt.Null())), nil
+	} else if ok {
 		b, _ := use.Scope.Field(path)
 		prog.bare, prog.eval = b.Slot, use.Scope.loosen(use.Scope.bareField(b.Slot, path))
 	} else if tree.Op == Row {
@@ -143,7 +153,11 @@ func (c *check) passesNull(n *Node) *Node {
 	return n
 }
 
-func (c *check) node(n ast.Node) *Node { return scaled(c.unscaled(n)) }
+func (c *check) node(n ast.Node) *Node {
+	out := scaled(c.unscaled(n))
+	out.Time = out.Time || allTimes(out.choices()...)
+	return out
+}
 
 func (c *check) unscaled(n ast.Node) *Node {
 	at := n.Location().From
@@ -202,7 +216,7 @@ func (c *check) unscaled(n ast.Node) *Node {
 			return c.index(at, n)
 		}
 	}
-	return c.fail(at, "fields, literals, operators and functions: "+strings.Join(Functions, ", "), "%s is not supported", construct(n))
+	return c.fail(at, "fields, literals, operators and functions", "%s is not supported", construct(n))
 }
 
 func (c *check) field(at int, path []string, exact bool) *Node {
@@ -214,7 +228,7 @@ func (c *check) field(at int, path []string, exact bool) *Node {
 	if problem != "" {
 		return c.fail(at, "a field of "+c.Scope.What, "%s", problem)
 	}
-	return &Node{Op: Field, Type: b.Type, Numbers: b.Numbers, Scale: b.Scale, At: at, Name: strings.Join(path, "."), Path: path, Slot: b.Slot, Texts: b.Texts}
+	return &Node{Op: Field, Type: b.Type, Numbers: b.Numbers, Scale: b.Scale, Time: b.Time, At: at, Name: strings.Join(path, "."), Path: path, Slot: b.Slot, Texts: b.Texts}
 }
 
 func (c *check) unary(at int, n *ast.UnaryNode) *Node {
@@ -236,6 +250,9 @@ func (c *check) binary(at int, n *ast.BinaryNode) *Node {
 		return c.in(at, n)
 	}
 	a, b := c.node(n.Left), c.node(n.Right)
+	if op == "matches" {
+		return c.apply(at, op, a, b)
+	}
 	nulls := (a.Type | b.Type) & Null
 	out := &Node{Op: Binary, Type: Bool | nulls, At: at, Name: op, Args: []*Node{a, b}}
 	takes := func(t Type) {
@@ -252,7 +269,7 @@ func (c *check) binary(at int, n *ast.BinaryNode) *Node {
 		return out
 	case "==", "!=":
 		out.Type = Bool
-		return out
+		return c.compares(out)
 	case "<", "<=", ">", ">=":
 		if a.Type&b.Type&(Number|Text) == 0 && a.Type != Null && b.Type != Null {
 			unlike()
@@ -270,7 +287,7 @@ func (c *check) binary(at int, n *ast.BinaryNode) *Node {
 	case "contains", "startsWith", "endsWith":
 		takes(Text)
 	default:
-		return c.fail(at, "one of + - * / % == != < <= > >= && || ! in contains startsWith endsWith ?? ?:", "operator %s is not supported", op)
+		return c.fail(at, "one of + - * / % == != < <= > >= && || ! in contains startsWith endsWith matches ?? ?:", "operator %s is not supported", op)
 	}
 	return c.passesNull(out)
 }
@@ -286,7 +303,7 @@ func (c *check) in(at int, n *ast.BinaryNode) *Node {
 		c.job.listed += len(list.Nodes)
 		c.listed += parts
 	}
-	return &Node{Op: In, Type: Bool, At: at, Name: "in", Args: append([]*Node{x}, lists.Map(list.Nodes, c.node)...)}
+	return c.compares(&Node{Op: In, Type: Bool, At: at, Name: "in", Args: append([]*Node{x}, lists.Map(list.Nodes, c.node)...)})
 }
 
 // firstOf returns the node that gives the first of its parts that is not null.

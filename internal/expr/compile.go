@@ -11,7 +11,8 @@ import (
 // What operators do with values, so that every replica computes the same:
 //
 //   - An operator or function over null gives null. But == and != compare null like any value, && and ||
-//     are three-valued, ?? and coalesce look for the first that is not null, and in is a chain of ==.
+//     are three-valued, ?? and coalesce look for the first that is not null, and in is a chain of ==. Where nulls are
+//     SQL's, == and != give null too.
 //   - Integers stay integers under + - * % and unary -; a result beyond 64 bits is an error. One float makes the result a
 //     float. / divides integers as floats. A result that is NaN or infinite is an error, and so is % of a float.
 //   - A decimal beside a decimal, an integer or a float that comes from literals gives a decimal. That is exact, or an error beyond
@@ -24,7 +25,9 @@ import (
 // compiler turns the tree of one expression into closures.
 type compiler struct {
 	Use
-	version uint16 // of expressions
+	version   uint16 // of expressions
+	sqlNulls  bool
+	unwritten map[*Node]evalFn // the milliseconds of the calls that give times
 }
 
 // fault makes the error of an evaluation that fails at n.
@@ -36,7 +39,10 @@ func (c *compiler) compile(n *Node) evalFn {
 	if n.Op == Row {
 		return c.row(n).eval
 	}
-	eval := c.padded(n, c.part(n, lists.Map(n.Args, c.compile)))
+	return c.refusingNull(n, c.padded(n, c.part(n, lists.Map(n.Args, c.compile))))
+}
+
+func (c *compiler) refusingNull(n *Node, eval evalFn) evalFn {
 	if !n.NullFails {
 		return eval
 	}
@@ -76,7 +82,7 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 		if n.Name == decimalName {
 			return once(n, c.decimal(n, args[0]))
 		}
-		return once(n, call(n, args, c.Where))
+		return c.call(n, args)
 	}
 	panic(fmt.Sprintf("expr: a checked tree has a node of kind %d", n.Op))
 }
@@ -86,6 +92,9 @@ func (c *compiler) binary(n *Node, l, r evalFn) evalFn {
 	case "&&", "||":
 		return logic(c.truth(l), c.truth(r), op == "||", c.fault(n, "%s of what is neither true nor false", op))
 	case "==", "!=":
+		if c.sqlNulls {
+			return equalityOrNull(l, r, c.equal(), op == "!=")
+		}
 		return equality(l, r, c.equal(), op == "!=")
 	case "<", "<=", ">", ">=":
 		return ordering(l, r, c.order(), op, c.fault(n, "%s of values that have no order", op))

@@ -9,7 +9,7 @@ import (
 
 // converted returns p with a Convert node over its tree.
 func (p *Program) converted(function string, eval evalFn) *Program {
-	tree := &Node{Op: Convert, Type: p.tree.Type, Numbers: p.tree.Numbers, Scale: p.tree.Scale, At: p.tree.At, Name: function, Args: []*Node{p.tree}, Texts: p.tree.Texts}
+	tree := &Node{Op: Convert, Type: p.tree.Type, Numbers: p.tree.Numbers, Scale: p.tree.Scale, Time: p.tree.Time, At: p.tree.At, Name: function, Args: []*Node{p.tree}, Texts: p.tree.Texts}
 	return &Program{source: p.source, tree: tree, eval: eval, bare: p.bare}
 }
 
@@ -22,6 +22,7 @@ func As(p *Program, function, where string) *Program {
 		eval = p.eval
 	}
 	out := p.converted(function, eval)
+	out.tree.Time = false
 	out.tree.Type, out.tree.Numbers, out.tree.Texts = f.gives|p.tree.Type&Null, f.numbers, nil
 	return out
 }

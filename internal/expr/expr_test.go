@@ -130,7 +130,7 @@ var semantics = []struct{ src, want string }{
 	// what does not compile, with its place
 	{`i +`, `?expr:3: expr: unexpected token EOF`}, {`foo(1)`, `?expr:1: unknown function "foo"`},
 	{`i + now()`, `?expr:5: unknown function "now"`}, {`lowr(t)`, `?did you mean "lower"?`}, {`sum(i)`, `?an aggregate`},
-	{`filter([1], # > 0)`, `?unexpected token`}, {`j | abs()`, `3`}, {`t matches "a"`, `?operator matches is not supported`},
+	{`filter([1], # > 0)`, `?unexpected token`}, {`j | abs()`, `3`},
 	{`i ** 2`, `?operator ** is not supported`}, {`1..3`, `?operator .. is not supported`}, {`[1, 2]`, `?a list but behind in`},
 	{`{a: 1}`, `?a map is not supported`}, {`t[0]`, `?an index is not supported`}, {`t[1:2]`, `?a slice is not supported`},
 	{`user?.id`, `?is not supported`}, {`let x = 1; x`, `?more than one expression`}, {`1; 2`, `?more than one expression`},
@@ -334,8 +334,8 @@ func TestASortedListAnswersAsAChainDoes(t *testing.T) {
 	for _, v := range []crdt.Value{crdt.Null(), crdt.Bool(true), crdt.Int(3), crdt.Int(12), crdt.Float(7), crdt.Float(1 << 53), crdt.Text("7"), crdt.Text("x"),
 		crdt.Raw("007"), crdt.Raw("2.50"), crdt.Raw("12"), crdt.Raw("012"), crdt.Raw("true"), crdt.Raw("y"), crdt.Raw("")} {
 		for _, equal := range []func(x, y crdt.Value) bool{equal, equalSpelled} {
-			want, _ := inTurn(x, items, equal)([]crdt.Value{v})
-			if got, _ := inSorted(x, items)([]crdt.Value{v}); got != want {
+			want, _ := inTurn(x, items, equal, false)([]crdt.Value{v})
+			if got, _ := inSorted(x, items, false)([]crdt.Value{v}); got != want {
 				t.Errorf("%v: %v, want %v", v, got, want)
 			}
 		}

@@ -5,10 +5,12 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/decimal"
+	"github.com/watershed-db/watershed/internal/times"
 )
 
 // function is one built-in of expressions. Running jobs pin its version, so a change of what it computes is a new version.
@@ -23,6 +25,7 @@ type function struct {
 
 	gives   Type
 	numbers Numbers
+	time    bool // it gives a time
 
 	evaluate evaluator
 	// prepare looks at a call whose arguments are checked. It reads those that must be literals, and may narrow the call's type. If it
@@ -36,7 +39,7 @@ type evaluator func(x, y, z crdt.Value) (v crdt.Value, reason string)
 
 // functions is the allow-list, beside coalesce, which compiles to control flow.
 //
-// lower, upper and trim follow the Unicode tables of the Go release: another Unicode version is another version of them.
+// lower, upper, the trims and regular expressions follow the Unicode tables of the Go release: another Unicode version is another version of them.
 var functions = map[string]function{
 	"abs":   {usage: "abs(x)", takes: []Type{Number}, gives: Number, evaluate: fnAbs},
 	"ceil":  {usage: "ceil(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Ceil, 1)},
@@ -45,6 +48,10 @@ var functions = map[string]function{
 	"div":   {usage: "div(x, y), cut towards zero", takes: []Type{Number, Number}, gives: Number, numbers: Integers, evaluate: fnDiv},
 	"min":   {usage: "min(x, y, ...) of numbers", takes: []Type{Number}, folds: true, gives: Number, evaluate: fnLeast(-1)},
 	"max":   {usage: "max(x, y, ...) of numbers", takes: []Type{Number}, folds: true, gives: Number, evaluate: fnLeast(1)},
+
+	"round_even": {usage: "round_even(x), halves to even", takes: []Type{Number}, gives: Number, numbers: Floats, evaluate: fnRoundEven},
+	"sign":       {usage: "sign(x)", takes: []Type{Number}, gives: Number, numbers: Integers, evaluate: fnSign},
+	"sqrt":       {usage: "sqrt(x)", takes: []Type{Number}, gives: Number, numbers: Floats, evaluate: fnSqrt},
 
 	"int":    {usage: "int(x), cut towards zero", takes: []Type{Number | Text}, gives: Number, numbers: Integers, evaluate: fnInt},
 	"float":  {usage: "float(x)", takes: []Type{Number | Text}, gives: Number, numbers: Floats, evaluate: fnFloat},
@@ -57,8 +64,56 @@ var functions = map[string]function{
 	"len":   {usage: "len(text), in characters", takes: []Type{Text}, gives: Number, evaluate: fnLen},
 	"lower": {usage: "lower(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.ToLower)},
 	"upper": {usage: "upper(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.ToUpper)},
-	"trim":  {usage: "trim(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.TrimSpace)},
+
+	"trim":  {usage: "trim(text) or trim(text, characters)", takes: []Type{Text, Text}, optional: 1, later: 2, gives: Text, evaluate: trimming(strings.TrimFunc)},
+	"ltrim": {usage: "ltrim(text) or ltrim(text, characters)", takes: []Type{Text, Text}, optional: 1, gives: Text, evaluate: trimming(strings.TrimLeftFunc)},
+	"rtrim": {usage: "rtrim(text) or rtrim(text, characters)", takes: []Type{Text, Text}, optional: 1, gives: Text, evaluate: trimming(strings.TrimRightFunc)},
+	"lpad":  {usage: "lpad(text, length) or lpad(text, length, fill)", takes: []Type{Text, Number, Text}, optional: 1, gives: Text, evaluate: padding(true)},
+	"rpad":  {usage: "rpad(text, length) or rpad(text, length, fill)", takes: []Type{Text, Number, Text}, optional: 1, gives: Text, evaluate: padding(false)},
+	"left":  {usage: "left(text, count)", takes: []Type{Text, Number}, gives: Text, evaluate: counting(left)},
+	"right": {usage: "right(text, count)", takes: []Type{Text, Number}, gives: Text, evaluate: counting(right)},
+
+	"substring": {usage: "substring(text, from) or substring(text, from, count)", takes: []Type{Text, Number, Number}, optional: 1, gives: Text, evaluate: counting(substring)},
+	"position":  {usage: "position(text, part)", takes: []Type{Text, Text}, gives: Number, numbers: Integers, evaluate: fnPosition},
+	"split":     {usage: "split(text, separator) or split(text, separator, index)", takes: []Type{Text, Text, Number}, optional: 1, gives: Text, prepare: prepareSplit},
+	"replace":   {usage: "replace(text, old, new)", takes: []Type{Text, Text, Text}, gives: Text, evaluate: fnReplace},
+	"concat":    {usage: "concat(x, y, ...)", takes: []Type{Bool | Number | Text}, folds: true, nulls: true, gives: Text, evaluate: fnConcat},
+
+	"like":    {usage: "like(text, pattern)", takes: []Type{Text, Text}, gives: Bool, evaluate: fnLike},
+	"matches": {usage: `text matches "pattern"`, takes: []Type{Text, Text}, gives: Bool, prepare: prepareMatches},
+	"extract": {usage: `extract(text, "pattern") or extract(text, "pattern", group)`, takes: []Type{Text, Text, Number}, optional: 1, gives: Text | Null, prepare: prepareExtract},
+
+	"regexp_replace": {usage: `regexp_replace(text, "pattern", "replacement")`, takes: []Type{Text, Text, Text, Number}, optional: 1, gives: Text, prepare: prepareRegexpReplace},
+
+	"isnull":   {usage: "isnull(x)", takes: []Type{anything}, nulls: true, gives: Bool, evaluate: fnIsNull},
+	"same":     {usage: "same(x, y)", takes: []Type{anything, anything}, nulls: true, gives: Bool, evaluate: fnSame},
+	"nullif":   {usage: "nullif(x, y)", takes: []Type{anything, anything}, nulls: true, evaluate: fnNullIf, prepare: givesOne},
+	"least":    {usage: "least(x, y, ...)", takes: []Type{Null | Number | Text}, folds: true, nulls: true, evaluate: extreme(-1), prepare: givesOne},
+	"greatest": {usage: "greatest(x, y, ...)", takes: []Type{Null | Number | Text}, folds: true, nulls: true, evaluate: extreme(1), prepare: givesOne},
+
+	"timestamp":     {usage: `timestamp(x) or timestamp(x, "ms")`, takes: []Type{moment, Text}, optional: 1, gives: Text, time: true, evaluate: fnMillis, prepare: checkUnit},
+	"millis":        {usage: "millis(time)", takes: []Type{moment}, gives: Number, numbers: Integers, evaluate: fnMillis},
+	"truncate_time": {usage: `truncate_time(time, "day", "zone")`, takes: []Type{moment, Text, Text}, optional: 1, gives: Text, time: true, prepare: prepareTruncate},
+	"bin_time":      {usage: "bin_time(time, milliseconds, origin)", takes: []Type{moment, Number, moment}, optional: 1, gives: Text, time: true, evaluate: fnBinTime},
+	"add_months":    {usage: "add_months(time, months)", takes: []Type{moment, Number}, gives: Text, time: true, evaluate: fnAddMonths},
+	"to_zone":       {usage: `to_zone(time, "zone")`, takes: []Type{moment, Text}, gives: Text, time: true, prepare: shifting(times.ToLocal)},
+	"from_zone":     {usage: `from_zone(time, "zone")`, takes: []Type{moment, Text}, gives: Text, time: true, prepare: shifting(times.FromLocal)},
+	"format_time":   {usage: `format_time(time, "2006-01-02", "zone")`, takes: []Type{moment, Text, Text}, optional: 1, gives: Text, prepare: prepareFormat},
+	"parse_time":    {usage: `parse_time(text, "2006-01-02", "zone")`, takes: []Type{Text, Text, Text}, optional: 1, gives: Text, time: true, prepare: prepareParse},
+
+	"year":    timePart("year", time.Time.Year),
+	"quarter": timePart("quarter", quarter),
+	"month":   timePart("month", month),
+	"week":    timePart("week", week),
+	"day":     timePart("day", time.Time.Day),
+	"yearday": timePart("yearday", time.Time.YearDay),
+	"weekday": timePart("weekday", weekday),
+	"hour":    timePart("hour", time.Time.Hour),
+	"minute":  timePart("minute", time.Time.Minute),
+	"second":  timePart("second", time.Time.Second),
 }
+
+const anything = Any | List
 
 const coalesceName = "coalesce"
 
@@ -85,13 +140,23 @@ func argument(v crdt.Value, takes Type) (crdt.Value, bool) {
 
 // Why a function fails; each call has a prebuilt error for each reason.
 const (
-	overflows   = "is beyond 64 bits"
-	noNumber    = "of a text that is no number"
-	offEarth    = "of a place that is not on Earth"
-	wrongLength = "has a length that is not 1 to 12"
+	overflows     = "is beyond 64 bits"
+	noNumber      = "of a text that is no number"
+	offEarth      = "of a place that is not on Earth"
+	wrongLength   = "has a length that is not 1 to 12"
+	notWhole      = "takes a whole number"
+	negative      = "of a negative number"
+	negativeCount = "has a negative count"
+	longText      = "makes a text of more than 1 MiB"
+	longPattern   = "has a pattern of more than 1024 bytes"
+	noOrder       = "of values that have no order"
+	outOfYears    = "is not in the years 1 to 9999"
+	noStride      = "takes a whole number of milliseconds above 0"
+	otherLayout   = "of a text that is no time in its layout"
 )
 
-var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces}
+var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces,
+	notWhole, negative, negativeCount, longText, longPattern, noOrder, outOfYears, noStride, otherLayout}
 
 func fnAbs(v, _, _ crdt.Value) (crdt.Value, string) {
 	switch {
@@ -119,6 +184,22 @@ func rounding(f func(float64) float64, sign int) evaluator {
 		}
 		return crdt.Float(f(x.Float())), ""
 	}
+}
+
+func fnRoundEven(x, _, _ crdt.Value) (crdt.Value, string) {
+	return crdt.Float(math.RoundToEven(asFloat(x))), ""
+}
+
+func fnSign(x, _, _ crdt.Value) (crdt.Value, string) {
+	return crdt.Int(int64(crdt.Compare(x, crdt.Int(0)))), ""
+}
+
+// fnSqrt is the same on every machine, since IEEE 754 fixes its rounding.
+func fnSqrt(x, _, _ crdt.Value) (crdt.Value, string) {
+	if asFloat(x) < 0 {
+		return x, negative
+	}
+	return crdt.Float(math.Sqrt(asFloat(x))), ""
 }
 
 // fnLeast returns x unless y compares as sign to it.

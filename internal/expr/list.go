@@ -52,9 +52,9 @@ func literalParts(list *ast.ArrayNode) (parts int, ok bool) {
 // in compiles x in [a, b, ...]: a chain of ==.
 func (c *compiler) in(n *Node, x evalFn, items []evalFn) evalFn {
 	if len(items) > 8 && !slices.ContainsFunc(n.Args[1:], func(item *Node) bool { return !item.isNumberOrText() }) {
-		return inSorted(x, items)
+		return inSorted(x, items, c.sqlNulls)
 	}
-	return inTurn(x, items, c.equal())
+	return inTurn(x, items, c.equal(), c.sqlNulls)
 }
 
 // isNumberOrText reports whether a part is a literal number, with or without a minus, or a literal text.
@@ -65,27 +65,30 @@ func (n *Node) isNumberOrText() bool {
 	return n.Op == Literal && n.Type&(Number|Text) != 0
 }
 
-func inTurn(x evalFn, items []evalFn, equal func(x, y crdt.Value) bool) evalFn {
+func inTurn(x evalFn, items []evalFn, equal func(x, y crdt.Value) bool, sqlNulls bool) evalFn {
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := x(rec)
 		if err != nil {
 			return v, err
 		}
+		none := crdt.Bool(false)
 		for _, item := range items {
 			k, err := item(rec)
 			if err != nil {
 				return k, err
 			}
-			if equal(v, k) {
+			if sqlNulls && (v.IsNull() || k.IsNull()) {
+				none = crdt.Null()
+			} else if equal(v, k) {
 				return crdt.Bool(true), nil
 			}
 		}
-		return crdt.Bool(false), nil
+		return none, nil
 	}
 }
 
 // inSorted answers as inTurn does for numbers and texts, by binary search.
-func inSorted(x evalFn, items []evalFn) evalFn {
+func inSorted(x evalFn, items []evalFn, sqlNulls bool) evalFn {
 	values := make([]crdt.Value, len(items))
 	for i, item := range items {
 		values[i], _ = item(nil) // a number or a text can't fail
@@ -93,7 +96,7 @@ func inSorted(x evalFn, items []evalFn) evalFn {
 	slices.SortFunc(values, crdt.Compare)
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := x(rec)
-		if err != nil {
+		if err != nil || sqlNulls && v.IsNull() {
 			return v, err
 		}
 		_, found := slices.BinarySearchFunc(values, v, crdt.Compare)

@@ -45,8 +45,10 @@ func (n *Node) choices() []*Node {
 	switch {
 	case n.Op == Conditional:
 		return n.Args[1:]
-	case n.Op == Coalesce, n.Op == Call && (n.Name == "min" || n.Name == "max"):
+	case n.Op == Coalesce, n.Op == Call && slices.Contains([]string{"min", "max", "least", "greatest"}, n.Name):
 		return n.Args
+	case n.Op == Call && n.Name == "nullif":
+		return n.Args[:1]
 	}
 	return nil
 }

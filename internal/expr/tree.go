@@ -74,7 +74,8 @@ type Node struct {
 	Op      Op
 	Type    Type
 	Numbers Numbers
-	Scale   int // of Written and Decimals
+	Scale   int  // of Written and Decimals
+	Time    bool // the part gives a time, or null
 	// NullFails says that the part is an error where it would give null.
 	NullFails bool
 	At        int // the character of the expression where it stands, from 0
@@ -89,6 +90,10 @@ type Node struct {
 	Slot  int        // of a Field, in the record or row
 
 	evaluate evaluator // of a Call
+	zoned    bool      // of a Call: it names a time zone
+	// A Field that is taken as a time is timed if its Scope has a slot for that; see Scope.TimeOf.
+	timed    bool
+	timeSlot int
 }
 
 // Canon returns a form of the expression that does not depend on how it is written. A job's meaning is a hash over it, so it never

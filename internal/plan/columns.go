@@ -76,13 +76,22 @@ func (t RowType) or(o RowType) RowType {
 		return t
 	case t.numeric() && o.numeric():
 		return RowNumber
+	case t == RowTime && o == RowText, t == RowText && o == RowTime:
+		return RowText
 	}
 	return RowAny
 }
 
+// GivesTime reports whether an aggregate gives a time, or null.
+func GivesTime(a Aggregate) bool { return a.rowType() == RowTime }
+
 // rowTypeOf returns the type of an expression's values. Decimals are RowNumber here; see column.
 func rowTypeOf(p *expr.Program) RowType {
-	switch tree := expr.Tree(p); tree.Type &^ expr.Null {
+	tree := expr.Tree(p)
+	if tree.Time {
+		return RowTime
+	}
+	switch tree.Type &^ expr.Null {
 	case expr.Bool:
 		return RowBool
 	case expr.Text:

@@ -36,6 +36,9 @@ func (p *Plan) describe() description {
 	for i := range p.Stages {
 		p.Stages[i].Body.describe(&d, &p.Stages[i])
 	}
+	if p.SQLNulls {
+		d.meaning("nulls", "sql")
+	}
 	if p.Last().Body.Needs().Shards {
 		d.inPlace("retention", "%d", p.Retention)
 		d.inPlace("max_session", "%d", p.MaxSession)

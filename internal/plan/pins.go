@@ -17,6 +17,7 @@ const (
 func (p *Plan) Pins() map[string]uint16 {
 	all := &pins{versions: p.Versions, used: make(map[string]uint16)}
 	all.use("expression")
+	all.useIf(p.SQLNulls, "nulls")
 	sends := false
 	for _, o := range p.Outputs {
 		switch {
@@ -58,6 +59,7 @@ func (p *pins) functions(programs ...*expr.Program) {
 		for _, name := range expr.Tree(program).Functions() {
 			p.use("function." + name)
 		}
+		p.useIf(expr.Tree(program).Zoned(), "zones")
 	}
 }
 

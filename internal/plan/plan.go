@@ -15,6 +15,8 @@ type Plan struct {
 	Stages  []Stage  // in order; a job file has one
 	Outputs []Output // of the last stage
 
+	SQLNulls bool // see expr.Checker
+
 	// How long shards keep cells, and how rows are sent. None of these changes a result.
 	Retention, MaxSession int64
 	EveryRegion           bool // else the owner alone sends

@@ -17,7 +17,11 @@ const (
 	OwnPartition
 	OwnOffset
 	OwnHeader // the name follows HeaderPrefix
+	OwnTime   // the milliseconds of the field whose name follows TimePrefix, or null; see expr.Scope.TimeOf
 )
+
+// TimePrefix begins the name of a field that is OwnTime. No expression names one.
+const TimePrefix = "the time of "
 
 // HeaderPrefix begins the name of a field that is a header.
 const HeaderPrefix = "$headers."
@@ -54,6 +58,8 @@ var OpPath = []string{"op"}
 func (in *Input) Path(f Field, image Image) []string {
 	path := strings.Split(f.Name, ".")
 	switch {
+	case f.Own == OwnTime:
+		return nil
 	case f.Own != 0 && (in.Encoding != nil || in.Envelope != NoEnvelope || slices.Contains(path, schema.Each)):
 		return nil // in plain JSON a member of that name comes first, as it did before records had such fields
 	case f.Item:

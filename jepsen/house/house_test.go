@@ -41,14 +41,15 @@ var may = map[string][]string{
 	"internal/logtest":     {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"internal/decimal", "internal/expr", "internal/recordformat", "internal/plan", "internal/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone"},
+	"processor":         {"internal/times", "internal/decimal", "internal/expr", "internal/recordformat", "internal/plan", "internal/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
-	"processor/job":     {"internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
-	"processor/decode":  {"internal/schema", "crdt", "internal/zone"},
+	"processor/job":     {"internal/times", "internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
+	"processor/decode":  {"internal/times", "internal/schema", "crdt"},
+	"internal/times":    {"crdt"},
 	"internal/zone":     {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
-	"processor/bounded": {"processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
+	"processor/bounded": {"internal/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
 	"processor/worker":  {"internal/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
 	"processor/emit":    {"internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
 
@@ -151,7 +152,7 @@ var may = map[string][]string{
 	"internal/sql/scalar": {"internal/sql", "internal/strict", "internal/zone"},
 	"internal/rows":       {"crdt", "keyspace", "internal/plan"},
 	"internal/decimal":    {"crdt"},
-	"internal/expr":       {"crdt", "internal/decimal", "internal/strict"},
+	"internal/expr":       {"internal/times", "internal/zone", "crdt", "internal/decimal", "internal/strict"},
 	"internal/plan":       {"crdt", "keyspace", "internal/decimal", "internal/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
 	"processor/schema": {"internal/schema"},
@@ -319,7 +320,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -351,7 +352,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
+	pure := []string{"internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

@@ -11,7 +11,7 @@ import (
 var levels = [][]string{
 	{"internal"},
 	{"crdt"},
-	{"keyspace", "log", "proto", "internal/decimal"},
+	{"keyspace", "log", "proto", "internal/times", "internal/decimal"},
 	{"internal/expr"},
 	{"internal/plan", "internal/logtest"},
 	{"internal/rows", "internal/apivalue"},

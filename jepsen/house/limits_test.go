@@ -48,6 +48,8 @@ var limitConstants = [][2]string{
 	{"an expression, without its `in` lists", "internal/expr/MaxBytes"},
 	{"numbers and texts in all `in` lists", "MaxListItems"},
 	{"arguments of a function in an expression", "MaxArguments"},
+	{"a regular expression", "MaxPattern"},
+	{"regular expressions", "MaxPatterns"},
 	{"fields that your function takes, and that it gives", "MaxProcessFields"},
 	{"a hopping or cumulative window", "MaxSlices"},
 	{"schema files", "MaxFiles"},

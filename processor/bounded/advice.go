@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -105,7 +105,7 @@ func (a *diagnostics) timeAdvice(reason, value string) string {
 	}
 	var fits []string
 	for _, unit := range []string{"s", "ms", "us", "ns"} {
-		f, err := decode.UnitTime(unit)
+		f, err := times.UnitTime(unit)
 		if err != nil || unit == a.input.Time.Unit {
 			continue
 		}

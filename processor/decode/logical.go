@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/times"
 )
 
 // maxDecimal bounds the bytes of a decimal that is a value: 154 digits.
@@ -169,7 +170,7 @@ func stateOf(l schema.Logical) State {
 func (u *timeUnits) convert(v int64) (crdt.Value, State) {
 	switch {
 	case u.by > 1:
-		v = floorDiv(v, u.by)
+		v = times.FloorDiv(v, u.by)
 	case u.times > 1 && (v > math.MaxInt64/u.times || v < math.MinInt64/u.times):
 		return crdt.Unusable(outOfRange), Unusable
 	}
@@ -178,13 +179,17 @@ func (u *timeUnits) convert(v int64) (crdt.Value, State) {
 
 var stateNanos = [...]int64{Days: 86_400e9, Millis: 1e6, Micros: 1e3, Nanos: 1}
 
-// Counted returns the event time of a field in one of the states Days to Nanos. Such a number has no zone of its own, so it is of the
-// clock's. It fails with ErrTime.
-func (c *Clock) Counted(n int64, unit State) (int64, error) {
+// Counted returns the time of a field in one of the states Days to Nanos. Such a number has no zone of its own, so it is of the
+// clock's. It fails with times.ErrTime.
+func Counted(c *times.Clock, n int64, unit State) (int64, error) {
 	u := timeUnits{times: max(1, stateNanos[unit]/1e6), by: max(1, 1e6/stateNanos[unit])}
-	ms, state := u.convert(n)
-	if state == Unusable || !IsEventTime(ms.Int()) {
-		return 0, ErrTime
+	local, state := u.convert(n)
+	if state == Unusable || !times.InRange(local.Int()) {
+		return 0, times.ErrTime
 	}
-	return inRange(c.fromLocal(ms.Int()))
+	ms := c.FromLocal(local.Int())
+	if !times.InRange(ms) {
+		return 0, times.ErrTime
+	}
+	return ms, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/times"
 )
 
 // parts are the first fields of a message that stands for one value, by their numbers.
@@ -47,7 +48,7 @@ func (s *scan) messageValue(slot int, t *schema.Type, p *parts) {
 	}
 	switch n := &p.numbers; t.Logical {
 	case schema.Timestamp:
-		if within(1, minEventTime/1000, maxEventTime/1000) && within(2, 0, 1e9-1) {
+		if within(1, times.Min/1000, times.Max/1000) && within(2, 0, 1e9-1) {
 			s.instant(slot, n[1]*1000+n[2]/1e6)
 		}
 	case schema.Span:
@@ -59,8 +60,8 @@ func (s *scan) messageValue(slot int, t *schema.Type, p *parts) {
 			s.row.set(slot, crdt.Int(((n[1]*60+n[2])*60+n[3])*1000+n[4]/1e6))
 		}
 	case schema.Date:
-		if day := (civil{year: int(n[1]), month: int(n[2]), day: int(n[3])}); within(1, 1, 9999) && day.valid() {
-			s.setScratchText(slot, fmt.Appendf(s.scratch, "%04d-%02d-%02d", day.year, day.month, day.day))
+		if within(1, 1, 9999) && times.IsDate(int(n[1]), int(n[2]), int(n[3])) {
+			s.setScratchText(slot, fmt.Appendf(s.scratch, "%04d-%02d-%02d", n[1], n[2], n[3]))
 		}
 	case schema.TextDecimal:
 		text := cmp.Or(string(p.bytes[1]), "0")

@@ -57,6 +57,7 @@ type Job struct {
 	json      rows.JSON
 	columns   []RowColumn // as in rows.Maker
 	versions  versions
+	sqlNulls  bool
 	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
 	aliases, longLists bool
 }

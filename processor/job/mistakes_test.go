@@ -207,8 +207,7 @@ func TestCommonMistakesAreReportedWithTheirPlaceAndFix(t *testing.T) {
 		{file("[a]", "'a > 1'", "{n: count(*)}"), "8:27: sources[0].aggregates.n: (*) is SQL; expected count()"},
 		{file("[a]", "'a > 1'", "{n: sum(net amount)}"),
 			`8:29: sources[0].aggregates.n: unexpected token Identifier("amount"); expected an expression, with $["net amount"] for a field whose name has spaces or signs`},
-		{file("[a]", "'a > 1'", "{n: sum(Total (EUR))}"), `8:25: unknown function "Total"; expected one of abs, ceil, coalesce, float, floor, geohash, int, ` +
-			`len, lower, max, min, round, row, string, trim, upper, or $["net amount"] for a field whose name has spaces or signs`},
+		{file("[a]", "'a > 1'", "{n: sum(Total (EUR))}"), `8:25: unknown function "Total"; expected a function of docs/reference/expressions.md, or $["net amount"] for a field whose name has spaces or signs`},
 		{file("[{c: b}]", "'a > 1'", "{n: count()}"), "6:11: a part of sources[0].key is a mapping; expected a list of fields such as [channel], " +
 			`or names and expressions such as {cell: "geohash(lat, lon, 6)"}`},
 		{strings.Replace(file("[a]", "'a > 1'", "{n: count()}"), "json", "tsv", 1), `4:13: sources[0].format is "tsv" (did you mean "csv"?); expected json | csv | avro | protobuf`},

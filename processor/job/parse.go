@@ -91,12 +91,17 @@ func (p *parser) root(root *yaml.Node) {
 	if p.job.versions.has("show") {
 		known = slices.Insert(known, slices.Index(known, "emit"), "show")
 	}
+	if p.job.versions.has("nulls") {
+		known = append(known, "nulls")
+	}
 	m := p.Fields(root, "the job", known...)
 	if root.Kind != yaml.MappingNode {
 		return
 	}
 	p.names = make(map[string]taken)
 	p.name(root, m, "the job")
+	p.job.sqlNulls = p.choice(m["nulls"], "nulls", "sql") == "sql"
+	p.expressions.SQLNulls = p.job.sqlNulls
 	p.start = m["start"]
 	p.checkStart(p.start)
 	if m["fold"].Given() {
@@ -208,10 +213,12 @@ func (p *parser) derive(m map[string]strict.Pair) {
 	for i, name := range p.job.KeyNames {
 		s.add(name, expr.Any, p.untypedKey(i))
 		s.know(p.keyNumbers(i))
+		s.knowTime(p.keyIsTime(i))
 	}
 	for _, a := range p.job.Aggregates {
 		s.add(a.Name, resultType(a), p.untypedResult(a))
 		s.know(plan.ResultNumbers(a))
+		s.knowTime(plan.GivesTime(a))
 	}
 	for _, name := range p.wrong {
 		s.add(name, expr.Any|expr.List, nil) // what went wrong there is told already, here as below
@@ -235,6 +242,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 				} else {
 					s.add(name, expr.Tree(prog).Type|expr.Null, expr.Tree(prog).Texts)
 					s.know(expr.CommonNumbers(expr.Tree(prog)))
+					s.knowTime(expr.Tree(prog).Time)
 				}
 			}
 		}

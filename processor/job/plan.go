@@ -10,7 +10,7 @@ import (
 // from the job's fields on each call, and shares their memory.
 func (j *Job) Plan() *plan.Plan {
 	return &plan.Plan{Stages: []plan.Stage{*j.stage()}, Outputs: j.outputs(), Retention: j.Retention, MaxSession: j.MaxSession,
-		EveryRegion: j.Emit.EveryRegion, Partial: j.Emit.Partial, PartialAfter: j.Emit.PartialAfter, Versions: j.versions}
+		EveryRegion: j.Emit.EveryRegion, Partial: j.Emit.Partial, PartialAfter: j.Emit.PartialAfter, SQLNulls: j.sqlNulls, Versions: j.versions}
 }
 
 // Needs returns what the body of the job's Plan needs, for Watershed's own packages. It allocates nothing.

@@ -47,7 +47,7 @@ type scope struct {
 	nested   bool   // of nested objects
 	types    map[string]expr.Type
 	texts    map[string]*crdt.Notation // of a row: members whose texts come from columns without a type
-	exact    map[int]expr.Binding      // of a row, by slot: the Numbers and Scale of its members
+	exact    map[int]expr.Binding      // of a row, by slot: the Numbers, Scale and Time of its members
 	notation *crdt.Notation            // of a CSV record: how its numbers are written
 	columns  map[string]Column         // declared ones
 	typed    bool                      // a field that is named plainly has the type of its column
@@ -134,7 +134,7 @@ func (s *scope) required(programs []*Program) (slots []int) {
 
 // forExpressions returns the scope as it stands, for an expression.
 func (s *scope) forExpressions() expr.Scope {
-	return expr.Scope{What: s.what, Record: s.record, Raw: s.raw(), Digits: s.digits, Field: s.binder(false), Exact: s.binder(true)}
+	return expr.Scope{What: s.what, Record: s.record, Raw: s.raw(), Digits: s.digits, Field: s.binder(false), Exact: s.binder(true), TimeOf: s.timeOf}
 }
 
 // binder returns what tells an expression of the scope's names. exact is as for field.
@@ -193,7 +193,7 @@ func (s *scope) field(path []string, exact bool) (slot int, t expr.Type, problem
 	f.Exact = exact && !own && f.Type == Untyped
 	slot, ok := s.slots[slotName(f)]
 	if !ok {
-		if len(s.fields) == MaxFields {
+		if len(s.fields) >= MaxFields {
 			return 0, t, fmt.Sprintf("more than %d fields of one source", MaxFields)
 		}
 		slot = len(s.fields)

@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
@@ -169,7 +170,9 @@ func (p *parser) key(n *yaml.Node, what string, s *scope, in *Input) {
 	case len(names) > MaxKeyParts:
 		p.Fail(n, "", "%s has more than %d parts", what, MaxKeyParts)
 	}
-	in.KeyFields = s.required(in.Key)
+	if !p.job.sqlNulls || mutant.On("sql-key-needs-its-fields") {
+		in.KeyFields = s.required(in.Key)
+	}
 	p.agreeOnKey(n, what, names, nodes, in)
 }
 

@@ -3,12 +3,14 @@ package job
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/internal/zone"
 )
 
@@ -96,11 +98,46 @@ func (p *parser) zone(m strict.Pair, layout, unit bool, what string, t *Time) {
 // layoutOK reports whether a layout keeps a date. Zone abbreviations mean different offsets: from version 2 on UTC and GMT are taken
 // where one stands.
 func layoutOK(layout string, version uint16) bool {
-	ref := time.Date(2017, 11, 23, 13, 47, 58, 0, time.UTC)
-	at, err := time.ParseInLocation(layout, ref.Format(layout), time.UTC)
-	if err != nil || version < 2 && strings.Contains(layout, "MST") || len(layout) > 100 {
-		return false
+	return len(layout) <= times.MaxLayout && times.KeepsDate(layout) && (version > 1 || !strings.Contains(layout, "MST"))
+}
+
+// timeOf implements expr.Scope.TimeOf. Only the event time, and a field that may have a schema's type, have a time of their own.
+func (s *scope) timeOf(path []string) (slot int, ok bool) {
+	name := strings.Join(path, ".")
+	of, known := s.slots[name]
+	if !s.record || !known || of < s.given {
+		return 0, false
 	}
-	y, m, d := at.Date()
-	return y == 2017 && m == 11 && d == 23
+	from := 0
+	if in := s.input; s.before != nil {
+		from, ok = s.before.timeOf(path)
+	} else if in != nil {
+		ok = in.Time.Reader > 0 && of == in.Time.Field || s.fields[of].Own == OwnTimestamp ||
+			in.Encoding != nil || in.Envelope != NoEnvelope || path[0] == "payload"
+	}
+	if !ok {
+		return 0, false
+	}
+	key := "\xfe" + name // as in slotName
+	if slot, known = s.slots[key]; !known {
+		slot = len(s.fields)
+		s.slots[key], s.fields = slot, append(s.fields, Field{Name: plan.TimePrefix + name, Own: plan.OwnTime})
+		if s.before != nil {
+			s.kept = append(s.kept, from)
+		}
+	}
+	return slot, true
+}
+
+// knowTime says whether the member of a row that was added last is a time. It follows know.
+func (s *scope) knowTime(is bool) {
+	slot := len(s.names) - 1
+	b := s.exact[slot]
+	b.Time = is
+	s.exact[slot] = b
+}
+
+// keyIsTime reports whether a member of the key is a time in every source.
+func (p *parser) keyIsTime(i int) bool {
+	return lists.All(p.job.Inputs, func(in Input) bool { return i < len(in.Key) && in.Key[i] != nil && expr.Tree(in.Key[i]).Time })
 }

@@ -83,6 +83,9 @@ func (t *translator) comparison(e *sql.Binary) Expr {
 	if !equality && (typ.Kind == Bool || typ.Kind == List) {
 		return t.fail(e, sql.Unsupported, "= or <>", "%s of %s is not supported", e.Op, typ)
 	}
+	if operands[0].Text == null.Text || operands[1].Text == null.Text { // a job file refuses == null
+		return Expr{null.Text, boolean}
+	}
 	return infix(operands[0], cmp.Or(op, e.Op), operands[1], boolean)
 }
 

@@ -27,6 +27,7 @@ var textFunctions = map[string]function{
 	"strpos":           {"position(part IN s)", []Kind{Text, Text}, 0, strpos},
 	"starts_with":      {"starts_with(s, prefix)", []Kind{Text, Text}, 0, startsWith},
 	"split_part":       {"split_part(s, separator, n)", []Kind{Text, Text, Int}, 0, splitPart},
+	"string_to_array":  {"string_to_array(s, separator)", []Kind{Text, Text}, 0, as("split", List)},
 	"substr":           {"substr(s, from, count)", []Kind{Text, Int, Int}, 1, substr},
 	"substring":        {"substring(s FROM from FOR count) or substring(s FROM 'pattern')", nil, 0, substring},
 	"regexp_like":      {"regexp_like(s, 'pattern', 'i')", nil, 0, regexpLike},

@@ -76,7 +76,7 @@ func (t *translator) shift(e *sql.Binary) (Expr, bool) {
 		x = apply("add_months", typ, x, whole(months))
 	}
 	if by.Millis != 0 {
-		x = apply("timestamp", typ, infix(millis(x), e.Op, whole(by.Millis), Type{Kind: Int}))
+		x = apply("timestamp", typ, infix(millis(x), e.Op, whole(by.Millis), Type{Kind: Int}), quoted("ms"))
 	}
 	return x, true
 }

@@ -1,4 +1,4 @@
-package decode
+package times
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-func mustTime(t testing.TB, f TimeFormat, err error) *TimeFormat {
+func mustTime(t testing.TB, f Format, err error) *Format {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -15,19 +15,19 @@ func mustTime(t testing.TB, f TimeFormat, err error) *TimeFormat {
 	return &f
 }
 
-func unit(t testing.TB, u string) *TimeFormat { f, err := UnitTime(u); return mustTime(t, f, err) }
+func unit(t testing.TB, u string) *Format { f, err := UnitTime(u); return mustTime(t, f, err) }
 
-func layout(t testing.TB, l, zone string) *TimeFormat {
+func layout(t testing.TB, l, zone string) *Format {
 	f, err := LayoutTime(l, zone)
 	return mustTime(t, f, err)
 }
 
 func TestTimesParseByTheirFormatOrAreRefused(t *testing.T) {
-	rfc := &TimeFormat{}
+	rfc := &Format{}
 	const day = "2006-01-02 15:04:05"
 	tests := []struct {
 		name   string
-		format *TimeFormat
+		format *Format
 		value  crdt.Value
 		want   string // RFC 3339 with milliseconds; empty: refused
 	}{
@@ -45,8 +45,8 @@ func TestTimesParseByTheirFormatOrAreRefused(t *testing.T) {
 		{"ns float", unit(t, "ns"), crdt.Float(-1), "1969-12-31T23:59:59.999Z"},
 		{"s of no year", unit(t, "s"), crdt.Int(253402300800), ""},
 		{"s that overflow", unit(t, "s"), crdt.Int(1 << 62), ""},
-		{"ms of year 0", unit(t, "ms"), crdt.Int(minEventTime - 1), ""},
-		{"ms of year 1", unit(t, "ms"), crdt.Int(minEventTime), "0001-01-01T00:00:00.000Z"},
+		{"ms of year 0", unit(t, "ms"), crdt.Int(Min - 1), ""},
+		{"ms of year 1", unit(t, "ms"), crdt.Int(Min), "0001-01-01T00:00:00.000Z"},
 		{"huge float", unit(t, "ms"), crdt.Float(1e300), ""},
 		{"big", unit(t, "ms"), crdt.Big("99999999999999999999"), ""},
 		{"unit of a text", unit(t, "ms"), crdt.Text("1442018952942"), ""},
@@ -110,14 +110,14 @@ func FuzzTime(f *testing.F) {
 	}
 	layouts := []string{"2006-01-02 15:04:05", "2006/1/2 15:04:05", "1/2/2006 15:04:05", "2006-01-02", "20060102"}
 	zones := []string{"UTC", "America/New_York"}
-	var formats []*TimeFormat
+	var formats []*Format
 	for _, l := range layouts {
 		for _, z := range zones {
 			formats = append(formats, layout(f, l, z))
 		}
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		check := func(fmt *TimeFormat, want time.Time, wantErr error) {
+		check := func(fmt *Format, want time.Time, wantErr error) {
 			ms, err := fmt.Parse(crdt.Text(s))
 			w, werr := ofTime(want, wantErr)
 			if ms != w || (err == nil) != (werr == nil) {
@@ -125,7 +125,7 @@ func FuzzTime(f *testing.F) {
 			}
 		}
 		want, err := time.Parse(time.RFC3339, s)
-		check(&TimeFormat{}, want, err)
+		check(&Format{}, want, err)
 		for _, f := range formats {
 			want, err := time.ParseInLocation(f.layout, s, f.zone)
 			check(f, want, err)
@@ -135,7 +135,7 @@ func FuzzTime(f *testing.F) {
 
 func BenchmarkTime(b *testing.B) {
 	b.Run("rfc3339", func(b *testing.B) {
-		f, v := TimeFormat{}, crdt.Text("2015-09-12T00:49:12.942Z")
+		f, v := Format{}, crdt.Text("2015-09-12T00:49:12.942Z")
 		for b.Loop() {
 			if _, err := f.Parse(v); err != nil {
 				b.Fatal(err)
@@ -155,7 +155,7 @@ func BenchmarkTime(b *testing.B) {
 // Seconds written to the millisecond are that millisecond, though hardly any of them is a float.
 func TestFractionalSecondsGiveTheMillisecondThatWasWritten(t *testing.T) {
 	f := unit(t, "s")
-	for ms := int64(minEventTime + 1); ms < maxEventTime; ms += 7_654_321_987 {
+	for ms := int64(Min + 1); ms < Max; ms += 7_654_321_987 {
 		v, err := f.Parse(crdt.Float(float64(ms) / 1000))
 		if err != nil || v != ms {
 			t.Fatalf("%d ms came back as %d, %v", ms, v, err)

@@ -1,4 +1,4 @@
-package decode
+package times
 
 import (
 	"errors"
@@ -12,16 +12,16 @@ import (
 
 // Event times lie in the years 1 to 9999.
 const (
-	minEventTime = -62135596800000 // 0001-01-01T00:00:00Z
-	maxEventTime = 253402300799999 // 9999-12-31T23:59:59.999Z
+	Min = -62135596800000 // 0001-01-01T00:00:00Z
+	Max = 253402300799999 // 9999-12-31T23:59:59.999Z
 )
 
 // ErrTime is returned for a value that is not a valid event time in a format.
 var ErrTime = errors.New("not a time of the declared format, in the years 1 to 9999")
 
-// TimeFormat says how a field's value becomes an event time. The zero TimeFormat is RFC 3339. It is immutable and safe
+// Format says how a field's value becomes an event time. The zero Format is RFC 3339. It is immutable and safe
 // for concurrent use.
-type TimeFormat struct {
+type Format struct {
 	perMilli int64 // units a millisecond, for units finer than it
 	millis   int64 // milliseconds a unit, for units no finer; 0 for texts
 	layout   string
@@ -30,44 +30,44 @@ type TimeFormat struct {
 }
 
 // UnitTime returns the format of numbers of a unit since 1970-01-01 UTC: s, ms, us or ns.
-func UnitTime(unit string) (TimeFormat, error) {
+func UnitTime(unit string) (Format, error) {
 	switch unit {
 	case "s":
-		return TimeFormat{millis: 1000, perMilli: 1}, nil
+		return Format{millis: 1000, perMilli: 1}, nil
 	case "ms":
-		return TimeFormat{millis: 1, perMilli: 1}, nil
+		return Format{millis: 1, perMilli: 1}, nil
 	case "us":
-		return TimeFormat{millis: 1, perMilli: 1000}, nil
+		return Format{millis: 1, perMilli: 1000}, nil
 	case "ns":
-		return TimeFormat{millis: 1, perMilli: 1_000_000}, nil
+		return Format{millis: 1, perMilli: 1_000_000}, nil
 	}
-	return TimeFormat{}, fmt.Errorf("time unit %q: want s, ms, us or ns", unit)
+	return Format{}, fmt.Errorf("time unit %q: want s, ms, us or ns", unit)
 }
 
 // LayoutTime returns the format of texts in a layout of Go's package time, read in a zone of the time zone database
 // (UTC where it is empty) unless the text names its own offset.
-func LayoutTime(layout, zone string) (TimeFormat, error) {
+func LayoutTime(layout, zone string) (Format, error) {
 	if zone == "Local" {
-		return TimeFormat{}, errors.New(`time zone "Local": a zone must mean the same on every machine`)
+		return Format{}, errors.New(`time zone "Local": a zone must mean the same on every machine`)
 	}
 	loc, err := time.LoadLocation(zone)
 	if err != nil {
-		return TimeFormat{}, fmt.Errorf("time zone %q: %w", zone, err)
+		return Format{}, fmt.Errorf("time zone %q: %w", zone, err)
 	}
 	sample := time.Date(2006, 1, 2, 15, 4, 5, 0, time.UTC)
 	back, err := time.ParseInLocation(layout, sample.Format(layout), loc)
 	if err != nil {
-		return TimeFormat{}, fmt.Errorf("time layout %q cannot be read: %w", layout, err)
+		return Format{}, fmt.Errorf("time layout %q cannot be read: %w", layout, err)
 	}
 	if back.Year() != 2006 {
-		return TimeFormat{}, fmt.Errorf("time layout %q has no year", layout)
+		return Format{}, fmt.Errorf("time layout %q has no year", layout)
 	}
-	return TimeFormat{layout: layout, zone: loc, steps: compile(layout)}, nil
+	return Format{layout: layout, zone: loc, steps: compile(layout)}, nil
 }
 
 // Parse returns the event time that v stands for, in milliseconds; finer parts are cut off (towards the past). It fails
 // with ErrTime.
-func (f *TimeFormat) Parse(v crdt.Value) (int64, error) {
+func (f *Format) Parse(v crdt.Value) (int64, error) {
 	if f.millis > 0 {
 		return f.number(v)
 	}
@@ -77,13 +77,13 @@ func (f *TimeFormat) Parse(v crdt.Value) (int64, error) {
 	s := v.Text()
 	if f.layout == "" {
 		if ms, ok := rfc3339(s); ok {
-			return inRange(ms)
+			return checked(ms)
 		}
 		t, err := time.Parse(time.RFC3339, s)
 		return ofTime(t, err)
 	}
 	if ms, ok := f.fast(s); ok {
-		return inRange(ms)
+		return checked(ms)
 	}
 	t, err := time.ParseInLocation(f.layout, s, f.zone)
 	return ofTime(t, err)
@@ -93,21 +93,21 @@ func ofTime(t time.Time, err error) (int64, error) {
 	if err != nil {
 		return 0, ErrTime
 	}
-	return inRange(t.UnixMilli())
+	return checked(t.UnixMilli())
 }
 
-// IsEventTime reports whether milliseconds since 1970 lie in the years 1 to 9999.
-func IsEventTime(ms int64) bool { return ms >= minEventTime && ms <= maxEventTime }
+// InRange reports whether milliseconds since 1970 lie in the years 1 to 9999.
+func InRange(ms int64) bool { return ms >= Min && ms <= Max }
 
-func inRange(ms int64) (int64, error) {
-	if !IsEventTime(ms) {
+func checked(ms int64) (int64, error) {
+	if !InRange(ms) {
 		return 0, ErrTime
 	}
 	return ms, nil
 }
 
 // number converts a number of units. A CSV field without a type is read as the number it spells.
-func (f *TimeFormat) number(v crdt.Value) (int64, error) {
+func (f *Format) number(v crdt.Value) (int64, error) {
 	if v.Kind() == crdt.KindRaw {
 		n, ok := crdt.Raw(v.Text()).Spelled() // whatever the notation of other columns
 		if !ok {
@@ -119,12 +119,12 @@ func (f *TimeFormat) number(v crdt.Value) (int64, error) {
 	case crdt.KindInt:
 		i := v.Int()
 		if f.millis == 1 && f.perMilli == 1 {
-			return inRange(i)
+			return checked(i)
 		}
-		if f.millis > 1 && (i < minEventTime/f.millis || i > maxEventTime/f.millis) {
+		if f.millis > 1 && (i < Min/f.millis || i > Max/f.millis) {
 			return 0, ErrTime
 		}
-		return inRange(floorDiv(i*f.millis, f.perMilli))
+		return checked(FloorDiv(i*f.millis, f.perMilli))
 	case crdt.KindFloat:
 		return f.float(v.Float())
 	case crdt.KindDecimal:
@@ -134,16 +134,16 @@ func (f *TimeFormat) number(v crdt.Value) (int64, error) {
 }
 
 // float converts a number of units with a fraction.
-func (f *TimeFormat) float(v float64) (int64, error) {
+func (f *Format) float(v float64) (int64, error) {
 	n := math.Floor(v)
 	if f.millis > 1 {
 		n = millisOf(v)
 	}
 	if math.Abs(n) < 1<<63 {
-		return inRange(floorDiv(int64(n), f.perMilli))
+		return checked(FloorDiv(int64(n), f.perMilli))
 	}
 	if n = math.Floor(n / float64(f.perMilli)); math.Abs(n) < 1<<63 {
-		return inRange(int64(n))
+		return checked(int64(n))
 	}
 	return 0, ErrTime
 }
@@ -162,7 +162,8 @@ func millisOf(s float64) float64 {
 	return n
 }
 
-func floorDiv(a, b int64) int64 {
+// FloorDiv divides a number of units by a positive one, towards the past.
+func FloorDiv(a, b int64) int64 {
 	q := a / b
 	if a%b < 0 {
 		q--
@@ -290,7 +291,7 @@ next:
 }
 
 // fast reads s by the compiled layout. What it does not take may still be of the layout.
-func (f *TimeFormat) fast(s string) (int64, bool) {
+func (f *Format) fast(s string) (int64, bool) {
 	if f.steps == nil {
 		return 0, false
 	}
@@ -342,7 +343,7 @@ func readSteps(steps []step, s string) (c civil, ok bool) {
 }
 
 // String returns the format as a job file spells it.
-func (f *TimeFormat) String() string {
+func (f *Format) String() string {
 	switch {
 	case f.millis == 1000:
 		return "s"

@@ -1,4 +1,4 @@
-package decode
+package times
 
 import (
 	"testing"
@@ -78,7 +78,7 @@ func FuzzClock(f *testing.F) {
 	iso := clockOf(f, "", "", "Europe/Zurich")
 	f.Fuzz(func(t *testing.T, s string) {
 		ms, err := iso.Parse(crdt.Text(s))
-		if err == nil && (ms < minEventTime || ms > maxEventTime) {
+		if err == nil && (ms < Min || ms > Max) {
 			t.Errorf("%q is %d", s, ms)
 		}
 		if at, goErr := time.Parse(time.RFC3339, s); goErr == nil && err == nil && at.UnixMilli() != ms {
@@ -89,7 +89,7 @@ func FuzzClock(f *testing.F) {
 
 // BenchmarkClock compares the two versions of how times are read.
 func BenchmarkClock(b *testing.B) {
-	first := TimeFormat{}
+	first := Format{}
 	for _, c := range []struct {
 		name  string
 		clock interface {

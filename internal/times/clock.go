@@ -1,4 +1,4 @@
-package decode
+package times
 
 import (
 	"time"
@@ -13,7 +13,7 @@ import (
 // It is not safe for concurrent use. A local time that a clock change skips moves forward by the size of the change. One
 // that occurs twice means the first.
 type Clock struct {
-	TimeFormat
+	Format
 	named bool // the layout has the name of a zone
 	// What local clocks show from one time to another, in ms since 1970 as if they showed UTC, is that far ahead of UTC. It is a cache.
 	steady struct{ from, to, offset int64 }
@@ -25,7 +25,7 @@ func NewClock(unit, layout string, zone *time.Location) (*Clock, error) {
 	c := new(Clock)
 	if unit != "" {
 		var err error
-		c.TimeFormat, err = UnitTime(unit)
+		c.Format, err = UnitTime(unit)
 		return c, err
 	}
 	c.layout, c.zone = layout, zone
@@ -61,16 +61,16 @@ func (c *Clock) Parse(v crdt.Value) (int64, error) {
 	s := v.Text()
 	if c.layout == "" {
 		if ms, ok := rfc3339(s); ok {
-			return inRange(ms)
+			return checked(ms)
 		}
 		if ms, ok := c.iso8601(trimSpaces(s)); ok {
-			return inRange(ms)
+			return checked(ms)
 		}
 		return 0, ErrTime
 	}
 	if c.steps != nil {
 		if l, ok := readSteps(c.steps, s); ok {
-			return inRange(c.local(l))
+			return checked(c.local(l))
 		}
 	}
 	return c.byLayout(s)
@@ -89,9 +89,9 @@ func (c *Clock) byLayout(s string) (int64, error) {
 			return 0, ErrTime
 		}
 	case t.Location() == time.UTC && !hasOffset(c.layout):
-		return inRange(c.local(civilOf(t)))
+		return checked(c.local(civilOf(t)))
 	}
-	return inRange(t.UnixMilli())
+	return checked(t.UnixMilli())
 }
 
 // hasOffset reports whether a layout of package time has an offset from UTC.
@@ -109,10 +109,10 @@ func civilOf(t time.Time) civil {
 }
 
 // local returns the time at which clocks of the zone show l.
-func (c *Clock) local(l civil) int64 { return c.fromLocal(l.unixMilli()) }
+func (c *Clock) local(l civil) int64 { return c.FromLocal(l.unixMilli()) }
 
-// fromLocal is local for a time in milliseconds since 1970, counted as if the clocks showed UTC.
-func (c *Clock) fromLocal(at int64) int64 {
+// FromLocal returns the time at which clocks of the zone show what clocks in UTC show at a time.
+func (c *Clock) FromLocal(at int64) int64 {
 	if c.zone == time.UTC || c.zone == nil {
 		return at
 	}

@@ -1,0 +1,182 @@
+package expr
+
+import (
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// Bounds of patterns. Matching takes time in proportion to the text's length times the pattern's size.
+const (
+	MaxPattern     = 1024 // bytes
+	MaxPatternSize = 2000 // characters and operators of a regular expression, with its counted repetitions written out
+	MaxPatterns    = 256  // regular expressions of one Checker
+)
+
+// pattern compiles the second argument of a call. It returns nil when it has reported a problem.
+func (c *check) pattern(call *Node) *regexp.Regexp {
+	const expected = "a regular expression of RE2 in quotes, which has no back references and no lookaround"
+	v, ok := c.literal(call, 1, crdt.KindText, expected)
+	if !ok {
+		return nil
+	}
+	at, source := call.Args[1].At, v.Text()
+	if c.job.patterns++; c.job.patterns > MaxPatterns {
+		c.fail(at, fmt.Sprintf("at most %d", MaxPatterns), "too many regular expressions")
+		return nil
+	}
+	tree, err := syntax.Parse(source, syntax.Perl)
+	if err == nil && (len(source) > MaxPattern || sizeOf(tree) > MaxPatternSize) && !mutant.On("pattern-unbounded") {
+		c.fail(at, fmt.Sprintf("at most %d bytes, and %d parts with its repetitions written out", MaxPattern, MaxPatternSize), "the regular expression is too large")
+		return nil
+	}
+	re, err := regexp.Compile(source)
+	if err != nil {
+		c.fail(at, expected, "%s", strict.Shorten(strings.TrimPrefix(err.Error(), "error parsing regexp: ")))
+	}
+	return re
+}
+
+// sizeOf counts without compiling, which would write the repetitions out.
+func sizeOf(re *syntax.Regexp) int {
+	size := 0
+	for _, sub := range re.Sub {
+		size += sizeOf(sub)
+	}
+	switch re.Op {
+	case syntax.OpLiteral:
+		return len(re.Rune)
+	case syntax.OpRepeat:
+		return size * max(re.Min, re.Max, 1)
+	}
+	return size + 1
+}
+
+func prepareMatches(c *check, call *Node) evaluator {
+	re := c.pattern(call)
+	return func(x, _, _ crdt.Value) (crdt.Value, string) { return crdt.Bool(re.MatchString(x.Text())), "" }
+}
+
+func prepareExtract(c *check, call *Node) evaluator {
+	re := c.pattern(call)
+	if re == nil {
+		return nil
+	}
+	group, groups := min(re.NumSubexp(), 1), fmt.Sprintf("a group from 0 to %d", re.NumSubexp())
+	if v, ok := c.literal(call, 2, crdt.KindInt, groups); ok {
+		if group = int(v.Int()); group < 0 || group > re.NumSubexp() {
+			c.fail(call.Args[2].At, groups, "the regular expression has no group %d", group)
+		}
+	}
+	return func(x, _, _ crdt.Value) (crdt.Value, string) {
+		match := re.FindStringSubmatchIndex(x.Text())
+		if match == nil || match[2*group] < 0 {
+			return crdt.Null(), ""
+		}
+		return crdt.Text(x.Text()[match[2*group]:match[2*group+1]]), ""
+	}
+}
+
+// piece is a part of a replacement: a text, then a group if that is not negative.
+type piece struct {
+	text  string
+	group int
+}
+
+// piecesOf reads a replacement, in which $0 to $9 stand for groups and $$ for $. It reports whether all else is text.
+func piecesOf(s string, groups int) (pieces []piece, ok bool) {
+	for {
+		text, rest, found := strings.Cut(s, "$")
+		switch {
+		case !found:
+			return append(pieces, piece{text, -1}), true
+		case strings.HasPrefix(rest, "$"):
+			pieces = append(pieces, piece{text + "$", -1})
+		case rest != "" && int(rest[0]-'0') <= min(groups, 9):
+			pieces = append(pieces, piece{text, int(rest[0] - '0')})
+		default:
+			return nil, false
+		}
+		s = rest[1:]
+	}
+}
+
+func prepareRegexpReplace(c *check, call *Node) evaluator {
+	re := c.pattern(call)
+	with, ok := c.literal(call, 2, crdt.KindText, "a text in quotes")
+	if re == nil || !ok {
+		return nil
+	}
+	pieces, ok := piecesOf(with.Text(), re.NumSubexp())
+	if !ok {
+		c.fail(call.Args[2].At, fmt.Sprintf("$0 to $%d for a group, and $$ for $", min(re.NumSubexp(), 9)), "the replacement names no group of the regular expression")
+	}
+	limit := -1
+	if v, ok := c.literal(call, 3, crdt.KindInt, "the number of matches to replace"); ok {
+		limit = int(v.Int())
+	}
+	return func(x, _, _ crdt.Value) (crdt.Value, string) {
+		s, end := x.Text(), 0
+		if len(s) > maxText { // the matches take memory too
+			return x, longText
+		}
+		var out strings.Builder
+		for _, match := range re.FindAllStringSubmatchIndex(s, limit) {
+			out.WriteString(s[end:match[0]])
+			for _, p := range pieces {
+				out.WriteString(p.text)
+				if p.group >= 0 && match[2*p.group] >= 0 {
+					out.WriteString(s[match[2*p.group]:match[2*p.group+1]])
+				}
+				if out.Len()+len(s)-match[1] > maxText {
+					return x, longText
+				}
+			}
+			end = match[1]
+		}
+		return crdt.Text(out.String() + s[end:]), ""
+	}
+}
+
+// fnLike matches a whole text as SQL does: % stands for any text, _ for one character, and \ takes the meaning from the next one.
+func fnLike(x, y, _ crdt.Value) (crdt.Value, string) {
+	s, pattern := x.Text(), y.Text()
+	if len(pattern) > MaxPattern {
+		return x, longPattern
+	}
+	// Where the last % stands in both. Only that one ever needs to take more.
+	var retry struct {
+		s, pattern string
+		ok         bool
+	}
+	for s != "" {
+		has, size := utf8.DecodeRuneInString(s)
+		want, taken := utf8.DecodeRuneInString(pattern)
+		wild := want == '_'
+		if want == '%' {
+			pattern = pattern[1:]
+			retry.s, retry.pattern, retry.ok = s, pattern, true
+			continue
+		}
+		if want == '\\' && len(pattern) > 1 {
+			want, taken = utf8.DecodeRuneInString(pattern[1:])
+			taken++
+		}
+		switch {
+		case taken > 0 && (wild || want == has):
+			s, pattern = s[size:], pattern[taken:]
+		case retry.ok:
+			_, retry.s = cut(retry.s, 1)
+			s, pattern = retry.s, retry.pattern
+		default:
+			return crdt.Bool(false), ""
+		}
+	}
+	return crdt.Bool(strings.Trim(pattern, "%") == ""), ""
+}

@@ -1,0 +1,54 @@
+package processor
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/times"
+	"github.com/watershed-db/watershed/processor/decode"
+)
+
+// fieldTimes are the fields of an input that are plan.OwnTime. They tell expressions what only a field's state or the source's
+// `time` knows: its unit, layout and zone.
+type fieldTimes struct {
+	event  int // the one that holds the event time, or -1
+	others []fieldTime
+}
+
+type fieldTime struct{ slot, of int }
+
+func newFieldTimes(in *plan.Input) fieldTimes {
+	t := fieldTimes{event: -1}
+	for slot, f := range in.Fields {
+		if f.Own != plan.OwnTime {
+			continue
+		}
+		of := slices.IndexFunc(in.Fields, func(o plan.Field) bool { return !o.Exact && plan.TimePrefix+o.Name == f.Name })
+		if in.Time.Reader > 0 && of == in.Time.Field {
+			t.event = slot
+		} else {
+			t.others = append(t.others, fieldTime{slot, of})
+		}
+	}
+	return t
+}
+
+// fill gives the others their values. A number that a schema has without a zone is taken as UTC.
+func (t *fieldTimes) fill(row *decode.Row) {
+	for _, f := range t.others {
+		ms, known := row.Values[f.of].Int(), false
+		switch state := row.States[f.of]; state {
+		case decode.Instant:
+			known = times.InRange(ms)
+		case decode.Days, decode.Millis, decode.Micros, decode.Nanos:
+			var err error
+			ms, err = decode.Counted(new(times.Clock), ms, state)
+			known = err == nil
+		}
+		row.Values[f.slot] = crdt.Null()
+		if known {
+			row.Values[f.slot] = crdt.Int(ms)
+		}
+	}
+}
