@@ -28,6 +28,7 @@ type fakeNode struct {
 	lost     []uint32 // shards whose owner, us-east, does not answer; the first one can't be forced, the others can
 	watching func(watershedv1.StateService_WatchServer) error
 	sources  []*watershedv1.JobSource // of the job; nil for surgeJob's
+	rows     []*watershedv1.Row       // of the job; nil for surgeRows
 	south    string                   // address of a node in region sa-south; "" if there is none
 
 	mu      sync.Mutex
@@ -144,6 +145,9 @@ func (n *fakeNode) Scan(in *watershedv1.ScanRequest, out watershedv1.StateServic
 		return err
 	}
 	rows := &watershedv1.Rows{Rows: surgeRows}
+	if n.rows != nil {
+		rows.Rows = n.rows
+	}
 	if in.GetSelection().GetClosed() {
 		rows.Rows = nil
 	}

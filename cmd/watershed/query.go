@@ -1,17 +1,18 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -25,6 +26,8 @@ type queryOptions struct {
 	consistency string
 	top         uint32
 	by          string
+	rank        bool
+	limit       uint32
 }
 
 func newQuery() *cobra.Command {
@@ -34,10 +37,13 @@ func newQuery() *cobra.Command {
 		Short: "Print the rows of a job",
 		Long: "Print the current rows of a job from all shards, ordered by window end, window start and key. Open windows are\n" +
 			"included unless --closed is given. If the answer breaks off, the command says so, and the exit status is 1. With\n" +
-			"--output json, the output also says what the rows reflect: offsets and watermark by shard.",
+			"--output json, the output also says what the rows reflect: offsets and watermark by shard.\n" +
+			"In a table and in CSV, the rows of --top are in the order of their ranks. In CSV, null is an empty field, and a text\n" +
+			"that a spreadsheet would take for a formula begins with an apostrophe.",
 		Example: "  watershed query surge --endpoint 127.0.0.1:7401 --closed\n" +
 			"  watershed query surge --key cell=dr5reg --from 2026-01-01T00:00:00Z --to 2026-01-02T00:00:00Z\n" +
-			"  watershed query surge --top 3 --by requests --output json",
+			"  watershed query surge --top 3 --by requests --from 1h\n" +
+			"  watershed query surge --limit 1000 --output csv",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -46,7 +52,10 @@ func newQuery() *cobra.Command {
 				return err
 			}
 			return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-				if err := query(ctx, c, request, f, cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
+				if !cmd.Flags().Changed("rank") {
+					o.rank = o.top > 0 && (f == output.Table || f == output.CSV)
+				}
+				if err := o.query(ctx, c, request, f, cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
 					return fmt.Errorf("query %s: %w", args[0], err)
 				}
 				return nil
@@ -55,13 +64,17 @@ func newQuery() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringArrayVar(&o.keys, "key", nil, "PART=VALUE: only rows whose key has this value; repeatable, all must match")
-	f.StringVar(&o.from, "from", "", "windows that start at this time (RFC 3339) or later")
-	f.StringVar(&o.to, "to", "", "windows that start before this time (RFC 3339)")
+	f.StringVar(&o.from, "from", "", "windows that start at this time or later: RFC 3339, or how long ago, such as 1h or 7d")
+	f.StringVar(&o.to, "to", "", "windows that start before this time: as for --from, or now")
 	f.BoolVar(&o.closed, "closed", false, "only windows that end at or before their shard's watermark")
 	f.StringVar(&o.consistency, "consistency", "linearizable",
 		"linearizable: includes everything that the region has acknowledged; local: from any replica, perhaps slightly old")
 	f.Uint32Var(&o.top, "top", 0, "only the N rows of each window with the greatest value of --by")
 	f.StringVar(&o.by, "by", "", "the aggregate or derived value that --top compares")
+	f.BoolVar(&o.rank, "rank", false,
+		"print the rows of --top with the greatest first, and their ranks; equal values share one (default in a table and in CSV)")
+	f.Uint32Var(&o.limit, "limit", 0, "print only the first N rows")
+	o.csv = true
 	o.flags(cmd, 10*time.Second, "how long to wait for the answer to begin")
 	return cmd
 }
@@ -72,11 +85,12 @@ func (o *queryOptions) request(job string) (*watershedv1.ScanRequest, error) {
 		return nil, err
 	}
 	s.Closed = o.closed
-	s.FromMs, err = timeFlag("--from", o.from)
+	now := time.Now()
+	s.FromMs, err = timeFlag("--from", o.from, now)
 	if err != nil {
 		return nil, err
 	}
-	s.ToMs, err = timeFlag("--to", o.to)
+	s.ToMs, err = timeFlag("--to", o.to, now)
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +104,9 @@ func (o *queryOptions) request(job string) (*watershedv1.ScanRequest, error) {
 	}
 	if (o.top > 0) != (o.by != "") {
 		return nil, usagef("--top N and --by NAME must be given together")
+	}
+	if o.rank && o.top == 0 {
+		return nil, usagef("--rank needs --top N and --by NAME")
 	}
 	return &watershedv1.ScanRequest{Selection: s, Top: o.top, By: o.by}, nil
 }
@@ -110,44 +127,77 @@ func selection(job string, keys []string) (*watershedv1.Selection, error) {
 }
 
 // timeFlag returns a time in ms, rounded up: windows begin at whole milliseconds.
-func timeFlag(name, value string) (*int64, error) {
-	if value == "" {
+func timeFlag(name, value string, now time.Time) (*int64, error) {
+	switch value {
+	case "":
 		return nil, nil
+	case "now":
+		return new(now.UnixMilli()), nil
+	}
+	if ago, err := strict.ParseDuration(value); err == nil {
+		return new(now.UnixMilli() - ago), nil
 	}
 	t, err := time.Parse(time.RFC3339Nano, value)
 	if err != nil {
-		return nil, usagef("%s %q: want a time such as 2026-01-31T12:00:00Z", name, value)
+		return nil, usagef("%s %q: want a time such as 2026-01-31T12:00:00Z, or how long ago, such as 1h", name, value)
 	}
-	ms := t.Add(time.Millisecond - time.Nanosecond).UnixMilli()
-	return &ms, nil
+	return new(t.Add(time.Millisecond - time.Nanosecond).UnixMilli()), nil
 }
 
+// errMoreRows ends a scan at the first row beyond --limit.
+var errMoreRows = errors.New("there are more rows")
+
 // query prints the rows as they arrive.
-func query(ctx context.Context, c *client.Client, request *watershedv1.ScanRequest, f output.Format, stdout, stderr io.Writer) error {
+func (o *queryOptions) query(ctx context.Context, c *client.Client, request *watershedv1.ScanRequest, f output.Format, stdout, stderr io.Writer) error {
 	request.Selection.OmitPoints = f != output.JSON // only the envelope shows them
 	scan, err := c.Scan(ctx, request)
 	if err != nil {
 		return err
 	}
 	defer scan.Close()
-	w := bufio.NewWriterSize(stdout, 1<<16)
-	p := newRowPrinter(w, f, scan.Columns())
-	for scan.Next() {
-		if err := p.add(scan.Row()); err != nil {
-			return err
-		}
+	if o.rank && (f == output.JSON || f == output.Lines) && slices.Contains(scan.Columns().GetValues(), "rank") {
+		return usagef("--rank: the job has a value named rank already; use --output table or csv")
 	}
-	err = scan.Err()
-	if e := p.finish(scan.Summary()); err == nil {
+	p := newRowPrinter(stdout, f, scan.Columns(), o.rank)
+	err = o.each(scan, func(row *watershedv1.Row, rank int) error {
+		switch {
+		case o.limit == 0 || p.rows < int(o.limit):
+			return p.add(row, rank)
+		case f == output.JSON: // the envelope needs the summary, which follows the last row
+			return nil
+		}
+		return errMoreRows
+	})
+	more := errors.Is(err, errMoreRows)
+	if e := p.finish(scan.Summary()); err == nil || more {
 		err = e
 	}
-	if e := w.Flush(); err == nil && e != nil {
-		err = fmt.Errorf("print: %w", e)
-	}
-	if err == nil && f == output.Table {
+	switch {
+	case err != nil || f != output.Table:
+	case more:
+		fmt.Fprintf(stderr, "the first %d rows; there are more\n", p.rows)
+	default:
 		footer(stderr, p.rows, scan.Summary().GetShards())
 	}
 	return err
+}
+
+// each calls f with the rows of a scan: in the order of their ranks with --rank, else as they come and with rank 0.
+func (o *queryOptions) each(scan *client.Scan, f func(row *watershedv1.Row, rank int) error) error {
+	ranker := output.Ranker{By: slices.Index(scan.Columns().GetValues(), o.by), Each: f}
+	add := ranker.Add
+	if !o.rank {
+		add = func(row *watershedv1.Row) error { return f(row, 0) }
+	}
+	for scan.Next() {
+		if err := add(scan.Row()); err != nil {
+			return err
+		}
+	}
+	if err := scan.Err(); err != nil {
+		return err
+	}
+	return ranker.Flush()
 }
 
 // footer says what a table reflects, unless that is obvious.
@@ -169,77 +219,4 @@ func footer(stderr io.Writer, rows int, shards []*watershedv1.ShardState) {
 		fmt.Fprintf(stderr, ", cut off from %s", strings.Join(r.Missing, ", "))
 	}
 	fmt.Fprintln(stderr)
-}
-
-// rowPrinter prints the rows of one query: as a table, as lines, or in an envelope that says what they reflect.
-type rowPrinter struct {
-	w      io.Writer
-	format output.Format
-	rows   int
-	enc    *output.Rows
-	table  *output.TableWriter
-	line   []byte
-}
-
-func newRowPrinter(w io.Writer, f output.Format, c *watershedv1.Columns) *rowPrinter {
-	p := &rowPrinter{w: w, format: f, enc: output.NewRows(c)}
-	if f == output.Table {
-		p.table = output.NewTable(w, p.enc.Header()...)
-	}
-	return p
-}
-
-func (p *rowPrinter) add(row *watershedv1.Row) error {
-	p.rows++
-	if p.format == output.Table {
-		cells, err := p.enc.Cells(row)
-		if err != nil {
-			return err
-		}
-		p.table.AddTexts(cells)
-		return nil
-	}
-	p.line = p.line[:0]
-	if p.format == output.JSON {
-		p.line = append(p.line, ",\n  "...)
-		if p.rows == 1 {
-			p.line = append(p.line[:0], "{\"rows\": [\n  "...)
-		}
-	}
-	var err error
-	p.line, err = p.enc.AppendJSON(p.line, row, p.format == output.JSON)
-	if err != nil {
-		return err
-	}
-	if p.format == output.Lines {
-		p.line = append(p.line, '\n')
-	}
-	return p.write(p.line)
-}
-
-// finish prints what follows the rows. Without a summary the answer was cut short: the envelope then stays open, so that
-// nobody takes it for complete.
-func (p *rowPrinter) finish(s *watershedv1.ScanSummary) error {
-	switch {
-	case p.format == output.Table:
-		return p.table.Flush()
-	case p.format == output.Lines || s == nil:
-		return nil
-	}
-	reflects, err := json.MarshalIndent(output.NewReflects(s.GetShards()), "", "  ")
-	if err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
-	head := "\n],\n"
-	if p.rows == 0 {
-		head = "{\"rows\": [],\n"
-	}
-	return p.write(append(append([]byte(head), reflects[2:]...), '\n')) // without its opening brace and line break
-}
-
-func (p *rowPrinter) write(b []byte) error {
-	if _, err := p.w.Write(b); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
-	return nil
 }

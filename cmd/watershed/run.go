@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,8 +60,9 @@ func newRun() *cobra.Command {
 	f.BoolVar(&o.strict, "strict", false, "exit 1 if any event is late, implausible or invalid")
 	f.BoolVar(&o.anyOrder, "any-order", false, "hold back the watermark until the end, so that no event is late")
 	o.registry.flags(cmd, true)
+	o.csv = true
 	o.outputFlags.flags(cmd)
-	f.Lookup("output").Usage = "how to print: jsonl, one row per line (default), or json, one array"
+	f.Lookup("output").Usage = "how to print: jsonl, one row per line (default); json, one array; table; or csv, where a text that looks like a formula gets an apostrophe"
 	f.StringVar(&o.stats, "stats", "", "write what became of the events to this file, as one JSON object")
 	f.IntVar(&o.flushRecords, "flush-records", 0, "flush to the shard after this many records; does not change the rows")
 	if err := f.MarkHidden("flush-records"); err != nil {
@@ -71,8 +72,9 @@ func newRun() *cobra.Command {
 }
 
 func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
-	if o.output != "" && o.output != "jsonl" && o.output != "json" {
-		return usagef("--output %s: run prints jsonl or json", o.output)
+	format, err := output.ParseRowFormat(cmp.Or(o.output, "jsonl"), stdout)
+	if err != nil {
+		return usageError{err}
 	}
 	cfg, err := o.config()
 	if err != nil {
@@ -115,7 +117,7 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	rows, err := printRows(ctx, cfg.Job, res, stdout, o.output == "json")
+	rows, err := printRows(ctx, cfg.Job, res, stdout, format)
 	if err != nil {
 		return err
 	}
@@ -223,38 +225,6 @@ func readAll(ctx context.Context, r *bounded.Run, stderr io.Writer) (bounded.Sta
 			fmt.Fprintf(stderr, "\r%d events, %.0f/s\x1b[K", n, float64(n)/time.Since(start).Seconds())
 		}
 	}
-}
-
-// printRows prints all rows and returns their number.
-func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, array bool) (rows uint64, err error) {
-	w := bufio.NewWriterSize(stdout, 1<<16)
-	begin, between, end := "", "\n", "\n"
-	if array {
-		begin, between, end = "[", ",\n", "]\n"
-	}
-	line := []byte(begin)
-	err = r.rows(func(row *job.Row) error {
-		if rows++; rows%1024 == 0 && ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if rows > 1 {
-			line = append(line, between...)
-		}
-		line = j.AppendRow(line, row, false)
-		_, err := w.Write(line)
-		line = line[:0]
-		return err
-	})
-	if err == nil && (rows > 0 || array) {
-		_, err = w.Write(append(line, end...))
-	}
-	if err == nil {
-		err = w.Flush()
-	}
-	if err != nil {
-		return rows, fmt.Errorf("print rows: %w", err)
-	}
-	return rows, nil
 }
 
 // checkStats fails early if the stats file can't be created.

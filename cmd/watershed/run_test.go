@@ -302,8 +302,25 @@ func TestStrictRunPrintsItsRowsAndFailsIfAnEventIsMissing(t *testing.T) {
 	if want := "[" + strings.TrimSpace(row1) + ",\n" + strings.TrimSpace(row2) + "]\n"; status != 0 || string(out) != want || stderr != "" {
 		t.Errorf("status %d, %s%s", status, out, stderr)
 	}
-	if _, _, status := watershed(t, "run", "--job", dir+"/job.yaml", "--input", "edits="+dir+"/in.jsonl", "--output", "table"); status != 2 {
-		t.Errorf("--output table: status %d", status)
+}
+
+func TestRunPrintsATableOrCSV(t *testing.T) {
+	t.Chdir(files(t, map[string]string{
+		"job.yaml": "{name: j, sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: sum(x)}}], window: {tumbling: 1m}}",
+		"in.jsonl": `{"ts":"2026-03-05T09:00:00Z","k":"=a\u001b","x":-2}` + "\n" + `{"ts":"2026-03-05T09:00:01Z","k":"b,c","x":null}` + "\n",
+	}))
+	for format, want := range map[string]string{
+		"csv": "window_start,window_end,k,n\n2026-03-05T09:00:00Z,2026-03-05T09:01:00Z,'=a\x1b,-2\n2026-03-05T09:00:00Z,2026-03-05T09:01:00Z,\"b,c\",\n",
+		"table": `window_start          window_end            k         n
+2026-03-05T09:00:00Z  2026-03-05T09:01:00Z  "=a\x1b"  -2
+2026-03-05T09:00:00Z  2026-03-05T09:01:00Z  b,c       null
+`,
+		"xml": "",
+	} {
+		out, stderr, status := watershed(t, "run", "--job", "job.yaml", "--input", "t=in.jsonl", "--output", format)
+		if string(out) != want || (status == 2) != (want == "") {
+			t.Errorf("%s: status %d\n%s%s", format, status, out, stderr)
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"time"
@@ -56,34 +55,20 @@ func watch(ctx context.Context, cmd *cobra.Command, c *client.Client, s *watersh
 		return fmt.Errorf("watch %s: %w", s.GetJob(), err)
 	}
 	defer watched.Close()
-	w := bufio.NewWriterSize(cmd.OutOrStdout(), 1<<16)
-	p := newRowPrinter(w, f, watched.Columns())
-	if err := p.flush(w); err != nil {
+	p := newRowPrinter(cmd.OutOrStdout(), f, watched.Columns(), false)
+	if err := p.flush(); err != nil {
 		return err
 	}
 	for watched.Next() {
-		if err := p.add(watched.Row()); err != nil {
+		if err := p.add(watched.Row(), 0); err != nil {
 			return err
 		}
 		if watched.More() {
 			continue
 		}
-		if err := p.flush(w); err != nil {
+		if err := p.flush(); err != nil {
 			return err
 		}
 	}
 	return fmt.Errorf("watch %s: %w", s.GetJob(), watched.Err())
-}
-
-// flush prints the rows buffered so far.
-func (p *rowPrinter) flush(w *bufio.Writer) error {
-	if p.table != nil {
-		if err := p.table.Flush(); err != nil {
-			return err
-		}
-	}
-	if err := w.Flush(); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"slices"
 	"fmt"
 	"strconv"
 
@@ -80,6 +81,30 @@ func appendBounds(b []byte, row *watershedv1.Row) []byte {
 	b = append(b, `","window_end":"`...)
 	b = append(b, bound(row.GetWindowEndMs())...)
 	return append(b, '"')
+}
+
+// Names returns the names of what Values returns.
+func (r *Rows) Names() []string {
+	return slices.Concat([]string{"window_start", "window_end"}, r.columns.GetKey(), r.columns.GetValues(), []string{"revision", "complete"})
+}
+
+// Values returns a row that is not retracted as flat columns. It fails with ErrRow.
+func (r *Rows) Values(row *watershedv1.Row) ([]crdt.Value, error) {
+	if err := r.check(row); err != nil {
+		return nil, err
+	}
+	out := make([]crdt.Value, 2, 5+len(r.keys)+len(r.values))
+	if row.WindowEndMs != nil {
+		out[0], out[1] = Bound(row.GetWindowStartMs()), Bound(row.GetWindowEndMs())
+	}
+	for _, v := range slices.Concat(row.GetKey(), row.GetValues()) {
+		value, err := toValue(v)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, value)
+	}
+	return append(out, crdt.Int(int64(row.GetRevision())), crdt.Bool(row.GetComplete())), nil
 }
 
 // Header returns the titles of a table's columns.

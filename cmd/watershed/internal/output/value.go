@@ -47,6 +47,9 @@ func Time(ms int64) string {
 // bound returns a window's bound. A bound outside the years 1 to 9999 is cut to that range, as in the rows of sinks.
 func bound(ms int64) string { return Time(min(max(ms, firstTime), lastTime)) }
 
+// Bound returns a window's bound as a text.
+func Bound(ms int64) crdt.Value { return crdt.Text(bound(ms)) }
+
 // TimeOrNull is Time for a JSON object. It returns nil if there is no time yet.
 func TimeOrNull(ms int64) *string {
 	s := Time(ms)

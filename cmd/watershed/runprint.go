@@ -1,0 +1,82 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// printRows prints all rows of a run and returns their number.
+func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f output.Format) (rows uint64, err error) {
+	printer := jsonPrinter
+	if f == output.Table || f == output.CSV {
+		printer = columnPrinter
+	}
+	add, end := printer(j, stdout, f)
+	err = r.rows(func(row *job.Row) error {
+		if rows++; rows%1024 == 0 && ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return add(row)
+	})
+	if err == nil {
+		err = end()
+	}
+	if err != nil {
+		return rows, fmt.Errorf("print rows: %w", err)
+	}
+	return rows, nil
+}
+
+// jsonPrinter prints rows as objects: one on each line, or in an array.
+func jsonPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+	w := bufio.NewWriterSize(stdout, 1<<16)
+	begin, between, last := "", "\n", "\n"
+	if f == output.JSON {
+		begin, between, last = "[", ",\n", "]\n"
+	}
+	line, empty := []byte(begin), true
+	add = func(row *job.Row) error {
+		if !empty {
+			line = append(line, between...)
+		}
+		line = j.AppendRow(line, row, false)
+		_, err := w.Write(line)
+		line, empty = line[:0], false
+		return err
+	}
+	return add, func() error {
+		if !empty || f == output.JSON {
+			_, _ = w.Write(append(line, last...)) // Flush returns the error
+		}
+		return w.Flush()
+	}
+}
+
+// columnPrinter prints rows as a table or as CSV. The row of a fold has one time instead of a window.
+func columnPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+	names := []string{"time"}
+	if j.Needs().Queries {
+		names = []string{"window_start", "window_end"}
+	}
+	times := len(names)
+	for _, c := range slices.Concat(j.KeyColumns(), j.ValueColumns()) {
+		names = append(names, c.Name)
+	}
+	p := output.NewValues(stdout, f, names)
+	var values []crdt.Value
+	return func(row *job.Row) error {
+		var bounds [2]crdt.Value
+		if !row.Global() {
+			bounds = [2]crdt.Value{output.Bound(row.Start), output.Bound(row.End)}
+		}
+		values = append(append(append(values[:0], bounds[:times]...), row.KeyValues...), row.Values...)
+		return p.Add(values)
+	}, p.Close
+}
