@@ -8,7 +8,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/apivalue"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -62,18 +64,26 @@ func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
 		if s.allowed[i] != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "the key's %s is given twice", f.GetName())
 		}
-		v, err := fromValue(f.GetValue())
+		v, err := filterValue(f.GetValue())
 		if err != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "the key's %s: %v", f.GetName(), err)
 		}
-		s.allowed[i] = filterValues(v, f.GetExact())
+		s.allowed[i] = filterValues(v, f.GetExact(), j.KeyColumns()[i].Type)
 	}
 	s.keys = s.enumerate()
 	return s, nil
 }
 
+// filterValue converts the value of a key filter. Unlike the key of a table, it may be a decimal.
+func filterValue(v *watershedv1.Value) (crdt.Value, error) {
+	if v.GetDecimal() != "" {
+		return apivalue.Read(&watershedv1.Value{Decimal: v.GetDecimal()})
+	}
+	return fromValue(v)
+}
+
 // filterValues lists the values that a filter may stand for: a text also stands for the number, boolean or null that it spells.
-func filterValues(v crdt.Value, exact bool) []crdt.Value {
+func filterValues(v crdt.Value, exact bool, column job.RowType) []crdt.Value {
 	out := []crdt.Value{v}
 	if exact || v.Kind() != crdt.KindText {
 		return out
@@ -86,7 +96,16 @@ func filterValues(v crdt.Value, exact bool) []crdt.Value {
 	case "false":
 		return append(out, crdt.Bool(false))
 	}
-	if n, err := crdt.ParseNumber(v.Text()); err == nil && n.Kind() != crdt.KindBig {
+	n, err := crdt.ParseNumber(v.Text())
+	if err != nil {
+		return out
+	}
+	d, ok := crdt.ParseDecimal(v.Text())
+	long := ok && d.Canonical().Kind() == crdt.KindDecimal && !mutant.On("long-key-not-found") // it has more digits than a float
+	if long {
+		out = append(out, d)
+	}
+	if n.Kind() != crdt.KindBig && (!long || column != job.RowDecimal) { // there the nearest float is another key
 		out = append(out, n)
 	}
 	return out

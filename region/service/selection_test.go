@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/apivalue"
@@ -18,7 +19,8 @@ import (
 )
 
 // minutes is a job with windows of a minute, and a key of two parts.
-var minutes = &job.Job{Name: "rides", KeyNames: []string{"city", "zone"}, Window: keyspace.Window{Kind: keyspace.Tumbling, Size: 60_000}}
+var minutes, _ = job.Parse("rides.yaml", []byte(`{name: rides, window: {tumbling: 1m},
+  sources: [{topic: rides, format: json, time: ts, key: [city, zone], aggregates: {n: count()}}]}`))
 
 func keyPart(name string, v crdt.Value) *watershedv1.KeyFilter {
 	return &watershedv1.KeyFilter{Name: name, Value: apivalue.Of(v)}
@@ -61,6 +63,31 @@ func TestATextSelectsWhatItSpells(t *testing.T) {
 			}
 			if !wants(crdt.Text(text)) || wants(spelled) == exact || wants(crdt.Text("other")) {
 				t.Errorf("%q, exact %t: selects the text %t, its value %t, another text %t", text, exact, wants(crdt.Text(text)), wants(spelled), wants(crdt.Text("other")))
+			}
+		}
+	}
+}
+
+func TestADecimalSelectsItsKeyByAllDigits(t *testing.T) {
+	j, err := job.Parse("j", []byte(`{name: j, window: {tumbling: 1m},
+  sources: [{topic: t, format: json, time: ts, key: {id: "decimal(id, 2)"}, aggregates: {n: count()}}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for digits, next := range map[string]string{
+		"0.30": "0.31", "1234567890123456.78": "1234567890123456.80", "123456789012345678901234.00": "123456789012345678901235.00",
+	} {
+		key, _ := crdt.ParseDecimal(digits)
+		other, _ := crdt.ParseDecimal(next)
+		for _, filter := range []*watershedv1.Value{apivalue.Of(key), {Decimal: digits}, apivalue.Of(crdt.Text(digits))} {
+			s, err := newSelection(j, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{{Name: "id", Value: filter}}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			wants := func(v crdt.Value) bool { return s.wants(&job.Row{End: 60_000, KeyValues: []crdt.Value{v}}) }
+			read := slices.ContainsFunc(s.keys, func(k []byte) bool { return slices.Equal(k, key.AppendKey(nil)) })
+			if !wants(key) || wants(other) || !read {
+				t.Errorf("%v selects %s: %t, and %s: %t; its key is read: %t", filter, digits, wants(key), next, wants(other), read)
 			}
 		}
 	}
@@ -131,5 +158,23 @@ func TestTopKeepsTheGreatestOfEachWindowInKeyOrder(t *testing.T) {
 	// Of equal values the lower key wins, and null ranks below everything.
 	if err := best.flush(); err != nil || !slices.Equal(got, []string{"a", "d", "e", "g"}) {
 		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+func TestColumnsHaveTheirTypesAndSayWhetherTheWindowIsGlobal(t *testing.T) {
+	j, err := job.Parse("j", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, time: ts, key: [k],
+  aggregates: {n: count(), total: "sum(decimal(x, 2))", seen: "max(timestamp(at))", pair: "last(row(a, b))"}}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := &watershedv1.Columns{
+		Key: []string{"k"}, KeyTypes: []*watershedv1.ColumnType{{}}, Values: []string{"n", "total", "seen", "pair"}, Global: true,
+		ValueTypes: []*watershedv1.ColumnType{
+			{Kind: watershedv1.ColumnType_KIND_INT}, {Kind: watershedv1.ColumnType_KIND_DECIMAL, Scale: 2},
+			{Kind: watershedv1.ColumnType_KIND_TIME}, {Kind: watershedv1.ColumnType_KIND_LIST},
+		},
+	}
+	if got := columnsOf(&shard.Generation{Job: j}); !proto.Equal(got, want) || toColumns(minutes).GetGlobal() {
+		t.Errorf("got %v", got)
 	}
 }
