@@ -29,6 +29,15 @@ func Typed(window int, revision uint64, key crdt.Value, values ...crdt.Value) jo
 	return job.Row{Start: at, End: at + minute, Key: key.AppendKey(nil), KeyValues: []crdt.Value{key}, Values: values, Revision: revision, Complete: true}
 }
 
+// Decimal returns the decimal that digits spell.
+func Decimal(digits string) crdt.Value {
+	v, ok := crdt.ParseDecimal(digits)
+	if !ok {
+		panic(digits + " is no decimal")
+	}
+	return v
+}
+
 // Send writes and commits rows through a new outlet, as after a failure.
 func Send(t testing.TB, opener emit.Opener, spec emit.Spec, cursor string, rows ...job.Row) error {
 	o, err := opener.Open(t.Context(), spec)

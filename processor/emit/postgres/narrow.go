@@ -12,13 +12,14 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
 // narrowing returns why a column would change a value, or nil. The server makes such changes without an error. A text that is no value
-// of the type is left to the server.
-type narrowing func(text string) *pgconn.PgError
+// of the type is left to the server. decimal says that the value is one, so none of its digits is a float's rounding error.
+type narrowing func(text string, decimal bool) *pgconn.PgError
 
 var (
 	// typeSize finds the length or precision, and the scale, in the name of a type.
@@ -37,9 +38,9 @@ func narrowingOf(c column) narrowing {
 		size, _ = strconv.Atoi(m[1])
 		scale, _ = strconv.Atoi(m[2])
 	}
-	rounding := func(keeps func(text string, f float64, exact *big.Rat) bool) narrowing {
-		return func(text string) *pgconn.PgError {
-			if f, exact := number(text); exact != nil && !keeps(text, f, exact) {
+	rounding := func(keeps keeping) narrowing {
+		return func(text string, decimal bool) *pgconn.PgError {
+			if f, exact := number(text); exact != nil && !keeps(text, f, exact, decimal && !mutant.On("decimals-rounded-like-floats")) {
 				return changes("22003", "round", text)
 			}
 			return nil
@@ -54,14 +55,14 @@ func narrowingOf(c column) narrowing {
 	case c.Type == "numeric":
 		return rounding(inDecimal(scale, c.estimate))
 	case c.Type == "character varying":
-		return func(text string) *pgconn.PgError { // the server refuses a longer text, unless it ends in spaces
+		return func(text string, _ bool) *pgconn.PgError { // the server refuses a longer text, unless it ends in spaces
 			if strings.HasSuffix(text, " ") && utf8.RuneCountInString(text) > size {
 				return changes("22001", "cut", text)
 			}
 			return nil
 		}
 	case strings.HasPrefix(c.Type, "time") || c.Type == "interval":
-		return func(text string) *pgconn.PgError {
+		return func(text string, _ bool) *pgconn.PgError {
 			if m := subseconds.FindStringSubmatch(text); m != nil && len(m[1]) > size {
 				return changes("22008", "round", text)
 			}
@@ -95,27 +96,30 @@ func distance(a *big.Rat, text string) float64 {
 // lastBits is the share of a float that its own rounding may have changed.
 const lastBits = 0x1p-51
 
+// keeping reports whether a column keeps a number, which is given as a text, its nearest float, and exactly.
+type keeping func(text string, f float64, exact *big.Rat, decimal bool) bool
+
 // inDecimal says which numbers a column with a scale keeps. What floats add far below its last digit, as in 0.1 + 0.2, does not count.
-func inDecimal(scale int, estimate bool) func(string, float64, *big.Rat) bool {
+func inDecimal(scale int, estimate bool) keeping {
 	unit, _ := new(big.Rat).SetString("1e" + strconv.Itoa(-scale))
-	return func(_ string, f float64, exact *big.Rat) bool {
+	return func(_ string, f float64, exact *big.Rat, decimal bool) bool {
 		units := new(big.Rat).Quo(exact, unit)
 		if units.IsInt() || exact.IsInt() {
 			return units.IsInt()
 		}
-		return estimate && scale > 0 || distance(units, units.FloatString(0)) <= 1e-6+math.Abs(f)*lastBits*math.Pow10(scale)
+		return estimate && scale > 0 || !decimal && distance(units, units.FloatString(0)) <= 1e-6+math.Abs(f)*lastBits*math.Pow10(scale)
 	}
 }
 
 // inFloat says which numbers a column of floats keeps: those that it holds, or prints, as they are.
-func inFloat(bits int, estimate bool) func(string, float64, *big.Rat) bool {
-	return func(text string, f float64, exact *big.Rat) bool {
+func inFloat(bits int, estimate bool) keeping {
+	return func(text string, f float64, exact *big.Rat, decimal bool) bool {
 		held, err := strconv.ParseFloat(strings.TrimSpace(text), bits)
 		if err != nil || new(big.Rat).SetFloat64(held).Cmp(exact) == 0 { // the server refuses one that is out of range
 			return true
 		}
 		off := distance(exact, strconv.FormatFloat(held, 'e', -1, bits))
-		return off == 0 || !exact.IsInt() && off < 0.5 && (estimate || off <= math.Abs(f)*1e-12)
+		return off == 0 || !exact.IsInt() && off < 0.5 && (estimate || !decimal && off <= math.Abs(f)*1e-12)
 	}
 }
 
@@ -132,9 +136,20 @@ func (t *table) narrowed(rows []*job.Row) []*pgconn.PgError {
 	for i, cells := range a.columns {
 		for r := 0; r < len(rows) && t.columns[i].narrows != nil; r++ {
 			if reasons[r] == nil && cells[r].Valid {
-				reasons[r] = t.columns[i].narrows(cells[r].String)
+				reasons[r] = t.columns[i].narrows(cells[r].String, t.valueAt(rows[r], i).Kind() == crdt.KindDecimal)
 			}
 		}
 	}
 	return reasons
+}
+
+// valueAt returns the member of a row's key or the value that a column holds, and null for the other columns.
+func (t *table) valueAt(row *job.Row, column int) crdt.Value {
+	switch {
+	case column >= 2 && column < t.identity:
+		return row.KeyValues[column-2]
+	case column >= t.identity && column < t.identity+len(row.Values):
+		return row.Values[column-t.identity]
+	}
+	return crdt.Null()
 }

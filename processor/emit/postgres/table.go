@@ -35,16 +35,22 @@ var (
 
 // typesOf returns the shape of one of the job's columns. Keys are looked up, so a key of unknown type is text. A value of
 // unknown type is JSON, which distinguishes numbers from strings.
-func typesOf(t job.RowType, key bool) columnTypes {
-	switch {
+func typesOf(c job.RowColumn, key bool) columnTypes {
+	switch t := c.Type; {
 	case t == job.RowBool:
 		return columnTypes{"boolean", slices.Concat([]string{"boolean"}, texts, jsons)}
 	case t == job.RowInt:
 		return columnTypes{"bigint", slices.Concat(numbers, texts, jsons)}
 	case t == job.RowFloat:
 		return columnTypes{"double precision", slices.Concat(numbers[3:], texts, jsons)}
-	case t == job.RowNumber:
+	case t == job.RowDecimal && c.Scale > 0:
+		return columnTypes{"numeric", slices.Concat(numbers[3:], texts, jsons)}
+	case t == job.RowNumber || t == job.RowDecimal:
 		return columnTypes{"numeric", slices.Concat(numbers, texts, jsons)}
+	case t == job.RowTime:
+		return columnTypes{timeShape.create, slices.Concat(timeShape.takes, texts, jsons)}
+	case t == job.RowList:
+		return columnTypes{"jsonb", slices.Concat(jsons, texts)}
 	case t == job.RowText || key:
 		return columnTypes{create: "text"}
 	}
@@ -100,13 +106,13 @@ func newTable(j *job.Job, sink job.PostgresSink) *table {
 	add("window_start", timeShape, true)
 	add("window_end", timeShape, true)
 	for _, c := range j.KeyColumns() {
-		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c.Type, true), unique: true, gives: c.Type})
+		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c, true), unique: true, gives: c.Type})
 	}
 	t.identity = len(t.columns)
 	for _, c := range j.ValueColumns() {
 		i := slices.IndexFunc(j.Aggregates, func(a job.Aggregate) bool { return a.Name == c.Name })
 		estimate := i < 0 || j.Aggregates[i].Op.Spec().Gives == aggregate.Float // the first: derived
-		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c.Type, false), gives: c.Type, estimate: estimate})
+		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c, false), gives: c.Type, estimate: estimate})
 	}
 	t.values = len(t.columns) - t.identity
 	add("revision", countShape, t.appends)
