@@ -125,5 +125,5 @@ func mayHold(declared, values string) bool {
 	case declared == "bool":
 		return values == "bool"
 	}
-	return values == "int" || values == "float" || values == "number"
+	return values == "int" || values == "float" || values == "number" || values == "decimal"
 }

@@ -23,7 +23,7 @@ type schema struct {
 
 type column struct {
 	Name string `json:"name"`
-	Type string `json:"type,omitempty"` // one of job.FileTypes; JSON Lines have none
+	Type string `json:"type,omitempty"` // one of job.FileTypes, time, or decimal(38,SCALE); JSON Lines have none
 }
 
 func (s schema) String() string {
@@ -37,16 +37,18 @@ func (s schema) String() string {
 // layout says how an outlet's rows become files.
 type layout struct {
 	schema
-	spec emit.Spec
+	spec  emit.Spec
+	gives []job.RowColumn // the job's own view of Columns
 }
 
 func newLayout(spec emit.Spec, sink job.FilesSink) *layout {
 	l := &layout{spec: spec, schema: schema{Version: headVersion, Format: "jsonl"}}
 	keys := spec.Job.KeyColumns()
-	for i, c := range slices.Concat(keys, spec.Job.ValueColumns()) {
+	l.gives = slices.Concat(keys, spec.Job.ValueColumns())
+	for i, c := range l.gives {
 		l.Columns = append(l.Columns, column{Name: c.Name})
 		if sink.Parquet {
-			l.Format, l.Columns[i].Type = "parquet", cmp.Or(sink.Types[c.Name], typeOf(c.Type, i < len(keys)))
+			l.Format, l.Columns[i].Type = "parquet", cmp.Or(sink.Types[c.Name], typeOf(c, i < len(keys)))
 		}
 	}
 	return l
@@ -54,15 +56,21 @@ func newLayout(spec emit.Spec, sink job.FilesSink) *layout {
 
 // typeOf returns the type of a column that the sink does not declare. Keys are looked up, so a key of unknown type is text.
 // A value of unknown type is JSON, which distinguishes numbers from strings.
-func typeOf(t job.RowType, key bool) string {
-	switch {
+func typeOf(c job.RowColumn, key bool) string {
+	switch t := c.Type; {
 	case t == job.RowBool:
 		return "bool"
 	case t == job.RowInt:
 		return "int"
 	case t == job.RowFloat || t == job.RowNumber:
 		return "float"
-	case t == job.RowText || key:
+	case t == job.RowDecimal && c.Scale <= decimalDigits:
+		return fmt.Sprintf("decimal(%d,%d)", decimalDigits, c.Scale)
+	case t == job.RowTime:
+		return "time"
+	case t == job.RowList:
+		return "json"
+	case t == job.RowText || t == job.RowDecimal || key:
 		return "text"
 	}
 	return "json"

@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/parquet-go/parquet-go"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -33,7 +36,7 @@ type rank struct {
 	global, complete, retracted bool
 }
 
-// cell is a value in the type of its column: the bits of a number, or a text's offset and size.
+// cell is a value in the type of its column: the bits of a number, or the offset and size of a text or a decimal's units.
 type cell struct {
 	bits uint64
 	size uint32
@@ -49,9 +52,13 @@ const (
 	boolCell
 	intCell
 	floatCell
+	decimalCell
+	timeCell
 )
 
-var cellTypes = map[string]cellType{"text": textCell, "bool": boolCell, "int": intCell, "float": floatCell}
+var cellTypes = map[string]cellType{
+	"text": textCell, "bool": boolCell, "int": intCell, "float": floatCell, "decimal": decimalCell, "time": timeCell,
+}
 
 const rankBytes, cellBytes = 32, 16
 
@@ -67,7 +74,8 @@ func newParquetFile(l *layout) *parquetFile {
 		*t = parquetFile{cells: make([][]cell, len(l.Columns)), types: make([]cellType, len(l.Columns))}
 	}
 	for i, c := range l.Columns {
-		t.types[i] = cellTypes[c.Type]
+		name, _, _ := strings.Cut(c.Type, "(")
+		t.types[i] = cellTypes[name]
 	}
 	t.layout, t.ranks, t.text = l, t.ranks[:0], t.text[:0]
 	return t
@@ -95,7 +103,7 @@ func (t *parquetFile) add(row *job.Row) (int, error) {
 			*c = cell{bits: uint64(v.Int()), set: true}
 		case to == floatCell && kind == crdt.KindFloat:
 			*c = cell{bits: math.Float64bits(v.Float()), set: true}
-		case !t.convert(c, to, v):
+		case !t.convert(c, i, v, i < len(row.KeyValues)):
 			t.text = t.text[:before]
 			return 0, fmt.Errorf("column %s is of type %s, which can't hold %.60s exactly; declare another one in types, and give the sink a new path",
 				t.layout.Columns[i].Name, t.layout.Columns[i].Type, v.AppendJSON(nil))
@@ -114,8 +122,8 @@ func (t *parquetFile) add(row *job.Row) (int, error) {
 }
 
 // convert sets a cell to a value in a column's type. It reports false if that would change the value.
-func (t *parquetFile) convert(c *cell, to cellType, v *crdt.Value) bool {
-	kind, at := v.Kind(), len(t.text)
+func (t *parquetFile) convert(c *cell, column int, v *crdt.Value, key bool) bool {
+	to, kind, at := t.types[column], v.Kind(), len(t.text)
 	c.set = kind != crdt.KindNull
 	switch {
 	case !c.set:
@@ -127,10 +135,23 @@ func (t *parquetFile) convert(c *cell, to cellType, v *crdt.Value) bool {
 		whole := v.Canonical() // turns a whole float into an integer
 		c.bits = uint64(whole.Int())
 		return whole.Kind() == crdt.KindInt
+	case to == floatCell && kind == crdt.KindDecimal: // its places may be rounded, as a float's are, unless that could make keys equal
+		f := crdt.Float(v.NearestFloat())
+		c.bits = math.Float64bits(f.Float())
+		return !key && v.Scale() > 0 || crdt.Compare(f, *v) == 0 || mutant.On("long-ids-share-a-float")
 	case to == floatCell: // add has taken floats
 		f := float64(v.Int())
 		c.bits = math.Float64bits(f)
 		return kind == crdt.KindInt && f < 1<<63 && int64(f) == v.Int()
+	case to == timeCell:
+		instant, err := time.Parse(time.RFC3339, v.Text())
+		c.bits = uint64(instant.UnixMicro())
+		return err == nil
+	case to == decimalCell:
+		if !fitsDecimal(*v, t.layout.gives[column].Scale) {
+			return false
+		}
+		t.text = appendUnits(t.text, *v)
 	case to == textCell && (kind == crdt.KindText || kind == crdt.KindRaw):
 		t.text = append(t.text, v.Text()...)
 	default:
@@ -193,8 +214,8 @@ func (t *parquetFile) fields() []field {
 		}}
 	}
 	fields := []field{bound("window_start", func(r *rank) int64 { return r.start }), bound("window_end", func(r *rank) int64 { return r.end })}
-	for i, c := range t.layout.Columns {
-		fields = append(fields, t.field(c, t.cells[i]))
+	for i := range t.layout.Columns {
+		fields = append(fields, t.field(i))
 	}
 	return append(fields,
 		field{"revision", parquet.Int(64), func(values []parquet.Value, from int) {
@@ -214,20 +235,24 @@ func bit(b bool) int64 {
 	return 0
 }
 
-func (t *parquetFile) field(c column, cells []cell) field {
-	node := parquet.String()
-	switch c.Type {
-	case "bool":
+func (t *parquetFile) field(column int) field {
+	node, cells := parquet.String(), t.cells[column]
+	switch t.types[column] {
+	case boolCell:
 		node = parquet.Leaf(parquet.BooleanType)
-	case "int":
+	case intCell:
 		node = parquet.Int(64)
-	case "float":
+	case floatCell:
 		node = parquet.Leaf(parquet.DoubleType)
-	case "json":
+	case decimalCell:
+		node = parquet.Decimal(t.layout.gives[column].Scale, decimalDigits, parquet.FixedLenByteArrayType(decimalBytes))
+	case timeCell:
+		node = parquet.Timestamp(parquet.Microsecond)
+	case jsonCell:
 		node = parquet.JSON()
 	}
 	kind := node.Type().Kind()
-	return field{c.Name, parquet.Optional(parquet.Encoded(node, &parquet.Plain)), func(values []parquet.Value, from int) {
+	return field{t.layout.Columns[column].Name, parquet.Optional(parquet.Encoded(node, &parquet.Plain)), func(values []parquet.Value, from int) {
 		for i, c := range cells[from : from+len(values)] {
 			switch {
 			case !c.set:
@@ -240,6 +265,8 @@ func (t *parquetFile) field(c column, cells []cell) field {
 				values[i] = parquet.DoubleValue(math.Float64frombits(c.bits)).Level(0, 1, 0)
 			case kind == parquet.Boolean:
 				values[i] = parquet.BooleanValue(c.bits != 0).Level(0, 1, 0)
+			case kind == parquet.FixedLenByteArray:
+				values[i] = parquet.FixedLenByteArrayValue(t.text[c.bits:c.bits+decimalBytes]).Level(0, 1, 0)
 			default:
 				values[i] = parquet.ByteArrayValue(t.text[c.bits:c.bits+uint64(c.size)]).Level(0, 1, 0)
 			}
