@@ -5,12 +5,15 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -28,6 +31,7 @@ type Rows struct {
 var branches = map[job.RowType][]schema.Kind{
 	job.RowBool: {schema.Bool}, job.RowInt: {schema.Long}, job.RowFloat: {schema.Double}, job.RowText: {schema.String},
 	job.RowNumber: {schema.Long, schema.Double}, job.RowAny: anyKinds,
+	job.RowDecimal: {schema.Bytes}, job.RowList: {schema.String}, job.RowTime: {schema.Long},
 }
 
 // anyKinds are in the order of the fields of Protobuf's message Value.
@@ -68,40 +72,79 @@ func valueOf(row *job.Row, i int) crdt.Value {
 
 // fit converts a non-null value to its column's form, and returns the index of its kind among the column's kinds.
 func fit(c job.RowColumn, v crdt.Value) (crdt.Value, int, error) {
+	form := formIn(c, v)
 	kind := schema.String
-	switch v.Kind() {
+	switch form.Kind() {
 	case crdt.KindBool:
 		kind = schema.Bool
 	case crdt.KindInt:
-		if kind = schema.Long; c.Type == job.RowFloat {
-			kind, v = schema.Double, crdt.Float(float64(v.Int()))
-		}
+		kind = schema.Long
 	case crdt.KindFloat:
 		kind = schema.Double
-	case crdt.KindBig: // as it enters an expression
-		f, _ := strconv.ParseFloat(v.Text(), 64) // a sum of 64-bit integers is far within the range
-		kind, v = schema.Double, crdt.Float(f)
+	case crdt.KindDecimal:
+		kind = schema.Bytes
 	}
-	for i, k := range branches[c.Type] {
-		if k == kind {
-			return v, i, nil
-		}
+	i := slices.Index(branches[c.Type], kind)
+	if i < 0 {
+		return v, 0, fmt.Errorf("column %s is of type %s, and holds %.40s", c.Name, c.Type, v.AppendJSON(nil))
 	}
-	return v, 0, fmt.Errorf("column %s is of type %s, and holds %.40s", c.Name, c.Type, v.AppendJSON(nil))
+	return form, i, nil
 }
+
+// formIn returns a value as a column has it: a time as milliseconds, a list as JSON, and a number that the column has no kind for as
+// the nearest float.
+func formIn(c job.RowColumn, v crdt.Value) crdt.Value {
+	switch kind := v.Kind(); {
+	case kind == crdt.KindText && c.Type == job.RowTime:
+		if t, err := time.Parse(time.RFC3339, v.Text()); err == nil {
+			return crdt.Int(t.UnixMilli())
+		}
+	case kind == crdt.KindList:
+		return crdt.Text(string(v.AppendJSON(nil)))
+	case kind == crdt.KindDecimal && c.Type == job.RowDecimal && v.Scale() == c.Scale:
+	case kind == crdt.KindDecimal && c.Type != job.RowFloat && v.Canonical().Kind() == crdt.KindInt:
+		return v.Canonical()
+	case kind == crdt.KindDecimal, kind == crdt.KindBig, kind == crdt.KindInt && c.Type == job.RowFloat:
+		return crdt.Float(v.NearestFloat())
+	}
+	return v
+}
+
+// keyOf returns a member of a row's key. If its type is unknown, a decimal that equals no integer or float is its digits, so that long
+// ids stay different.
+func (r *Rows) keyOf(row *job.Row, i int) crdt.Value {
+	v := row.KeyValues[i]
+	if v.Kind() == crdt.KindDecimal && r.keys[i].Type == job.RowAny && v.Canonical().Kind() == crdt.KindDecimal && !mutant.On("long-keys-as-doubles") {
+		return crdt.Text(string(v.AppendJSON(nil)))
+	}
+	return v
+}
+
+// avroBranch returns the type of a column's values of one kind.
+func avroBranch(c job.RowColumn, k schema.Kind) string {
+	switch c.Type {
+	case job.RowDecimal:
+		return fmt.Sprintf(`{"type":"bytes","logicalType":"decimal","precision":%d,"scale":%d}`, precisionOf(c.Scale), c.Scale)
+	case job.RowTime:
+		return avroTime
+	}
+	return strconv.Quote((&schema.Type{Kind: k}).String())
+}
+
+const avroTime = `{"type":"long","logicalType":"timestamp-millis"}`
 
 func (r *Rows) avroSchema() string {
 	fields := func(columns []job.RowColumn) (out []string) {
 		for _, c := range columns {
 			union := `"null"`
 			for _, k := range branches[c.Type] {
-				union += fmt.Sprintf(",%q", &schema.Type{Kind: k})
+				union += "," + avroBranch(c, k)
 			}
 			out = append(out, fmt.Sprintf(`{"name":%q,"type":[%s],"default":null}`, job.SchemaName(c.Name), union))
 		}
 		return out
 	}
-	const bound = `"type":["null",{"type":"long","logicalType":"timestamp-millis"}],"default":null}`
+	const bound = `"type":["null",` + avroTime + `],"default":null}`
 	return `{"type":"record","name":"Row","namespace":"watershed","fields":[{"name":"window_start",` + bound + `,{"name":"window_end",` + bound +
 		`,{"name":"key","type":{"type":"record","name":"Key","fields":[` + strings.Join(fields(r.keys), ",") + `]}},` +
 		strings.Join(append(fields(r.values), `{"name":"revision","type":"long"},{"name":"complete","type":"boolean"},{"name":"retracted","type":"boolean"}`), ",") + `]}`
@@ -116,7 +159,7 @@ func (r *Rows) appendAvro(b []byte, row *job.Row) (_ []byte, err error) {
 		}
 	}
 	for i := 0; i < len(r.keys) && err == nil; i++ {
-		b, err = appendUnion(b, r.keys[i], row.KeyValues[i])
+		b, err = appendUnion(b, r.keys[i], r.keyOf(row, i))
 	}
 	for i := 0; i < len(r.values) && err == nil; i++ {
 		b, err = appendUnion(b, r.values[i], valueOf(row, i))
@@ -138,6 +181,9 @@ func appendUnion(b []byte, c job.RowColumn, v crdt.Value) ([]byte, error) {
 		return binary.AppendVarint(b, v.Int()), err
 	case crdt.KindFloat:
 		return binary.LittleEndian.AppendUint64(b, math.Float64bits(v.Float())), err
+	case crdt.KindDecimal:
+		units := twosComplement(v.BigUnits(), 0)
+		return append(binary.AppendVarint(b, int64(len(units))), units...), err
 	}
 	return append(binary.AppendVarint(b, int64(len(v.Text()))), v.Text()...), err
 }
@@ -145,18 +191,31 @@ func appendUnion(b []byte, c job.RowColumn, v crdt.Value) ([]byte, error) {
 // firstValue is the field number of a row's first aggregate. Lower numbers are for the fields that every row has.
 const firstValue = 10
 
+var protobufTypes = map[job.RowType]string{
+	job.RowBool: "optional bool", job.RowInt: "optional int64", job.RowFloat: "optional double", job.RowText: "optional string",
+	job.RowDecimal: ".confluent.type.Decimal", job.RowList: "optional string", job.RowTime: ".google.protobuf.Timestamp",
+}
+
+// decimalOptions is where Confluent's converters look for the precision and the scale of a field.
+const decimalOptions = ` [(confluent.field_meta) = {params: [{key: "precision", value: "%d"}, {key: "scale", value: "%d"}]}]`
+
 func (r *Rows) protobufSchema() string {
+	var imports string
 	fields := func(columns []job.RowColumn, first int) (out string) {
 		for i, c := range columns {
-			typ := map[job.RowType]string{job.RowBool: "optional bool", job.RowInt: "optional int64", job.RowFloat: "optional double", job.RowText: "optional string"}[c.Type]
-			typ = cmp.Or(typ, ".watershed.Value")
-			out += fmt.Sprintf("  %s %s = %d;\n", typ, job.SchemaName(c.Name), first+i)
+			var options string
+			if c.Type == job.RowDecimal {
+				options = fmt.Sprintf(decimalOptions, precisionOf(c.Scale), c.Scale)
+				imports = "import \"confluent/meta.proto\";\nimport \"confluent/type/decimal.proto\";\n"
+			}
+			out += fmt.Sprintf("  %s %s = %d%s;\n", cmp.Or(protobufTypes[c.Type], ".watershed.Value"), job.SchemaName(c.Name), first+i, options)
 		}
 		return out
 	}
+	values, keys := fields(r.values, firstValue), fields(r.keys, 1)
 	return `syntax = "proto3";
 package watershed;
-import "google/protobuf/timestamp.proto";
+` + imports + `import "google/protobuf/timestamp.proto";
 
 message Row {
   .google.protobuf.Timestamp window_start = 1;
@@ -165,7 +224,7 @@ message Row {
   int64 revision = 4;
   bool complete = 5;
   bool retracted = 6;
-` + fields(r.values, firstValue) + "}\n\nmessage Key {\n" + fields(r.keys, 1) + `}
+` + values + "}\n\nmessage Key {\n" + keys + `}
 
 message Value {
   oneof kind {
@@ -181,13 +240,13 @@ message Value {
 func (r *Rows) appendProtobuf(b []byte, row *job.Row) (_ []byte, err error) {
 	var space [128]byte
 	for i, ms := range bounds(row) {
-		if milli := (ms%1000 + 1000) % 1000; !row.Global() {
-			b = appendMessage(b, i+1, appendField(appendField(space[:0], 1, crdt.Int((ms-milli)/1000)), 2, crdt.Int(milli*1e6)))
+		if !row.Global() {
+			b = appendMessage(b, i+1, appendTimestamp(space[:0], ms))
 		}
 	}
 	key := space[:0]
 	for i := 0; i < len(r.keys) && err == nil; i++ {
-		key, err = appendColumn(key, i+1, r.keys[i], row.KeyValues[i])
+		key, err = appendColumn(key, i+1, r.keys[i], r.keyOf(row, i))
 	}
 	b = appendField(appendMessage(b, 3, key), 4, crdt.Int(int64(row.Revision)))
 	if row.Hidden {
@@ -206,12 +265,25 @@ func appendColumn(b []byte, number int, c job.RowColumn, v crdt.Value) ([]byte, 
 		return b, nil
 	}
 	v, _, err := fit(c, v)
-	if err != nil || len(branches[c.Type]) == 1 {
-		return appendField(b, number, v), err
+	var space [64]byte
+	switch {
+	case err != nil:
+		return b, err
+	case c.Type == job.RowDecimal:
+		return appendMessage(b, number, appendConfluentDecimal(space[:0], v)), nil
+	case c.Type == job.RowTime:
+		return appendMessage(b, number, appendTimestamp(space[:0], v.Int())), nil
+	case len(branches[c.Type]) == 1:
+		return appendField(b, number, v), nil
 	}
 	_, kind, _ := fit(job.RowColumn{Type: job.RowAny}, v) // it holds everything
-	var space [64]byte
 	return appendMessage(b, number, appendField(space[:0], kind+1, v)), nil
+}
+
+// appendTimestamp appends the fields of google.protobuf.Timestamp.
+func appendTimestamp(b []byte, ms int64) []byte {
+	milli := (ms%1000 + 1000) % 1000
+	return appendField(appendField(b, 1, crdt.Int((ms-milli)/1000)), 2, crdt.Int(milli*1e6))
 }
 
 func appendMessage(b []byte, number int, fields []byte) []byte {
