@@ -147,7 +147,7 @@ var may = map[string][]string{
 	"internal/sinks":        {"internal/recordformat"},
 
 	"internal/sql":        {"internal/strict"},
-	"internal/sql/query":  {"crdt", "internal/sql", "internal/sql/scalar"},
+	"internal/sql/query":  {"crdt", "internal/expr", "internal/strict", "internal/sql", "internal/sql/scalar"},
 	"internal/sql/remote": {"crdt", "internal/apivalue", "internal/sql/query", "internal/sql/scalar", "proto"},
 	"internal/sql/scalar": {"internal/sql", "internal/strict", "internal/zone"},
 	"internal/rows":       {"crdt", "keyspace", "internal/plan"},

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -32,12 +33,10 @@ func Conform(v crdt.Value, t scalar.Type) (crdt.Value, bool) {
 	case scalar.Bool:
 		return v, kind == crdt.KindBool
 	case scalar.Int:
-		return v, kind == crdt.KindInt
+		v = v.Canonical()
+		return v, v.Kind() == crdt.KindInt
 	case scalar.Float:
-		if kind == crdt.KindInt {
-			return crdt.Float(float64(v.Int())), true
-		}
-		return v, kind == crdt.KindFloat
+		return floatOf(v)
 	case scalar.Decimal:
 		return decimalOf(v)
 	case scalar.Text:
@@ -54,6 +53,17 @@ func Conform(v crdt.Value, t scalar.Type) (crdt.Value, bool) {
 		}
 	}
 	return v, true
+}
+
+func floatOf(v crdt.Value) (crdt.Value, bool) {
+	switch v.Kind() {
+	case crdt.KindInt:
+		return crdt.Float(float64(v.Int())), true
+	case crdt.KindDecimal:
+		f, _ := strconv.ParseFloat(string(v.AppendJSON(nil)), 64) // every decimal is within the range of floats
+		return crdt.Float(f), true
+	}
+	return v, v.Kind() == crdt.KindFloat
 }
 
 func decimalOf(v crdt.Value) (crdt.Value, bool) {

@@ -1,0 +1,86 @@
+package query
+
+import (
+	"cmp"
+	"container/heap"
+	"slices"
+	"unsafe"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+// sortKey is one entry of ORDER BY.
+type sortKey struct {
+	value                  int // its index in the row
+	descending, nullsFirst bool
+}
+
+func (k sortKey) compare(a, b crdt.Value) int {
+	c := crdt.Compare(a, b) // null is least
+	if null := a.IsNull() || b.IsNull(); null && !k.nullsFirst || !null && k.descending {
+		return -c
+	}
+	return c
+}
+
+// numbered is a row with its place in the scan. That orders equal rows, so pages of an unchanged relation neither overlap nor leave gaps.
+type numbered struct {
+	row    []crdt.Value
+	number int64
+}
+
+func (n numbered) size() int { return int(unsafe.Sizeof(n)) + sizeOf(n.row) }
+
+// sorter is the step of ORDER BY. Once it has as many rows as are wanted, they are a heap with the last one on top.
+type sorter struct {
+	keys   []sortKey
+	most   int64 // OFFSET plus LIMIT
+	memory *memory
+	next   step
+	rows   []numbered
+	seen   int64
+}
+
+func (s *sorter) compare(a, b numbered) int {
+	for _, k := range s.keys {
+		if c := k.compare(a.row[k.value], b.row[k.value]); c != 0 {
+			return c
+		}
+	}
+	return cmp.Compare(a.number, b.number)
+}
+
+func (s *sorter) add(row []crdt.Value) error {
+	s.seen++
+	n := numbered{row, s.seen}
+	if s.seen > s.most && s.compare(n, s.rows[0]) > 0 {
+		return nil
+	}
+	n.row = clone(row)
+	if s.seen > s.most {
+		s.memory.give(s.rows[0].size())
+		s.rows[0] = n
+		heap.Fix(s, 0)
+	} else if s.Push(n); s.seen == s.most {
+		heap.Init(s)
+	}
+	return s.memory.take(n.size())
+}
+
+func (s *sorter) end() error {
+	slices.SortFunc(s.rows, s.compare)
+	for _, n := range s.rows {
+		if err := s.next.add(n.row); err != nil {
+			return err
+		}
+	}
+	return s.next.end()
+}
+
+// These implement heap.Interface.
+
+func (s *sorter) Len() int           { return len(s.rows) }
+func (s *sorter) Less(i, j int) bool { return s.compare(s.rows[i], s.rows[j]) > 0 }
+func (s *sorter) Swap(i, j int)      { s.rows[i], s.rows[j] = s.rows[j], s.rows[i] }
+func (s *sorter) Push(n any)         { s.rows = append(s.rows, n.(numbered)) }
+func (s *sorter) Pop() any           { panic("query: a sorter replaces rows, and removes none") }

@@ -1,0 +1,135 @@
+package query
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// term is a translated expression over a row.
+type term struct {
+	scalar.Expr
+	at      sql.Node
+	program *expr.Program // nil while the query is described
+}
+
+// field returns the expression that reads value i of a row.
+func field(i int, t scalar.Type) scalar.Expr {
+	return scalar.Expr{Text: "c" + strconv.Itoa(i), Type: t}
+}
+
+// fields undoes field. The types are checked in SQL's terms already.
+var fields = expr.Scope{What: "the row", Field: func(path []string) (expr.Binding, string) {
+	i, _ := strconv.Atoi(path[0][1:])
+	return expr.Binding{Slot: i, Type: expr.Any | expr.List}, ""
+}}
+
+// term translates an expression. One that has no type of its own gets want.
+func (p *planner) term(e sql.Expr, want scalar.Type, s scalar.Scope) (*term, error) {
+	x, err := scalar.Translate(e, want, s)
+	if err != nil {
+		return nil, err
+	}
+	if x.Type.Kind == scalar.Unknown {
+		x.Type = want
+	}
+	return p.compile(x, e)
+}
+
+// typed is term for an expression that must be of one type. what names its place.
+func (p *planner) typed(e sql.Expr, want scalar.Type, s scalar.Scope, what string) (*term, error) {
+	t, err := p.term(e, want, s)
+	if err != nil {
+		return nil, err
+	}
+	if t.Type.Kind != want.Kind && t.Type.Kind != scalar.Any {
+		return nil, sql.Errorf(e, sql.WrongType, want.String(), "%s is %s", what, t.Type)
+	}
+	t.Type = want
+	return t, nil
+}
+
+func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
+	t := &term{Expr: x, at: at}
+	if !p.running {
+		return t, nil
+	}
+	checker := expr.Checker{Version: 2, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
+	text := x.Text
+	if text == "null" { // alone, it would be the name of a field
+		text = "nil"
+	}
+	parsed, problem := checker.Parse(text, "the expression")
+	if problem != nil {
+		return nil, sql.Errorf(at, sql.TooComplex, problem.Expected, "%s", problem.What)
+	}
+	program, problems := checker.Check(parsed, expr.Use{Where: "the expression", Scope: fields, Want: expr.Any | expr.List})
+	if problems != nil {
+		return nil, sql.Errorf(at, sql.WrongValue, problems[0].Expected, "%s", problems[0].What)
+	}
+	t.program = program
+	return t, nil
+}
+
+// eval returns the term's value, as a Column of its type holds it.
+func (t *term) eval(row []crdt.Value) (crdt.Value, error) {
+	v, err := t.program.Eval(row)
+	if err != nil {
+		return v, evalError(t.at, err)
+	}
+	return conform(t.at, v, t.Type)
+}
+
+// holds reports whether a condition is true of a row. A nil term is true of all.
+func (t *term) holds(row []crdt.Value) (bool, error) {
+	if t == nil {
+		return true, nil
+	}
+	v, err := t.eval(row)
+	return v.Bool() && err == nil, err
+}
+
+// evalAll computes the terms into values.
+func evalAll(values []crdt.Value, terms []*term, row []crdt.Value) (err error) {
+	for i, t := range terms {
+		if values[i], err = t.eval(row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func conform(at sql.Node, v crdt.Value, t scalar.Type) (crdt.Value, error) {
+	v, ok := Conform(v, t)
+	if !ok {
+		return v, sql.Errorf(at, badData, "", "%s is no %s", show(v), t)
+	}
+	return v, nil
+}
+
+func show(v crdt.Value) string { return strict.Shorten(string(v.AppendJSON(nil))) }
+
+// evalError returns a failed evaluation as an error of the query.
+func evalError(at sql.Node, err error) error {
+	failed, ok := errors.AsType[*expr.EvalError](err)
+	if !ok {
+		return err
+	}
+	code, what := badData, failed.Reason
+	switch {
+	case strings.Contains(what, "by zero"):
+		code = divisionByZero
+	case strings.Contains(what, "overflow"), strings.Contains(what, "beyond"), strings.Contains(what, "range"):
+		code = outOfRange
+	}
+	if failed.Text != "" {
+		what += ": " + failed.Text
+	}
+	return sql.Errorf(at, code, "", "%s", what)
+}
