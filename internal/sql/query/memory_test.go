@@ -1,0 +1,114 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+func TestTenMillionRowsStreamWithoutMemory(t *testing.T) {
+	const n = 10_000_000
+	q := mustPrepare(t, counting(n, "a", new(int64)), `SELECT n, label FROM numbers`)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	rows := 0
+	for _, err := range q.Rows(t.Context(), session, nil) {
+		if rows++; err != nil {
+			t.Fatal(err)
+		}
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; rows != n || allocated > 1<<20 {
+		t.Errorf("%d rows allocated %d bytes", rows, allocated)
+	}
+}
+
+func TestLimitStopsTheScan(t *testing.T) {
+	for text, want := range map[string]int64{
+		`SELECT n FROM numbers WHERE n % 2 = 1 LIMIT 2 OFFSET 1`: 6, `SELECT DISTINCT n / 2 FROM numbers LIMIT 2`: 3, `SELECT n FROM numbers LIMIT 0`: 0,
+	} {
+		var made int64
+		if answer(counting(100, "", &made), text); made != want {
+			t.Errorf("%s read %d rows, want %d", text, made, want)
+		}
+	}
+}
+
+func TestCancellingEndsTheScanAndTheRowsThatAreHeld(t *testing.T) {
+	for _, text := range []string{`SELECT n FROM numbers`, `SELECT n FROM numbers ORDER BY n`} {
+		ctx, cancel := context.WithCancel(t.Context())
+		var got []error
+		for _, err := range mustPrepare(t, counting(100, "", new(int64)), text).Rows(ctx, session, nil) {
+			got = append(got, err)
+			cancel()
+		}
+		if cancel(); len(got) != 2 || !errors.Is(got[1], context.Canceled) {
+			t.Errorf("%s gave %v", text, got)
+		}
+	}
+}
+
+// wide has a hundred rows of 1 MiB.
+func wide() relations { return counting(100, strings.Repeat("x", 1<<20), new(int64)) }
+
+func TestAQueryFailsBeyond64MiB(t *testing.T) {
+	for _, text := range []string{
+		`SELECT n FROM numbers ORDER BY label`, `SELECT DISTINCT n, label FROM numbers OFFSET 100`,
+		`SELECT 1 FROM numbers GROUP BY n, label`, `SELECT length(max(label)) FROM numbers GROUP BY n`,
+	} {
+		if got := answer(wide(), text); !strings.HasPrefix(got, "54000 1:1: the query needs more than 64 MiB") {
+			t.Errorf("%s gave %.80s", text, got)
+		}
+		if held := processBytes.Load(); held != 0 {
+			t.Fatalf("%d bytes are counted after %s", held, text)
+		}
+	}
+}
+
+func TestOrderByWithLimitKeepsOnlyWhatItNeeds(t *testing.T) {
+	if got := answer(wide(), `SELECT n FROM numbers ORDER BY n DESC, label LIMIT 2 OFFSET 1`); got != "98; 97" {
+		t.Errorf("got %.80s", got)
+	}
+}
+
+func TestAllQueriesShareOneBudget(t *testing.T) {
+	const text = `SELECT n FROM numbers WHERE n < 60 ORDER BY n, label`
+	q := mustPrepare(t, wide(), text)
+	var stop func()
+	for range 4 {
+		var next func() ([]crdt.Value, error, bool)
+		next, stop = iter.Pull2(q.Rows(t.Context(), session, nil))
+		defer stop()
+		if _, err, _ := next(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := answer(wide(), text); !strings.HasPrefix(got, "53200") {
+		t.Errorf("a fifth query gave %.80s", got)
+	}
+	stop()
+	if got := answer(wide(), text); !strings.HasPrefix(got, "0; 1") {
+		t.Errorf("after one has stopped, a query gave %.80s", got)
+	}
+}
+
+func BenchmarkALongScan(b *testing.B) {
+	for name, text := range map[string]string{
+		"stream": `SELECT n + 1, label FROM numbers WHERE n % 2 = 0`,
+		"top":    `SELECT n FROM numbers ORDER BY n % 1000 DESC LIMIT 10`,
+		"groups": `SELECT n % 1000, sum(n) FROM numbers GROUP BY 1`,
+	} {
+		b.Run(name, func(b *testing.B) { // one operation is one row
+			for _, err := range mustPrepare(b, counting(int64(b.N), "a", new(int64)), text).Rows(b.Context(), session, nil) {
+				if err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
