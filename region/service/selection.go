@@ -33,6 +33,8 @@ type selection struct {
 	omitPoints bool
 	// from and to bound the rows' window starts: [from, to).
 	from, to int64
+	// endsAfter bounds their window ends. It is nil without a bound.
+	endsAfter *int64
 	// allowed holds the allowed values of each part of the key, or nil for any.
 	allowed [][]crdt.Value
 	// keys are the only keys that can match, encoded and sorted, if the request gives every part of the key. Otherwise it is
@@ -45,6 +47,7 @@ func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
 	s := &selection{
 		job: j, closed: in.GetClosed(), from: crdt.MinTime, to: crdt.MaxTime, allowed: make([][]crdt.Value, len(j.KeyNames)),
 		local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL, seen: in.GetSeen(), omitPoints: in.GetOmitPoints(),
+		endsAfter: in.EndsAfterMs,
 	}
 	if in.FromMs != nil {
 		s.from = in.GetFromMs()
@@ -148,6 +151,9 @@ func (s *selection) span(g *shard.Generation) job.Span {
 		span.From, span.To = lastBefore(w, s.from), lastBefore(w, s.to)
 	case keyspace.Session:
 		span.From = s.from
+	}
+	if s.endsAfter != nil {
+		span.From = max(span.From, *s.endsAfter)
 	}
 	if s.closed {
 		span.To = min(span.To, g.Partial)

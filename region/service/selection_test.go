@@ -178,3 +178,12 @@ func TestColumnsHaveTheirTypesAndSayWhetherTheWindowIsGlobal(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestEndsAfterSparesEarlierWindows(t *testing.T) {
+	for from, want := range map[int64]int64{0: 90_000, 180_000: 180_000} {
+		s := mustSelect(t, &watershedv1.Selection{FromMs: &from, EndsAfterMs: new(int64(90_000))})
+		if got := s.span(&shard.Generation{}).From; got != want {
+			t.Errorf("with starts from %d it reads the ends after %d, want %d", from, got, want)
+		}
+	}
+}

@@ -925,8 +925,9 @@ type Selection struct {
 	ToMs          *int64                 `protobuf:"zigzag64,4,opt,name=to_ms,json=toMs,proto3,oneof" json:"to_ms,omitempty"`       // window start, exclusive
 	Closed        bool                   `protobuf:"varint,5,opt,name=closed,proto3" json:"closed,omitempty"`                       // only windows that end at or before the shard's watermark
 	Consistency   Consistency            `protobuf:"varint,6,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
-	Seen          []*SourcePoint         `protobuf:"bytes,7,rep,name=seen,proto3" json:"seen,omitempty"`                                // the answer must reflect at least these points
-	OmitPoints    bool                   `protobuf:"varint,8,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"` // the answer's shard states need no points; older builds send them anyway
+	Seen          []*SourcePoint         `protobuf:"bytes,7,rep,name=seen,proto3" json:"seen,omitempty"`                                             // the answer must reflect at least these points
+	OmitPoints    bool                   `protobuf:"varint,8,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"`              // the answer's shard states need no points; older builds send them anyway
+	EndsAfterMs   *int64                 `protobuf:"zigzag64,9,opt,name=ends_after_ms,json=endsAfterMs,proto3,oneof" json:"ends_after_ms,omitempty"` // window end, exclusive; older builds send earlier windows too
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1015,6 +1016,13 @@ func (x *Selection) GetOmitPoints() bool {
 		return x.OmitPoints
 	}
 	return false
+}
+
+func (x *Selection) GetEndsAfterMs() int64 {
+	if x != nil && x.EndsAfterMs != nil {
+		return *x.EndsAfterMs
+	}
+	return 0
 }
 
 // KeyFilter matches one part of the key. A string also matches the number, boolean or null that it spells. A decimal needs
@@ -2795,7 +2803,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x06unsent\x18\x06 \x01(\x04R\x06unsent\x12\x18\n" +
 	"\arefused\x18\a \x01(\x04R\arefused\x12!\n" +
 	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\x12\x18\n" +
-	"\awarning\x18\t \x01(\tR\awarning\"\xbb\x02\n" +
+	"\awarning\x18\t \x01(\tR\awarning\"\xf6\x02\n" +
 	"\tSelection\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x03key\x18\x02 \x03(\v2\x17.watershed.v1.KeyFilterR\x03key\x12\x1c\n" +
@@ -2805,10 +2813,12 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\vconsistency\x18\x06 \x01(\x0e2\x19.watershed.v1.ConsistencyR\vconsistency\x12-\n" +
 	"\x04seen\x18\a \x03(\v2\x19.watershed.v1.SourcePointR\x04seen\x12\x1f\n" +
 	"\vomit_points\x18\b \x01(\bR\n" +
-	"omitPointsB\n" +
+	"omitPoints\x12'\n" +
+	"\rends_after_ms\x18\t \x01(\x12H\x02R\vendsAfterMs\x88\x01\x01B\n" +
 	"\n" +
 	"\b_from_msB\b\n" +
-	"\x06_to_ms\"`\n" +
+	"\x06_to_msB\x10\n" +
+	"\x0e_ends_after_ms\"`\n" +
 	"\tKeyFilter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.watershed.v1.ValueR\x05value\x12\x14\n" +
