@@ -24,6 +24,9 @@ func (j *job) selection(bounds []query.Bound, key []*watershedv1.KeyFilter) *wat
 	if ms, ok := query.Millis(bounds[windowEnd].High); ok && (sel.ToMs == nil || ms < sel.GetToMs()) {
 		sel.ToMs = &ms // a window starts before it ends
 	}
+	if ms, ok := query.Millis(bounds[windowEnd].Low); ok {
+		sel.EndsAfterMs = new(ms - 1)
+	}
 	return sel
 }
 
