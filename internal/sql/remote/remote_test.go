@@ -72,7 +72,9 @@ func (n *node) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.CallOp
 			out.Jobs[2].Columns = proto.CloneOf(n.columns)
 		}
 	case *watershedv1.ListTablesResponse:
-		out.Tables = []*watershedv1.Table{{Name: "rides", Type: "register"}}
+		out.Tables = []*watershedv1.Table{{Name: "rides", Type: "register"}, {Name: "visits", Type: "counter"}}
+	case *watershedv1.GetValueResponse:
+		out.Value = &watershedv1.TableValue{Key: in.(*watershedv1.GetValueRequest).GetKey(), Kind: &watershedv1.TableValue_Count{Count: apivalue.Of(crdt.Int(0))}}
 	case *watershedv1.GetResponse:
 		n.note("get", in.(*watershedv1.GetRequest).GetSelection())
 		out.Columns, out.Rows, out.Shard = n.columns, n.rows, &watershedv1.ShardState{Missing: n.missing}
@@ -173,6 +175,10 @@ func TestWhatHasNoRowsSaysSo(t *testing.T) {
 
 func TestATableWithTheNameOfAJobIsStillFound(t *testing.T) {
 	expect(t, run(prepare(newNode(), `SELECT * FROM rides_table`)), `["1","\\x61ff"]`)
+}
+
+func TestACounterThatWasNeverWrittenHasNoRow(t *testing.T) {
+	expect(t, run(prepare(newNode(), `SELECT count(*) FROM visits WHERE key = 'a'`)), `[0]`)
 }
 
 func TestANodeOfAnOlderBuildIsReadWithoutTypes(t *testing.T) {
