@@ -34,7 +34,7 @@ func (g *grouping) aggregate(c *sql.Call) (scalar.Expr, error) {
 	}
 	i := slices.IndexFunc(g.aggregates, func(a *aggregation) bool { return a.String() == call.String() && a.Where == call.Where })
 	if i >= 0 {
-		return field(len(g.keys)+i, call.Type), nil
+		return g.field(ofGroup, len(g.keys)+i, call.Type), nil
 	}
 	if len(g.aggregates) == crdt.MaxColumns {
 		return scalar.Expr{}, sql.Errorf(c, sql.TooComplex, "", "the query has more than %d aggregates", crdt.MaxColumns)
@@ -44,7 +44,7 @@ func (g *grouping) aggregate(c *sql.Call) (scalar.Expr, error) {
 	if g.running {
 		err = a.compile(g.planner)
 	}
-	return field(len(g.keys)+len(g.aggregates)-1, call.Type), err
+	return g.field(ofGroup, len(g.keys)+len(g.aggregates)-1, call.Type), err
 }
 
 func (a *aggregation) compile(p *planner) (err error) {

@@ -60,7 +60,7 @@ func (g *grouping) scope(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error
 	// Translations are compared, so that t.a is a. What fails here fails again in one of its parts, or is no key.
 	x, err := scalar.Translate(e, scalar.Type{}, g.rows)
 	if i := slices.IndexFunc(g.keys, func(key *term) bool { return key.Text == x.Text }); i >= 0 && err == nil {
-		return field(i, g.keys[i].Type), true, nil
+		return g.field(ofGroup, i, g.keys[i].Type), true, nil
 	}
 	if !is[*sql.Column](e) {
 		return g.constants(e, want)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/sql"
 	"github.com/watershed-db/watershed/internal/sql/scalar"
 )
@@ -28,6 +29,7 @@ const noLimit = math.MaxInt64
 // planner translates a query, either to describe it or to run it.
 type planner struct {
 	*Query
+	fields map[string]expr.Binding // by their names in translations
 
 	running bool
 	session Session
@@ -40,6 +42,7 @@ type planner struct {
 
 func (p *planner) plan() (_ *plan, err error) {
 	s, out := p.sel, &plan{}
+	p.fields = map[string]expr.Binding{}
 	if out.items, err = p.items(); err != nil {
 		return nil, err
 	}
@@ -87,7 +90,7 @@ func (p *planner) rows(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) 
 	if err != nil {
 		return scalar.Expr{}, true, err
 	}
-	return field(i, p.relation.Columns[i].Type), true, nil
+	return p.field(ofRelation, i, p.relation.Columns[i].Type), true, nil
 }
 
 // result translates an expression that may be of any type. One that has none is a text.

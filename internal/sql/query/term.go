@@ -19,16 +19,29 @@ type term struct {
 	program *expr.Program // nil while the query is described
 }
 
-// field returns the expression that reads value i of a row.
-func field(i int, t scalar.Type) scalar.Expr {
-	return scalar.Expr{Text: "c" + strconv.Itoa(i), Type: t}
-}
+// The rows that a field can be of.
+const (
+	ofRelation = "c"
+	ofGroup    = "g"
+)
 
-// fields undoes field. The types are checked in SQL's terms already.
-var fields = expr.Scope{What: "the row", Field: func(path []string) (expr.Binding, string) {
-	i, _ := strconv.Atoi(path[0][1:])
-	return expr.Binding{Slot: i, Type: expr.Any | expr.List}, ""
-}}
+// field returns the expression that reads value i of a row.
+func (p *planner) field(of string, i int, t scalar.Type) scalar.Expr {
+	b := expr.Binding{Slot: i, Type: expr.Number | expr.Null}
+	switch {
+	case t.Kind == scalar.Int:
+		b.Numbers = expr.Integers
+	case t.Kind == scalar.Float:
+		b.Numbers = expr.Floats
+	case t.Kind == scalar.Decimal && t.Scale >= 0:
+		b.Numbers, b.Scale = expr.Decimals, t.Scale
+	case t.Kind != scalar.Decimal: // its uses are checked in SQL's terms already
+		b.Type = expr.Any | expr.List
+	}
+	name := of + strconv.Itoa(i)
+	p.fields[name] = b
+	return scalar.Expr{Text: name, Type: t}
+}
 
 // term translates an expression. One that has no type of its own gets want.
 func (p *planner) term(e sql.Expr, want scalar.Type, s scalar.Scope) (*term, error) {
@@ -60,12 +73,9 @@ func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
 	if !p.running {
 		return t, nil
 	}
-	checker := expr.Checker{Version: 2, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
-	text := x.Text
-	if text == "null" { // alone, it would be the name of a field
-		text = "nil"
-	}
-	parsed, problem := checker.Parse(text, "the expression")
+	checker := expr.Checker{Version: 2, SQLNulls: true, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
+	fields := expr.Scope{What: "the row", Field: func(path []string) (expr.Binding, string) { return p.fields[path[0]], "" }}
+	parsed, problem := checker.Parse(x.Text, "the expression")
 	if problem != nil {
 		return nil, sql.Errorf(at, sql.TooComplex, problem.Expected, "%s", problem.What)
 	}

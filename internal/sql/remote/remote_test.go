@@ -196,7 +196,7 @@ func TestConditionsOnKeyAndWindowReachTheNode(t *testing.T) {
 		`zone = '1.5'`:                                           `scan zone~"1.5"`,
 		`city = 'a' AND zone > '7'`:                              `scan city="a"`,
 		`city IN ('a', 'b') OR zone = '7'`:                       `scan`,
-		`city = 'a' AND city = 'b'`:                              ``,
+		`city = 'a' AND zone = NULL`:                             ``,
 		`window_start = '1970-01-01 00:00:01'`:                   `scan from 1000 to 1001`,
 		`window_end BETWEEN to_timestamp(1) AND to_timestamp(2)`: `scan to 2000 after 999`,
 	} {
