@@ -1,0 +1,73 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func withColumns(source string) []byte {
+	return []byte("name: j\nwindow: {global: true}\nsources: [{topic: t, time: $timestamp, key: [k, d], aggregates: {n: count()}, " + source + "}]")
+}
+
+func TestColumnsTypeTheKeyOnlyWithTheirPin(t *testing.T) {
+	for source, want := range map[string]string{
+		"format: json, columns: {k: text, d: decimal(12,2), e: decimal(4, 2)}": "[{k text 0} {d decimal 2}] true",
+		"format: json, columns: {k: int}":                                      "[{k int 0} {d any 0}] true",
+		"format: csv, columns: {k: bool, d: decimal(3)}":                       "[{k bool 0} {d decimal 3}] true",
+		"format: csv, columns: {k: text, d: float}":                            "[{k any 0} {d any 0}] false",
+	} {
+		j, err := Parse("j", withColumns(source))
+		if err != nil {
+			t.Fatal(err)
+		}
+		pinned := slices.Contains(j.Builtins(), Pinned{"columns", 1})
+		if got := fmt.Sprint(j.KeyColumns(), pinned); got != want {
+			t.Errorf("%s: %s, want %s", source, got, want)
+		}
+		if _, err := ParsePinned("j", j.File, BuiltinsAt(7)); (err != nil) != pinned {
+			t.Errorf("%s at format 7: %v", source, err)
+		}
+	}
+}
+
+func TestColumnsMeanTheirTypesAndNotTheirSpelling(t *testing.T) {
+	meaning := func(source string) [32]byte {
+		j, err := Parse("j", withColumns("format: json, "+source))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return j.Meaning()
+	}
+	first := meaning("columns: {k: text, d: decimal(2)}")
+	if meaning(`columns: {d: "decimal(18, 2)", k: text}`) != first {
+		t.Error("order and spelling change the meaning")
+	}
+	for _, other := range []string{"decimal(3)}", "decimal(17,2)}", "decimal(2)}, decimals: base64"} {
+		if meaning("columns: {k: text, d: "+other) == first {
+			t.Errorf("%s means the same", other)
+		}
+	}
+}
+
+func TestWrongColumnsAreRefused(t *testing.T) {
+	for source, want := range map[string]string{
+		"format: json, columns: {d: decimal}":           "decimal(s) or decimal(p,s)",
+		"format: json, columns: {d: decimal(19,2)}":     "at most 18",
+		"format: json, columns: {d: decimal(2,3)}":      `is "decimal(2,3)"`,
+		"format: json, columns: {d: numeric}":           "bool | decimal(p,s)",
+		"format: json, columns: {$key: text}":           "a field of the record's value",
+		"format: json, decimals: base64":                "which has no scale",
+		"format: csv, decimals: text":                   "of a csv source",
+		"format: avro, schema: s, columns: {k: float} ": "k is a text in the schema, and float in columns",
+	} {
+		file := withColumns(source)
+		if strings.Contains(source, "avro") {
+			file = append(file, "\n"+`schemas: {s: '{"type":"record","name":"R","fields":[{"name":"k","type":"string"},{"name":"d","type":"int"}]}'}`...)
+		}
+		if _, err := Parse("j", file); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", source, err, want)
+		}
+	}
+}
