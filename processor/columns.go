@@ -126,7 +126,7 @@ func (c *conversion) convert(v crdt.Value, state decode.State) crdt.Value {
 		return c.refuse("a number that is too large")
 	case c.exact && text:
 		return c.spelled(v)
-	case c.exact && v.Kind() == crdt.KindBig:
+	case c.exact && number: // also an integer, whose product with 1.19 would be a float
 		if d, ok := v.AsDecimal(); ok {
 			return d
 		}

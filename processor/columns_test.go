@@ -109,6 +109,8 @@ func TestAFieldUnderDecimalIsReadFromItsDigits(t *testing.T) {
 	}
 	r := newTrial(t, 8, "time: {field: t, unit: s}, key: [k], format: json, aggregates: {a: 'sum(decimal(x * y, 2))'}")
 	r.gives(0, `{"t":1,"k":1,"x":1.15,"y":0.5}`, "0.58") // as floats, the product is below 0.575
+	r = newTrial(t, 8, oneKey+"format: json, aggregates: {a: 'sum(decimal(x * 1.15, 0))'}")
+	r.gives(0, `{"x":50}`, "58")
 }
 
 func TestDecimalsOfASchemaStayExactInNewJobs(t *testing.T) {

@@ -51,6 +51,7 @@ type looker struct {
 	rowNumber int    // which of its record's rows is evaluated
 
 	textExtremes []*decode.Remark // by aggregate; nil behind a function
+	money        *moneyWatch      // of the Operator; nil unless a sum may turn out to be of money
 }
 
 func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k looker, err error) {
@@ -67,6 +68,7 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 			}
 			k.ops, k.takes, k.programs = append(k.ops, a.Op), append(k.takes, a.Op.Spec().Takes), append(k.programs, a.Arg)
 		}
+		k.money = newMoneyWatch(in, body.Aggregates[in.FirstAggregate:][:in.Aggregates])
 	case *plan.Fold:
 		k.event = &body.Events[source.Input]
 	}

@@ -42,13 +42,12 @@ func namesMoney(name string) bool {
 }
 
 // newMoneyWatch returns nil for an input that has nothing to watch.
-func newMoneyWatch(stage *plan.Stage, in *plan.Input) *moneyWatch {
-	windows, ok := stage.Body.(*plan.Windows)
-	if !ok || in.Encoding != nil || mutant.On("money-as-floats-untold") {
+func newMoneyWatch(in *plan.Input, aggregates []plan.Aggregate) *moneyWatch {
+	if in.Encoding != nil || mutant.On("money-as-floats-untold") {
 		return nil
 	}
 	var sums []moneySum
-	for i, a := range windows.Aggregates[in.FirstAggregate:][:in.Aggregates] {
+	for i, a := range aggregates {
 		if a.Op != crdt.OpSum && a.Op != crdt.OpAvg {
 			continue
 		}
@@ -98,7 +97,8 @@ func (w *moneyWatch) doubt(l *look) (why string, next *moneyWatch) {
 		}
 		return true
 	})
-	if w.left--; why != "" || w.left == 0 || len(w.sums) == 0 {
+	w.left--
+	if why != "" || w.left == 0 || len(w.sums) == 0 {
 		return why, nil
 	}
 	return "", w

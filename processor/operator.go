@@ -50,7 +50,6 @@ type Operator struct {
 	point  crdt.Point
 	sight  *Sight // nil if nobody asks for it
 	units  unitWatch
-	money  *moneyWatch // nil unless a sum may turn out to be of money
 
 	// What the last counted record folds into. Key and arguments are valid until the next one.
 	slot crdt.Slot
@@ -71,7 +70,7 @@ func NewOperator(stage *plan.Stage, source crdt.Source, layout decode.Layout, at
 		return nil, err
 	}
 	cells := stage.Cells()
-	o := &Operator{looker: k, window: cells.Window.Placer(cells.Lateness), source: &source, point: at, money: newMoneyWatch(stage, k.input)}
+	o := &Operator{looker: k, window: cells.Window.Placer(cells.Lateness), source: &source, point: at}
 	o.own.args = make([]crdt.Value, k.width())
 	return o, nil
 }
