@@ -4,6 +4,7 @@ sources:
   - topic: orders
     format: json
     explode: items
+    columns: {items.price: decimal(2), items.count: int}
     time: placed
     key: {sku: items.sku}
     aggregates: {pieces: sum(items.count), revenue: sum(items.count * items.price), countries: distinct(country)}

@@ -8,5 +8,5 @@ sources:
     aggregates:
       orders: count()
       pieces: sum(quantity)
-      mean_price: avg(price)
+      mean_price: avg(decimal(price, 2))
 window: {tumbling: 1h}

@@ -9,7 +9,7 @@ sources:
     key: {cell: "geohash(lat, lon, 6)"}
     aggregates:
       requests: count()
-      fares: sum(fare)
+      fares: sum(decimal(fare, 2))
   - topic: driver-pings
     format: json
     time: {field: ts, unit: ms}
