@@ -122,7 +122,7 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 		return err
 	}
 	left := res.left
-	for _, w := range res.warnings {
+	for _, w := range append(r.Warnings(), res.warnings...) {
 		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
 	}
 	for i := range left {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
@@ -14,7 +13,7 @@ import (
 type runResult struct {
 	rows     func(emit func(*job.Row) error) error
 	left     []bounded.LeftOut
-	warnings []string
+	warnings []string // besides those of the run
 }
 
 // checkFold fails, before anything is read, if a job's fold is missing.
@@ -32,13 +31,13 @@ func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
 // counts those that are refused. A fold is called once: it may answer differently the second time.
 func resultOf(ctx context.Context, r *bounded.Run, j *job.Job, started remote.Set, stats *bounded.Stats) (runResult, error) {
 	if j.Needs().Queries {
-		return runResult{r.Rows, r.LeftOut(), r.Warnings()}, nil
+		return runResult{r.Rows, r.LeftOut(), nil}, nil
 	}
 	folded, err := r.Fold(ctx, started)
 	if err != nil {
 		return runResult{}, err
 	}
-	out := runResult{folded.Rows, r.LeftOut(), slices.Concat(r.Warnings(), folded.Warnings)}
+	out := runResult{folded.Rows, r.LeftOut(), folded.Warnings}
 	if n := folded.Refused.Events; n > 0 {
 		out.left, stats.Invalid = append(out.left, folded.Refused), stats.Invalid+n
 	}

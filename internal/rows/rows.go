@@ -35,6 +35,13 @@ type Span struct {
 	Hidden bool
 	// Lost, if set, is told of each session that is left out because it may have lost its first cells. It may keep the key.
 	Lost func(key []byte, end int64)
+	// Overflowed, if set, is told of each row in which a topk has overflowed, also if having hides it. It must not keep the key.
+	Overflowed func(key []byte, start, end int64)
+}
+
+// OverflowWarning tells a user of that many rows in which a topk has overflowed.
+func OverflowWarning(rows uint64) string {
+	return fmt.Sprintf("rows whose topk is null, because it has more than 4 MiB of different values: %d", rows)
 }
 
 // Everything is the Span of all rows that having lets through, with nothing expired.
@@ -188,8 +195,13 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	if len(rest) > 0 {
 		return fmt.Errorf("make rows: read key: %w: more than %d values", crdt.ErrKey, keys)
 	}
+	overflowed := false
 	for i := range k.Aggregates {
 		k.record[keys+i] = cell.Result(i)
+		overflowed = overflowed || k.record[keys+i].IsNull() && cell.Overflowed(i)
+	}
+	if overflowed && k.span.Overflowed != nil {
+		k.span.Overflowed(key, start, end)
 	}
 	plan.Fit(k.record[:keys+len(k.Aggregates)], k.Columns)
 	for i, d := range k.Derived {

@@ -1,9 +1,16 @@
 package bounded
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sheet"
 )
 
 const orders = `{"ts":1000,"who":"ann","what":"tea","amount":5,"items":[{"n":"b"},{"n":"c"},{"n":"a"}]}
@@ -85,5 +92,47 @@ func TestRankingsGoByTheOrderOfARecordsElements(t *testing.T) {
 		d: {of: 'last(row(items.n))', where: 'amount == 5'}}`, "window: {global: true}")
 	if want := `"a":["b","c","a","d"],"b":"b","c":[["d"],["b"],["c"]],"d":["a"],`; !strings.Contains(got, want) {
 		t.Errorf("the row is %s, want %s", got, want)
+	}
+}
+
+// twice gives two rows for each record: its number, and then one less.
+type twice struct{}
+
+func (twice) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+	out := sheet.New([]sheet.Field{{Name: "n", Type: sheet.Int}})
+	for i := range asked.Rows {
+		out.Append([]crdt.Value{asked.Value(i, 0)})
+		out.Append([]crdt.Value{crdt.Int(asked.Value(i, 0).Int() - 1)})
+	}
+	return sheet.NewAnswer(out.Fields, asked.Rows, out.Columns, slices.Repeat([]uint32{2}, asked.Rows), nil)
+}
+
+func TestRankingsGoByTheOrderOfAFunctionsRows(t *testing.T) {
+	cfg := config(t, [][]byte{[]byte(`{"ts":1,"who":"ann"}`), []byte(`{"ts":5,"who":"bob"}`)})
+	cfg.Functions, cfg.Job = twice{}, parse(t, `{name: a, window: {global: true}, sources: [{topic: rides, format: json, time: {field: ts, unit: ms},
+		process: {call: numbers.twice, version: 1, takes: {ts: int}, gives: {n: int}}, aggregates: {a: 'collect(row(who, n), 3)', b: 'argmax(who, n)'}}]}`)
+	if got, _ := outcome(t, cfg); !strings.Contains(got, `"a":[["ann",1],["ann",0],["bob",5]],"b":5,`) {
+		t.Errorf("the row is %s", got)
+	}
+}
+
+func TestARunTellsOfAnOverflowAlsoInARowThatIsHidden(t *testing.T) {
+	var records [][]byte
+	for i := range 600 {
+		records = append(records, fmt.Appendf(nil, `{"ts":1,"large":%t,"page":"%010000d"}`, i > 0, i))
+	}
+	cfg := config(t, records)
+	cfg.FlushRecords, cfg.Job = 100, parse(t, `{name: a, window: {global: true}, having: 'top[0][1] > 0', sources: [{topic: rides, format: json,
+		time: {field: ts, unit: ms}, key: [large], aggregates: {top: 'topk(page, 1)'}}]}`)
+	r, err := New(cfg)
+	if err == nil {
+		_, err = r.Read(t.Context())
+	}
+	shown := 0
+	if err == nil {
+		err = r.Rows(func(*job.Row) error { shown++; return nil })
+	}
+	if want := []string{rows.OverflowWarning(1)}; err != nil || shown != 1 || !slices.Equal(r.Warnings(), want) {
+		t.Errorf("%d rows, and the warnings %q: %v", shown, r.Warnings(), err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
@@ -120,6 +121,7 @@ type Run struct {
 	spare      chan struct{} // a token for each core that no file uses
 	shard      Shard
 	events     atomic.Uint64
+	overflowed atomic.Uint64 // rows
 	mu         struct {
 		sync.Mutex
 		counts crdt.Counts
@@ -198,7 +200,7 @@ func (r *Run) LeftOut() []LeftOut {
 	return merge(slices.Concat(lists.Map(r.allDiagnostics(), (*diagnostics).finish)...))
 }
 
-// Warnings returns what looks wrong though the events were taken. Call it after Read.
+// Warnings returns what looks wrong though the events were taken. Call it after Read. After Rows it tells of those too.
 func (r *Run) Warnings() []string {
 	seen := make(map[uint16][]bool) // by input: the fields found in any of its files
 	for _, a := range r.allDiagnostics() {
@@ -224,6 +226,9 @@ func (r *Run) Warnings() []string {
 		}
 		delete(seen, uint16(a.input.Index))
 	}
+	if n := r.overflowed.Load(); n > 0 {
+		out = append(out, rows.OverflowWarning(n))
+	}
 	return out
 }
 
@@ -233,7 +238,9 @@ func (r *Run) Rows(emit func(*job.Row) error) error {
 	if r.cfg.Job.Needs().Processor {
 		return errors.New("a function makes this job's rows: call Fold instead of Rows")
 	}
-	return r.cfg.Job.Rows(job.Everything(), r.shard.Slots(), emit)
+	span := job.Everything()
+	span.Overflowed = func([]byte, int64, int64) { r.overflowed.Add(1) }
+	return r.cfg.Job.Rows(span, r.shard.Slots(), emit)
 }
 
 // readPart reads one partition to its end.

@@ -55,3 +55,8 @@ func (r *Replica) FoldWarning(id crdt.GenerationID) string {
 	defer r.waits.Unlock()
 	return r.waits.warnings[id]
 }
+
+// Overflowed returns in how many rows of a generation this replica has found an overflowed topk.
+func (r *Replica) Overflowed(id crdt.GenerationID) uint64 {
+	return r.instance.Load().machine.Overflowed(id)
+}

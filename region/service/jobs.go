@@ -240,8 +240,8 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			states := s.states()
 			stands, _ = s.remoteStates(ctx, e.Generation)
 			out.Job = s.describe(e, states, stands)
-			stalls, waits, unknown := s.stalls(ctx, e.Generation)
-			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, unknown, s.conflictWarnings(e.Name))
+			stalls, waits, warnings := s.stalls(ctx, e.Generation)
+			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, warnings, s.conflictWarnings(e.Name))
 		}
 		out.Shards, out.NextShard = s.shardStates(ctx, e.Generation, in, stands)
 		return nil

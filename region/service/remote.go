@@ -49,9 +49,10 @@ func (s shardService) Stand(_ context.Context, in *regionv1.StandRequest) (*regi
 func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoints bool) *regionv1.StandResponse {
 	st := r.State()
 	out := &regionv1.StandResponse{
-		Registry: coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
-		Waits:    strings.ToValidUTF8(r.Blocked()[id], "?"),
-		Stalls:   s.o.Stalls.Of(uint32(r.Shard()), id),
+		Registry:   coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
+		Waits:      strings.ToValidUTF8(r.Blocked()[id], "?"),
+		Stalls:     s.o.Stalls.Of(uint32(r.Shard()), id),
+		Overflowed: r.Overflowed(id),
 	}
 	if g := st.Generation(id); g != nil {
 		out.State = toShardState(r, s.o.Region, st, g, omitPoints)

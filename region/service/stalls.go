@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -59,12 +60,13 @@ func withHalfTimeout(ctx context.Context, most time.Duration) (context.Context, 
 	return context.WithTimeout(ctx, most)
 }
 
-// stalls asks the leaders of all shards what stalls of a generation, and for the errors that its rows wait for. unknown warns
-// of leaders that do not answer.
-func (s *Server) stalls(ctx context.Context, id crdt.GenerationID) (stalls []*watershedv1.Stall, waits, unknown []string) {
+// stalls asks the leaders of all shards what stalls of a generation, and for the errors that its rows wait for. warnings tell
+// of leaders that do not answer, and of rows with an overflowed topk.
+func (s *Server) stalls(ctx context.Context, id crdt.GenerationID) (stalls []*watershedv1.Stall, waits, warnings []string) {
 	all := keyspace.Shards(s.o.Router.Shards())
 	answers, _ := s.atLeaders(ctx, id, all, true)
 	var silent []string
+	var overflowed uint64
 	for _, shardID := range all {
 		answer := answers[shardID]
 		if answer == nil {
@@ -73,12 +75,15 @@ func (s *Server) stalls(ctx context.Context, id crdt.GenerationID) (stalls []*wa
 		if why := answer.GetWaits(); why != "" {
 			waits = append(waits, fmt.Sprintf("rows wait in shard %d: %s", shardID, why))
 		}
-		stalls = append(stalls, answer.GetStalls()...)
+		stalls, overflowed = append(stalls, answer.GetStalls()...), overflowed+answer.GetOverflowed()
 	}
 	if silent != nil {
-		unknown = []string{fmt.Sprintf("work may stall unseen in %s: no leader answers for shards %s", s.o.Region, strings.Join(silent, ", "))}
+		warnings = []string{fmt.Sprintf("work may stall unseen in %s: no leader answers for shards %s", s.o.Region, strings.Join(silent, ", "))}
 	}
-	return stall.Merge(stalls), waits, unknown
+	if overflowed > 0 {
+		warnings = append(warnings, fmt.Sprintf("%s, as read or sent in %s", rows.OverflowWarning(overflowed), s.o.Region))
+	}
+	return stall.Merge(stalls), waits, warnings
 }
 
 // stallsElsewhere returns the stalls of a job in the other regions, and warns of those that do not tell. It leaves out regions

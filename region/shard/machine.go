@@ -38,7 +38,8 @@ type Machine struct {
 	state   atomic.Pointer[State]
 	applied atomic.Uint64
 
-	reading sync.WaitGroup // snapshots
+	reading   sync.WaitGroup // snapshots
+	overflows overflows
 
 	mu struct { // held while store and state change together
 		sync.Mutex
@@ -210,7 +211,7 @@ func (m *Machine) Snapshot() (*Snapshot, error) {
 		return nil, fmt.Errorf("snapshot of shard %d: %w", m.o.Shard, err)
 	}
 	m.reading.Add(1)
-	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, closed: sync.OnceFunc(m.reading.Done)}, nil
+	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, closed: sync.OnceFunc(m.reading.Done)}, nil
 }
 
 // ChainAt returns the hash chain at an index, if it was applied recently.

@@ -26,7 +26,7 @@ func (s *Snapshot) RowsOf(g *Generation, key []byte, span job.Span, each func(*j
 
 func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 	stream func(it *keyspace.Iter, from, to int64) job.Stream) (err error) {
-	span.Horizon = g.Horizon
+	span.Horizon, span.Overflowed = g.Horizon, s.noteOverflow(g)
 	from, to := g.Job.SlotTimes(span)
 	ends := g.Job.Window.Kind == keyspace.Session && span.From > span.Horizon // the cells before those are looked up as needed
 	if ends {
@@ -52,7 +52,7 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 
 // SessionOver calls each with the row that now contains the key's session that once ended at end; see job.Job.SessionOver.
 func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, span job.Span, each func(*job.Row) error) error {
-	span.Horizon = g.Horizon
+	span.Horizon, span.Overflowed = g.Horizon, s.noteOverflow(g)
 	return g.Job.SessionOver(key, end, span, g.lookup(s.view), g.markComplete(each))
 }
 

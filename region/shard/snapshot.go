@@ -19,6 +19,8 @@ type Snapshot struct {
 	cfg    *Config
 	view   *keyspace.View
 	closed func() // tells the machine
+
+	overflows *overflows
 }
 
 // ErrUnknownGeneration marks a read of a generation that the shard does not hold.

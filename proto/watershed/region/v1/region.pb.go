@@ -1538,6 +1538,7 @@ type StandResponse struct {
 	Waits         string                 `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`             // why the generation's rows are not being sent; "" if they are
 	Expired       []uint64               `protobuf:"varint,4,rep,packed,name=expired,proto3" json:"expired,omitempty"` // for each of state.points: the source's expired records in this shard
 	Stalls        []*v1.Stall            `protobuf:"bytes,5,rep,name=stalls,proto3" json:"stalls,omitempty"`
+	Overflowed    uint64                 `protobuf:"varint,6,opt,name=overflowed,proto3" json:"overflowed,omitempty"` // rows in which the leader has found an overflowed topk
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1605,6 +1606,13 @@ func (x *StandResponse) GetStalls() []*v1.Stall {
 		return x.Stalls
 	}
 	return nil
+}
+
+func (x *StandResponse) GetOverflowed() uint64 {
+	if x != nil {
+		return x.Overflowed
+	}
+	return 0
 }
 
 type ObserveRequest struct {
@@ -3294,13 +3302,16 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\fR\n" +
 	"generation\x12\x1f\n" +
 	"\vomit_points\x18\x04 \x01(\bR\n" +
-	"omitPoints\"\xb8\x01\n" +
+	"omitPoints\"\xd8\x01\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
 	"\x05waits\x18\x03 \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\x04 \x03(\x04R\aexpired\x12+\n" +
-	"\x06stalls\x18\x05 \x03(\v2\x13.watershed.v1.StallR\x06stalls\"0\n" +
+	"\x06stalls\x18\x05 \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12\x1e\n" +
+	"\n" +
+	"overflowed\x18\x06 \x01(\x04R\n" +
+	"overflowed\"0\n" +
 	"\x0eObserveRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
