@@ -17,8 +17,8 @@ import (
 //	'd' generation (16) | origin | copy (4) | time (8) | user key | class (2)      slots
 //
 // Integers are big-endian. An origin is a length byte and the region's name. A time has its sign bit inverted, so that byte
-// order is time order. User keys of one generation are the same number of self-delimiting values, so none is a prefix of
-// another and byte order is (time, key, class).
+// order is time order. User keys of one generation are the same number of self-delimiting values, so byte order is
+// (time, key, class). One is a prefix of another only where a long decimal goes on with 0xff, which is above the first byte of any class.
 const (
 	rowSystem byte = 's'
 	rowMeta   byte = 'm'

@@ -129,3 +129,12 @@ func FuzzDataKey(f *testing.F) {
 		}
 	})
 }
+
+func TestALongDecimalSortsAfterEverySlotOfTheNumberThatItsKeyBeginsWith(t *testing.T) {
+	c := Copy{Origin: "a"}
+	below := crdt.Slot{Key: crdt.Int(1 << 53).AppendKey(nil), Class: MaxSlices}
+	above := crdt.Slot{Key: crdt.DecimalOf(10<<53+5, 1).AppendKey(nil)}
+	if !bytes.HasPrefix(above.Key, below.Key) || bytes.Compare(AppendDataKey(nil, c, below), AppendDataKey(nil, c, above)) >= 0 {
+		t.Errorf("the slots of %x and %x", below.Key, above.Key)
+	}
+}

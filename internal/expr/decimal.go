@@ -27,7 +27,7 @@ func checkDecimal(c *check, call *Node) evaluator {
 	if !ok {
 		return nil
 	}
-	if scale.Int() < 0 || scale.Int() > MaxScale {
+	if scale.Int() < 0 || scale.Int() > MaxPlaces {
 		c.fail(call.Args[1].At, decimalUsage, "a decimal of %d places", scale.Int())
 		return nil
 	}
@@ -170,8 +170,8 @@ func checkRound(c *check, call *Node) evaluator {
 	x := call.Args[0]
 	places, written := call.Args[1].written()
 	switch {
-	case written && !places.IsNull() && (places.Kind() != crdt.KindInt || magnitude(places.Int()) > MaxScale):
-		c.fail(call.Args[1].At, fmt.Sprintf("a whole number from %d to %d", -MaxScale, MaxScale), "round to %s places", plain(places))
+	case written && !places.IsNull() && (places.Kind() != crdt.KindInt || magnitude(places.Int()) > MaxPlaces):
+		c.fail(call.Args[1].At, fmt.Sprintf("a whole number from %d to %d", -MaxPlaces, MaxPlaces), "round to %s places", plain(places))
 	case x.Numbers == Decimals && places.Kind() == crdt.KindInt:
 		call.Numbers, call.Scale = Decimals, max(int(places.Int()), 0)
 	case x.Numbers != Decimals && x.Numbers != Written:
@@ -182,7 +182,7 @@ func checkRound(c *check, call *Node) evaluator {
 
 // fnRoundTo keeps the kind of a number. A float is rounded by the digits that it prints, so 2.675 becomes 2.68.
 func fnRoundTo(x, places, _ crdt.Value) (crdt.Value, string) {
-	if places = places.Canonical(); places.Kind() != crdt.KindInt || magnitude(places.Int()) > MaxScale {
+	if places = places.Canonical(); places.Kind() != crdt.KindInt || magnitude(places.Int()) > MaxPlaces {
 		return x, wrongPlaces
 	}
 	scale := int(places.Int())

@@ -8,9 +8,9 @@ import (
 	"github.com/watershed-db/watershed/internal/decimal"
 )
 
-// MaxScale bounds the Scale of a part, as the decimal types of most systems are bounded. A result with more places is still exact, but
+// MaxPlaces bounds the Scale of a part, as the decimal types of most systems are bounded. A result with more places is still exact, but
 // its scale counts as unknown.
-const MaxScale = 38
+const MaxPlaces = 38
 
 // writtenUnits bounds the digits of Written numbers, without their point: a float holds any 15 digits.
 const writtenUnits = 1e15
@@ -34,7 +34,7 @@ func scaled(n *Node) *Node {
 	default:
 		n.Numbers, n.Scale = CommonNumbers(n.choices()...)
 	}
-	if n.Scale > MaxScale {
+	if n.Scale > MaxPlaces {
 		n.Numbers, n.Scale = 0, 0
 	}
 	return n

@@ -27,7 +27,7 @@ func ResultNumbers(a Aggregate) (numbers expr.Numbers, scale int) {
 		return 0, 0
 	}
 	switch numbers, scale = expr.CommonNumbers(expr.Tree(a.Arg)); {
-	case spec.Mean && numbers == expr.Decimals && scale+aggregate.QuotientPlaces <= expr.MaxScale:
+	case spec.Mean && numbers == expr.Decimals && scale+aggregate.QuotientPlaces <= expr.MaxPlaces:
 		return numbers, scale + aggregate.QuotientPlaces
 	case (spec.Gives == aggregate.Total || spec.Gives == aggregate.OneOfInput) && numbers != expr.Written:
 		return numbers, scale

@@ -104,7 +104,7 @@ func filterValues(v crdt.Value, exact bool, column job.RowType) []crdt.Value {
 		return out
 	}
 	d, ok := crdt.ParseDecimal(v.Text())
-	long := ok && d.Canonical().Kind() == crdt.KindDecimal && !mutant.On("long-key-not-found") // it has more digits than a float
+	long := ok && (n.Kind() == crdt.KindBig || crdt.Compare(d, n) != 0) && !mutant.On("long-key-not-found") // n is not its key
 	if long {
 		out = append(out, d)
 	}

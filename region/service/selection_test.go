@@ -75,7 +75,8 @@ func TestADecimalSelectsItsKeyByAllDigits(t *testing.T) {
 		t.Fatal(err)
 	}
 	for digits, next := range map[string]string{
-		"0.30": "0.31", "1234567890123456.78": "1234567890123456.80", "123456789012345678901234.00": "123456789012345678901235.00",
+		"9007199254740993.00": "9007199254740992.00", // an integer, though it is written as a float
+		"0.30":                "0.31", "1234567890123456.78": "1234567890123456.80", "123456789012345678901234.00": "123456789012345678901235.00",
 	} {
 		key, _ := crdt.ParseDecimal(digits)
 		other, _ := crdt.ParseDecimal(next)
