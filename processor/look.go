@@ -307,7 +307,7 @@ func (k *looker) arguments(l *look) (reason string) {
 			if v.Kind() == crdt.KindRaw && takes == aggregate.Number {
 				v, _ = v.Spelled()
 			}
-			if v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat {
+			if v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat || v.Kind() == crdt.KindDecimal {
 				l.args[i], l.taken = v, i+1
 				continue
 			}

@@ -35,10 +35,10 @@ func TestEachBodyTellsItsNeedsAndColumns(t *testing.T) {
 		needs   plan.Needs
 		columns string
 	}{
-		{counts + "window: {tumbling: 1m}", plan.Needs{Shards: true, Time: true, Order: true, Queries: true}, "[{n int} {top float}]"},
-		{counts + "window: {global: true}\nderive: {big: n > 9}", plan.Needs{Shards: true, Time: true, Queries: true}, "[{n int} {top float} {big bool}]"},
-		{counts + "window: {global: true, count: 5}", plan.Needs{Shards: true, Time: true, Prompt: true, Queries: true}, "[{n int} {top float}]"},
-		{folds, plan.Needs{Shards: true, Time: true, Order: true, Prompt: true, Owner: true, Processor: true}, "[{number int} {y int}]"},
+		{counts + "window: {tumbling: 1m}", plan.Needs{Shards: true, Time: true, Order: true, Queries: true}, "[{n int 0} {top float 0}]"},
+		{counts + "window: {global: true}\nderive: {big: n > 9}", plan.Needs{Shards: true, Time: true, Queries: true}, "[{n int 0} {top float 0} {big bool 0}]"},
+		{counts + "window: {global: true, count: 5}", plan.Needs{Shards: true, Time: true, Prompt: true, Queries: true}, "[{n int 0} {top float 0}]"},
+		{folds, plan.Needs{Shards: true, Time: true, Order: true, Prompt: true, Owner: true, Processor: true}, "[{number int 0} {y int 0}]"},
 		{pipes, plan.Needs{}, "[]"},
 	} {
 		j := parse(t, c.file)
