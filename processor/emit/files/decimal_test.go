@@ -29,7 +29,7 @@ print(*t.schema.types, sep="; ")
 for r in t.to_pylist():
     print(*r.values())
 parquet = "FROM 'parquet/**/*.parquet'"
-print(*duckdb.sql("SELECT sum(total)::text, min(id)::text, min(pair->>0), min(epoch_ms(seen)) " + parquet).fetchone())
+print(*duckdb.sql("SELECT sum(total)::text, min(id)::text, min(pair->>0), min(epoch_ms(seen)) " + parquet).fetchall()[0])
 print(*duckdb.sql("SELECT revision " + parquet + " WHERE total < 0 AND id > 0").fetchall()) # by the file's statistics
 print(open(glob.glob("jsonl/*/*/*.jsonl")[0]).readline().split('"key":')[1].split(',"revision"')[0])
 `, `decimal128(38, 0); decimal128(38, 2); extension<arrow.json>; timestamp[us, tz=UTC]; double
