@@ -4,18 +4,26 @@ import "strings"
 
 // verbs has the Verb of each word that begins a Control.
 var verbs = map[string]string{"begin": "BEGIN", "start": "BEGIN", "commit": "COMMIT", "end": "COMMIT", "rollback": "ROLLBACK",
-	"abort": "ROLLBACK", "deallocate": "DEALLOCATE", "discard": "DISCARD"}
+	"abort": "ROLLBACK", "deallocate": "DEALLOCATE", "discard": "DISCARD", "savepoint": "SAVEPOINT", "release": "RELEASE"}
 
 func (p *parser) control() *Control {
 	t := p.advance()
 	c := &Control{Pos: t.Pos, Verb: verbs[t.text]}
-	if c.Verb != "DEALLOCATE" {
-		p.skipModes()
+	switch c.Verb {
+	case "DEALLOCATE":
+		if p.take("prepare"); !p.take("all") {
+			c.Name = p.name("the name of a prepared statement, or ALL").Text
+		}
 		return c
+	case "SAVEPOINT", "RELEASE":
+	default:
+		if p.skipModes(); c.Verb != "ROLLBACK" || !p.take("to") {
+			return c
+		}
+		c.Verb = "ROLLBACK TO"
 	}
-	if p.take("prepare"); !p.take("all") {
-		c.Name = p.name("the name of a prepared statement, or ALL").Text
-	}
+	p.take("savepoint")
+	c.Name = p.name("the name of a savepoint").Text
 	return c
 }
 
@@ -26,9 +34,6 @@ var modes = strings.Fields(`work transaction isolation level serializable repeat
 func (p *parser) skipModes() {
 	for p.seesAny(modes...) {
 		p.advance()
-	}
-	if p.sees("to") {
-		refuse(p.next(), "a savepoint", "ROLLBACK")
 	}
 }
 

@@ -126,8 +126,8 @@ type Show struct {
 // Control is a statement about the session.
 type Control struct {
 	Pos
-	Verb string // BEGIN, COMMIT, ROLLBACK, DEALLOCATE or DISCARD, also where a synonym is written
-	Name string // the statement of DEALLOCATE; "" for all
+	Verb string // BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE, ROLLBACK TO, DEALLOCATE or DISCARD, also where a synonym is written
+	Name string // a savepoint, or the statement of DEALLOCATE; "" for all
 }
 
 // Expr is *Literal, *Interval, *Column, *Star, *Param, *Unary, *Binary, *In, *Case, *Cast, *Index or *Call. What these can say has no

@@ -65,6 +65,5 @@ var lackingStatements = []lack{
 	{[]string{"explain"}, "", "`watershed sql --explain FILE`"},
 	{[]string{"declare", "fetch", "move", "close"}, "a cursor", "SELECT: its rows stream, and a driver can ask for some at a time"},
 	{[]string{"prepare", "execute"}, "", "a driver's prepared statements"},
-	{[]string{"savepoint", "release"}, "a savepoint", "BEGIN, COMMIT or ROLLBACK"},
 	{strings.Fields("values table call do grant revoke listen unlisten notify lock vacuum analyze refresh comment use"), "", "SELECT"},
 }
