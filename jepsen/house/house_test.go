@@ -64,7 +64,7 @@ var may = map[string][]string{
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 
-	"region":                        {"internal/objects", "crdt", "crdt/table", "failover/election", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/..."},
+	"region":                        {"internal/objects", "crdt", "crdt/table", "failover/election", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/...", "internal/sql/query", "internal/sql/remote"},
 	"region/config":                 {"internal/sinks", "crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/checkpoint":             {"internal/objects"},
 	"internal/objects":              {"internal/redial"},
@@ -109,6 +109,7 @@ var may = map[string][]string{
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
+	"region/internal/pgwire":  {"crdt", "internal/sql/...", "region/limit"},
 	"region/internal/datadir": {"region/config"},
 	"region/internal/peering": {"crdt", "crdt/table", "keyspace", "proto", "region/access", "region/config", "region/group",
 		"region/internal/datadir", "region/internal/state/registry", "region/limit", "region/metrics", "region/peer", "region/replica",

@@ -1,0 +1,84 @@
+package datum
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+func decimal(s string) crdt.Value {
+	v, _ := crdt.ParseDecimal(s)
+	return v
+}
+
+func TestValuesAreWrittenAsPostgreSQLDoesAndReadBack(t *testing.T) {
+	wide := strings.Repeat("9", 60) + "." + strings.Repeat("1", 20)
+	for _, c := range []struct {
+		of   Type
+		v    crdt.Value
+		want string
+	}{
+		{boolean, crdt.Bool(false), "f"},
+		{bigint, crdt.Int(-1 << 63), "-9223372036854775808"},
+		{double, crdt.Float(1e14), "100000000000000"},
+		{double, crdt.Float(1e15), "1e+15"},
+		{double, crdt.Float(-0.00001), "-1e-05"},
+		{numeric, decimal("0.30"), "0.30"},
+		{numeric, decimal("0.00"), "0.00"},
+		{numeric, decimal("-0.000000007"), "-0.000000007"},
+		{numeric, decimal("100000000"), "100000000"},
+		{numeric, decimal(wide), wide},
+		{text, crdt.Text(" é "), " é "},
+		{timestamptz, crdt.Text("2026-03-05T09:00:00.000Z"), "2026-03-05 09:00:00+00"},
+		{timestamptz, crdt.Text("1969-12-31T23:59:59.990Z"), "1969-12-31 23:59:59.99+00"},
+	} {
+		for _, inBinary := range []bool{false, true} {
+			b, err := Append(nil, c.v, c.of, inBinary)
+			if err != nil || !inBinary && string(b) != c.want {
+				t.Errorf("%s is written as %q, %v", c.want, b, err)
+			}
+			p, _ := ParameterOf(c.of.OID)
+			if back, ok := p.Read(b, inBinary); !ok || crdt.Compare(back, c.v) != 0 {
+				t.Errorf("%s is read back as %s (binary: %t)", c.want, back.AppendJSON(nil), inBinary)
+			}
+		}
+	}
+	if _, err := Append(nil, crdt.Text("7"), bigint, false); err == nil {
+		t.Error("a text is written as a bigint")
+	}
+}
+
+func TestParametersAreReadOrRefused(t *testing.T) {
+	const refused = ""
+	for _, c := range []struct {
+		oid        uint32
+		inBinary   bool
+		sent, want string
+	}{
+		{pgtype.Int2OID, true, "\xff\xfe", "-2"},
+		{pgtype.Int8OID, true, "\x01", refused},
+		{pgtype.Float4OID, true, "\x3f\xc0\x00\x00", "1.5"},
+		{pgtype.Float8OID, false, "NaN", refused},
+		{pgtype.NumericOID, true, "\x00\x00\x00\x00\xc0\x00\x00\x00", refused},         // NaN
+		{pgtype.NumericOID, true, "\x00\x01\x7f\xff\x00\x00\x3f\xff\x00\x01", refused}, // 1e131068
+		{pgtype.NumericOID, true, "\x00\x09\x00\x00\x00\x00\x00\x00\x00\x01", refused}, // digits are missing
+		{pgtype.TextOID, false, "\xff", refused},
+		{pgtype.DateOID, true, "\x00\x00\x00\x1f", `"2000-02-01T00:00:00.000Z"`},
+		{pgtype.DateOID, false, "2026-03-05 +01", `"2026-03-04T23:00:00.000Z"`},
+		{pgtype.TimestamptzOID, false, "2026-03-05T09:00:00.1239+05:30", `"2026-03-05T03:30:00.123Z"`},
+		{pgtype.TimestamptzOID, true, "\x7f\xff\xff\xff\xff\xff\xff\xff", refused}, // infinity
+		{pgtype.UUIDOID, false, "A0EEBC999C0B4EF8BB6D6BB9BD380A11", `"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"`},
+	} {
+		p, _ := ParameterOf(c.oid)
+		got := refused
+		if v, ok := p.Read([]byte(c.sent), c.inBinary); ok {
+			got = string(v.AppendJSON(nil))
+		}
+		if got != c.want {
+			t.Errorf("%q of type %d is read as %s; want %s", c.sent, c.oid, got, c.want)
+		}
+	}
+}

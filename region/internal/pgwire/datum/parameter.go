@@ -1,0 +1,176 @@
+package datum
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sql/scalar"
+)
+
+// Parameter reads the values that a client sends with one type. Its functions report whether the value is valid.
+type Parameter struct {
+	Type   scalar.Type
+	text   func(string) (crdt.Value, bool)
+	binary func([]byte) (crdt.Value, bool)
+}
+
+var (
+	asText = Parameter{scalar.Type{Kind: scalar.Text}, parseText, func(b []byte) (crdt.Value, bool) { return parseText(string(b)) }}
+	asInt  = Parameter{scalar.Type{Kind: scalar.Int}, parseInt, decodeInt}
+	asReal = Parameter{scalar.Type{Kind: scalar.Float}, parseFloat, decodeFloat}
+	asTime = Parameter{scalar.Type{Kind: scalar.Time}, parseTime, decodeTime}
+
+	parameters = map[uint32]Parameter{
+		pgtype.TextOID: asText, pgtype.VarcharOID: asText, pgtype.BPCharOID: asText, pgtype.NameOID: asText,
+		pgtype.Int2OID: asInt, pgtype.Int4OID: asInt, pgtype.Int8OID: asInt, pgtype.OIDOID: asInt,
+		pgtype.Float4OID: asReal, pgtype.Float8OID: asReal,
+		pgtype.TimestampOID: asTime, pgtype.TimestamptzOID: asTime, pgtype.DateOID: asTime,
+		pgtype.BoolOID:    {scalar.Type{Kind: scalar.Bool}, parseBool, decodeBool},
+		pgtype.NumericOID: {scalar.Type{Kind: scalar.Decimal, Scale: -1}, crdt.ParseDecimal, decodeNumeric},
+		pgtype.UUIDOID:    {asText.Type, parseUUID, decodeUUID},
+	}
+)
+
+// ParameterOf returns the reader of a type, and reports whether parameters may have that type.
+func ParameterOf(oid uint32) (Parameter, bool) {
+	p, ok := parameters[oid]
+	return p, ok
+}
+
+// Read returns the value that b holds, which is null for nil. It reports whether b is valid. The value shares no bytes with b.
+func (p Parameter) Read(b []byte, inBinary bool) (crdt.Value, bool) {
+	switch {
+	case b == nil:
+		return crdt.Null(), true
+	case inBinary:
+		return p.binary(b)
+	case p.Type.Kind == scalar.Text:
+		return p.text(string(b))
+	}
+	return p.text(strings.TrimSpace(string(b)))
+}
+
+func parseText(s string) (crdt.Value, bool) { return crdt.Text(s), utf8.ValidString(s) }
+
+func parseBool(s string) (crdt.Value, bool) {
+	switch strings.ToLower(s) {
+	case "t", "true", "y", "yes", "on", "1":
+		return crdt.Bool(true), true
+	case "f", "false", "n", "no", "off", "0":
+		return crdt.Bool(false), true
+	}
+	return crdt.Null(), false
+}
+
+func decodeBool(b []byte) (crdt.Value, bool) {
+	return crdt.Bool(len(b) == 1 && b[0] != 0), len(b) == 1
+}
+
+func parseInt(s string) (crdt.Value, bool) {
+	i, err := strconv.ParseInt(s, 10, 64)
+	return crdt.Int(i), err == nil
+}
+
+func decodeInt(b []byte) (crdt.Value, bool) {
+	switch len(b) {
+	case 2:
+		return crdt.Int(int64(int16(binary.BigEndian.Uint16(b)))), true
+	case 4:
+		return crdt.Int(int64(int32(binary.BigEndian.Uint32(b)))), true
+	case 8:
+		return crdt.Int(int64(binary.BigEndian.Uint64(b))), true
+	}
+	return crdt.Null(), false
+}
+
+func parseFloat(s string) (crdt.Value, bool) {
+	f, err := strconv.ParseFloat(s, 64)
+	v, ok := finite(f)
+	return v, ok && err == nil
+}
+
+func decodeFloat(b []byte) (crdt.Value, bool) {
+	switch len(b) {
+	case 4:
+		return finite(float64(math.Float32frombits(binary.BigEndian.Uint32(b))))
+	case 8:
+		return finite(math.Float64frombits(binary.BigEndian.Uint64(b)))
+	}
+	return crdt.Null(), false
+}
+
+func finite(f float64) (crdt.Value, bool) { return crdt.Float(f), !math.IsNaN(f) && !math.IsInf(f, 0) }
+
+func decodeNumeric(b []byte) (crdt.Value, bool) {
+	const head = 8 // the number of digits of base 10,000, the weight of the first, the sign and the scale
+	if len(b) < head || len(b) > head+crdt.MaxDecimalDigits {
+		return crdt.Null(), false
+	}
+	// pgtype multiplies once for each place, so eight bytes could keep it busy for seconds.
+	weight, scale := int(int16(binary.BigEndian.Uint16(b[2:]))), int(binary.BigEndian.Uint16(b[6:]))
+	if max(weight, -weight, scale) > crdt.MaxDecimalDigits {
+		return crdt.Null(), false
+	}
+	var n pgtype.Numeric
+	err := pgtype.NumericCodec{}.PlanScan(nil, numeric.OID, pgtype.BinaryFormatCode, &n).Scan(b, &n)
+	if err != nil || n.Int == nil { // NaN and the infinities have no digits
+		return crdt.Null(), false
+	}
+	return crdt.ParseDecimal(n.Int.String() + "e" + strconv.Itoa(int(n.Exp)))
+}
+
+// timeLayouts are the forms in which drivers write times and dates. A time without a zone is in UTC.
+var timeLayouts = func() (all []string) {
+	for _, clock := range [...]string{" 15:04:05", "T15:04:05", " 15:04", "T15:04", ""} {
+		for _, zone := range [...]string{"Z07", "Z07:00", "", "Z07:00:00", "Z0700", " Z07", " Z07:00"} {
+			all = append(all, time.DateOnly+clock+zone)
+		}
+	}
+	return all
+}()
+
+func parseTime(s string) (crdt.Value, bool) {
+	for _, layout := range timeLayouts {
+		if t, err := time.Parse(layout, s); err == nil {
+			return timeValue(t)
+		}
+	}
+	return crdt.Null(), false
+}
+
+// decodeTime reads a date, in days, or a time, in microseconds.
+func decodeTime(b []byte) (crdt.Value, bool) {
+	since, ok := decodeInt(b)
+	if len(b) == 4 {
+		return timeValue(time.UnixMicro(epoch).UTC().AddDate(0, 0, int(since.Int())))
+	}
+	v, inRange := timeValue(time.UnixMicro(since.Int() + epoch)) // a sum that wraps is out of range too
+	return v, ok && len(b) == 8 && inRange
+}
+
+// timeValue drops what is finer than a millisecond.
+func timeValue(t time.Time) (crdt.Value, bool) {
+	t = t.UTC()
+	return crdt.Text(t.Format(timeLayout)), t.Year() >= 1 && t.Year() <= 9999
+}
+
+func parseUUID(s string) (crdt.Value, bool) {
+	b, err := hex.DecodeString(strings.ReplaceAll(s, "-", ""))
+	v, ok := decodeUUID(b)
+	return v, ok && err == nil
+}
+
+func decodeUUID(b []byte) (crdt.Value, bool) {
+	if len(b) != 16 {
+		return crdt.Null(), false
+	}
+	return crdt.Text(pgtype.UUID{Bytes: [16]byte(b), Valid: true}.String()), true
+}

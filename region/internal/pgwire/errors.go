@@ -1,0 +1,91 @@
+package pgwire
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/internal/sql/query"
+)
+
+// The SQLSTATEs of the protocol.
+const (
+	success            sql.Code = "00000"
+	protocolViolation  sql.Code = "08P01"
+	dataException      sql.Code = "22000"
+	notUTF8            sql.Code = "22021"
+	invalidParameter   sql.Code = "22P02"
+	readOnly           sql.Code = "25006"
+	noTransaction      sql.Code = "25P01"
+	failedTransaction  sql.Code = "25P02"
+	idleTooLong        sql.Code = "25P03"
+	unknownStatement   sql.Code = "26000"
+	notAuthorized      sql.Code = "28000"
+	wrongPassword      sql.Code = "28P01"
+	unknownPortal      sql.Code = "34000"
+	notAllowed         sql.Code = "42501"
+	unknownSetting     sql.Code = "42704"
+	duplicatePortal    sql.Code = "42P03"
+	duplicateStatement sql.Code = "42P05"
+	exhausted          sql.Code = "53000"
+	tooManyConnections sql.Code = "53300"
+	limitExceeded      sql.Code = "54000"
+	wrongState         sql.Code = "55000"
+	cancelled          sql.Code = "57014"
+	shutdown           sql.Code = "57P01"
+	unavailable        sql.Code = "58000"
+	internalError      sql.Code = "XX000"
+)
+
+// errorf returns an error without a place in a text.
+func errorf(code sql.Code, expected, format string, args ...any) error {
+	return &sql.Error{Code: code, What: fmt.Sprintf(format, args...), Expected: expected}
+}
+
+var (
+	errCancelled = errorf(cancelled, "", "canceling statement due to user request")
+	errTimeout   = errorf(cancelled, "", "canceling statement due to statement timeout")
+	errStopping  = errorf(shutdown, "", "the node is stopping: connect to another")
+	errLoggedOut = errorf(notAuthorized, "", "the token has expired, was revoked or has another role: log in again")
+	errAborted   = errorf(failedTransaction, "ROLLBACK", "current transaction is aborted, commands ignored until end of transaction block")
+)
+
+// ofStatus has the SQLSTATEs of the API's errors. None makes a pool drop its connection.
+var ofStatus = map[codes.Code]sql.Code{
+	codes.Unauthenticated: notAuthorized, codes.PermissionDenied: notAllowed, codes.ResourceExhausted: exhausted,
+	codes.Unavailable: unavailable, codes.Aborted: unavailable, codes.DeadlineExceeded: cancelled, codes.Canceled: cancelled,
+	codes.NotFound: sql.UnknownTable, codes.InvalidArgument: sql.WrongValue, codes.FailedPrecondition: wrongState,
+}
+
+// response returns what a client is told of an error.
+func response(err error, severity string) *pgproto3.ErrorResponse {
+	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity, Message: err.Error()}
+	var code sql.Code
+	switch e, ok := errors.AsType[*sql.Error](err); {
+	case ok:
+		code, r.Message, r.Position = e.Code, e.What, int32(e.Character)
+		if e.Expected != "" {
+			r.Hint = withoutZeros("Expected " + e.Expected + ".")
+		}
+	case errors.Is(err, query.ErrChanged): // by the routine's name JDBC knows that it must prepare again
+		code, r.Routine = sql.Unsupported, "RevalidateCachedQuery"
+	case errors.Is(err, query.ErrGone):
+		code = sql.UnknownTable
+	default:
+		s := status.Convert(err)
+		code, r.Message = cmp.Or(ofStatus[s.Code()], internalError), s.Message()
+	}
+	r.Code, r.Message = string(code), withoutZeros(r.Message)
+	return r
+}
+
+// withoutZeros returns a text that can stand in a message, where a zero byte would end it.
+func withoutZeros(s string) string {
+	return strings.ToValidUTF8(strings.ReplaceAll(s, "\x00", "\uFFFD"), "\uFFFD")
+}

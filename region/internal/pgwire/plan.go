@@ -1,0 +1,155 @@
+package pgwire
+
+import (
+	"context"
+	"iter"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/internal/sql/query"
+	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/region/internal/pgwire/catalog"
+)
+
+// rows yields the rows of a statement. An error is the last item.
+type rows = iter.Seq2[[]crdt.Value, error]
+
+// plan is what a statement does. It has either rows or act; that of an empty statement has neither.
+type plan struct {
+	columns  []query.Column
+	params   []scalar.Type
+	rows     func(ctx context.Context, args []crdt.Value) rows
+	act      func() (tag string, err error)
+	tag      string // of rows; "" for SELECT and their number
+	recovers bool   // it may run in an aborted transaction
+}
+
+// command is a sql.Statement or a *catalog.Query, or nil for an empty statement.
+type command any
+
+var (
+	text = scalar.Type{Kind: scalar.Text}
+	// write matches the statements that would change something.
+	write = regexp.MustCompile(`(?i)^\s*(insert|update|delete|merge|truncate|create|alter|drop|grant|revoke)\b`)
+
+	errWrite = errorf(readOnly, "`watershed job apply` for jobs, `watershed table` for tables and their values, or a record in a topic",
+		"this port only reads")
+	errCatalog = errorf(sql.Unsupported, `psql's \d, or a driver's calls for tables and columns`, "this query of the system catalogs is not supported")
+)
+
+// read returns the commands of a text. There is at least one.
+func read(text string) ([]command, error) {
+	if !utf8.ValidString(text) {
+		return nil, errorf(notUTF8, "", "the statement is not in UTF-8")
+	}
+	if q := catalog.Match(text); q != nil {
+		return []command{q}, nil
+	}
+	statements, err := sql.Parse(text)
+	switch {
+	case err != nil && write.MatchString(text):
+		return nil, errWrite
+	case err != nil && catalog.Mentions(text):
+		return nil, errCatalog
+	case err != nil:
+		return nil, err
+	case len(statements) == 0:
+		return []command{nil}, nil
+	}
+	all := make([]command, len(statements))
+	for i, s := range statements {
+		all[i] = s
+	}
+	return all, nil
+}
+
+// plan checks a command. params has the types that the client has given.
+func (c *session) plan(ctx context.Context, what command, params []scalar.Type) (*plan, error) {
+	control, _ := what.(*sql.Control)
+	recovers := what == nil || control != nil && (control.Verb == "COMMIT" || strings.HasPrefix(control.Verb, "ROLLBACK"))
+	if c.state == aborted && !recovers {
+		return nil, errAborted
+	}
+	switch s := what.(type) {
+	case nil:
+		return &plan{recovers: recovers}, nil
+	case *sql.Select:
+		return c.planSelect(ctx, s, params)
+	case *catalog.Query:
+		return &plan{
+			columns: s.Columns, params: slices.Repeat([]scalar.Type{text}, s.Params),
+			rows: func(ctx context.Context, args []crdt.Value) rows { return s.Rows(ctx, c.source, c.caller(), args) },
+		}, nil
+	case *sql.Show:
+		return c.settings.planShow(s.Name)
+	case *sql.Set:
+		return &plan{act: func() (string, error) { return "SET", c.settings.set(s.Name, s.Values) }}, nil
+	case *sql.Control:
+		return &plan{recovers: recovers, act: func() (string, error) { return c.control(s) }}, nil
+	}
+	return nil, errWrite
+}
+
+func (c *session) planSelect(ctx context.Context, s *sql.Select, params []scalar.Type) (*plan, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer c.interruptible(cancel)()
+	q, err := query.Prepare(ctx, c.source, s, params)
+	switch {
+	case err != nil && s.From != nil && catalog.Mentions("from "+strings.TrimPrefix(s.From.Schema.Text+"."+s.From.Name.Text, ".")):
+		return nil, errCatalog
+	case err != nil:
+		return nil, causeOf(ctx, err)
+	}
+	return &plan{
+		columns: q.Columns, params: q.Params,
+		rows: func(ctx context.Context, args []crdt.Value) rows { return q.Rows(ctx, c.caller(), args) },
+	}, nil
+}
+
+// causeOf returns why ctx has ended, or else err.
+func causeOf(ctx context.Context, err error) error {
+	switch cause := context.Cause(ctx); cause {
+	case nil:
+		return err
+	case errCancelled, errTimeout:
+		return cause
+	}
+	return errorf(cancelled, "", "canceling statement because the connection is ending")
+}
+
+// control runs a statement about the session. Nothing can be undone, so savepoints are not kept.
+func (c *session) control(s *sql.Control) (tag string, err error) {
+	tag = s.Verb
+	switch s.Verb {
+	case "BEGIN":
+		c.state = inTransaction
+	case "COMMIT", "ROLLBACK":
+		if c.state == aborted {
+			tag = "ROLLBACK"
+		}
+		c.state = idle
+		c.closePortals()
+	case "SAVEPOINT", "RELEASE", "ROLLBACK TO":
+		if c.state == idle {
+			return "", errorf(noTransaction, "BEGIN first", "%s can only be used in transaction blocks", s.Verb)
+		}
+		c.state, tag = inTransaction, strings.TrimSuffix(tag, " TO")
+	case "DISCARD":
+		c.closePortals()
+		c.settings.reset()
+		fallthrough
+	case "DEALLOCATE":
+		if s.Name == "" {
+			clear(c.statements)
+			return tag + " ALL", nil
+		}
+		_, err = c.statement(s.Name)
+		delete(c.statements, s.Name)
+	}
+	return tag, err
+}

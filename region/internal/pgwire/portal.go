@@ -1,0 +1,130 @@
+package pgwire
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sql/query"
+)
+
+// portal is a statement with its arguments, which may have given some of its rows.
+type portal struct {
+	of     *statement
+	plan   *plan
+	args   []crdt.Value
+	fields []field
+	size   int
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	next    func() ([]crdt.Value, error, bool) // nil before the first row and after the last
+	stop    func()                             // releases what next holds
+	fetched time.Time
+	ended   bool
+}
+
+// open makes a portal, in place of any that has its name.
+func (c *session) open(ctx context.Context, name string, s *statement, args []crdt.Value, f formats) *portal {
+	c.closePortal(name)
+	p := &portal{of: s, plan: s.plan, args: args, fields: f.fields(s.plan.columns)}
+	p.ctx, p.cancel = context.WithCancelCause(ctx)
+	c.portals[name] = p
+	return p
+}
+
+func (c *session) portal(name string) (*portal, error) {
+	if p := c.portals[name]; p != nil {
+		return p, nil
+	}
+	return nil, errorf(unknownPortal, "", "portal %.64q does not exist", name)
+}
+
+func (c *session) closePortal(name string) {
+	if p := c.portals[name]; p != nil {
+		delete(c.portals, name)
+		p.end()
+	}
+}
+
+func (c *session) closePortals() {
+	for name := range c.portals {
+		c.closePortal(name)
+	}
+}
+
+// end releases what a portal holds. It gives no more rows.
+func (p *portal) end() {
+	p.cancel(nil)
+	p.ended = true
+	if p.next != nil {
+		p.next = nil
+		p.stop()
+	}
+}
+
+func (c *session) execute(m *pgproto3.Execute) error {
+	p, err := c.portal(m.Portal)
+	if err != nil {
+		return err
+	}
+	return c.fetch(p, int(max(int32(m.MaxRows), 0)))
+}
+
+// fetch runs a portal until it has given most rows, or all for 0.
+func (c *session) fetch(p *portal, most int) (err error) {
+	tag := p.plan.tag
+	switch {
+	case c.state == aborted && !p.plan.recovers:
+		return errAborted
+	case p.plan.rows != nil:
+		var n int
+		if n, err = c.sendRows(p, most); err == nil && !p.ended {
+			c.out.send(&pgproto3.PortalSuspended{})
+			return nil
+		}
+		if tag == "" {
+			tag = "SELECT " + strconv.Itoa(n)
+		}
+	case p.plan.act != nil:
+		tag, err = p.plan.act()
+	default:
+		c.out.send(&pgproto3.EmptyQueryResponse{})
+		return nil
+	}
+	if err == nil {
+		c.out.send(&pgproto3.CommandComplete{CommandTag: []byte(tag)})
+	}
+	return err
+}
+
+func (c *session) sendRows(p *portal, most int) (n int, err error) {
+	if p.ended {
+		return 0, nil
+	}
+	if p.next == nil {
+		p.next, p.stop = iter.Pull2(p.plan.rows(p.ctx, p.args))
+	}
+	defer c.interruptible(p.cancel)()
+	for ; most == 0 || n < most; n++ {
+		row, err, more := p.next()
+		if !more {
+			p.end()
+			return n, nil
+		}
+		if err != nil || p.ctx.Err() != nil {
+			p.of.stale = errors.Is(err, query.ErrChanged)
+			return n, causeOf(p.ctx, err)
+		}
+		if err := c.out.row(p.fields, row); err != nil {
+			return n, err
+		}
+	}
+	p.fetched = time.Now()
+	return n, nil
+}

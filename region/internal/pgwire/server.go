@@ -1,0 +1,143 @@
+// Package pgwire serves reads over PostgreSQL's protocol, version 3.0. It keeps a client's statements, portals and settings. What a
+// SELECT means is up to internal/sql/query, and who may read is up to the Gate.
+//
+// Transactions have no isolation: they only decide how long portals live. Everything that a client can make the node hold has a bound in
+// size, and all but an idle connection one in time.
+package pgwire
+
+import (
+	"cmp"
+	"container/list"
+	"context"
+	"errors"
+	"net"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sql/query"
+	"github.com/watershed-db/watershed/region/limit"
+)
+
+const (
+	// maxStrangers bounds the connections that have not logged in. One more closes the oldest, so silent ones keep nobody out.
+	maxStrangers = 1024
+	// logInWithin is how long a client has to log in.
+	logInWithin = 10 * time.Second
+	// goodbyeWithin is how long a client has to take the reason why its connection ends.
+	goodbyeWithin = time.Second
+	// acceptPause is the pause after Accept has failed, for example for lack of file descriptors.
+	acceptPause = 50 * time.Millisecond
+)
+
+// Gate decides who may read. Its connections are those of the server's listener.
+type Gate interface {
+	// WantsPassword reports whether a client must be asked for one.
+	WantsPassword(net.Conn) bool
+	// LogIn returns what a client may read, until ctx ends, or a gRPC status. Reads are made with the returned context, which ends when
+	// the password stops being valid.
+	LogIn(ctx context.Context, conn net.Conn, password string) (context.Context, query.Source, error)
+}
+
+// Options configures a Server.
+type Options struct {
+	Gate        Gate
+	Version     string       // of the build
+	Connections *limit.Limit // of clients that have logged in
+	Registerer  prometheus.Registerer
+	Logger      hclog.Logger // default: none
+}
+
+// Server serves one port.
+type Server struct {
+	o       Options
+	seconds *prometheus.HistogramVec
+
+	mu        sync.Mutex
+	strangers list.List // of net.Conn, the oldest first
+	sessions  map[cancelKey]*session
+}
+
+// New returns a Server that is not serving yet.
+func New(o Options) *Server {
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
+	s := &Server{o: o, sessions: map[cancelKey]*session{}}
+	s.seconds = prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		Name: "watershed_sql_statement_seconds", Help: "Time of SQL statements by SQLSTATE, which is 00000 for success.",
+		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
+	}, []string{"code"})
+	s.seconds.WithLabelValues(string(success))
+	o.Registerer.MustRegister(s.seconds)
+	return s
+}
+
+// Serve answers the clients of l until ctx ends. It then closes l, tells the clients why, and returns when their connections are closed.
+func (s *Server) Serve(ctx context.Context, l net.Listener) {
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	context.AfterFunc(ctx, func() { l.Close() })
+	failures := clock.Seldom{Every: time.Minute}
+	for {
+		conn, err := l.Accept()
+		switch {
+		case err == nil:
+			known := s.meet(conn)
+			clients.Go(func() { s.serve(ctx, conn, known) })
+		case errors.Is(err, net.ErrClosed) || !clock.Sleep(ctx, acceptPause):
+			return
+		case failures.Due(""):
+			s.o.Logger.Warn("accepting a connection failed", "error", err)
+		}
+	}
+}
+
+// meet counts a connection as a stranger's, and closes it unless known is called in time. known may be called twice.
+func (s *Server) meet(conn net.Conn) (known func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.strangers.Len() >= maxStrangers && !mutant.On("sql-strangers-unbounded") {
+		s.strangers.Remove(s.strangers.Front()).(net.Conn).Close()
+	}
+	place := s.strangers.PushBack(conn)
+	late := time.AfterFunc(logInWithin, func() { conn.Close() })
+	return func() {
+		late.Stop()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.strangers.Remove(place)
+	}
+}
+
+func (s *Server) serve(serving context.Context, conn net.Conn, known func()) {
+	defer conn.Close()
+	defer known()
+	defer func() {
+		if p := recover(); p != nil {
+			s.o.Logger.Error("a connection panicked", "panic", p, "stack", string(debug.Stack()))
+		}
+	}()
+	ctx, cancel := context.WithCancel(serving)
+	defer cancel()
+	defer closeAfter(ctx, conn)()
+	c := newSession(s, conn)
+	ctx, err := c.logIn(ctx)
+	if err == nil {
+		known()
+		defer closeAfter(ctx, conn)()
+		err = c.run(ctx)
+	}
+	if serving.Err() != nil {
+		err = errStopping
+	}
+	c.goodbye(err)
+}
+
+// closeAfter closes a connection soon after ctx has ended, in case its session is waiting for the client.
+func closeAfter(ctx context.Context, conn net.Conn) (stop func() bool) {
+	return context.AfterFunc(ctx, func() { time.AfterFunc(goodbyeWithin, func() { conn.Close() }) })
+}

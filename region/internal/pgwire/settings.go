@@ -1,0 +1,186 @@
+package pgwire
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/internal/sql/query"
+)
+
+// serverVersion is the PostgreSQL that clients take the node for. They choose their catalog queries by it.
+const serverVersion = "15.0"
+
+// maxSetting bounds the value of a setting.
+const maxSetting = 256
+
+// setting is something that SHOW knows.
+type setting struct {
+	name, value string
+	reported    bool // clients are told its value unasked
+	// same matches what SET may give for a setting that can't change. It is nil for one that can.
+	same *regexp.Regexp
+}
+
+func either(forms string) *regexp.Regexp { return regexp.MustCompile(`(?i)^(` + forms + `)$`) }
+
+// known has the settings that clients read or set. Of those that can change, only statement_timeout has an effect.
+var known = []setting{
+	{"application_name", "", true, nil},
+	{"bytea_output", "hex", false, nil},
+	{"client_encoding", "UTF8", true, either("utf-?8|unicode")},
+	{"client_min_messages", "notice", false, nil},
+	{"DateStyle", "ISO, MDY", true, either("iso(, *(mdy|dmy|ymd))?")},
+	{"default_transaction_isolation", "read committed", false, either("read (un)?committed")},
+	{"default_transaction_read_only", "on", true, either("on|off|true|false")},
+	{"extra_float_digits", "1", false, nil},
+	{"idle_in_transaction_session_timeout", "0", false, nil},
+	{"integer_datetimes", "on", true, either("on")},
+	{"IntervalStyle", "postgres", true, nil},
+	{"is_superuser", "off", true, either("off")},
+	{"jit", "off", false, nil},
+	{"lock_timeout", "0", false, nil},
+	{"max_identifier_length", "255", false, either("255")},
+	{"max_index_keys", "32", false, either("32")},
+	{"search_path", "public", false, nil},
+	{"server_encoding", "UTF8", true, either("utf8")},
+	{"server_version", serverVersion, true, either(serverVersion)},
+	{"server_version_num", "150000", false, either("150000")},
+	{"standard_conforming_strings", "on", true, either("on|true")},
+	{"statement_timeout", "0", false, nil},
+	{"TimeZone", "UTC", true, either(`(etc/)?(utc|gmt)|[+-]?00?(:00)?`)},
+	{"transaction_isolation", "read committed", false, either("read (un)?committed")},
+	{"transaction_read_only", "on", false, either("on|off|true|false")},
+}
+
+func settingOf(name string) (setting, error) {
+	if s, ok := lists.Find(known, func(s setting) bool { return strings.EqualFold(s.name, name) }); ok {
+		return s, nil
+	}
+	return setting{}, errorf(unknownSetting, "one that SHOW ALL lists", "unrecognized configuration parameter %.64q", name)
+}
+
+// settings are the values of one session, by the names in known.
+type settings struct{ now, first, told map[string]string }
+
+// startOption matches a setting in the startup parameter `options`.
+var startOption = regexp.MustCompile(`(?:-c\s*|--)(\w+)=(\S*)`)
+
+// newSettings takes the settings of a startup message. It ignores those that can't be set: drivers send their machine's time zone and
+// encoding unasked, and follow what they are told.
+func newSettings(given map[string]string) *settings {
+	s := &settings{now: map[string]string{}, told: map[string]string{}}
+	for _, k := range known {
+		s.now[k.name] = k.value
+	}
+	for _, m := range startOption.FindAllStringSubmatch(given["options"], -1) {
+		_ = s.assign(m[1], m[2])
+	}
+	for name, value := range given {
+		_ = s.assign(name, value)
+	}
+	s.first = maps.Clone(s.now)
+	return s
+}
+
+func (s *settings) get(name string) (string, bool) {
+	k, err := settingOf(name)
+	return s.now[k.name], err == nil
+}
+
+func (s *settings) reset() { maps.Copy(s.now, s.first) }
+
+// set runs a sql.Set.
+func (s *settings) set(name string, values []string) error {
+	switch {
+	case name == "": // the modes of transactions
+		return nil
+	case name == "all":
+		s.reset()
+		return nil
+	case len(values) > 0:
+		return s.assign(name, strings.Join(values, ", "))
+	}
+	k, err := settingOf(name)
+	if err == nil {
+		s.now[k.name] = s.first[k.name]
+	}
+	return err
+}
+
+func (s *settings) assign(name, value string) error {
+	k, err := settingOf(name)
+	switch _, isTime := parseTimeout(value); {
+	case err != nil:
+		return err
+	case k.same != nil && k.same.MatchString(value):
+		return nil
+	case k.name == "TimeZone":
+		return errorf(sql.Unsupported, "AT TIME ZONE in the query", "the time zone is always UTC")
+	case k.same != nil:
+		return errorf(sql.Unsupported, "", "%s is always %s", k.name, k.value)
+	case len(value) > maxSetting || k.name == "statement_timeout" && !isTime:
+		return errorf(sql.WrongValue, "", "invalid value for parameter %q: %.64q", k.name, value)
+	}
+	s.now[k.name] = strings.Clone(value)
+	return nil
+}
+
+// timeout returns the statement timeout, or 0 for none.
+func (s *settings) timeout() time.Duration {
+	d, _ := parseTimeout(s.now["statement_timeout"])
+	return d
+}
+
+var units = strings.NewReplacer(" ", "", "min", "m")
+
+// parseTimeout reads a number of milliseconds, or a number with a unit.
+func parseTimeout(value string) (time.Duration, bool) {
+	if strings.Trim(value, "0123456789") == "" {
+		value += "ms"
+	}
+	d, err := time.ParseDuration(units.Replace(value))
+	return d, err == nil && d >= 0
+}
+
+// news yields the reported settings whose values the client has not been told.
+func (s *settings) news() iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for _, k := range known {
+			if told, ok := s.told[k.name]; k.reported && (!ok || told != s.now[k.name]) {
+				s.told[k.name] = s.now[k.name]
+				if !yield(k.name, s.now[k.name]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// planShow plans SHOW of a setting, or of all.
+func (s *settings) planShow(name string) (*plan, error) {
+	shown, columns := known, []query.Column{{Name: "name", Type: text}, {Name: "setting", Type: text}}
+	if name != "all" {
+		k, err := settingOf(name)
+		if err != nil {
+			return nil, err
+		}
+		shown, columns = []setting{k}, []query.Column{{Name: k.name, Type: text}}
+	}
+	return &plan{tag: "SHOW", columns: columns, rows: func(context.Context, []crdt.Value) rows {
+		return func(yield func([]crdt.Value, error) bool) {
+			for _, k := range shown {
+				row := []crdt.Value{crdt.Text(k.name), crdt.Text(s.now[k.name])}
+				if !yield(row[len(row)-len(columns):], nil) {
+					return
+				}
+			}
+		}
+	}}, nil
+}
