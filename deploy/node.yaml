@@ -77,6 +77,7 @@ nodes:
 #  raft: "0.0.0.0:7400"        # Raft, between nodes of the region
 #  grpc: "0.0.0.0:7401"        # clients, other nodes and other regions
 #  http: "0.0.0.0:7402"        # /metrics /healthz /readyz /debug/pprof
+#  sql: "0.0.0.0:7403"         # psql and other clients of PostgreSQL (docs/guides/sql-clients.md). Default: no such port
 
 # TLS on all ports, and towards other nodes (docs/operations/security.md). Without this section the ports take plain text, whoever reaches them
 # may do everything, and the node warns of it unless it listens only on loopback. The files may be replaced while the node runs.
@@ -191,6 +192,7 @@ kafka:
 #limits:
 #  grpc_connections: 20000     # on the gRPC port; with TLS, those of nodes don't count. Default: 20000
 #  http_connections: 256       # on the HTTP port. Default: 256
+#  sql_connections: 256        # on the SQL port, of clients that have logged in. Default: 256
 #  calls: 4096                 # calls in progress that return a single message. Default: 4096
 #  scans: 128                  # scans in progress. Default: 128
 #  watchers: 20000             # watches in progress. Default: 20000

@@ -3,6 +3,7 @@ package region
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 
@@ -26,7 +27,7 @@ func (n *Node) openGuard() (err error) {
 	return nil
 }
 
-// listen opens the gRPC and HTTP ports.
+// listen opens the gRPC, HTTP and SQL ports.
 func (n *Node) listen() (err error) {
 	c, l := n.o.Config, n.o.Listeners
 	n.grpc = l.GRPC
@@ -44,7 +45,7 @@ func (n *Node) listen() (err error) {
 		}
 	}
 	n.guardPorts()
-	return nil
+	return n.listenForSQL()
 }
 
 // guardPorts wraps bounds and TLS around the gRPC and HTTP listeners.
@@ -61,7 +62,11 @@ func (n *Node) guardPorts() {
 
 // warnOfExposure logs a warning if strangers can reach the ports, or other users of the machine can read the data.
 func (n *Node) warnOfExposure() {
-	n.env.Guard.WarnOfPlainText(n.grpc.Addr(), n.host.Addr(), n.http.Addr())
+	addresses := []net.Addr{n.grpc.Addr(), n.host.Addr(), n.http.Addr()}
+	if n.sql != nil {
+		addresses = append(addresses, n.sql.Addr())
+	}
+	n.env.Guard.WarnOfPlainText(addresses...)
 	data := n.o.Config.Data
 	for _, path := range [...]string{data, filepath.Join(data, datadir.LockFile)} {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm()&0o055 == 0 {

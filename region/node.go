@@ -34,6 +34,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/peering"
+	"github.com/watershed-db/watershed/region/internal/pgwire"
 	"github.com/watershed-db/watershed/region/internal/replicaset"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/limit"
@@ -132,6 +133,8 @@ type Node struct {
 	expelled        chan struct{}  // closed when another node says that this one was removed
 	grpc            net.Listener
 	http            net.Listener
+	sql             net.Listener // nil without listen.sql
+	sqlServer       *pgwire.Server
 	peers           *peering.Peers
 	owners          *owners
 	emissionMetrics *emission.Metrics
@@ -302,6 +305,7 @@ func (n *Node) wire() (err error) {
 	n.scrubber = integrity.NewScrubber(n.metrics.Now, n.host, n.o.ScrubEvery)
 	n.exportBounds()
 	n.server = service.New(o)
+	n.sqlServer = n.newSQL()
 	first.Lead(n.server.Workflows.KeepFormat)
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepVerdicts(ctx, leads) })
 	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.blocked, n.env.Guard, n.o.Logger)
@@ -328,6 +332,7 @@ func (n *Node) Run(ctx context.Context) error {
 	})
 	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.Run(ctx, n.local, n.o.Logger) })
 	running.Go(func() error { return n.pages.Serve(n.http) })
+	running.Go(func() error { return n.serveSQL(ctx) })
 	running.Go(func() error { return n.watchDisk(ctx) })
 	running.Go(func() error { return n.exportTraces(ctx) })
 	running.Go(func() error { return n.admission.CountStarts(ctx) })
@@ -397,7 +402,7 @@ func (n *Node) close() error {
 		n.peers.Server.Wait()
 		errs = append(errs, n.pages.Stop(requestsWithin))
 	}
-	for _, l := range [...]net.Listener{n.grpc, n.http} {
+	for _, l := range [...]net.Listener{n.grpc, n.http, n.sql} {
 		if l != nil {
 			l.Close() // already closed if it was served
 		}

@@ -26,7 +26,7 @@ func awaitNames(ctx context.Context, listen config.Listen, within time.Duration,
 ) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	for _, address := range [...]string{listen.Raft, listen.GRPC, listen.HTTP} {
+	for _, address := range [...]string{listen.Raft, listen.GRPC, listen.HTTP, listen.SQL} {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil || host == "" || net.ParseIP(host) != nil {
 			continue

@@ -98,6 +98,8 @@ func (g *Guard) identify(port string, p secure.Peer, authorization []string) (ca
 	switch {
 	case p.Plain && port == httpPort:
 		return caller{}, errors.New("this page needs TLS: use https, with a token or a certificate")
+	case p.Plain && port == sqlPort:
+		return caller{}, errors.New("the node takes TLS: connect with sslmode=verify-full, and a token as the password")
 	case p.Plain:
 		return caller{}, errors.New("the node takes TLS: set WATERSHED_ACCESS")
 	case p.Refused != nil:

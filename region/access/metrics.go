@@ -24,7 +24,7 @@ func newCounts() counts {
 			Name: "watershed_plain_connections_total", Help: "Connections in plain text that were served, and that tls.mode require would refuse.",
 		}, []string{"port"}),
 	}
-	for _, port := range [...]string{raftPort, grpcPort, httpPort} {
+	for _, port := range [...]string{raftPort, grpcPort, httpPort, sqlPort} {
 		c.plain.WithLabelValues(port)
 		for _, reason := range [...]string{badConnection, unknownCaller, notAllowed} {
 			c.refused.WithLabelValues(port, reason)

@@ -18,6 +18,7 @@ const (
 	raftPort = "raft"
 	grpcPort = "grpc"
 	httpPort = "http"
+	sqlPort  = "sql"
 )
 
 // Raft returns a listener that accepts only nodes of this region. Without TLS it returns raw.

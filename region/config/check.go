@@ -55,6 +55,7 @@ func (c Config) problems() []problem {
 	k.optionalAddress("listen.raft", c.Listen.Raft)
 	k.optionalAddress("listen.grpc", c.Listen.GRPC)
 	k.optionalAddress("listen.http", c.Listen.HTTP)
+	k.optionalAddress("listen.sql", c.Listen.SQL)
 	if !c.Witness() {
 		k.kafka("kafka", c.Kafka)
 	}
@@ -251,6 +252,7 @@ func isAddress(s string) bool {
 func (k *checker) limits(l Limits, minFree Size) {
 	between(k, "limits.grpc_connections", l.GRPC, 1, 1<<20)
 	between(k, "limits.http_connections", l.HTTP, 1, 1<<20)
+	between(k, "limits.sql_connections", l.SQL, 1, 1<<20)
 	between(k, "limits.calls", l.Calls, 1, 1<<20)
 	between(k, "limits.scans", l.Scans, 1, 1<<20)
 	between(k, "limits.watchers", l.Watchers, 1, 1<<20)

@@ -85,6 +85,8 @@ type Listen struct {
 	Raft string `yaml:"raft,omitempty"`
 	GRPC string `yaml:"grpc,omitempty"`
 	HTTP string `yaml:"http,omitempty"`
+	// SQL is the port for PostgreSQL's clients. Without it there is none.
+	SQL string `yaml:"sql,omitempty"`
 }
 
 // Kafka says how the region's brokers are reached. It holds names of secrets, never secrets.
@@ -158,6 +160,7 @@ type Store struct {
 type Limits struct {
 	GRPC     int  `yaml:"grpc_connections,omitempty"`
 	HTTP     int  `yaml:"http_connections,omitempty"`
+	SQL      int  `yaml:"sql_connections,omitempty"`
 	Calls    int  `yaml:"calls,omitempty"`     // unary ones under way
 	Scans    int  `yaml:"scans,omitempty"`     // streams of rows under way
 	Watchers int  `yaml:"watchers,omitempty"`  // streams of changes
@@ -220,6 +223,7 @@ func (c Config) Defaults() Config {
 	c.fitMemory()
 	or(&c.Limits.GRPC, 20_000)
 	or(&c.Limits.HTTP, 256)
+	or(&c.Limits.SQL, 256)
 	or(&c.Limits.Calls, 4096)
 	or(&c.Limits.Scans, 128)
 	or(&c.Limits.Watchers, 20_000)

@@ -105,6 +105,7 @@ type Server struct {
 	Workflows *workflow.Runner // for workflows that begin in this region
 	grpc      *grpc.Server     // for nodes, and for plain text while that may do everything
 	clients   *grpc.Server     // for all others, with the public services alone; nil without TLS
+	inProcess *pipes           // of Connect
 	health    healthService
 	stopping  atomic.Bool
 	metrics   *callMetrics
@@ -138,6 +139,7 @@ func New(o Options) *Server {
 	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), wholes: make(chan struct{}, maxWholes), stopped: make(chan struct{})}
 	s.Workflows = &workflow.Runner{Config: o.Config, Router: o.Router, Coordinator: o.Coordinator, Calls: s, Logger: o.Logger}
 	s.health = healthService{health.NewServer(), func() bool { return s.NotReady() == "" }}
+	s.inProcess = newPipes()
 	s.bounds = newBounds(o.Limits, o.Bounds)
 	s.show(o.Bounds)
 	s.refusals.logger = o.Logger
@@ -201,6 +203,7 @@ func (s *Server) Serve(l net.Listener) error {
 		serving.Go(func() error { return s.serve(s.clients, l.(*secure.Listener).Apart()) })
 	}
 	serving.Go(func() error { return s.serve(s.grpc, l) })
+	serving.Go(s.serveInProcess)
 	return serving.Wait()
 }
 

@@ -1,0 +1,44 @@
+package access
+
+import (
+	"context"
+	"net"
+
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/secure"
+)
+
+// SQL returns the listener of the port for PostgreSQL's clients. Without TLS it returns raw.
+func (g *Guard) SQL(raw net.Listener) net.Listener {
+	if g.id == nil {
+		return raw
+	}
+	return g.id.Listen(raw, secure.Port{Name: sqlPort, Protocol: "postgresql"})
+}
+
+// WantsToken reports whether a client of the SQL port must be asked for a token. One in plain text never is.
+func (g *Guard) WantsToken(conn net.Conn) bool {
+	c, ok := conn.(secure.Conn)
+	if !ok {
+		return false
+	}
+	p := c.Peer()
+	return (!p.Plain || mutant.On("sql-token-in-plain-text")) && p.Certificate == nil && p.Refused == nil
+}
+
+// LogIn admits a client of the SQL port if it may scan rows, or returns a status. token may be "". The returned context ends with ctx,
+// and when the token expires, is revoked or gets another role.
+func (g *Guard) LogIn(ctx context.Context, conn net.Conn, token string) (context.Context, error) {
+	if g.id == nil {
+		return ctx, nil
+	}
+	var authorization []string
+	if token != "" {
+		authorization = []string{"Bearer " + token}
+	}
+	c, err := g.judge(secure.ConnContext(ctx, conn), sqlPort, "SQL", Methods[state+"Scan"], authorization, nil)
+	if err == nil && c.sum != "" && !mutant.On("sql-outlives-token") {
+		ctx = g.track(ctx, c)
+	}
+	return ctx, err
+}

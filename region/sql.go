@@ -1,0 +1,72 @@
+package region
+
+import (
+	"context"
+	"net"
+	"strings"
+
+	"google.golang.org/grpc/metadata"
+
+	"github.com/watershed-db/watershed/internal/sql/query"
+	"github.com/watershed-db/watershed/internal/sql/remote"
+	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/internal/pgwire"
+	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/service"
+)
+
+// listenForSQL opens the port for PostgreSQL's clients, if the node has one.
+func (n *Node) listenForSQL() error {
+	address, guard := n.o.Config.Listen.SQL, n.env.Guard
+	if address == "" {
+		return nil
+	}
+	raw, err := service.Listen("sql", address)
+	if err == nil {
+		n.sql = guard.SQL(pgwire.Negotiating(raw, guard.Mode().TakesTLS()))
+	}
+	return err
+}
+
+// newSQL returns the server of the SQL port. A node without that port has its metrics too.
+func (n *Node) newSQL() *pgwire.Server {
+	return pgwire.New(pgwire.Options{
+		Gate: sqlGate{n.env.Guard, n.server}, Version: n.o.Version, Registerer: n.metrics.Now, Logger: n.o.Logger.Named("sql"),
+		Connections: n.bounds.Add(limit.New("sql_connections", "connections", int64(n.o.Config.Limits.SQL), connectionWait)),
+	})
+}
+
+// serveSQL serves the SQL port until ctx ends.
+func (n *Node) serveSQL(ctx context.Context) error {
+	if n.sql != nil {
+		n.sqlServer.Serve(ctx, n.sql)
+	}
+	return nil
+}
+
+// sqlGate lets a client of the SQL port read through the node's public API, with the client's own token or certificate.
+type sqlGate struct {
+	guard  *access.Guard
+	server *service.Server
+}
+
+// WantsPassword implements pgwire.Gate.
+func (g sqlGate) WantsPassword(conn net.Conn) bool { return g.guard.WantsToken(conn) }
+
+// LogIn implements pgwire.Gate.
+func (g sqlGate) LogIn(ctx context.Context, conn net.Conn, password string) (context.Context, query.Source, error) {
+	token := strings.TrimSpace(password)
+	ctx, err := g.guard.LogIn(ctx, conn, token)
+	if err != nil {
+		return nil, nil, err
+	}
+	api, err := g.server.Connect(conn)
+	if err != nil {
+		return nil, nil, err
+	}
+	context.AfterFunc(ctx, func() { api.Close() })
+	if token != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+token)
+	}
+	return ctx, remote.New(api), nil
+}
