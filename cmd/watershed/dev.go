@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/proto/client"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -144,7 +145,21 @@ func describe(out io.Writer, d *dev.Deployment, took time.Duration) error {
 	if err == nil && d.Access() != "" {
 		_, err = fmt.Fprintf(out, "and for TLS: export %s=%s\n", client.AccessVariable, d.Access())
 	}
+	for _, region := range d.Regions() {
+		if r := e.Regions[region]; err == nil && len(r.Kafka) > 0 { // a witness has no rows
+			_, err = fmt.Fprintf(out, "for SQL in %s: %s\n", region, psqlCommand(r.SQL[0], d.Access()))
+		}
+	}
 	return err
+}
+
+// psqlCommand returns the command that connects psql to a node. access is the folder with the token, or "" without TLS.
+func psqlCommand(address, access string) string {
+	if access == "" {
+		return "psql postgres://" + address
+	}
+	return fmt.Sprintf("PGPASSWORD=$(cat %q) PGSSLROOTCERT=%q psql 'postgres://%s?sslmode=verify-full'",
+		filepath.Join(access, secure.TokenFile), filepath.Join(access, secure.CAFile), address)
 }
 
 // devAction is a command that makes a running dev do something to a node, or to two regions.
@@ -175,11 +190,13 @@ func (o devAction) command(data *string) *cobra.Command {
 
 // newDevEndpoint returns the command that prints the value for --endpoint of other commands.
 func newDevEndpoint(data *string) *cobra.Command {
-	return &cobra.Command{
+	var forSQL bool
+	cmd := &cobra.Command{
 		Use:   "endpoint [REGION]",
 		Short: "Print the gRPC addresses of a region's nodes (default: the first region)",
 		Example: "  export " + endpointVariable + "=$(watershed dev endpoint --data ./rides)\n" +
-			"  watershed query surge --endpoint $(watershed dev endpoint eu-west --data ./rides)",
+			"  watershed query surge --endpoint $(watershed dev endpoint eu-west --data ./rides)\n" +
+			"  psql postgres://$(watershed dev endpoint --sql --data ./rides)",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return usagef("%s takes one region, not %d", cmd.CommandPath(), len(args))
@@ -191,10 +208,19 @@ func newDevEndpoint(data *string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), strings.Join(r.GRPC, ","))
+			addresses := r.GRPC
+			if forSQL {
+				addresses = r.SQL
+			}
+			if len(addresses) == 0 {
+				return errors.New("an older watershed runs this deployment, without ports for SQL")
+			}
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), strings.Join(addresses, ","))
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&forSQL, "sql", false, "print the addresses for PostgreSQL's clients instead")
+	return cmd
 }
 
 // addToDev adds what the flags --processor and --target say to the options.

@@ -146,7 +146,9 @@ func (d *Deployment) checkPorts() error {
 			}
 		}
 		for _, n := range r.Nodes {
-			if err := cmp.Or(checkFree("Raft of "+n.ID, n.Raft), checkFree("gRPC of "+n.ID, n.GRPC), checkFree("HTTP of "+n.ID, n.HTTP)); err != nil {
+			err := cmp.Or(checkFree("Raft of "+n.ID, n.Raft), checkFree("gRPC of "+n.ID, n.GRPC), checkFree("HTTP of "+n.ID, n.HTTP),
+				checkFree("SQL of "+n.ID, n.SQL))
+			if err != nil {
 				return err
 			}
 		}
@@ -222,6 +224,7 @@ func (d *Deployment) Endpoints() Endpoints {
 		out := RegionEndpoints{Kafka: d.brokers(r)}
 		for _, n := range r.Nodes {
 			out.GRPC, out.HTTP = append(out.GRPC, local(n.GRPC)), append(out.HTTP, local(n.HTTP))
+			out.SQL = append(out.SQL, local(n.SQL))
 			pid := 0
 			if p := d.mu.processes[n.ID]; p != nil {
 				pid = p.pid()

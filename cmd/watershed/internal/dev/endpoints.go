@@ -21,6 +21,7 @@ type RegionEndpoints struct {
 	Kafka []string `json:"kafka"`
 	GRPC  []string `json:"grpc"`
 	HTTP  []string `json:"http"`
+	SQL   []string `json:"sql"`
 	PIDs  []int    `json:"pids"`
 }
 

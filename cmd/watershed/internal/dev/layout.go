@@ -44,6 +44,7 @@ type nodeLayout struct {
 	Raft int    `json:"raft"`
 	GRPC int    `json:"grpc"`
 	HTTP int    `json:"http"`
+	SQL  int    `json:"sql"` // 0 in the folder of an older build
 }
 
 // linkLayout is a directed link: the ports where nodes of one region dial those of another, in node order.
@@ -65,7 +66,7 @@ func newLayout(regions []string, witness string, nodes, shards int) (*layout, er
 	}
 	most := 0
 	for _, r := range l.Regions {
-		most += 1 + (3+len(l.Regions)-1)*len(r.Nodes)
+		most += 1 + (4+len(l.Regions)-1)*len(r.Nodes)
 	}
 	ports, err := freePorts(most)
 	if err != nil {
@@ -78,7 +79,7 @@ func newLayout(regions []string, witness string, nodes, shards int) (*layout, er
 			r.Kafka = next()
 		}
 		for j := range r.Nodes {
-			r.Nodes[j] = nodeLayout{ID: NodeID(r.Name, j), Raft: next(), GRPC: next(), HTTP: next()}
+			r.Nodes[j] = nodeLayout{ID: NodeID(r.Name, j), Raft: next(), GRPC: next(), HTTP: next(), SQL: next()}
 		}
 	}
 	for _, from := range l.Regions {
@@ -119,7 +120,32 @@ func openLayout(o Options) (*layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l, l.fits(name, o)
+	if err := l.fits(name, o); err != nil {
+		return nil, err
+	}
+	return l, l.addSQLPorts(name)
+}
+
+// addSQLPorts chooses the ports that the layout of an older build lacks, and writes it to its file.
+func (l *layout) addSQLPorts(name string) error {
+	own := l.ports()
+	if !slices.Contains(own, 0) {
+		return nil
+	}
+	ports, err := freePorts(2 * len(own)) // the deployment's own are free now, and may be among them
+	if err != nil {
+		return err
+	}
+	ports = slices.DeleteFunc(ports, func(p int) bool { return slices.Contains(own, p) })
+	for _, r := range l.Regions {
+		for i := range r.Nodes {
+			r.Nodes[i].SQL, ports = ports[0], ports[1:]
+		}
+	}
+	if err := writeJSON(name, l); err != nil {
+		return fmt.Errorf("write %s: %w", name, err)
+	}
+	return nil
 }
 
 func layoutFile(dir string) string { return filepath.Join(dir, "dev.json") }
@@ -186,7 +212,7 @@ func (l *layout) ports() []int {
 			out = append(out, r.Kafka)
 		}
 		for _, n := range r.Nodes {
-			out = append(out, n.Raft, n.GRPC, n.HTTP)
+			out = append(out, n.Raft, n.GRPC, n.HTTP, n.SQL)
 		}
 	}
 	for _, link := range l.Links {
