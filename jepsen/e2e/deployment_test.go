@@ -28,6 +28,7 @@ type regionEndpoints struct {
 	Kafka []string `json:"kafka"`
 	GRPC  []string `json:"grpc"`
 	HTTP  []string `json:"http"`
+	SQL   []string `json:"sql"`  // only of dev
 	PIDs  []int    `json:"pids"` // only of dev
 }
 
