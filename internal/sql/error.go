@@ -30,12 +30,16 @@ type Error struct {
 	Code     Code
 	What     string
 	Expected string // what to write; "" where What says it
+	Cause    error  // for errors.Is; mostly nil
 }
 
 // Errorf returns an Error at a node.
 func Errorf(at Node, code Code, expected, format string, args ...any) *Error {
 	return &Error{Pos: at.Place(), Code: code, What: fmt.Sprintf(format, args...), Expected: expected}
 }
+
+// Unwrap returns the Cause.
+func (e *Error) Unwrap() error { return e.Cause }
 
 // Error returns line:column: what; expected ...
 func (e *Error) Error() string {

@@ -50,7 +50,9 @@ func (q *Query) run(ctx context.Context, s Session, args []crdt.Value, out func(
 	case errors.Is(err, ErrGone):
 		return sql.Errorf(q.sel.From.Name, sql.UnknownTable, "", "%s was deleted", q.relation.Name)
 	case errors.Is(err, ErrChanged):
-		return sql.Errorf(q.sel.From.Name, sql.Unsupported, "", "%s has other columns than when the query was prepared: prepare it again", q.relation.Name)
+		e := sql.Errorf(q.sel.From.Name, sql.Unsupported, "", "%s has other columns than when the query was prepared: prepare it again", q.relation.Name)
+		e.Cause = err
+		return e
 	}
 	return err
 }
