@@ -232,7 +232,7 @@ func (d sqlDev) grafana(t *testing.T, region string) {
 		{`SELECT quote_ident(column_name) AS "column", data_type AS "type" FROM information_schema.columns
 			WHERE CASE WHEN array_length(parse_ident('visits'),1) = 2
 			THEN quote_ident(table_schema) = (parse_ident('visits'))[1] AND quote_ident(table_name) = (parse_ident('visits'))[2]
-			ELSE quote_ident(table_name) = 'visits' AND ` + inPath + ` END`, "key|text\nvalue|bigint\n"},
+			ELSE quote_ident(table_name) = 'visits' AND ` + inPath + ` END`, "key|text\nvalue|numeric\n"},
 		{`SELECT floor(extract(epoch from window_start)/300)*300 AS "time", city AS metric, sum(fares) FROM "city-rides"
 			WHERE window_start BETWEEN '2026-03-05T08:00:00.123Z' AND '2026-03-05T10:00:00Z' GROUP BY 1, 2 ORDER BY 1, 2`,
 			"1772701200|Oslo|5.00\n1772701200|Zürich|0.30\n"},

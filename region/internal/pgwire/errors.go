@@ -49,11 +49,12 @@ func errorf(code sql.Code, expected, format string, args ...any) error {
 }
 
 var (
-	errCancelled = errorf(cancelled, "", "canceling statement due to user request")
-	errTimeout   = errorf(cancelled, "", "canceling statement due to statement timeout")
-	errStopping  = errorf(shutdown, "", "the node is stopping: connect to another")
-	errLoggedOut = errorf(notAuthorized, "", "the token has expired, was revoked or has another role: log in again")
-	errAborted   = errorf(failedTransaction, "ROLLBACK", "current transaction is aborted, commands ignored until end of transaction block")
+	errCancelled    = errorf(cancelled, "", "canceling statement due to user request")
+	errTimeout      = errorf(cancelled, "", "canceling statement due to statement timeout")
+	errStopping     = errorf(shutdown, "", "the node is stopping: connect to another")
+	errLoggedOut    = errorf(notAuthorized, "", "the token has expired, was revoked or has another role: log in again")
+	errOtherColumns = &sql.Error{Code: sql.Unsupported, What: "cached plan must not change result type", Cause: query.ErrChanged}
+	errAborted      = errorf(failedTransaction, "ROLLBACK", "current transaction is aborted, commands ignored until end of transaction block")
 )
 
 // ofStatus has the SQLSTATEs of the API's errors. None makes a pool drop its connection.
@@ -65,23 +66,19 @@ var ofStatus = map[codes.Code]sql.Code{
 
 // response returns what a client is told of an error.
 func response(err error, severity string) *pgproto3.ErrorResponse {
-	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity, Message: err.Error()}
-	var code sql.Code
-	switch e, ok := errors.AsType[*sql.Error](err); {
-	case ok:
-		code, r.Message, r.Position = e.Code, e.What, int32(e.Character)
-		if e.Expected != "" {
-			r.Hint = withoutZeros("Expected " + e.Expected + ".")
-		}
-	case errors.Is(err, query.ErrChanged): // by the routine's name JDBC knows that it must prepare again
-		code, r.Routine = sql.Unsupported, "RevalidateCachedQuery"
-	case errors.Is(err, query.ErrGone):
-		code = sql.UnknownTable
-	default:
+	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity}
+	e, ok := errors.AsType[*sql.Error](err)
+	if !ok {
 		s := status.Convert(err)
-		code, r.Message = cmp.Or(ofStatus[s.Code()], internalError), s.Message()
+		e = &sql.Error{Code: cmp.Or(ofStatus[s.Code()], internalError), What: s.Message()}
 	}
-	r.Code, r.Message = string(code), withoutZeros(r.Message)
+	r.Code, r.Message, r.Position = string(e.Code), withoutZeros(e.What), int32(e.Character)
+	if e.Expected != "" {
+		r.Hint = withoutZeros("Expected " + e.Expected + ".")
+	}
+	if errors.Is(err, query.ErrChanged) {
+		r.Routine = "RevalidateCachedQuery" // by this JDBC knows that it must prepare again
+	}
 	return r
 }
 

@@ -111,8 +111,8 @@ func (p *port) Relations(context.Context) ([]query.Relation, error) {
 			return s.Row([]crdt.Value{crdt.Int(life), crdt.Int(0)})
 		}},
 		{Name: "rides", Scan: p.counted(scanRides), Columns: []query.Column{
-			column("window_start", scalar.Time), column("city", scalar.Any), column("n", scalar.Int), column("fare", scalar.Decimal),
-			column("mean", scalar.Float), column("busy", scalar.Bool), column("best", scalar.List),
+			column("window_start", scalar.Time), column("city", scalar.Text), column("n", scalar.Int), column("fare", scalar.Decimal),
+			column("mean", scalar.Float), column("busy", scalar.Bool), column("best", scalar.List), column("last", scalar.Any),
 		}},
 		{Name: "stuck", Columns: n, Scan: p.counted(func(ctx context.Context, _ query.Scan) error {
 			<-ctx.Done()
@@ -124,12 +124,12 @@ func (p *port) Relations(context.Context) ([]query.Relation, error) {
 func scanRides(_ context.Context, s query.Scan) error {
 	err := s.Row([]crdt.Value{
 		crdt.Text("2026-03-05T09:00:00.250Z"), crdt.Text("Zürich"), crdt.Int(2), crdt.DecimalOf(30, 2), crdt.Float(0.15), crdt.Bool(true),
-		crdt.ListOf(crdt.Text("a"), crdt.Int(1)),
+		crdt.ListOf(crdt.Text("a"), crdt.Int(1)), crdt.Int(7),
 	})
 	if err != nil {
 		return err
 	}
-	return s.Row([]crdt.Value{crdt.Text("2026-03-05T10:00:00.000Z"), crdt.Int(7), crdt.Int(1), {}, {}, {}, {}})
+	return s.Row([]crdt.Value{crdt.Text("2026-03-05T10:00:00.000Z"), crdt.Text("Oslo"), crdt.Int(1), {}, {}, {}, {}, crdt.Text("7")})
 }
 
 func (p *port) counted(scan func(context.Context, query.Scan) error) func(context.Context, query.Scan) error {

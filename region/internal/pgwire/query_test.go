@@ -30,11 +30,13 @@ func TestPgxReadsEveryTypeInEveryMode(t *testing.T) {
 				mean  float64
 				busy  bool
 				best  []any
+				last  any
 			)
-			err := conn.QueryRow(t.Context(), "SELECT * FROM rides WHERE window_start = $1 AND city = $2 AND n = $3 AND fare = $4 AND mean < $5 AND busy = $6",
-				nine, "Zürich", 2, 0.3, 0.5, true).Scan(&start, &city, &n, &fare, &mean, &busy, &best)
+			err := conn.QueryRow(t.Context(),
+				"SELECT * FROM rides WHERE window_start = $1 AND city = $2 AND n = $3 AND fare = $4 AND mean < $5 AND busy = $6",
+				nine, "Zürich", 2, 0.3, 0.5, true).Scan(&start, &city, &n, &fare, &mean, &busy, &best, &last)
 			digits, _ := fare.Value()
-			if got := fmt.Sprintln(start.Equal(nine), city, n, digits, mean, busy, best); err != nil || got != "true Zürich 2 0.30 0.15 true [a 1]\n" {
+			if got := fmt.Sprintln(start.Equal(nine), city, n, digits, mean, busy, best, last); err != nil || got != "true Zürich 2 0.30 0.15 true [a 1] 7\n" {
 				t.Errorf("%s: %s%v", mode, got, err)
 			}
 		}
@@ -47,8 +49,8 @@ func TestPgxReadsEveryTypeInEveryMode(t *testing.T) {
 func TestSimpleQueriesAnswerAsPostgreSQLDoes(t *testing.T) {
 	c := serve(t).logIn()
 	for _, step := range [][2]string{
-		{"SELECT * FROM rides", `[window_start city n fare mean busy best] (2026-03-05 09:00:00.25+00|Zürich|2|0.30|0.15|t|["a",1]) ` +
-			"(2026-03-05 10:00:00+00|7|1||||) <SELECT 2> ready:I"},
+		{"SELECT * FROM rides", `[window_start city n fare mean busy best last] (2026-03-05 09:00:00.25+00|Zürich|2|0.30|0.15|t|["a",1]|7) ` +
+			`(2026-03-05 10:00:00+00|Oslo|1|||||"7") <SELECT 2> ready:I`},
 		{" ; -- nothing", "EmptyQueryResponse ready:I"},
 		{"SELECT 1 AS a; SELECT nothing; SELECT 2", "[a] (1) <SELECT 1> ERROR:42703 ready:I"},
 		{"SELECT $1", "ERROR:42P02 ready:I"},
@@ -142,6 +144,8 @@ func TestStatementsAreDescribedBoundAndClosed(t *testing.T) {
 	mixed.ParameterFormatCodes, mixed.ResultFormatCodes = []int16{1, 0}, []int16{0, 1}
 	c.round("BindComplete [city n] (Zürich|\x00\x00\x00\x00\x00\x00\x00\x02) <SELECT 1> <SELECT 0> ready:I",
 		mixed, &pgproto3.Describe{ObjectType: 'P'}, execute("", 0), execute("", 0))
+	c.round("ParseComplete BindComplete (2) <SELECT 1> BindComplete (1) <SELECT 1> ready:I",
+		parse("", "SELECT n FROM rides WHERE last = $1"), bind("", "", "7"), execute("", 0), bind("", "", `"7"`), execute("", 0))
 	c.round("ERROR:42P05 ready:I", parse("s", ""))
 	c.round("ERROR:08P01 ready:I", bind("", "s", "2"))
 	c.round("ERROR:22P02 ready:I", bind("", "s", "two", "2026-03-06"))

@@ -131,7 +131,7 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 		return err
 	}
 	if s.plan != nil && !slices.Equal(s.plan.columns, plan.columns) && !mutant.On("sql-statement-changes-columns") {
-		return query.ErrChanged // the client still expects the old ones
+		return errOtherColumns // the client still expects the old ones
 	}
 	s.plan, s.stale = plan, false
 	s.oids = append(s.oids, make([]uint32, max(len(plan.params)-len(s.oids), 0))...)

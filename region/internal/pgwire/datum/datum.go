@@ -37,8 +37,7 @@ var (
 // Types lists the types that columns have.
 func Types() []Type { return []Type{boolean, bigint, double, numeric, text, timestamptz, jsonb} }
 
-// TypeOf returns the type of a column. One whose values may be of any kind is text. Most of those are keys, and as jsonb their texts would
-// reach tables and charts in quotes.
+// TypeOf returns the type of a column. One whose values may be of any kind is jsonb, which tells numbers from texts.
 func TypeOf(t scalar.Type) Type {
 	switch t.Kind {
 	case scalar.Bool:
@@ -51,7 +50,7 @@ func TypeOf(t scalar.Type) Type {
 		return numeric
 	case scalar.Time:
 		return timestamptz
-	case scalar.List:
+	case scalar.List, scalar.Any:
 		return jsonb
 	}
 	return text
@@ -73,7 +72,7 @@ func Append(b []byte, v crdt.Value, t Type, inBinary bool) ([]byte, error) {
 		return append(b, v.Text()...), nil
 	case t == jsonb && inBinary:
 		return v.AppendJSON(append(b, jsonbVersion)), nil
-	case t == text || t == jsonb:
+	case t == jsonb:
 		return v.AppendJSON(b), nil
 	case t == boolean && kind == crdt.KindBool:
 		return append(b, boolByte(v.Bool(), inBinary)), nil

@@ -32,6 +32,8 @@ func TestValuesAreWrittenAsPostgreSQLDoesAndReadBack(t *testing.T) {
 		{numeric, decimal("100000000"), "100000000"},
 		{numeric, decimal(wide), wide},
 		{text, crdt.Text(" é "), " é "},
+		{jsonb, crdt.Text("7"), `"7"`},
+		{jsonb, crdt.Float(0.1), "0.1"},
 		{timestamptz, crdt.Text("2026-03-05T09:00:00.000Z"), "2026-03-05 09:00:00+00"},
 		{timestamptz, crdt.Text("1969-12-31T23:59:59.990Z"), "1969-12-31 23:59:59.99+00"},
 	} {
@@ -70,6 +72,8 @@ func TestParametersAreReadOrRefused(t *testing.T) {
 		{pgtype.DateOID, false, "2026-03-05 +01", `"2026-03-04T23:00:00.000Z"`},
 		{pgtype.TimestamptzOID, false, "2026-03-05T09:00:00.1239+05:30", `"2026-03-05T03:30:00.123Z"`},
 		{pgtype.TimestamptzOID, true, "\x7f\xff\xff\xff\xff\xff\xff\xff", refused}, // infinity
+		{pgtype.JSONBOID, false, "Oslo", `"Oslo"`},
+		{pgtype.JSONBOID, false, "[1]", refused},
 		{pgtype.UUIDOID, false, "A0EEBC999C0B4EF8BB6D6BB9BD380A11", `"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"`},
 	} {
 		p, _ := ParameterOf(c.oid)

@@ -3,6 +3,7 @@ package datum
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"encoding/json"
 	"math"
 	"strconv"
 	"strings"
@@ -35,6 +36,7 @@ var (
 		pgtype.TimestampOID: asTime, pgtype.TimestamptzOID: asTime, pgtype.DateOID: asTime,
 		pgtype.BoolOID:    {scalar.Type{Kind: scalar.Bool}, parseBool, decodeBool},
 		pgtype.NumericOID: {scalar.Type{Kind: scalar.Decimal, Scale: -1}, crdt.ParseDecimal, decodeNumeric},
+		pgtype.JSONBOID:   {scalar.Type{Kind: scalar.Any}, parseJSON, decodeJSON},
 		pgtype.UUIDOID:    {asText.Type, parseUUID, decodeUUID},
 	}
 )
@@ -160,6 +162,33 @@ func decodeTime(b []byte) (crdt.Value, bool) {
 func timeValue(t time.Time) (crdt.Value, bool) {
 	t = t.UTC()
 	return crdt.Text(t.Format(timeLayout)), t.Year() >= 1 && t.Year() <= 9999
+}
+
+// parseJSON reads what is compared with a column of any kind. What is no JSON is a text, since drivers send texts without a type.
+func parseJSON(s string) (crdt.Value, bool) {
+	if !json.Valid([]byte(s)) {
+		return parseText(s)
+	}
+	switch s = strings.TrimSpace(s); s[0] {
+	case '"':
+		err := json.Unmarshal([]byte(s), &s)
+		return crdt.Text(s), err == nil
+	case 't', 'f':
+		return parseBool(s)
+	case 'n':
+		return crdt.Null(), true
+	}
+	if v, ok := parseInt(s); ok {
+		return v, true
+	}
+	return parseFloat(s)
+}
+
+func decodeJSON(b []byte) (crdt.Value, bool) {
+	if len(b) == 0 || b[0] != jsonbVersion {
+		return crdt.Null(), false
+	}
+	return parseJSON(string(b[1:]))
 }
 
 func parseUUID(s string) (crdt.Value, bool) {
