@@ -178,10 +178,10 @@ func TestTextsStayBounded(t *testing.T) {
 	}
 }
 
-// Lower, upper and trim go by them. Where they change, their functions are new versions.
+// Lower, upper, the trims and regular expressions go by them. Where they change, their functions are new versions.
 func TestTheUnicodeVersionIsTheOneThatFunctionsPin(t *testing.T) {
 	if unicode.Version != "15.0.0" {
-		t.Errorf("Unicode %s: raise the versions of lower, upper and trim, and this test", unicode.Version)
+		t.Errorf("Unicode %s: raise the versions of the functions that follow it, and this test", unicode.Version)
 	}
 }
 

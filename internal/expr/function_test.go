@@ -125,3 +125,17 @@ func TestWithSQLNullsAComparisonWithNullIsNull(t *testing.T) {
 		}
 	}
 }
+
+func BenchmarkFunctions(b *testing.B) {
+	for _, src := range []string{`split(t, "b", 1)`, `like(t, "%b_")`, `t matches "^A.*c$"`, `timestamp(i, "s")`, `hour(timestamp(i, "s"), "Europe/Zurich")`} {
+		prog, fields, _ := compile(src)
+		rec := record(fields)
+		b.Run(src, func(b *testing.B) {
+			for b.Loop() {
+				if _, err := prog.Eval(rec); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -19,26 +19,40 @@ const (
 	MaxPatterns    = 256  // regular expressions of one Checker
 )
 
+const somePattern = "a regular expression of RE2 in quotes, which has no back references and no lookaround"
+
+// Pattern compiles a regular expression that is within the bounds, or returns what is wrong with it.
+func Pattern(source string) (*regexp.Regexp, *Problem) {
+	large := len(source) > MaxPattern
+	if !large {
+		tree, err := syntax.Parse(source, syntax.Perl)
+		large = err == nil && sizeOf(tree) > MaxPatternSize
+	}
+	if large && !mutant.On("pattern-unbounded") {
+		return nil, &Problem{At: Whole, What: "the regular expression is too large",
+			Expected: fmt.Sprintf("at most %d bytes, and %d parts with its repetitions written out", MaxPattern, MaxPatternSize)}
+	}
+	re, err := regexp.Compile(source)
+	if err != nil {
+		return nil, &Problem{At: Whole, What: strict.Shorten(strings.TrimPrefix(err.Error(), "error parsing regexp: ")), Expected: somePattern}
+	}
+	return re, nil
+}
+
 // pattern compiles the second argument of a call. It returns nil when it has reported a problem.
 func (c *check) pattern(call *Node) *regexp.Regexp {
-	const expected = "a regular expression of RE2 in quotes, which has no back references and no lookaround"
-	v, ok := c.literal(call, 1, crdt.KindText, expected)
+	v, ok := c.literal(call, 1, crdt.KindText, somePattern)
 	if !ok {
 		return nil
 	}
-	at, source := call.Args[1].At, v.Text()
+	at := call.Args[1].At
 	if c.job.patterns++; c.job.patterns > MaxPatterns {
 		c.fail(at, fmt.Sprintf("at most %d", MaxPatterns), "too many regular expressions")
 		return nil
 	}
-	tree, err := syntax.Parse(source, syntax.Perl)
-	if err == nil && (len(source) > MaxPattern || sizeOf(tree) > MaxPatternSize) && !mutant.On("pattern-unbounded") {
-		c.fail(at, fmt.Sprintf("at most %d bytes, and %d parts with its repetitions written out", MaxPattern, MaxPatternSize), "the regular expression is too large")
-		return nil
-	}
-	re, err := regexp.Compile(source)
-	if err != nil {
-		c.fail(at, expected, "%s", strict.Shorten(strings.TrimPrefix(err.Error(), "error parsing regexp: ")))
+	re, problem := Pattern(v.Text())
+	if problem != nil {
+		c.fail(at, problem.Expected, "%s", problem.What)
 	}
 	return re
 }

@@ -13,7 +13,7 @@ var levels = [][]string{
 	{"crdt"},
 	{"keyspace", "log", "proto", "internal/times", "internal/decimal"},
 	{"internal/expr"},
-	{"internal/plan", "internal/logtest"},
+	{"internal/plan", "internal/sql/scalar", "internal/logtest"},
 	{"internal/rows", "internal/apivalue"},
 	{"internal/sql/query"},
 	{"internal/sql/remote"},

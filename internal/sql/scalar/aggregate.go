@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/sql"
 )
 
@@ -15,15 +16,15 @@ type Aggregate struct {
 // String returns the call, without its condition.
 func (a Aggregate) String() string { return apply(a.Name, a.Type, a.Args...).Text }
 
-// aggregate is an aggregate of SQL.
-type aggregate struct {
+// signature is an aggregate of SQL.
+type signature struct {
 	name  string // in a job file
 	usage string
 	takes []Kind // as of a function
 	gives Kind   // Unknown: the type of its first argument
 }
 
-var aggregates = map[string]aggregate{
+var aggregates = map[string]signature{
 	"count":       {"count", "count(*), count(x) or count(DISTINCT x)", []Kind{Any}, Int},
 	"sum":         {"sum", "sum(x)", []Kind{Float}, Unknown},
 	"avg":         {"avg", "avg(x)", []Kind{Float}, Float},
@@ -112,7 +113,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	case a.Name == "count" && c.Distinct:
 		a.Name = "distinct"
 	case a.Name == "avg" && of.Kind == Decimal:
-		a.Type = of.places(morePlaces)
+		a.Type = of.places(aggregate.QuotientPlaces)
 	case a.Name == "avg" && of.Kind == Any: // that of decimals would be a decimal
 		a.Args[0] = convert(a.Args[0], a.Type)
 	case a.Name == "quantile":

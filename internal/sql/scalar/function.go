@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/sql"
 	"github.com/watershed-db/watershed/internal/strict"
 )
@@ -82,8 +83,8 @@ func (t *translator) call(c *sql.Call) Expr {
 		return t.fail(c, sql.UnknownFunction, "", "unknown function %q%s", strict.Shorten(c.Name), strict.DidYouMean(c.Name, names))
 	case c.Distinct || c.Filter != nil || c.OrderBy != nil:
 		return t.fail(c, sql.Syntax, f.usage, "DISTINCT, ORDER BY and FILTER are for aggregates, and %s is none", c.Name)
-	case given > maxArguments:
-		return t.fail(c, sql.TooComplex, fmt.Sprintf("at most %d", maxArguments), "%s with %d arguments", c.Name, given)
+	case given > expr.MaxArguments:
+		return t.fail(c, sql.TooComplex, fmt.Sprintf("at most %d", expr.MaxArguments), "%s with %d arguments", c.Name, given)
 	case f.takes == nil && given > 0:
 		return f.write(t, c, nil)
 	case given == 0 || given > len(f.takes) || given < len(f.takes)-f.optional:

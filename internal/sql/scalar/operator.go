@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sql"
 )
@@ -55,8 +56,7 @@ func (t *translator) binary(e *sql.Binary) Expr {
 		x, y := both(Text)
 		return apply("like", boolean, apply("lower", x.Type, x), apply("lower", y.Type, y))
 	case "~", "~*":
-		x := t.typed(e.X, Text, "the left of "+e.Op)
-		return infix(x, "matches", t.pattern(e.Y, e.Op == "~*"), boolean)
+		return t.matches(t.typed(e.X, Text, "the left of "+e.Op), e.Y, e.Op == "~*")
 	case "AT TIME ZONE":
 		return t.atTimeZone(e.X, e.Y)
 	}
@@ -130,7 +130,7 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 	case e.Op == "/" && typ.Kind == Int && !mutant.On("sql-integers-divide-as-floats"):
 		return apply("div", typ, x, y)
 	case e.Op == "/" && typ.Kind == Decimal && typ.Scale >= 0:
-		typ = x.Type.places(morePlaces)
+		typ = x.Type.places(aggregate.QuotientPlaces)
 	case e.Op == "*" && typ.Kind == Decimal:
 		typ = x.Type.places(y.Type.Scale)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/sql"
 )
 
@@ -19,12 +20,8 @@ type Expr struct {
 // context suggests.
 type Scope func(e sql.Expr, want Type) (x Expr, ok bool, err error)
 
-// Bounds of one expression, beside the constants in its lists. They are those of a job file.
-const (
-	maxParts     = 2000
-	maxBytes     = 4096
-	maxArguments = 16
-)
+// maxParts bounds the nodes that are translated for one expression, beside the constants in its lists.
+const maxParts = 2000
 
 // Translate translates an expression. A constant without a type of its own takes the type want; anything else keeps its type. Errors
 // are *sql.Error, or those of the scope.
@@ -59,8 +56,8 @@ func (t *translator) expr(e sql.Expr, want Type) Expr {
 	if t.parts++; t.parts <= maxParts {
 		x = t.node(e, want)
 	}
-	if t.parts > maxParts || len(x.Text) > maxBytes+t.listed {
-		return t.fail(e, sql.TooComplex, fmt.Sprintf("at most %d parts and %d bytes as a job file writes it, beside the constants after IN", maxParts, maxBytes),
+	if t.parts > maxParts || len(x.Text) > expr.MaxBytes+t.listed {
+		return t.fail(e, sql.TooComplex, fmt.Sprintf("at most %d parts and %d bytes as a job file writes it, beside the constants after IN", maxParts, expr.MaxBytes),
 			"the expression is too large")
 	}
 	return x

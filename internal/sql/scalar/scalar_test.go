@@ -27,7 +27,9 @@ var columns = []column{
 	{"x", Type{Kind: Any}, ""}, {"l", Type{Kind: List}, ""},
 }
 
-func slotOf(name string) int { return slices.IndexFunc(columns, func(c column) bool { return c.name == name }) }
+func slotOf(name string) int {
+	return slices.IndexFunc(columns, func(c column) bool { return c.name == name })
+}
 
 // scope knows the columns. A parameter has the type that is wanted, and is written as the column x.
 func scope(e sql.Expr, want Type) (Expr, bool, error) {

@@ -1,10 +1,11 @@
 package scalar
 
 import (
+	"fmt"
 	"regexp"
-	"regexp/syntax"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/sql"
 	"github.com/watershed-db/watershed/internal/strict"
 )
@@ -92,12 +93,9 @@ func substring(t *translator, c *sql.Call, _ []Expr) Expr {
 	return substr(t, c, args)
 }
 
-// pattern translates a regular expression. PostgreSQL's point matches the end of a line too.
-func (t *translator) pattern(e sql.Expr, ignoreCase bool) Expr {
+// pattern translates a regular expression, and counts its groups. PostgreSQL's point matches the end of a line too.
+func (t *translator) pattern(e sql.Expr, ignoreCase bool) (_ Expr, groups int) {
 	s, flags := t.constant(e, "a regular expression"), ""
-	if _, err := syntax.Parse(s, syntax.Perl); err != nil {
-		return t.fail(e, sql.WrongValue, "a regular expression of RE2, which has no back references and no lookaround", "%s", strict.Shorten(err.Error()))
-	}
 	if ignoreCase {
 		flags = "i"
 	}
@@ -107,7 +105,16 @@ func (t *translator) pattern(e sql.Expr, ignoreCase bool) Expr {
 	if flags != "" {
 		s = "(?" + flags + ")" + s
 	}
-	return quoted(s)
+	re, problem := expr.Pattern(s)
+	if problem != nil {
+		return t.fail(e, sql.WrongValue, problem.Expected, "%s", problem.What), 0
+	}
+	return quoted(s), re.NumSubexp()
+}
+
+func (t *translator) matches(x Expr, pattern sql.Expr, ignoreCase bool) Expr {
+	translated, _ := t.pattern(pattern, ignoreCase)
+	return infix(x, "matches", translated, boolean)
 }
 
 // flags returns the flags in an argument, which a call may leave out.
@@ -117,7 +124,7 @@ func (t *translator) flags(c *sql.Call, i int, known string) string {
 	}
 	flags := t.constant(c.Args[i], "a flag")
 	if strings.Trim(flags, known) != "" {
-		t.fail(c.Args[i], sql.Unsupported, "of '"+known+"'", "the flags '%s' are not supported", strict.Shorten(flags))
+		t.fail(c.Args[i], sql.Unsupported, "no others than '"+known+"'", "the flags '%s' are not supported", strict.Shorten(flags))
 	}
 	return flags
 }
@@ -126,16 +133,21 @@ func regexpLike(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) < 2 || len(c.Args) > 3 {
 		return t.misuse(c)
 	}
-	return infix(t.argument(c, 0, Text), "matches", t.pattern(c.Args[1], t.flags(c, 2, "i") != ""), boolean)
+	return t.matches(t.argument(c, 0, Text), c.Args[1], t.flags(c, 2, "i") != "")
 }
 
 func regexpExtract(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) < 2 || len(c.Args) > 3 {
 		return t.misuse(c)
 	}
-	args := []Expr{t.argument(c, 0, Text), t.pattern(c.Args[1], false)}
+	x := t.argument(c, 0, Text)
+	pattern, groups := t.pattern(c.Args[1], false)
+	args := []Expr{x, pattern}
 	if len(c.Args) == 3 {
 		args = append(args, t.argument(c, 2, Int))
+		if n, ok := integer(args[2]); !ok || n < 0 || n > int64(groups) {
+			return t.fail(c.Args[2], sql.WrongValue, fmt.Sprintf("a constant from 0 to %d", groups), "the regular expression has no such group")
+		}
 	}
 	return apply("extract", Type{Kind: Text}, args...)
 }
@@ -146,9 +158,9 @@ func regexpReplace(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) < 3 || len(c.Args) > 4 {
 		return t.misuse(c)
 	}
-	flags := t.flags(c, 3, "gi")
-	args := []Expr{t.argument(c, 0, Text), t.pattern(c.Args[1], strings.Contains(flags, "i"))}
-	args = append(args, quoted(replacementEscape.ReplaceAllStringFunc(t.constant(c.Args[2], "a replacement"), func(escape string) string {
+	x, flags := t.argument(c, 0, Text), t.flags(c, 3, "gi")
+	pattern, groups := t.pattern(c.Args[1], strings.Contains(flags, "i"))
+	with := replacementEscape.ReplaceAllStringFunc(t.constant(c.Args[2], "a replacement"), func(escape string) string {
 		switch escape {
 		case "$":
 			return "$$"
@@ -157,8 +169,12 @@ func regexpReplace(t *translator, c *sql.Call, _ []Expr) Expr {
 		case `\&`:
 			return "$0"
 		}
+		if int(escape[1]-'0') > groups {
+			return ""
+		}
 		return "$" + escape[1:]
-	})))
+	})
+	args := []Expr{x, pattern, quoted(with)}
 	if !strings.Contains(flags, "g") {
 		args = append(args, whole(1))
 	}

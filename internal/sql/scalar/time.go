@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/sql"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/internal/zone"
 )
 
@@ -164,7 +165,11 @@ func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
 	case 1:
 		return apply("timestamp", typ, t.argument(c, 0, Float), quoted("s"))
 	case 2:
-		return apply("parse_time", typ, t.argument(c, 0, Text), t.layout(c.Args[1]))
+		x, layout := t.argument(c, 0, Text), t.layout(c.Args[1])
+		if s, _ := text(layout); !times.KeepsDate(s) {
+			return t.fail(c.Args[1], sql.Unsupported, "a year, a month and a day", "a pattern without a date is not supported")
+		}
+		return apply("parse_time", typ, x, layout)
 	}
 	return t.misuse(c)
 }

@@ -3,6 +3,7 @@ package scalar
 import (
 	"fmt"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/sql"
 )
 
@@ -35,11 +36,8 @@ type Type struct {
 
 var boolean = Type{Kind: Bool}
 
-// Limits of a decimal.
-const (
-	maxDigits  = 18
-	morePlaces = 6 // of a quotient, beside those of its dividend
-)
+// maxDigits bounds the digits of a decimal that is declared or written.
+const maxDigits = 18
 
 // String returns the type's name in SQL.
 func (t Type) String() string {
@@ -103,7 +101,7 @@ func common(a, b Type) (Type, bool) {
 
 // places returns the scale of the result of an operation on a decimal, which is not known if the decimal's is not.
 func (t Type) places(more int) Type {
-	if t.Scale < 0 || more < 0 {
+	if t.Scale < 0 || more < 0 || t.Scale+more > expr.MaxScale {
 		return Type{Kind: Decimal, Scale: -1}
 	}
 	return Type{Kind: Decimal, Scale: t.Scale + more}
