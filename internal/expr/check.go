@@ -87,15 +87,16 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	}
 	g := compiler{Use: use, version: k.Version, sqlNulls: k.SQLNulls}
 	prog := &Program{source: p.source, tree: tree, bare: -1}
-	if path, ok := pathOf(p.root); ok && tree.Op == Literal && k.HasFunction(nullWord) {
+	switch path, named := pathOf(p.root); {
+	case named && tree.Op == Literal && k.HasFunction(nullWord):
 		return prog.converted(nullWord, constant(crdt.Null())), nil
-	} else if ok {
+	case named:
 		b, _ := use.Scope.Field(path)
 		prog.bare, prog.eval = b.Slot, use.Scope.loosen(use.Scope.bareField(b.Slot, path))
-	} else if tree.Op == Row {
+	case tree.Op == Row:
 		prog.row = g.row(tree)
 		prog.eval = prog.row.eval
-	} else {
+	default:
 		prog.eval = g.compile(tree)
 	}
 	if use.Want == Bool {

@@ -11,8 +11,8 @@ import (
 // What operators do with values, so that every replica computes the same:
 //
 //   - An operator or function over null gives null. But == and != compare null like any value, && and ||
-//     are three-valued, ?? and coalesce look for the first that is not null, and in is a chain of ==. Where nulls are
-//     SQL's, == and != give null too.
+//     are three-valued, ?? and coalesce look for the first that is not null, and in is a chain of ==. Where nulls
+//     are SQL's, == and != give null too.
 //   - Integers stay integers under + - * % and unary -; a result beyond 64 bits is an error. One float makes the result a
 //     float. / divides integers as floats. A result that is NaN or infinite is an error, and so is % of a float.
 //   - A decimal beside a decimal, an integer or a float that comes from literals gives a decimal. That is exact, or an error beyond

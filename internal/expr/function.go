@@ -113,6 +113,7 @@ var functions = map[string]function{
 	"second":  timePart("second", time.Time.Second),
 }
 
+// anything is what a function takes that looks only at whether values are null or equal.
 const anything = Any | List
 
 const coalesceName = "coalesce"

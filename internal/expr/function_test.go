@@ -27,7 +27,7 @@ func TestFunctionsOfTextsCountCharactersFromZero(t *testing.T) {
 		`left(u, 1)`: `"é"`, `left(t, -1)`: `"Ab"`, `right(u, 1)`: `"€"`, `right(t, -1)`: `"bc"`, `right(t, least)`: `""`, `right(t, most)`: `"Abc"`,
 		`position(u, "€")`: `1`, `position(t, "x")`: `-1`, `position(t, "")`: `0`,
 		`split("a/b/c", "/", 1)`: `"b"`, `split("a/b/c", "/", -1)`: `"c"`, `split("a/b", "/", 2)`: `""`, `split("a/b", "/", -3)`: `""`, `split(t, "", 0)`: `"Abc"`,
-		`"" + split("a//b", "/")[1]`: `""`, `"" + split("a/b", "/")[2]`: `null`, `"" + split(t, "")[0]`: `"Abc"`,
+		`split("a//b", "/")[1]`: `""`, `split("a/b", "/")[2]`: `null`, `split(t, "")[0]`: `"Abc"`,
 		`replace("a.b.c", ".", "::")`: `"a::b::c"`, `replace(t, "", "x")`: `"Abc"`, `replace(raw12, "1", "")`: `"2"`,
 		`trim("xxaxy", "yx")`: `"a"`, `ltrim(" a ")`: `"a "`, `rtrim("1.500", "0")`: `"1.5"`, `trim(" a", "")`: `" a"`, `trim(t, null)`: `null`,
 		`lpad("7", 3, "0")`: `"007"`, `rpad(u, 5, "ab")`: `"é€aba"`, `lpad(t, 2)`: `"Ab"`, `lpad(t, -1)`: `""`, `lpad(t, least)`: `""`, `rpad(t, 4)`: `"Abc "`,

@@ -46,7 +46,8 @@ func (c *check) pattern(call *Node) *regexp.Regexp {
 		return nil
 	}
 	at := call.Args[1].At
-	if c.job.patterns++; c.job.patterns > MaxPatterns {
+	c.job.patterns++
+	if c.job.patterns > MaxPatterns {
 		c.fail(at, fmt.Sprintf("at most %d", MaxPatterns), "too many regular expressions")
 		return nil
 	}

@@ -53,7 +53,11 @@ func (c *check) index(at int, n *ast.MemberNode) *Node {
 	default:
 		c.want(i, Number, "the index")
 	}
-	return &Node{Op: Index, Type: Any | List, At: at, Name: "[]", Args: []*Node{list, i}}
+	item := Any | List
+	if list.Op == Call && list.Name == "split" {
+		item = Text | Null
+	}
+	return &Node{Op: Index, Type: item, At: at, Name: "[]", Args: []*Node{list, i}}
 }
 
 // index is the item of a list, from 0. It is null if the list has no such item.

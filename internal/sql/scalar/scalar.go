@@ -53,7 +53,8 @@ func (t *translator) expr(e sql.Expr, want Type) Expr {
 		return null
 	}
 	x := null
-	if t.parts++; t.parts <= maxParts {
+	t.parts++
+	if t.parts <= maxParts {
 		x = t.node(e, want)
 	}
 	if t.parts > maxParts || len(x.Text) > expr.MaxBytes+t.listed {
