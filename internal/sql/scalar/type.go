@@ -101,7 +101,7 @@ func common(a, b Type) (Type, bool) {
 
 // places returns the scale of the result of an operation on a decimal, which is not known if the decimal's is not.
 func (t Type) places(more int) Type {
-	if t.Scale < 0 || more < 0 || t.Scale+more > expr.MaxScale {
+	if t.Scale < 0 || more < 0 || t.Scale+more > expr.MaxPlaces {
 		return Type{Kind: Decimal, Scale: -1}
 	}
 	return Type{Kind: Decimal, Scale: t.Scale + more}
