@@ -22,6 +22,7 @@ const endpointVariable = "WATERSHED_ENDPOINT"
 type connection struct {
 	endpoints []string
 	timeout   time.Duration
+	options   []client.Option // of the command itself
 	outputFlags
 }
 
@@ -86,7 +87,7 @@ func (c *connection) with(cmd *cobra.Command, f func(context.Context, *client.Cl
 	if c.timeout <= 0 {
 		return usagef("--timeout %s: want more than 0", c.timeout)
 	}
-	options := []client.Option{client.WithPatience(c.timeout)}
+	options := append([]client.Option{client.WithPatience(c.timeout)}, c.options...)
 	if output.IsTerminal(cmd.ErrOrStderr()) {
 		options = append(options, client.WithSlow(func() {
 			fmt.Fprintf(cmd.ErrOrStderr(), "watershed: no answer from %s yet; trying for %s\n", listed(addresses), c.timeout)

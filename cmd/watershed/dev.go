@@ -77,7 +77,7 @@ func newDev() *cobra.Command {
 	f.IntVar(&o.Nodes, "nodes", 0, "nodes of each region: 1, 3 or 5 (default 3)")
 	f.IntVar(&o.Shards, "shards", 0, "number of shards that the keys are spread over (default 8)")
 	cmd.PersistentFlags().StringVar(&o.Data, "data", defaultDevData, "the folder for all state")
-	f.StringArrayVar(&o.Jobs, "job", nil, "a job file to apply; missing topics that it names are created")
+	f.StringArrayVar(&o.Jobs, "job", nil, "a job file to apply, in YAML or SQL; missing topics that it names are created")
 	f.StringArrayVar(&o.Pipes, "pipe", nil, "a pipe file to apply; missing topics that it names are created")
 	f.BoolVar(&o.Replace, "replace", false, "delete a running job or pipe whose file now has another meaning, and start it from the beginning")
 	f.StringArrayVar(&processors, "processor", nil, "functions that jobs and pipes call, on every node: FILE.py, FILE.js, or \"COMMAND ARGUMENT...\"")

@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/sqljob"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -33,6 +36,17 @@ type registered struct {
 }
 
 var ofJobs = registered{"job", job.Parse, (*client.Client).ValidateJob, (*client.Client).ApplyJob, (*client.Client).DeleteJob}
+
+// open returns a file as nodes get it: translated if it is SQL, and with the schemas that it names.
+func (k registered) open(name string, text []byte) (*sqljob.File, error) {
+	switch {
+	case k.noun == "job":
+		return sqljob.Open(name, text, dump.SchemaFilesBeside(name))
+	case sqljob.IsSQL(name):
+		return nil, fmt.Errorf("%s: a pipe in SQL is not supported; expected a file in YAML", name)
+	}
+	return &sqljob.File{Name: name, Text: text}, nil
+}
 
 // named returns a name as the value of the member "job" or "pipe" of the output.
 func (k registered) named(name string) named {
@@ -64,7 +78,8 @@ func newJobValidate() *cobra.Command {
 		Use:   "validate FILE...",
 		Short: "Check job files, without starting anything",
 		Long: "Check job files, and print each problem with file, line and column. With an endpoint, the node there checks the\n" +
-			"files, and also looks at the topics. Without one, the command needs nothing but the files.",
+			"files, and also looks at the topics. Without one, the command needs nothing but the files. A file whose name ends\n" +
+			"in .sql is a job in SQL.",
 		Example: "  watershed job validate surge.yaml",
 	})
 }
@@ -120,33 +135,50 @@ func readFiles(what string, files []string) ([][]byte, error) {
 func (k registered) validateHere(files []string, texts [][]byte) []validation {
 	out := make([]validation, len(files))
 	for i, name := range files {
-		v := validation{File: name, Problems: []string{}, Warnings: []string{}}
-		j, err := k.parse(name, texts[i])
-		if err == nil {
-			v.named, err = k.named(j.Name), errors.Join(j.RequireTopics(name), j.RequireNames(name))
-		}
+		f, err := k.open(name, texts[i])
 		if err != nil {
-			v.Problems = strings.Split(err.Error(), "\n")
+			out[i] = invalid(name, err)
+			continue
 		}
-		v.Valid = err == nil
-		if v.Valid {
-			v.Warnings = append(v.Warnings, j.Warnings()...)
+		j, err := k.parse(name, f.Text)
+		if err != nil {
+			out[i] = invalid(name, f.RewordError(err))
+			continue
 		}
-		out[i] = v
+		out[i] = validation{File: name, Valid: true, Problems: []string{}, Warnings: reworded(f, j.Warnings())}
+		if err := errors.Join(j.RequireTopics(name), j.RequireNames(name)); err != nil {
+			out[i] = invalid(name, f.RewordError(err))
+		}
+		out[i].named = k.named(j.Name)
 	}
 	return out
+}
+
+// invalid returns the result for a file with an error, which has a line for each problem.
+func invalid(name string, err error) validation {
+	return validation{File: name, Problems: strings.Split(err.Error(), "\n"), Warnings: []string{}}
+}
+
+// reworded returns messages about a file in the words of its language. It never returns nil.
+func reworded(f *sqljob.File, messages []string) []string {
+	return append([]string{}, lists.Map(messages, f.Reword)...)
 }
 
 func (k registered) validateThere(ctx context.Context, c *client.Client, files []string, texts [][]byte) ([]validation, error) {
 	out := make([]validation, len(files))
 	for i, name := range files {
-		answer, err := k.validate(c, ctx, name, texts[i])
+		f, err := k.open(name, texts[i])
+		if err != nil {
+			out[i] = invalid(name, err)
+			continue
+		}
+		answer, err := k.validate(c, ctx, name, f.Text)
 		if err != nil {
 			return nil, fmt.Errorf("validate %s: %w", name, err)
 		}
 		out[i] = validation{
 			File: name, named: k.named(answer.GetName()), Valid: len(answer.GetProblems()) == 0,
-			Problems: append([]string{}, answer.GetProblems()...), Warnings: append([]string{}, answer.GetWarnings()...),
+			Problems: reworded(f, answer.GetProblems()), Warnings: reworded(f, answer.GetWarnings()),
 		}
 	}
 	return out, nil
@@ -221,7 +253,8 @@ func newJobApply() *cobra.Command {
 		Short: "Start jobs in every region",
 		Long: "Apply job files. When the command returns, each job runs in every region that can be reached. The other regions\n" +
 			"are listed, and learn of it later. Applying the same file again changes nothing. A file that changes what a\n" +
-			"running job means is refused. If any file has a problem, none is applied.",
+			"running job means is refused. If any file has a problem, none is applied. A file whose name ends in .sql is a\n" +
+			"job in SQL.",
 		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
 	}, "job", ofJobs.applyAll)
 }
@@ -255,15 +288,20 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 	}
 	var done []applyResult
 	for i, name := range files {
-		answer, e := k.apply(c, ctx, name, texts[i])
+		file, e := k.open(name, texts[i])
 		if e != nil {
-			err = fmt.Errorf("apply %s: %w", name, e)
+			err = e
+			break
+		}
+		answer, e := k.apply(c, ctx, name, file.Text)
+		if e != nil {
+			err = fmt.Errorf("apply %s: %w", name, file.RewordError(e))
 			break
 		}
 		a := applyResult{
 			named: k.named(answer.GetJob().GetName()), Generation: generationText(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
 			Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
-			Warnings: append([]string{}, answer.GetWarnings()...),
+			Warnings: reworded(file, answer.GetWarnings()),
 		}
 		if f == output.Table {
 			warn(cmd, a.name(), a.Warnings)

@@ -10,14 +10,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/sqljob"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/remote"
 )
@@ -29,6 +30,7 @@ type runOptions struct {
 	strict, anyOrder, once bool
 	flushRecords           int
 	registry               registryFlags
+	file                   *sqljob.File // once config has read it
 	outputFlags
 }
 
@@ -50,7 +52,7 @@ func newRun() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.job, "job", "", "the job file")
+	f.StringVar(&o.job, "job", "", "the job file, in YAML or SQL")
 	f.StringArrayVar(&o.inputs, "input", nil, "a partition: [REGION/]TOPIC=FILE")
 	f.StringVar(&o.recordTime, "record-time", "",
 		"the log timestamp of all records (RFC 3339), which max_future and max_past refer to; without it no event is implausible")
@@ -123,9 +125,10 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	}
 	left := res.left
 	for _, w := range append(r.Warnings(), res.warnings...) {
-		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
+		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(o.file.Reword(w)))
 	}
 	for i := range left {
+		left[i].Advice = o.file.Reword(left[i].Advice)
 		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(describeLeftOut(&left[i], stats.Events)))
 	}
 	if err := o.writeStats(stats, left, rows, time.Since(start)); err != nil {
@@ -169,16 +172,35 @@ func (o *runOptions) config() (bounded.Config, error) {
 		}
 		cfg.RecordTime = t.UnixMilli()
 	}
-	text, err := readFile("job", o.job)
+	var err error
+	o.file, err = openJob(o.job)
 	if err != nil {
 		return cfg, err
 	}
-	cfg.Job, err = job.Parse(o.job, text)
+	cfg.Job, err = o.file.Parse()
+	if err == nil && o.recordTime == "" && needsNoTime(cfg.Job) {
+		cfg.RecordTime = 0
+	}
 	return cfg, err
 }
 
-// readFile reads the file of a job, with the schemas that it names, or of a table. It stops reading a file as soon as it is
-// too long.
+// needsNoTime reports whether a job goes by the timestamps of records, which files lack, although its rows don't depend on them.
+func needsNoTime(j *job.Job) bool {
+	return !j.Needs().Order && !slices.ContainsFunc(j.Inputs, func(in job.Input) bool {
+		return in.Fields[in.Time.Field].Own != job.OwnTimestamp || in.Time.Shared
+	})
+}
+
+// openJob reads a job in YAML or SQL, with the schemas that it names.
+func openJob(name string) (*sqljob.File, error) {
+	text, err := readFile("job", name)
+	if err != nil {
+		return nil, err
+	}
+	return ofJobs.open(name, text)
+}
+
+// readFile reads the file of a job, pipe or table. It stops reading a file as soon as it is too long.
 func readFile(what, name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -188,9 +210,6 @@ func readFile(what, name string) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(f, job.MaxFileBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("%s file: %w", what, err)
-	}
-	if what == "job" {
-		text = job.Bundle(text, dump.SchemaFilesBeside(name))
 	}
 	return text, nil
 }

@@ -129,12 +129,14 @@ var may = map[string][]string{
 	"failover/workload":   {"failover/drill", "log", "proto", "proto/client"},
 
 	"cmd/watershed": {"processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
-		"cmd/watershed/...", "region/backup", "region/access", "internal/secure"},
+		"cmd/watershed/...", "internal/sql/query", "internal/sql/remote", "region/backup", "region/access", "internal/secure"},
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"cmd/watershed/internal/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
-	"cmd/watershed/internal/dev":    {"processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
-	"cmd/watershed/internal/output": {"crdt", "proto", "internal/apivalue"},
-	"cmd/watershed/internal/player": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
+	"cmd/watershed/internal/dev":      {"cmd/watershed/internal/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
+	"cmd/watershed/internal/sqljob":   {"internal/sql", "internal/sql/scalar", "internal/strict", "processor/job"},
+	"cmd/watershed/internal/sqlshell": {"crdt", "internal/sql", "internal/sql/query", "internal/sql/scalar", "internal/strict", "cmd/watershed/internal/output"},
+	"cmd/watershed/internal/output":   {"crdt", "proto", "internal/apivalue"},
+	"cmd/watershed/internal/player":   {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
 	"cmd/watershed/internal/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
 	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
@@ -321,7 +323,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "cmd/watershed/internal/sqljob", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -353,7 +355,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
+	pure := []string{"internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "cmd/watershed/internal/sqljob", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/sqljob"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/dump"
@@ -22,8 +23,7 @@ import (
 
 // jobFile is a checked job file.
 type jobFile struct {
-	name string // of the file
-	text []byte
+	*sqljob.File
 	job  *job.Job
 	pipe bool // it was given as a pipe, and goes to that service
 }
@@ -41,15 +41,18 @@ func readJobs(pipes, jobs []string) ([]jobFile, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s file: %w", what, err)
 		}
-		text = job.Bundle(text, dump.SchemaFilesBeside(name))
-		j, err := parse(name, text)
+		f, err := sqljob.Open(name, text, dump.SchemaFilesBeside(name))
+		if err != nil {
+			return nil, err
+		}
+		j, err := parse(name, f.Text)
 		if err == nil {
 			err = j.RequireTopics(name)
 		}
 		if err != nil {
-			return nil, err
+			return nil, f.RewordError(err)
 		}
-		out = append(out, jobFile{name, text, j, i < len(pipes)})
+		out = append(out, jobFile{f, j, i < len(pipes)})
 	}
 	return out, nil
 }
@@ -122,26 +125,26 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile) error {
 		answer, err := d.applyAt(ctx, addresses[try%len(addresses)], f)
 		if err == nil {
 			for _, w := range answer.GetWarnings() {
-				d.event("%s: warning: %s", f.name, w)
+				d.event("%s: warning: %s", f.Name, f.Reword(w))
 			}
 			return nil
 		}
 		if strings.Contains(status.Convert(err).Message(), "runs with another meaning") {
 			if !d.options.Replace {
-				return fmt.Errorf("apply %s: %s; `dev --replace` deletes the running one, and starts this one from the beginning", f.name, status.Convert(err).Message())
+				return fmt.Errorf("apply %s: %s; `dev --replace` deletes the running one, and starts this one from the beginning", f.Name, f.Reword(status.Convert(err).Message()))
 			}
 			err = d.deleteAt(ctx, addresses[try%len(addresses)], f)
 			if err == nil {
-				d.event("%s has changed: the %s %s is replaced", f.name, f.job.Kind(), f.job.Name)
+				d.event("%s has changed: the %s %s is replaced", f.Name, f.job.Kind(), f.job.Name)
 				continue
 			}
 		}
 		starts := strings.Contains(status.Convert(err).Message(), "it is still starting") // a processor that loads a model; no code says so
 		if c := status.Code(err); c != codes.Unavailable && c != codes.DeadlineExceeded && !starts {
-			return fmt.Errorf("apply %s: %s", f.name, status.Convert(err).Message())
+			return fmt.Errorf("apply %s: %s", f.Name, f.Reword(status.Convert(err).Message()))
 		}
 		if !clock.Sleep(ctx, retryPause) {
-			return fmt.Errorf("apply %s: %w (%s)", f.name, ctx.Err(), status.Convert(err).Message())
+			return fmt.Errorf("apply %s: %w (%s)", f.Name, ctx.Err(), status.Convert(err).Message())
 		}
 	}
 }
@@ -152,7 +155,7 @@ func (d *Deployment) applyAt(ctx context.Context, address string, f jobFile) (*w
 		return nil, err
 	}
 	defer conn.Close()
-	in := &watershedv1.ApplyJobRequest{FileName: f.name, File: f.text}
+	in := &watershedv1.ApplyJobRequest{FileName: f.Name, File: f.Text}
 	if f.pipe {
 		return watershedv1.NewPipeServiceClient(conn).Apply(ctx, in)
 	}

@@ -50,7 +50,7 @@ func (d *Deployment) makeLaterTopics(ctx context.Context, atOnce bool) error {
 		}
 		ids = append(ids, id)
 		if j, err := job.ParsePinned(r.GetName(), r.GetFile(), job.Announced()); err == nil { // else it is another build's file
-			due = append(due, jobFile{name: r.GetName(), job: j})
+			due = append(due, jobFile{job: j})
 		}
 	}
 	d.later.made = made

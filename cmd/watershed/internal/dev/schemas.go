@@ -19,7 +19,7 @@ func (d *Deployment) shareRegistries() (err error) {
 	}
 	for _, f := range d.jobs {
 		if len(regions) > 0 && f.job.NeedsRegistry() {
-			return fmt.Errorf("%w: %s needs a schema registry, and region %s has none: name it with --schema-registry URL", ErrOptions, f.name, regions[0])
+			return fmt.Errorf("%w: %s needs a schema registry, and region %s has none: name it with --schema-registry URL", ErrOptions, f.Name, regions[0])
 		}
 	}
 	return nil

@@ -1,0 +1,61 @@
+// Package sqljob translates a job in SQL into a job file, which is all that nodes ever see. It checks only what SQL adds: the job's
+// parser checks the rest, and its messages are taken back to the SQL. The package is pure.
+//
+// A running job is applied again through a later build's translation, so what a text translates to keeps its meaning for good.
+package sqljob
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// File is a job file as nodes get it, in whichever language it was written.
+type File struct {
+	Name   string
+	Text   []byte  // YAML
+	places []place // nil if it was written in YAML
+}
+
+// IsSQL reports whether a file's name says that it holds SQL.
+func IsSQL(name string) bool { return strings.EqualFold(filepath.Ext(name), ".sql") }
+
+// Open returns the job file of what a user wrote, with the schemas that it names. beside reads those, as for job.Bundle. The error
+// is a job.ErrorList; only SQL can have one here.
+func Open(name string, written []byte, beside func(name string) ([]byte, error)) (*File, error) {
+	f := &File{Name: name, Text: written}
+	if IsSQL(name) {
+		root, err := translate(decode(written))
+		if e, ok := errors.AsType[*sql.Error](err); ok {
+			return nil, job.ErrorList{{File: name, Line: e.Line, Column: e.Column, What: e.What, Expected: e.Expected}}
+		} else if err != nil {
+			return nil, err
+		}
+		f.Text, f.places = write(root)
+	}
+	f.Text = job.Bundle(f.Text, beside)
+	return f, nil
+}
+
+// Parse is job.Parse with errors that point at what the user wrote.
+func (f *File) Parse() (*job.Job, error) {
+	j, err := job.Parse(f.Name, f.Text)
+	return j, f.RewordError(err)
+}
+
+// decode returns a file's text. Windows saves UTF-16 with a byte order mark.
+func decode(b []byte) string {
+	wide := bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff"))
+	if wide && len(b) <= sql.MaxBytes { // a longer file may have been cut, and must not shrink to a size that passes
+		if text, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(b); err == nil {
+			return string(text)
+		}
+	}
+	return string(b)
+}

@@ -1,0 +1,328 @@
+package sqljob
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// source is a CREATE SOURCE: its entry in the job file, and the columns that expressions can name.
+type source struct {
+	node    *node
+	names   []string // that may stand before a column's
+	columns []*column
+	format  string
+	clock   *node  // the options that say how times are written
+	time    string // the field of the event time
+	// watermarked is the name of the column that has the WATERMARK.
+	watermarked string
+}
+
+// column is a field of the records, or is computed from those before it.
+type column struct {
+	scalar.Expr
+	name  string // as SQL knows it
+	field string // as records spell it; "" if it is computed
+	given bool   // it needs the source's function
+	// needsLayout says that it holds local times, which only the event time can without a layout.
+	needsLayout bool
+}
+
+const (
+	recordTime       = "$timestamp"
+	watermarkExample = "WATERMARK FOR ts AS ts - INTERVAL '5' SECOND"
+)
+
+// typeNames has the name in a job file of each type without parameters.
+var typeNames = map[scalar.Kind]string{scalar.Bool: "bool", scalar.Int: "int", scalar.Float: "float", scalar.Text: "text"}
+
+func newSource(c *sql.CreateSource) (*source, error) {
+	s := &source{names: []string{c.Name.Text}, time: recordTime, clock: mapping(c, "time", text(c, "field", recordTime))}
+	s.node = tall(mapping(c, "", s.clock))
+	if err := setOptions(s.node, c.Options, sourceSays); err != nil {
+		return nil, err
+	}
+	if s.node.part("topic") == nil {
+		s.node.add(text(c.Name, "topic", c.Name.Written))
+	}
+	format := s.node.part("format")
+	if format == nil {
+		return nil, sql.Errorf(c, sql.WrongValue, "WITH (format = 'json'), or csv, avro or protobuf", "the source has no format")
+	}
+	s.format = format.value
+	if c.Watermark != nil {
+		s.watermarked = c.Watermark.Column.Text
+	}
+	s.declareGiven()
+	for i, def := range c.Columns {
+		if i == job.MaxColumns {
+			return nil, sql.Errorf(def.Name, sql.TooComplex, "", "more than %d columns", job.MaxColumns)
+		}
+		if err := s.declare(def); err != nil {
+			return nil, err
+		}
+	}
+	return s, s.setTime(c.Watermark)
+}
+
+// declareGiven makes columns of the fields that the source's function returns.
+func (s *source) declareGiven() {
+	process := s.node.part("process")
+	if process == nil || process.part("gives") == nil {
+		return
+	}
+	for _, n := range process.part("gives").parts {
+		c := &column{Expr: scalar.Expr{Text: scalar.Field(n.name), Type: scalar.Type{Kind: scalar.Any}}, name: n.name, field: n.name, given: true}
+		for kind, name := range typeNames {
+			if name == n.value {
+				c.Type.Kind = kind
+			}
+		}
+		s.columns = append(s.columns, c)
+	}
+}
+
+func (s *source) declare(def sql.ColumnDef) (err error) {
+	name := def.Name.Text
+	if slices.ContainsFunc(s.columns, func(c *column) bool { return c.name == name }) || isBound(name) {
+		return sql.Errorf(def.Name, sql.WrongValue, "another name", "the name %q is taken", name)
+	}
+	var c *column
+	if def.As != nil {
+		c, err = s.computed(def)
+	} else {
+		c, err = s.stored(def)
+	}
+	if err == nil {
+		c.name, s.columns = name, append(s.columns, c)
+	}
+	return err
+}
+
+func (s *source) computed(def sql.ColumnDef) (*column, error) {
+	if other, ok := def.As.(*sql.Column); ok {
+		if c := s.find(other.Path...); c != nil {
+			return new(*c), nil
+		}
+	}
+	x, err := s.expression(def.As)
+	return &column{Expr: x, given: s.needsFunction(def.As) != nil}, err
+}
+
+func (s *source) stored(def sql.ColumnDef) (*column, error) {
+	field := def.Name.Written
+	if mutant.On("field-folded-to-lower-case") {
+		field = def.Name.Text
+	}
+	t, err := scalar.TypeOf(def.Type)
+	if err != nil {
+		return nil, err
+	}
+	if def.NotNull {
+		s.appendTo(list(def.Name, "not_null"), text(def.Name, "", field))
+	}
+	if c := metadata(field); c != nil {
+		if c.Type != t {
+			return nil, sql.Errorf(def.Type, sql.WrongType, "TIMESTAMP for $timestamp, BIGINT for $partition and $offset, else TEXT", "%s has another type", field)
+		}
+		return c, nil
+	}
+	name, c := typeNames[t.Kind], &column{Expr: scalar.Expr{Text: s.reference(field), Type: t}, field: field}
+	switch {
+	case t.Kind == scalar.Decimal && len(def.Type.Args) > 0:
+		name = fmt.Sprintf("decimal(%d,%d)", def.Type.Args[0], t.Scale)
+	case t.Kind == scalar.Time && s.format != "csv": // a text, a number or a logical type
+		return s.timeColumn(def.Name, field), nil
+	case t.Kind == scalar.Time:
+		name, c = "text", s.timeColumn(def.Name, field)
+	case name == "":
+		return nil, sql.Errorf(def.Type, sql.WrongType, "BOOLEAN, BIGINT, DOUBLE, TEXT, TIMESTAMP, or DECIMAL with its digits and places: DECIMAL(12,2)",
+			"a column of the type %s", strings.ToUpper(def.Type.Name))
+	}
+	n := text(def.Type, field, name)
+	n.nameAt = def.Name.Pos
+	s.appendTo(mapping(def.Name, "columns"), n)
+	return c, nil
+}
+
+// appendTo adds a part to one of the source's fields, which begins as empty.
+func (s *source) appendTo(empty, part *node) {
+	if s.node.part(empty.name) == nil {
+		s.node.add(empty)
+	}
+	s.node.part(empty.name).add(part)
+}
+
+// reference returns the expression that reads a field of the records' values.
+func (s *source) reference(field string) string {
+	if s.format == "csv" {
+		return scalar.Field(field)
+	}
+	return scalar.Field(strings.Split(field, ".")...)
+}
+
+// timeColumn returns the column of a field that holds times, which are written as the options say.
+func (s *source) timeColumn(name sql.Name, field string) *column {
+	c := &column{Expr: scalar.Expr{Type: scalar.Type{Kind: scalar.Time}}, field: field}
+	function, arguments := "timestamp", []string{s.reference(field)}
+	unit, layout, zone := s.clock.part("unit"), s.clock.part("layout"), s.clock.part("zone")
+	switch {
+	case unit != nil:
+		arguments = append(arguments, strconv.Quote(unit.value))
+	case name.Text == s.watermarked: // timestamp() reads the event time as the source does
+	case layout != nil:
+		function, arguments = "parse_time", append(arguments, strconv.Quote(layout.value))
+		if zone != nil {
+			arguments = append(arguments, strconv.Quote(zone.value))
+		}
+	case zone != nil && zone.value != "UTC" && !mutant.On("local-time-read-as-utc"):
+		c.needsLayout = true
+	}
+	c.Text = function + "(" + strings.Join(arguments, ", ") + ")"
+	return c
+}
+
+// metadata returns the column of what a record has besides its value, or nil.
+func metadata(name string) *column {
+	read := func(format string, kind scalar.Kind) *column {
+		field := scalar.Field(strings.SplitN(name, ".", 2)...)
+		return &column{Expr: scalar.Expr{Text: fmt.Sprintf(format, field), Type: scalar.Type{Kind: kind}}, name: name, field: name}
+	}
+	switch {
+	case name == recordTime:
+		return read(`timestamp(%s, "ms")`, scalar.Time)
+	case name == "$partition" || name == "$offset":
+		return read("int(%s)", scalar.Int)
+	case name == "$key" || strings.HasPrefix(name, job.HeaderPrefix):
+		return read("string(%s)", scalar.Text)
+	}
+	return nil
+}
+
+// find returns the column of a name, or nil.
+func (s *source) find(path ...sql.Name) *column {
+	folded := strings.Join(lists.Map(path, func(n sql.Name) string { return n.Text }), ".")
+	written := strings.Join(lists.Map(path, func(n sql.Name) string { return n.Written }), ".")
+	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.name == folded }); i >= 0 {
+		return s.columns[i]
+	}
+	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.field == written }); i >= 0 {
+		return s.columns[i]
+	}
+	if len(path) > 1 && slices.Contains(s.names, path[0].Text) {
+		return s.find(path[1:]...)
+	}
+	return metadata(written)
+}
+
+// unknown returns the error for a name that no column has.
+func (s *source) unknown(path ...sql.Name) error {
+	e := path[0]
+	if len(path) > 1 && slices.Contains(s.names, e.Text) {
+		path = path[1:]
+	}
+	name := strings.Join(lists.Map(path, func(n sql.Name) string { return n.Text }), ".")
+	if isBound(name) {
+		return sql.Errorf(e, sql.Unsupported, "it alone in SELECT and GROUP BY, with a window after FROM; a query of the rows can compute with it",
+			"%s can't be used here", name)
+	}
+	names := lists.Map(s.columns, func(c *column) string { return c.name })
+	return sql.Errorf(e, sql.UnknownColumn, "a column of CREATE SOURCE "+s.names[0], "unknown column %q%s", strict.Shorten(name), strict.DidYouMean(name, names))
+}
+
+// scope is the scalar.Scope of a record.
+func (s *source) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
+	if name, ok := e.(*sql.Column); ok {
+		switch c := s.find(name.Path...); {
+		case c == nil:
+			return scalar.Expr{}, false, s.unknown(name.Path...)
+		case c.needsLayout:
+			return scalar.Expr{}, false, sql.Errorf(e, sql.Unsupported, "time.layout too, such as '2006-01-02 15:04:05'",
+				"%s has no WATERMARK, so time.zone alone is not enough to read it", c.name)
+		default:
+			return c.Expr, true, nil
+		}
+	}
+	if isAggregate(e) {
+		return scalar.Expr{}, false, sql.Errorf(e, sql.WrongGrouping, "aggregates in SELECT and HAVING only, and none inside another", "an aggregate can't be used here")
+	}
+	return scalar.Expr{}, false, refuseUnrepeatable(e)
+}
+
+func (s *source) expression(e sql.Expr) (scalar.Expr, error) {
+	return scalar.Translate(e, scalar.Type{}, s.scope)
+}
+
+// needsFunction returns a column of an expression that needs the source's function, or nil.
+func (s *source) needsFunction(e sql.Expr) sql.Expr {
+	return first(e, func(e sql.Expr) bool {
+		name, ok := e.(*sql.Column)
+		return ok && s.find(name.Path...) != nil && s.find(name.Path...).given
+	})
+}
+
+// setTime says where the event time is, and how far the watermark stays behind it.
+func (s *source) setTime(w *sql.Watermark) error {
+	if w != nil {
+		if err := s.watermark(w); err != nil {
+			return err
+		}
+	}
+	if s.time == recordTime { // the options are for other columns
+		s.clock.parts = lists.Filter(s.clock.parts, func(n *node) bool { return n.name != "unit" && n.name != "layout" && n.name != "zone" })
+	}
+	if len(s.clock.parts) == 1 {
+		s.node.parts[0] = text(s.clock.parts[0], "time", s.time)
+	}
+	return nil
+}
+
+func (s *source) watermark(w *sql.Watermark) error {
+	c := s.find(w.Column)
+	switch {
+	case c == nil:
+		return s.unknown(w.Column)
+	case c.Type.Kind != scalar.Time || c.field == "":
+		return sql.Errorf(w.Column, sql.WrongType, "a column of the type TIMESTAMP; if it holds numbers, say their unit: WITH (time.unit = 'ms')",
+			"the event time %s is computed, or of another type", w.Column.Written)
+	}
+	s.time, s.clock.parts[0] = c.field, text(w.Column, "field", c.field)
+	e := w.As
+	if minus, ok := e.(*sql.Binary); ok && minus.Op == "-" {
+		behind, err := lengthOf(minus.Y)
+		if err != nil {
+			return err
+		}
+		if set := s.node.part("out_of_orderness"); set != nil {
+			return sql.Errorf(set.nameAt, sql.WrongValue, "one setting", "out_of_orderness is set already, by the WATERMARK")
+		}
+		s.node.add(text(minus.Y, "out_of_orderness", behind))
+		e = minus.X
+	}
+	if name, ok := e.(*sql.Column); !ok || s.find(name.Path...) == nil || s.find(name.Path...).field != s.time {
+		return sql.Errorf(e, sql.Unsupported, strings.ReplaceAll(watermarkExample, "ts", w.Column.Written), "a watermark is its column, or that minus an interval")
+	}
+	return nil
+}
+
+// requireEventTime checks the column that a window goes by.
+func (s *source) requireEventTime(name sql.Name) error {
+	switch c := s.find(name); {
+	case c == nil:
+		return s.unknown(name)
+	case c.field == s.time || mutant.On("window-by-another-time"):
+		return nil
+	case s.time == recordTime:
+		return sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(watermarkExample, "ts", name.Written)+" among the source's columns",
+			"%s is not the event time, since the source has no WATERMARK for it", name.Written)
+	}
+	return sql.Errorf(name, sql.WrongValue, s.time+", which has the WATERMARK", "%s is not the event time", name.Written)
+}

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/sqljob"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/sqlshell"
+	sqlquery "github.com/watershed-db/watershed/internal/sql/query"
+	"github.com/watershed-db/watershed/internal/sql/remote"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+func newSQL() *cobra.Command {
+	var o connection
+	var explain string
+	cmd := &cobra.Command{
+		Use:   "sql [STATEMENTS]",
+		Short: "Read jobs and tables in SQL, or print the job file of a job in SQL",
+		Long: "Run SELECT statements over jobs and tables, and print their rows. Without an argument the command is a prompt, which\n" +
+			"keeps its history in ~/" + sqlshell.HistoryFile + ". If standard input is no terminal, statements are read from there, up to\n" +
+			"the first that fails. \\dt lists jobs and tables, and \\d NAME shows the columns of one.\n\n" +
+			"With --explain, print the job file that a job in SQL stands for. That needs no deployment.",
+		Example: "  watershed sql \"SELECT country, sum(revenue) FROM revenue GROUP BY 1\" --endpoint 127.0.0.1:7401\n" +
+			"  watershed sql --endpoint 127.0.0.1:7401\n" +
+			"  watershed sql --explain revenue.sql",
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case explain != "" && len(args) == 0:
+				return explainSQL(explain, cmd.OutOrStdout())
+			case explain != "" || len(args) > 1:
+				return usagef("%s takes --explain FILE, or statements as one argument in quotes", cmd.CommandPath())
+			case len(args) == 1 && sqljob.IsSQL(args[0]) && !strings.Contains(args[0], " "):
+				return usagef("%s is no statement: `watershed job apply` starts a job, --explain prints its job file, and `< FILE` runs queries", args[0])
+			}
+			return readInSQL(cmd, &o, args)
+		},
+	}
+	cmd.Flags().StringVar(&explain, "explain", "", "print the job file of a `FILE.sql`, as nodes get it")
+	if err := cmd.MarkFlagFilename("explain", "sql"); err != nil {
+		panic(err)
+	}
+	o.csv = true
+	o.flags(cmd, 10*time.Second, "how long to try to reach a node, for each statement")
+	return cmd
+}
+
+func explainSQL(name string, stdout io.Writer) error {
+	if !sqljob.IsSQL(name) {
+		return usagef("--explain %s: want a file whose name ends in .sql", name)
+	}
+	f, err := openJob(name)
+	if err == nil {
+		_, err = f.Parse()
+	}
+	if err == nil {
+		_, err = stdout.Write(f.Text)
+	}
+	return err
+}
+
+func readInSQL(cmd *cobra.Command, o *connection, args []string) error {
+	// The engine takes one connection, and the client has none to show. So the client makes a call, which finds a node as it does for
+	// any command, and the statement goes where that call went.
+	var answered *grpc.ClientConn
+	note := func(ctx context.Context, method string, in, out any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		if method == watershedv1.TableService_List_FullMethodName {
+			answered = cc
+		}
+		return call(ctx, method, in, out, cc, opts...)
+	}
+	o.options = append(o.options, client.WithDialOptions(grpc.WithChainUnaryInterceptor(note)))
+	return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
+		shell := sqlshell.Shell{Format: f, Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(), Version: version().Version}
+		shell.Connect = func(ctx context.Context) (sqlquery.Source, error) {
+			_, err := c.ListTables(ctx)
+			return remote.New(answered), err
+		}
+		if len(args) == 1 {
+			return shell.Script(ctx, strings.NewReader(args[0]))
+		}
+		if file, ok := cmd.InOrStdin().(*os.File); ok && output.IsTerminal(file) {
+			return shell.Prompt(ctx, file)
+		}
+		return shell.Script(ctx, cmd.InOrStdin())
+	})
+}
