@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sql"
 	"github.com/watershed-db/watershed/internal/sql/query"
 	"github.com/watershed-db/watershed/internal/sql/remote"
+	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -65,7 +66,7 @@ func (c *cluster) expectNarrowed(from, condition string) {
 	})
 }
 
-func TestSQLReadsAJobAndNarrowingKeepsEveryRow(t *testing.T) {
+func TestSQLReadsAJobUntilItIsDeletedOrChanged(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 3)
 	f := c.feed(c.apply(0, toyJob).GetJob().GetGeneration(), 0)
@@ -75,14 +76,6 @@ func TestSQLReadsAJobAndNarrowingKeepsEveryRow(t *testing.T) {
 	}
 	totals := c.prepareSQL("SELECT k, sum(n), sum(s), count(*) FROM toy GROUP BY k")
 	c.expectSQL(totals, `["7",4,8,4] ["a",4,8,4] ["b",8,16,4]`)
-	r := rand.New(rand.NewPCG(1, 0))
-	pick := func(from ...string) string { return from[r.IntN(len(from))] }
-	window := func() string {
-		return pick("window_start", "window_end") + pick(" = ", " < ", " <= ", " > ", " >= ") + "to_timestamp(" + pick("0", "1", "1.001", "1.999", "2", "4") + ")"
-	}
-	for range 150 {
-		c.expectNarrowed("toy", window()+" AND "+pick("true", window())+" AND "+pick("true", "k = 'b'", "k IN ('7', 'a', 'z')", "k > 'a'"))
-	}
 
 	oneKey := c.prepareSQL("SELECT n FROM toy WHERE k = 'a'")
 	remove := func() {
@@ -98,6 +91,34 @@ func TestSQLReadsAJobAndNarrowingKeepsEveryRow(t *testing.T) {
 	remove()
 	c.apply(0, toyJob)
 	c.expectSQL(totals, "")
+}
+
+func TestSQLNarrowingKeepsEveryRowOfEveryKindOfWindow(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, 3)
+	r := rand.New(rand.NewPCG(1, 0))
+	pick := func(from ...string) string { return from[r.IntN(len(from))] }
+	bound := func() string {
+		seconds := pick("0", "1", "1.001", "1.999", "2", "3", "4", "6", "7")
+		return pick("window_start", "window_end") + pick(" = ", " < ", " <= ", " > ", " >= ") + "to_timestamp(" + seconds + ")"
+	}
+	for _, window := range []string{"tumbling: 1s", "hopping: 3s, every: 1s", "cumulative: 3s, every: 1s", "session: 2s", "global: true"} {
+		name, _, _ := strings.Cut(window, ":")
+		file := strings.NewReplacer("toy", name+"-toy", "tumbling: 1s", window).Replace(toyJob)
+		f := c.feed(c.apply(0, file).GetJob().GetGeneration(), 0)
+		j, err := job.Parse(name, []byte(file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.job = j
+		for _, second := range []int64{0, 1, 2, 5} {
+			f.send(0, second*1000, "a", "b", "7")
+		}
+		c.expectSQL(c.prepareSQL("SELECT count(DISTINCT k) FROM "+name+"_toy"), "[3]")
+		for range 40 {
+			c.expectNarrowed(name+"_toy", pick("true", bound(), bound())+" AND "+pick("true", bound())+" AND "+pick("true", "k = 'b'", "k IN ('7', 'a', 'z')"))
+		}
+	}
 }
 
 func TestSQLReadsTablesOfEveryType(t *testing.T) {

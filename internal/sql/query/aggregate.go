@@ -49,7 +49,8 @@ func (g *grouping) aggregate(c *sql.Call) (scalar.Expr, error) {
 
 func (a *aggregation) compile(p *planner) (err error) {
 	if a.Where != "" {
-		if a.filter, err = p.compile(scalar.Expr{Text: a.Where, Type: boolType}, a.at); err != nil {
+		a.filter, err = p.compile(scalar.Expr{Text: a.Where, Type: boolType}, a.at)
+		if err != nil {
 			return err
 		}
 	}
@@ -59,7 +60,8 @@ func (a *aggregation) compile(p *planner) (err error) {
 			return err
 		}
 	}
-	if a.op = crdt.OpRecords; len(args) == 0 {
+	a.op = crdt.OpRecords
+	if len(args) == 0 {
 		return nil
 	}
 	a.op, _ = crdt.ParseOp(a.Name)

@@ -131,8 +131,8 @@ func (p *planner) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Boun
 	}
 }
 
-// bounding returns the value of a constant that is compared with a value of a type. It reports whether that comparison is crdt.Compare: a
-// float beside a decimal is not, since the decimal is rounded for it. roughly accepts every number as a float.
+// bounding returns the value of a constant that is compared with a value of a type. It reports whether that comparison is crdt.Compare,
+// which it is not where SQL converts one side. With roughly, every number is taken as a float.
 func (p *planner) bounding(e sql.Expr, t scalar.Type, roughly bool) (crdt.Value, bool) {
 	if roughly {
 		e = &sql.Cast{Pos: e.Place(), X: e, To: sql.Type{Name: "float8"}}

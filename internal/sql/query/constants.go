@@ -12,7 +12,7 @@ import (
 )
 
 // Parameters and the functions of the session are written into the expressions as constants, so each run translates the query again. That
-// takes microseconds, and lets a parameter stand wherever a constant must: as a pattern, a zone or a unit.
+// costs a fraction of a millisecond, and lets a parameter stand wherever a constant must: as a pattern, a zone or a unit.
 
 // maxParams is the protocol's limit.
 const maxParams = 1<<16 - 1
@@ -27,6 +27,9 @@ var (
 // standIns has what takes the place of a parameter while a query is described. One of the texts fits each place that wants a constant.
 var standIns = map[scalar.Kind][]string{scalar.Int: {"1"}, scalar.Text: {`""`, `"UTC"`, `"second"`}}
 
+// maxRefused bounds the places for which the first stand-in does not fit, since each costs another translation.
+const maxRefused = 32
+
 // describe finds the types of the query's parameters and columns.
 func (q *Query) describe() error {
 	refused := map[sql.Pos]int{}
@@ -35,7 +38,7 @@ func (q *Query) describe() error {
 			p := &planner{Query: q, refused: refused, texts: map[sql.Pos]bool{}}
 			plan, err := p.plan()
 			at, ok := errors.AsType[*sql.Error](err)
-			if !ok || !p.texts[at.Pos] || refused[at.Pos] == len(standIns[scalar.Text])-1 {
+			if !ok || !p.texts[at.Pos] || refused[at.Pos] == len(standIns[scalar.Text])-1 || len(refused) > maxRefused {
 				return plan, err
 			}
 			refused[at.Pos]++

@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 func TestTenMillionRowsStreamWithoutMemory(t *testing.T) {
+	long.Test(t, "it reads ten million rows")
 	const n = 10_000_000
 	q := mustPrepare(t, counting(n, "a", new(int64)), `SELECT n, label FROM numbers`)
 	var before, after runtime.MemStats

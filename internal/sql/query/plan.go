@@ -43,13 +43,16 @@ type planner struct {
 func (p *planner) plan() (_ *plan, err error) {
 	s, out := p.sel, &plan{}
 	p.fields = map[string]expr.Binding{}
-	if out.items, err = p.items(); err != nil {
+	out.items, err = p.items()
+	if err != nil {
 		return nil, err
 	}
-	if out.where, err = p.condition(s.Where, p.rows, "WHERE"); err != nil {
+	out.where, err = p.condition(s.Where, p.rows, "WHERE")
+	if err != nil {
 		return nil, err
 	}
-	if out.grouping, err = p.group(out.items); err != nil {
+	out.grouping, err = p.group(out.items)
+	if err != nil {
 		return nil, err
 	}
 	scope := p.rows
@@ -63,7 +66,8 @@ func (p *planner) plan() (_ *plan, err error) {
 		}
 		out.values = append(out.values, t)
 	}
-	if out.having, err = p.condition(s.Having, scope, "HAVING"); err != nil {
+	out.having, err = p.condition(s.Having, scope, "HAVING")
+	if err != nil {
 		return nil, err
 	}
 	for _, o := range s.OrderBy {
@@ -73,7 +77,8 @@ func (p *planner) plan() (_ *plan, err error) {
 		}
 		out.order = append(out.order, sortKey{i, o.Descending, o.NullsFirst})
 	}
-	if out.offset, err = p.count(s.Offset, "OFFSET", negativeOffset, 0); err != nil {
+	out.offset, err = p.count(s.Offset, "OFFSET", negativeOffset, 0)
+	if err != nil {
 		return nil, err
 	}
 	out.limit, err = p.count(s.Limit, "LIMIT", negativeLimit, noLimit)

@@ -142,7 +142,8 @@ func (p *page) add(row []crdt.Value) error {
 	if err := p.out(row[:p.width]); err != nil {
 		return err
 	}
-	if p.left--; p.left == 0 {
+	p.left--
+	if p.left == 0 {
 		return ErrEnough
 	}
 	return nil

@@ -61,7 +61,10 @@ func (s *sorter) add(row []crdt.Value) error {
 		s.memory.give(s.rows[0].size())
 		s.rows[0] = n
 		heap.Fix(s, 0)
-	} else if s.Push(n); s.seen == s.most {
+	} else {
+		s.rows = append(s.rows, n)
+	}
+	if s.seen == s.most {
 		heap.Init(s)
 	}
 	return s.memory.take(n.size())
@@ -77,10 +80,10 @@ func (s *sorter) end() error {
 	return s.next.end()
 }
 
-// These implement heap.Interface.
+// These implement heap.Interface. The heap keeps its size, so nothing calls Push or Pop.
 
 func (s *sorter) Len() int           { return len(s.rows) }
 func (s *sorter) Less(i, j int) bool { return s.compare(s.rows[i], s.rows[j]) > 0 }
 func (s *sorter) Swap(i, j int)      { s.rows[i], s.rows[j] = s.rows[j], s.rows[i] }
-func (s *sorter) Push(n any)         { s.rows = append(s.rows, n.(numbered)) }
-func (s *sorter) Pop() any           { panic("query: a sorter replaces rows, and removes none") }
+func (s *sorter) Push(any)           { panic("query: a push to a full sorter") }
+func (s *sorter) Pop() any           { panic("query: a pop from a sorter") }

@@ -73,8 +73,12 @@ func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
 	if !p.running {
 		return t, nil
 	}
-	checker := expr.Checker{Version: 2, SQLNulls: true, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
 	fields := expr.Scope{What: "the row", Field: func(path []string) (expr.Binding, string) { return p.fields[path[0]], "" }}
+	if _, bare := p.fields[x.Text]; bare { // most are, and a read of one key would spend its time parsing them
+		t.program, _ = expr.Named([]string{x.Text}, fields)
+		return t, nil
+	}
+	checker := expr.Checker{Version: 2, SQLNulls: true, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
 	parsed, problem := checker.Parse(x.Text, "the expression")
 	if problem != nil {
 		return nil, sql.Errorf(at, sql.TooComplex, problem.Expected, "%s", problem.What)

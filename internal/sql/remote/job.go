@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -26,6 +27,9 @@ const (
 	windowEnd
 	firstKey
 )
+
+// stateWithin bounds the wait for a state that the query can do without.
+const stateWithin = time.Second
 
 // job is a job as it was listed.
 type job struct {
@@ -230,6 +234,8 @@ func (r *reading) note(states ...*watershedv1.ShardState) {
 // askState asks one shard for its state, since a scan that is stopped early does not get the states at its end. The query has all its
 // rows, so it does not fail if there is no answer.
 func (r *reading) askState(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, stateWithin)
+	defer cancel()
 	sel := r.nothing()
 	sel.Key = lists.Map(r.listed.GetKey(), func(name string) *watershedv1.KeyFilter {
 		return &watershedv1.KeyFilter{Name: name, Value: apivalue.Of(crdt.Null()), Exact: true}

@@ -16,10 +16,11 @@ func (j *job) selection(bounds []query.Bound, key []*watershedv1.KeyFilter) *wat
 	if ms, ok := query.Millis(bounds[windowStart].Low); ok {
 		sel.FromMs = &ms
 	}
-	if ms, ok := query.Millis(bounds[windowStart].High); ok && mutant.On("sql-last-window-left-out") {
-		sel.ToMs = &ms
-	} else if ok {
+	if ms, ok := query.Millis(bounds[windowStart].High); ok {
 		sel.ToMs = new(ms + 1)
+		if mutant.On("sql-last-window-left-out") {
+			sel.ToMs = &ms
+		}
 	}
 	if ms, ok := query.Millis(bounds[windowEnd].High); ok && (sel.ToMs == nil || ms < sel.GetToMs()) {
 		sel.ToMs = &ms // a window starts before it ends
@@ -76,7 +77,8 @@ func exactly(name string, v crdt.Value) *watershedv1.KeyFilter {
 	return &watershedv1.KeyFilter{Name: name, Value: message(v), Exact: true}
 }
 
-// message returns a key's value for a request. A decimal goes without its nearest float, which a node of an older build would take for it.
+// message returns a key's value for a request. A decimal goes without its nearest float: where keys can't be decimals, as in
+// tables and older builds, that would find another key's rows once more. It is read as null there, which no bound allows.
 func message(v crdt.Value) *watershedv1.Value {
 	m := apivalue.Of(v.Canonical())
 	if m.GetDecimal() != "" {
