@@ -122,7 +122,8 @@ func (s *Shell) command(ctx context.Context, line string) error {
 
 // describe prints the columns of a relation.
 func (s *Shell) describe(all []query.Relation, name string) error {
-	i := slices.IndexFunc(all, func(r query.Relation) bool { return r.Name == strings.ReplaceAll(strings.ToLower(name), "_", "-") })
+	plain := func(name string) string { return strings.ReplaceAll(strings.ToLower(name), "-", "_") }
+	i := slices.IndexFunc(all, func(r query.Relation) bool { return plain(r.Name) == plain(name) })
 	if i < 0 {
 		return fmt.Errorf("there is no job or table %q%s", name, strict.DidYouMean(name, lists.Map(all, func(r query.Relation) string { return r.Name })))
 	}

@@ -24,13 +24,14 @@ func TestAScriptPrintsRowsUpToItsFirstFailure(t *testing.T) {
 			return errors.Join(s.Row([]crdt.Value{crdt.Int(1)}), s.Row([]crdt.Value{crdt.Int(2)}))
 		}},
 		{Name: "a-pipe", NoRows: "a pipe has no rows"},
+		{Name: "a-job_table", Table: true, Columns: columns},
 		{Name: "cut", Table: true, Columns: columns, Scan: func(_ context.Context, s query.Scan) error {
 			return errors.Join(s.Row([]crdt.Value{crdt.Int(1)}), errors.New("the node is gone"))
 		}},
 	}
 	for script, want := range map[string]string{
 		"SELECT sum(n) AS s FROM a_job; SELECT 7 AS x": "s\n3\nwatershed: warning: a region is missing\nx\n7\n",
-		"\\dt\n\\d a_job\n\\q\nSELECT 1":               "name,kind\na-job,job\ncut,table\ncolumn,type\nn,bigint\n",
+		"\\dt\n\\d a_job_table\n\\q\nSELECT 1":         "name,kind\na-job,job\na-job_table,table\ncut,table\ncolumn,type\nn,bigint\n",
 		"\nSELECT 1 AS x; SELECT m FROM cut; SELECT 2": "x\n1\nfailed: 2:23: ",
 		"SELECT n FROM cut":                            "n\n1\nfailed: the node is gone",
 		`\d a-pipe`:                                    "failed: a pipe has no rows",
