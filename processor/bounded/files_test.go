@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -137,7 +138,9 @@ func readFile(t *testing.T, cfg Config) (rows, told string) {
 		}
 		said = append(said, fmt.Sprintf("%d %s %s %s: %s; %s", l.Events, l.Outcome, l.File, at, l.Reason, l.Advice))
 	}
-	return strings.Join(out, ", "), strings.Join(append(said, r.Warnings()...), "\n")
+	// The sales are floats, which would be said of nearly every file.
+	warnings := slices.DeleteFunc(r.Warnings(), func(w string) bool { return strings.Contains(w, "looks like money") })
+	return strings.Join(out, ", "), strings.Join(append(said, warnings...), "\n")
 }
 
 // Reasons that differ only in their values are of one kind.

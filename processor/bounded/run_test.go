@@ -187,7 +187,7 @@ func TestCancelledRunStops(t *testing.T) {
 	}
 }
 
-func TestAHeaderThatDiffersFromTheDeclaredColumnsIsRefused(t *testing.T) {
+func TestAHeaderMustHaveTheDeclaredColumnsInAnyOrder(t *testing.T) {
 	cfg := Config{
 		Job: parse(t, `
 name: pickups
@@ -202,20 +202,21 @@ window: {global: true}
 `),
 		Inputs: []Input{{DefaultRegion, "pickups", "f.csv"}}, RecordTime: log.NoTimestamp,
 	}
-	for header, want := range map[string]error{"at,n": nil, "n,at": decode.ErrColumns, "at,n,x": decode.ErrColumns, "at,\"n": decode.ErrMalformed} {
+	for header, want := range map[string]error{"at,n": nil, "n,at": nil, "x,at,n": nil, "at,x": decode.ErrColumns, "at,\"n": decode.ErrMalformed} {
 		cfg.Open = func(_ Input, in []*job.Input) (File, error) {
 			shape, err := decode.Recognize([]byte(header), processor.KnownOfFile(in))
 			if err != nil {
 				return nil, fmt.Errorf("f.csv: %w", err)
 			}
-			return &lines{shape: shape, lines: [][]byte{[]byte("2015-09-12T00:00:00Z,1")}}, nil
+			record := strings.NewReplacer("at", "2015-09-12T00:00:00Z", "n", "1").Replace(header)
+			return &lines{shape: shape, lines: [][]byte{[]byte(record)}}, nil
 		}
 		r, err := New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
 		stats, err := r.Read(t.Context())
-		if !errors.Is(err, want) || err == nil && stats.Events != 1 || err != nil && !strings.Contains(err.Error(), "f.csv") {
+		if !errors.Is(err, want) || err == nil && stats != (Stats{Events: 1}) || err != nil && !strings.Contains(err.Error(), "f.csv") {
 			t.Errorf("header %q: %+v, %v; want %v", header, stats, err, want)
 		}
 	}
