@@ -122,6 +122,7 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 	var following sync.WaitGroup
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	following.Go(func() { d.followJobs(ctx) })
+	following.Go(func() { d.tellDoubts(ctx) })
 	d.stopFollowing = func() { cancel(); following.Wait() }
 	d.mu.Lock()
 	d.mu.complete = true
