@@ -78,8 +78,9 @@ var words = map[string]string{"help": `\?`, "exit": `\q`, "quit": `\q`}
 func (r *reader) next(ctx context.Context) (statement, error) {
 	for mayEnd := true; ; {
 		r.take(blank(r.pending.Text))
-		if n := 0; mayEnd {
-			if n = length(r.pending.Text); n < 0 && r.ended {
+		if mayEnd { // else the lines of a long statement would each be read again and again
+			n := length(r.pending.Text)
+			if n < 0 && r.ended {
 				n = len(r.pending.Text)
 			}
 			if n > 0 {
