@@ -102,6 +102,7 @@ func formIn(c job.RowColumn, v crdt.Value) crdt.Value {
 	case kind == crdt.KindList:
 		return crdt.Text(string(v.AppendJSON(nil)))
 	case kind == crdt.KindDecimal && c.Type == job.RowDecimal && v.Scale() == c.Scale:
+		return v
 	case kind == crdt.KindDecimal && c.Type != job.RowFloat && v.Canonical().Kind() == crdt.KindInt:
 		return v.Canonical()
 	case kind == crdt.KindDecimal, kind == crdt.KindBig, kind == crdt.KindInt && c.Type == job.RowFloat:

@@ -1,8 +1,8 @@
 package output
 
 import (
-	"slices"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
