@@ -41,7 +41,7 @@ func (f Format) String() string {
 type File struct{ Name, Text string }
 
 // Newest is the newest version of how schemas are read. Jobs pin it as format.avro and format.protobuf. Version 2 knows more logical types, and
-// more Protobuf types that need no file.
+// more Protobuf types that need no file. Version 3 of these pins reads schemas as version 2 does, and differs in the values of decimals.
 const Newest = 2
 
 // Schema is a parsed schema. It is immutable and safe for concurrent use.
