@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
@@ -17,10 +18,7 @@ type counts struct {
 	param aggregate.Param
 	// overflowed says that the keys took more than maxCountedBytes, and are gone. Dropping only some would depend on the grouping.
 	overflowed bool
-
-	keyTable
-	times []uint64 // by key
-	buf   []byte   // scratch
+	table      countTable
 }
 
 // maxCountedBytes bounds the keys of counts. All buckets together take less.
@@ -34,8 +32,14 @@ func (c *counts) add(v Value, _ Order) {
 		c.count(appendBucket(bucket[:0], v), 1)
 		return
 	}
-	c.buf = v.AppendKey(c.buf[:0])
-	c.count(c.buf, 1)
+	if c.overflowed {
+		return
+	}
+	// The key is made where the table would copy it to.
+	end := len(c.table.data)
+	data := v.AppendKey(c.table.data)
+	c.table.data = data[:end]
+	c.count(data[end:], 1)
 }
 
 // count adds a key n times.
@@ -43,13 +47,8 @@ func (c *counts) count(key []byte, n uint64) {
 	if c.overflowed {
 		return
 	}
-	switch i := c.insert(key); {
-	case i < len(c.times):
-		c.times[i] = addCounts(c.times[i], n)
-	case len(c.data) > maxCountedBytes:
+	if c.table.add(key, n); len(c.table.data) > maxCountedBytes {
 		c.overflow()
-	default:
-		c.times = append(c.times, n)
 	}
 }
 
@@ -60,8 +59,10 @@ func (c *counts) merge(o accumulator) {
 	if d.overflowed && !mutant.On("overflow-forgotten") {
 		c.overflow()
 	}
-	for i, n := range d.times {
-		c.count(d.key(i), n)
+	for _, x := range d.table.slots {
+		if x.times > 0 {
+			c.count(d.table.key(x), x.times)
+		}
 	}
 }
 
@@ -79,8 +80,8 @@ func (c *counts) mergeEncoded(r reader) reader {
 // appendTo appends the keys as those of a set, each with its count behind it. Overflowed counts have no keys.
 func (c *counts) appendTo(b []byte) []byte {
 	w := newSetWriter(b)
-	for _, i := range c.inOrder() {
-		w.putCounted(c.key(int(i)), c.times[i])
+	for _, x := range c.table.sorted(c.table.byKey) {
+		w.putCounted(c.table.key(x), x.times)
 	}
 	return w.end()
 }
@@ -102,39 +103,36 @@ func (c *counts) result() Value {
 
 // top returns the most frequent values, each in a list with its count. Those of one count are in the order of values.
 func (c *counts) top() Value {
-	var items []Value
-	order := c.sorted(func(i, j uint32) int {
-		if d := cmp.Compare(c.times[j], c.times[i]); d != 0 {
-			return d
+	all := c.table.sorted(func(a, b keyCount) int {
+		if a.times != b.times {
+			return cmp.Compare(b.times, a.times)
 		}
-		return bytes.Compare(c.key(int(i)), c.key(int(j)))
+		return c.table.byKey(a, b)
 	})
-	for _, i := range order[:min(len(order), c.param.Length())] {
-		v, _, _ := CutKey(c.key(int(i))) // keys are checked when they are read
-		items = append(items, ListOf(v, Int(int64(min(c.times[i], math.MaxInt64)))))
-	}
-	return ListOf(items...)
+	return ListOf(lists.Map(all[:min(len(all), c.param.Length())], func(x keyCount) Value {
+		v, _, _ := CutKey(c.table.key(x)) // keys are checked when they are read
+		return ListOf(v, Int(int64(min(x.times, math.MaxInt64))))
+	})...)
 }
 
 // quantile returns the least bucket that holds, with those below it, at least the fraction of all values.
 func (c *counts) quantile() Value {
-	var all, below uint64
-	for _, n := range c.times {
-		all = addCounts(all, n)
+	var values, below uint64
+	all := c.table.sorted(c.table.byKey)
+	for _, x := range all {
+		values = addCounts(values, x.times)
 	}
-	order, rank := c.inOrder(), c.param.Of(all)
-	i := slices.IndexFunc(order, func(i uint32) bool {
-		below = addCounts(below, c.times[i])
+	rank := c.param.Of(values)
+	i := slices.IndexFunc(all, func(x keyCount) bool {
+		below = addCounts(below, x.times)
 		return below >= rank
 	})
-	return Float(bucketValue(c.key(int(order[i]))))
+	return Float(bucketValue(c.table.key(all[i])))
 }
 
-func (c *counts) clone() extension {
-	return &counts{op: c.op, param: c.param, overflowed: c.overflowed, keyTable: c.keyTable.clone(), times: slices.Clone(c.times)}
-}
+func (c *counts) clone() extension { return &counts{c.op, c.param, c.overflowed, c.table.clone()} }
 
-func (c *counts) size() int { return 128 + c.keyTable.size() + 8*cap(c.times) + cap(c.buf) }
+func (c *counts) size() int { return 80 + c.table.size() }
 
 // A bucket is a float that is rounded to 7 bits behind its first one, so it is off by less than 2^-8 of the float. Rounding, where
 // cutting would leave a range, keeps zero and all integers up to 256 as they are. Its key is ordered as the floats are.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/watershed-db/watershed/internal/aggregate"
 )
 
@@ -16,11 +18,15 @@ type set struct {
 	runs    [][]byte    // valid encoded sets, which may overlap each other and the table; never modified
 	counted atomic.Bool // it was counted; see expectGrowth
 
-	keyTable
-	buf []byte // scratch
+	data  []byte   // the keys, one after the other, as they came
+	ends  []int    // where each key ends in data
+	table []uint32 // number of a key + 1 at its hash's place, 0 for none; nil while there are few
+	buf   []byte   // scratch
 }
 
 const (
+	// fewKeys is how many keys are searched one by one.
+	fewKeys = 8
 	// minRun is the size in bytes from which an encoded set becomes a run.
 	minRun = 16 << 10
 	// runSlack is how many times the size of the largest run all runs may have before they are merged into one. So repeated keys
@@ -30,9 +36,65 @@ const (
 
 func newSet(Op, aggregate.Param) accumulator { return new(set) }
 
+func (s *set) key(i int) []byte {
+	if i == 0 {
+		return s.data[:s.ends[0]]
+	}
+	return s.data[s.ends[i-1]:s.ends[i]]
+}
+
 func (s *set) add(v Value, _ Order) {
 	s.buf = v.AppendKey(s.buf[:0])
 	s.insert(s.buf)
+}
+
+// insert adds a key, whose bytes it copies.
+func (s *set) insert(k []byte) {
+	n := len(s.ends)
+	if s.table == nil {
+		for i := range n {
+			if bytes.Equal(s.key(i), k) {
+				return
+			}
+		}
+		s.push(k)
+		if n+1 > fewKeys {
+			s.rehash(4 * fewKeys)
+		}
+		return
+	}
+	mask := uint32(len(s.table) - 1)
+	for p := uint32(xxh3.Hash(k)) & mask; ; p = (p + 1) & mask {
+		i := s.table[p]
+		if i == 0 {
+			s.push(k)
+			s.table[p] = uint32(n + 1)
+			break
+		}
+		if bytes.Equal(s.key(int(i-1)), k) {
+			return
+		}
+	}
+	if 4*(n+1) > 3*len(s.table) {
+		s.rehash(2 * len(s.table))
+	}
+}
+
+func (s *set) push(k []byte) {
+	s.data = append(s.data, k...)
+	s.ends = append(s.ends, len(s.data))
+}
+
+func (s *set) rehash(size int) {
+	s.table = make([]uint32, size)
+	mask := uint32(size - 1)
+	for i := range s.ends {
+		p := uint32(xxh3.Hash(s.key(i))) & mask
+		for s.table[p] != 0 {
+			p = (p + 1) & mask
+		}
+		s.table[p] = uint32(i + 1)
+	}
 }
 
 func (s *set) merge(o accumulator) {
@@ -67,7 +129,7 @@ func (s *set) addRun(run []byte) {
 // a cumulative window is, would otherwise read all runs each time.
 func (s *set) expectGrowth() {
 	if len(s.runs) > 0 && s.counted.Load() {
-		union(s.runs, func(key []byte) { s.insert(key) })
+		union(s.runs, s.insert)
 		s.runs = nil
 	}
 }
@@ -98,12 +160,12 @@ func (s *set) count() (n int) {
 }
 
 func (s *set) clone() extension {
-	return &set{runs: slices.Clone(s.runs), keyTable: s.keyTable.clone()}
+	return &set{runs: slices.Clone(s.runs), data: slices.Clone(s.data), ends: slices.Clone(s.ends), table: slices.Clone(s.table)}
 }
 
 func (s *set) size() int {
 	runs, _ := sizes(s.runs)
-	return 120 + runs + s.keyTable.size() + cap(s.buf)
+	return 120 + runs + cap(s.data) + 8*cap(s.ends) + 4*cap(s.table) + cap(s.buf)
 }
 
 // appendTo appends the set's encoding; see setWriter.
@@ -116,7 +178,11 @@ func (s *set) appendTo(b []byte) []byte {
 
 // appendTable appends the encoding of the keys in the table.
 func (s *set) appendTable(b []byte) []byte {
-	order := s.inOrder()
+	order := make([]uint32, len(s.ends))
+	for i := range order {
+		order[i] = uint32(i)
+	}
+	slices.SortFunc(order, func(i, j uint32) int { return bytes.Compare(s.key(int(i)), s.key(int(j))) })
 	b = appendUvarint(b, uint64(len(order)))
 	var last []byte
 	for _, i := range order {

@@ -1,6 +1,7 @@
 package crdt_test
 
 import (
+	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"strconv"
@@ -10,6 +11,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Cells are stored and sent between builds, so their bytes and results never change. A case names an aggregate, and has one
@@ -22,6 +25,7 @@ func TestCellsKeepTheirBytesAndResults(t *testing.T) {
 			op = crdt.OpRecords
 		}
 		schema := &crdt.Schema{Ops: []crdt.Op{op}, Spans: d.HasArg("spans")}
+		schema.Params = []aggregate.Param{goldenParam(t, d)}
 		var out strings.Builder
 		describe := func(c *crdt.Cell) []byte {
 			encoded := c.AppendTo(nil)
@@ -29,13 +33,17 @@ func TestCellsKeepTheirBytesAndResults(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			fmt.Fprintf(&out, "%s %s\n", hex.EncodeToString(encoded), decoded.Result(0).AppendJSON(nil))
+			shown := hex.EncodeToString(encoded)
+			if len(encoded) > 1000 {
+				shown = fmt.Sprintf("%d bytes of the hash %x", len(encoded), sha256.Sum256(encoded))
+			}
+			fmt.Fprintf(&out, "%s %s\n", shown, decoded.Result(0).AppendJSON(nil))
 			return encoded
 		}
 		merged, offset := crdt.NewCell(schema), int64(0)
 		for line := range strings.Lines(d.Input) {
 			cell := crdt.NewCell(schema)
-			for _, word := range strings.Fields(line) {
+			for _, word := range goldenWords(line) {
 				v, err := crdt.Check(op, goldenValue(t, word))
 				if err != nil {
 					t.Fatal(err)
@@ -54,7 +62,32 @@ func TestCellsKeepTheirBytesAndResults(t *testing.T) {
 	})
 }
 
+func goldenParam(t *testing.T, d *datadriven.TestData) aggregate.Param {
+	var n int
+	if d.MaybeScanArgs(t, "n", &n) {
+		return aggregate.Keep(n, d.HasArg("ties"))
+	}
+	d.MaybeScanArgs(t, "percent", &n)
+	return aggregate.At(float64(n) / 100)
+}
+
+// goldenWords returns the words of a line. A line such as 1 to 1000 stands for these integers.
+func goldenWords(line string) (words []string) {
+	var from, to int
+	if n, _ := fmt.Sscanf(line, "%d to %d", &from, &to); n < 2 {
+		return strings.Fields(line)
+	}
+	for i := from; i <= to; i++ {
+		words = append(words, strconv.Itoa(i))
+	}
+	return words
+}
+
+// goldenValue reads a word. One such as [1,"a"] is a list.
 func goldenValue(t *testing.T, word string) crdt.Value {
+	if items, ok := strings.CutPrefix(word, "["); ok {
+		return crdt.ListOf(lists.Map(strings.Split(strings.TrimSuffix(items, "]"), ","), func(item string) crdt.Value { return goldenValue(t, item) })...)
+	}
 	if text, err := strconv.Unquote(word); err == nil {
 		return crdt.Text(text)
 	}

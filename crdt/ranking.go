@@ -24,10 +24,10 @@ type ranking struct {
 
 // entry is what one row of a record has added.
 type entry struct {
-	list Value // [by, x], or [x] for collect
-	by   Value // shares the list's bytes; null for collect
-	at   Order
-	row  uint32 // which of its record's rows
+	by    Value  // shares the bytes of items; null for collect
+	items string // of the list [by, x], or [x] for collect
+	at    Order
+	row   uint32 // which of its record's rows
 }
 
 const (
@@ -40,13 +40,15 @@ const (
 
 func newRanking(op Op, p aggregate.Param) accumulator { return &ranking{op: op, param: p} }
 
-func (e *entry) weight() int { return entryWeight + len(e.list.text) }
+func (e *entry) weight() int { return entryWeight + len(e.items) }
+
+func (e *entry) read() reader { return Value{kind: KindList, text: e.items}.items() }
 
 // own makes the entry share no bytes.
 func (e *entry) own() {
-	e.list = e.list.Clone()
-	if !e.by.IsNull() {
-		r := e.list.items()
+	e.items = strings.Clone(e.items)
+	if e.by.text != "" {
+		r := e.read()
 		e.by = r.item()
 	}
 }
@@ -63,7 +65,7 @@ func cutEntry(op Op, list Value) (entry, reader) {
 	if first.IsNull() {
 		r.Fail("an entry of null")
 	}
-	e.list = Value{kind: KindList, text: list.text[:len(list.text)-len(r.B)]}
+	e.items = list.text[:len(list.text)-len(r.B)]
 	return e, r
 }
 
@@ -81,7 +83,7 @@ func isEntry(op Op, v Value) bool {
 
 // compare orders entries by value, then by record and row. Those of one row, which real data never has, are ordered by their bytes.
 func (k *ranking) compare(a, b *entry) int {
-	if c := Compare(a.by, b.by); c != 0 {
+	if c := compareQuickly(a.by, b.by); c != 0 {
 		if k.op == OpArgMax || k.op == OpTopN {
 			return -c
 		}
@@ -93,7 +95,18 @@ func (k *ranking) compare(a, b *entry) int {
 	if c := a.at.Compare(b.at); c != 0 {
 		return c
 	}
-	return cmp.Or(cmp.Compare(a.row, b.row), strings.Compare(a.list.text, b.list.text))
+	return cmp.Or(cmp.Compare(a.row, b.row), strings.Compare(a.items, b.items))
+}
+
+// compareQuickly is Compare, with a shorter way for what is ranked most.
+func compareQuickly(a, b Value) int {
+	switch {
+	case a.kind == KindInt && b.kind == KindInt:
+		return cmp.Compare(a.Int(), b.Int())
+	case a.kind == KindFloat && b.kind == KindFloat:
+		return cmp.Compare(a.Float(), b.Float())
+	}
+	return Compare(a, b)
 }
 
 // keeps reports whether e is kept behind the first i entries, which have that weight.
@@ -102,7 +115,7 @@ func (k *ranking) keeps(e *entry, i, weight int) bool {
 		weight += e.weight()
 	}
 	n := k.param.Length()
-	return weight < maxRankingBytes && (i < n || k.param.Ties() && Compare(e.by, k.entries[n-1].by) == 0)
+	return weight < maxRankingBytes && (i < n || k.param.Ties() && compareQuickly(e.by, k.entries[n-1].by) == 0)
 }
 
 // admits reports whether adding e changes the ranking.
@@ -124,7 +137,10 @@ func (k *ranking) add(v Value, at Order) {
 
 // absorb adds entries that are in order. It keeps their bytes, which never change.
 func (k *ranking) absorb(more []entry) {
-	left := len(k.entries) // those that have not moved yet
+	left := len(k.entries)          // those that have not moved yet
+	if left == 1 && len(more) > 0 { // most rankings that get a second entry become full
+		k.entries = slices.Grow(k.entries, min(k.param.Length(), 15))
+	}
 	k.entries = append(k.entries, more...)
 	for i := len(more) - 1; i >= 0; i-- {
 		at := k.place(&more[i], left)
@@ -203,7 +219,7 @@ func (r *reader) entry(op Op, before *Source) entry {
 }
 
 func appendEntry(b []byte, e *entry) []byte {
-	b = appendVarint(appendVarint(wire.AppendBytes(b, e.list.text), e.at.Time), e.at.Offset)
+	b = appendVarint(appendVarint(wire.AppendBytes(b, e.items), e.at.Time), e.at.Offset)
 	return AppendSource(appendUvarint(b, uint64(e.row)), *e.at.Source)
 }
 
@@ -243,7 +259,7 @@ func splitRanking(s *splitter, col int, payload []byte) {
 func (k *ranking) result() Value {
 	var b []byte
 	for i := range k.entries {
-		r := k.entries[i].list.items()
+		r := k.entries[i].read()
 		if k.op != OpCollect {
 			r.item()
 		}

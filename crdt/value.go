@@ -211,7 +211,7 @@ const (
 // part, and equal numbers are the same bytes, whatever their kind or scale. v must not be KindBig.
 //
 // A number is its float64 rounded towards minus infinity, as ordered bits, then the rest (below 1,024) as 16 bits. A
-// decimal between two of these goes on with its digits; see appendDecimalKey. A text has 0x00 escaped as 0x00 0xff and ends with 0x00 0x01.
+// decimal between two of these goes on with its digits; see appendDecimalKey. A text has 0x00 escaped as 0x00 0xff and ends with 0x00 0x01. A list is the keys of its items, and ends with 0x00.
 func (v Value) AppendKey(b []byte) []byte {
 	v = v.Canonical()
 	switch v.kind {
