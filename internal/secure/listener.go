@@ -28,7 +28,9 @@ const (
 // Port says what a Listener does with connections.
 type Port struct {
 	Name     string // for logs and metrics
-	Protocol string // what clients ask for (ALPN): h2 or http/1.1; "" for a port of nodes
+	Protocol string // what clients ask for (ALPN): h2, http/1.1 or postgresql; "" for a port of nodes
+	// Within bounds a handshake; 0 means 5 s.
+	Within time.Duration
 	// Admit, if set, returns why a connection is closed. Without it every connection reaches the server, which must check
 	// the Peer, since it may be Plain or Refused.
 	Admit func(Peer) error
@@ -126,7 +128,7 @@ func (l *Listener) evict(keep int) {
 // greet finds out who has dialled, and hands the connection to its server.
 func (l *Listener) greet(raw net.Conn, place *list.Element) {
 	c := &conn{raw: raw, id: l.id, peer: Peer{Remote: raw.RemoteAddr().String()}}
-	raw.SetDeadline(time.Now().Add(handshakeWithin))
+	raw.SetDeadline(time.Now().Add(cmp.Or(l.port.Within, handshakeWithin)))
 	err := l.handshake(c)
 	raw.SetDeadline(time.Time{})
 	l.mu.Lock()

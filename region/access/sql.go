@@ -3,17 +3,21 @@ package access
 import (
 	"context"
 	"net"
+	"time"
 
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/secure"
 )
+
+// sqlHandshakeWithin is long, since JDBC loads its TLS only after it has connected. On a busy machine that takes many seconds.
+const sqlHandshakeWithin = time.Minute
 
 // SQL returns the listener of the port for PostgreSQL's clients. Without TLS it returns raw.
 func (g *Guard) SQL(raw net.Listener) net.Listener {
 	if g.id == nil {
 		return raw
 	}
-	return g.id.Listen(raw, secure.Port{Name: sqlPort, Protocol: "postgresql"})
+	return g.id.Listen(raw, secure.Port{Name: sqlPort, Protocol: "postgresql", Within: sqlHandshakeWithin})
 }
 
 // WantsToken reports whether a client of the SQL port must be asked for a token. One in plain text never is.

@@ -36,7 +36,7 @@ var (
 	// write matches the statements that would change something.
 	write = regexp.MustCompile(`(?i)^\s*(insert|update|delete|merge|truncate|create|alter|drop|grant|revoke)\b`)
 
-	errWrite = errorf(readOnly, "`watershed job apply` for jobs, `watershed table` for tables and their values, or a record in a topic",
+	errWrite = errorf(readOnly, "SELECT; use `watershed job apply` for jobs, `watershed table` for tables, or write a record to a topic",
 		"this port only reads")
 	errCatalog = errorf(sql.Unsupported, `psql's \d, or a driver's calls for tables and columns`, "this query of the system catalogs is not supported")
 )

@@ -28,7 +28,7 @@ const (
 	// maxStrangers bounds the connections that have not logged in. One more closes the oldest, so silent ones keep nobody out.
 	maxStrangers = 1024
 	// logInWithin is how long a client has to log in.
-	logInWithin = 10 * time.Second
+	logInWithin = 30 * time.Second
 	// goodbyeWithin is how long a client has to take the reason why its connection ends.
 	goodbyeWithin = time.Second
 	// acceptPause is the pause after Accept has failed, for example for lack of file descriptors.
