@@ -126,7 +126,8 @@ func (k *ranking) admits(e *entry) bool {
 
 func (k *ranking) add(v Value, at Order) {
 	e, r := cutEntry(k.op, v)
-	if e.at = at; len(r.B) > 0 {
+	e.at = at
+	if len(r.B) > 0 {
 		e.row = uint32(r.item().Int())
 	}
 	if k.admits(&e) {

@@ -83,7 +83,8 @@ func (g *registers) raise(x register) {
 	} else if mutant.On("register-keeps-first-rank") {
 		return
 	}
-	if g.sparse[i] = max(g.sparse[i], x); 4*g.used > 3*len(g.sparse) {
+	g.sparse[i] = max(g.sparse[i], x)
+	if 4*g.used > 3*len(g.sparse) {
 		g.grow()
 	}
 }

@@ -6,4 +6,12 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- ./crdt ./processor
-GOARCH=arm64 CGO_ENABLED=0 go test -count=1 -exec qemu-aarch64 -run '^Test(CellsKeepTheirBytesAndResults|JobsKeepTheirMeaningsPinsAndCells)$' "$@"
+export GOARCH=arm64 CGO_ENABLED=0
+
+# A fused product changes a last bit, which a rounded estimate seldom shows. So look for the instructions.
+code=$(go build -gcflags=-S ./crdt 2>&1)
+if grep -E '\sFN?M(ADD|SUB)[DS]\s' <<<"$code"; then
+  echo "crdt has fused products: write float64(a * b) + c"
+  exit 1
+fi
+go test -count=1 -exec qemu-aarch64 -run '^Test(CellsKeepTheirBytesAndResults|JobsKeepTheirMeaningsPinsAndCells)$' "$@"
