@@ -72,6 +72,17 @@ func TestARecordThatChangesNoAggregateDoesNotAllocate(t *testing.T) {
 	}
 }
 
+func TestARankBeyond64BitsMakesItsRecordInvalid(t *testing.T) {
+	for _, aggregate := range []string{"argmax(id, base)", "bottomn(base, id, 3)"} {
+		o := newOperator(t, `{name: a, window: {global: true}, sources: [{topic: rides, format: csv, time: {field: ts, unit: ms},
+			aggregates: {a: '`+aggregate+`'}}]}`, decode.Column{Name: "ts"}, decode.Column{Name: "id"}, decode.Column{Name: "base"})
+		play(t, o, log.NoTimestamp, []step{
+			{`1,9223372036854775807,B1`, crdt.Counted, 1, ""},
+			{`2,9223372036854775808,B1`, crdt.Invalid, 2, "beyond 64 bits"},
+		})
+	}
+}
+
 // BenchmarkAggregates takes records from their JSON to an Advance, in batches of 50,000 over 20 keys and over 1,000.
 func BenchmarkAggregates(b *testing.B) {
 	const batch, stretch = 50_000, 500

@@ -60,6 +60,9 @@ func (k *looker) entry(a *composed) (crdt.Value, error) {
 			continue
 		}
 		v, err := k.eval(p)
+		if v.Kind() == crdt.KindBig && !mutant.On("big-rank-enters-a-cell") { // an untyped text spelled it, and no list can hold it
+			return crdt.Null(), fmt.Errorf("%.*s: %w: %s of an integer beyond 64 bits", expr.MaxBytes, p, crdt.ErrArgument, a.Op)
+		}
 		if items = append(items, expr.Item(v)); err != nil || items[0].IsNull() {
 			return crdt.Null(), err
 		}
