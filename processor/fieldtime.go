@@ -24,7 +24,7 @@ func newFieldTimes(in *plan.Input) fieldTimes {
 		if f.Own != plan.OwnTime {
 			continue
 		}
-		of := slices.IndexFunc(in.Fields, func(o plan.Field) bool { return !o.Exact && plan.TimePrefix+o.Name == f.Name })
+		of := slices.IndexFunc(in.Fields, func(o plan.Field) bool { return !o.Exact && !o.Array && plan.TimePrefix+o.Name == f.Name })
 		if in.Time.Reader > 0 && of == in.Time.Field {
 			t.event = slot
 		} else {

@@ -46,3 +46,10 @@ func TestANumberWithoutAUnitIsNoTime(t *testing.T) {
 		t.Errorf("%+v", v)
 	}
 }
+
+func TestAnElementThatIsATimeHasItsOwnUnit(t *testing.T) {
+	written := avroOf(`{"name":"t","type":"long"},{"name":"at","type":{"type":"array","items":{"type":"long","logicalType":"timestamp-micros"}}}`)
+	r := newTrial(t, 8, `format: avro, time: {field: t, unit: ms}, explode: at, aggregates: {a: 'max(timestamp(at, "us"))', b: min(day(at))}`, written)
+	r.take(1, `{"t":1,"at":[172800000000,86400000000]}`)
+	r.want(`"1970-01-03T00:00:00.000Z" 2`)
+}
