@@ -109,10 +109,13 @@ func (n *Node) written() (crdt.Value, bool) {
 	return n.Value, n.Op == Literal
 }
 
-// once evaluates a call of literals when it is compiled. One that fails does so for each record.
+// maxConstant bounds the bytes of a result that once keeps. A few literals can make 1 MiB, and a file has room for thousands of calls.
+const maxConstant = 256
+
+// once evaluates a call of literals when it is compiled. One that fails, or gives a long result, is evaluated for each record.
 func once(n *Node, eval evalFn) evalFn {
 	if lists.All(n.Args, func(arg *Node) bool { return arg.Op == Literal }) {
-		if v, err := eval(nil); err == nil {
+		if v, err := eval(nil); err == nil && len(v.Text()) <= maxConstant {
 			return constant(v)
 		}
 	}

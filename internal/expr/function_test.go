@@ -46,6 +46,18 @@ func TestFunctionsRefuseToMakeLongTexts(t *testing.T) {
 	})
 }
 
+func TestAProgramKeepsNoLongTextThatItsLiteralsMake(t *testing.T) {
+	for src, kept := range map[string]bool{`lpad("", 100, "x")`: true, `lpad("", 1000000, "x")`: false} {
+		p, _, err := compile(src)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n := testing.AllocsPerRun(1, func() { _, _ = p.Eval(nil) }); (n == 0) != kept {
+			t.Errorf("%s: %v allocations", src, n)
+		}
+	}
+}
+
 func TestRegularExpressionsMatchExtractAndReplace(t *testing.T) {
 	expect(t, map[string]string{
 		`t matches "b."`: `true`, `t not matches "^b"`: `true`, `null matches "a"`: `null`, `i matches "7"`: `!takes a text`,
