@@ -12,6 +12,7 @@ import (
 func (t *translator) unary(e *sql.Unary, want Type) Expr {
 	switch e.Op {
 	case "IS NULL":
+		t.refuseRow(e.X, "IS NULL")
 		return apply("isnull", boolean, t.expr(e.X, Type{}))
 	case "NOT":
 		return not(t.typed(e.X, Bool, "the operand of NOT"))
@@ -68,6 +69,9 @@ func (t *translator) binary(e *sql.Binary) Expr {
 
 // comparable is alike for what is compared or computed with. Integers need no conversion there.
 func (t *translator) comparable(list []sql.Expr, what string) ([]Expr, Type) {
+	for _, e := range list {
+		t.refuseRow(e, what)
+	}
 	out, all := t.alike(list, Type{}, what)
 	for i, x := range out {
 		if all.Kind == Time || all.Kind == Float && x.Type.Kind == Decimal {
@@ -75,6 +79,13 @@ func (t *translator) comparable(list []sql.Expr, what string) ([]Expr, Type) {
 		}
 	}
 	return out, all
+}
+
+// refuseRow refuses (a, b) as an operand. SQL would type and test its items one by one, and a job file takes it as one value.
+func (t *translator) refuseRow(e sql.Expr, op string) {
+	if c, ok := e.(*sql.Call); ok && c.Name == "row" && !mutant.On("sql-row-compared-whole") {
+		t.fail(e, sql.Unsupported, "a condition for each item, such as a = 1 AND b = 2", "%s of a row is not supported", op)
+	}
 }
 
 func (t *translator) comparison(e *sql.Binary) Expr {

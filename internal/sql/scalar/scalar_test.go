@@ -123,6 +123,20 @@ func TestAnExpressionThatRepeatsItsOperandsIsRefusedBeforeItGrows(t *testing.T) 
 	}
 }
 
+func expectRefused(t *testing.T, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		x, err := translate(text)
+		if e, ok := errors.AsType[*sql.Error](err); !ok || e.Code != sql.Unsupported {
+			t.Errorf("%s becomes %s, %v", text, x.Text, err)
+		}
+	}
+}
+
+func TestARowIsNotComparedAsOneValue(t *testing.T) {
+	expectRefused(t, "(t, i) = ('2026-01-01', 1)", "(i, j) <> (1, 2)", "(i, s) NOT IN ((1, 'a'), (2, 'b'))", "(i, j) IS NOT NULL", "(i, j) IS DISTINCT FROM ($1, $2)")
+}
+
 func TestALongListOfConstantsIsWithinTheBounds(t *testing.T) {
 	x, err := translate("i NOT IN (" + strings.Repeat("12345, -1, ", 5000) + "0) OR s IN (" + strings.Repeat("'abc', ", 5000) + "'')")
 	if err == nil {
