@@ -151,6 +151,9 @@ func (t *translator) cast(e *sql.Cast) Expr {
 		t.err = err
 		return null
 	}
+	if to.Kind == Time && len(e.To.Args) > 0 && e.To.Args[0] < 3 {
+		return t.fail(e.To, sql.Unsupported, "date_trunc('second', t), or the type without a precision", "a cast to a time of less than three places is not supported")
+	}
 	to.local = e.To.Name == "timestamp" || e.To.Name == "timestamp without time zone"
 	x := t.castTo(e, to)
 	if to.Kind == Text && len(e.To.Args) > 0 {
