@@ -48,7 +48,7 @@ func (p *parser) alias() Name {
 	switch {
 	case p.take("as"):
 		return p.label("a name after AS")
-	case !p.next().isName() || p.seesAny("collate", "similar", "escape", "emit", "match_recognize"):
+	case !p.next().isName() || p.seesAny("collate", "similar", "escape", "emit", "match_recognize", "isnull", "notnull"):
 		return Name{}
 	case p.peek(1).isName(): // two names in a row: the first is rather a misspelt keyword
 		p.unexpected("a comma, AS or the next clause")

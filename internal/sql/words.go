@@ -43,6 +43,7 @@ var lacking = []lack{
 	{[]string{"collate"}, "", "no collation: texts compare by their bytes"},
 	{[]string{"similar"}, "SIMILAR TO", "LIKE, or ~ with a regular expression"},
 	{[]string{"escape"}, "", `a backslash before % and _ in the pattern`},
+	{[]string{"isnull", "notnull"}, "", "IS NULL or IS NOT NULL"},
 	{[]string{"match_recognize"}, "", "a fold, in a job's YAML file"},
 	{[]string{"emit"}, "", "options of the view, such as WITH (allowed_lateness = '1m')"},
 	{[]string{"->", "->>"}, "the JSON operator", "a.b for a nested field, or x[1] for an item of a list"},
