@@ -49,6 +49,17 @@ func TestAQueryGivesItsRows(t *testing.T) {
 	}
 }
 
+func TestACastOfWhatIsGroupedByCounts(t *testing.T) {
+	for text, want := range map[string]string{
+		`SELECT extract(hour FROM window_start)::int / 2 FROM best_countries GROUP BY extract(hour FROM window_start)`: "4; 5; 5",
+		`SELECT window_start::timestamp AT TIME ZONE 'Asia/Tokyo' FROM best_countries GROUP BY window_start LIMIT 1`:   "2026-03-05T00:00:00.000Z",
+	} {
+		if got := answer(sales(nil), text); got != want {
+			t.Errorf("%s\n got %s\nwant %s", text, got, want)
+		}
+	}
+}
+
 func TestAWrongQuerySaysWhereAndWhy(t *testing.T) {
 	for text, want := range map[string]string{
 		`SELECT 1 FROM best_countrie`:                                `42P01 1:15: there is no job or table "best_countrie" (did you mean`,
