@@ -101,7 +101,7 @@ var limitConstants = [][2]string{
 	{"the reason for discarding a conflict", "failover/MaxReason"},
 	{"calls in progress on one connection", "maxStreams"},
 
-	{"what one query holds to sort, group or tell rows apart", "internal/sql/query/maxQueryBytes"},
+	{"what one query holds to make a row, and to sort, group or tell rows apart", "internal/sql/query/maxQueryBytes"},
 	{"what all queries of a node hold for that", "internal/sql/query/maxProcessBytes"},
 	{"keys that a query reads one by one", "internal/sql/remote/maxKeys"},
 	{"columns of a result, and its aggregates", "internal/sql/query/maxItems crdt/MaxColumns"},

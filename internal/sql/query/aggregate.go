@@ -105,14 +105,14 @@ func (a *aggregation) setParam(terms []*term) error {
 	return nil
 }
 
-// add adds a row to a column of a cell.
-func (a *aggregation) add(cell *crdt.Cell, col int, row []crdt.Value, at crdt.Order) error {
+// add adds a row to a column of a cell, and returns the bytes of its value.
+func (a *aggregation) add(cell *crdt.Cell, col int, row []crdt.Value, at crdt.Order) (int, error) {
 	if ok, err := a.filter.holds(row); !ok {
-		return err
+		return 0, err
 	}
 	var args [2]crdt.Value
 	if err := evalAll(args[:], a.args, row); err != nil {
-		return err
+		return 0, err
 	}
 	v := args[0]
 	if !v.IsNull() && a.op.Spec().Takes.Ranks() {
@@ -120,8 +120,8 @@ func (a *aggregation) add(cell *crdt.Cell, col int, row []crdt.Value, at crdt.Or
 	}
 	v, err := crdt.Check(a.op, v)
 	if err != nil {
-		return sql.Errorf(a.at, badData, "", "%v", err)
+		return 0, sql.Errorf(a.at, badData, "", "%v", err)
 	}
 	cell.Add(col, v, at)
-	return nil
+	return len(v.Text()), nil
 }

@@ -109,7 +109,9 @@ func newGroups(g *grouping, m *memory, next step) *groups {
 
 func (s *groups) add(row []crdt.Value) error {
 	keys := s.row[:len(s.keys)]
-	if err := evalAll(keys, s.keys, row); err != nil {
+	taken, err := s.memory.evalAll(keys, s.keys, row)
+	defer s.memory.give(taken)
+	if err != nil {
 		return err
 	}
 	s.id = appendID(s.id[:0], keys)
@@ -125,7 +127,12 @@ func (s *groups) add(row []crdt.Value) error {
 	before := cell.Size()
 	s.order.Offset++
 	for col, a := range s.aggregates {
-		if err := a.add(cell, col, row, s.order); err != nil {
+		added, err := a.add(cell, col, row, s.order)
+		if err == nil && added >= largeValue { // a thousand such values must not all come before they are counted
+			size := cell.Size()
+			err, before = s.memory.take(size-before), size
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sql"
 )
 
-// Bounds on what sorting, grouping and DISTINCT hold.
+// Bounds on what sorting, grouping, DISTINCT and the row at hand hold.
 const (
 	maxQueryBytes   = 64 << 20
 	maxProcessBytes = 256 << 20
@@ -37,14 +37,42 @@ func (m *memory) take(n int) error {
 	switch all := processBytes.Add(int64(n)); {
 	case m.bytes > maxQueryBytes && !mutant.On("sql-memory-unbounded"):
 		return sql.Errorf(m.at, tooLarge, "a WHERE on the key or on window_start, a LIMIT after ORDER BY, or a job that does the grouping",
-			"the query needs more than %d MiB to sort, group or tell rows apart", maxQueryBytes>>20)
+			"the query needs more than %d MiB to make, sort, group or tell apart its rows", maxQueryBytes>>20)
 	case all > maxProcessBytes && n > 0:
 		return sql.Errorf(m.at, outOfMemory, "", "queries hold %d MiB to sort and group already: try again later", maxProcessBytes>>20)
 	}
 	return nil
 }
 
+// largeValue is the size from which a value counts while its row is made. All smaller ones of a row are little together.
+const largeValue = 1 << 10
+
+// evalAll computes terms into values, and takes memory for the large ones as they come: a short query can ask for gigabytes in one row.
+// The caller gives it back.
+func (m *memory) evalAll(values []crdt.Value, terms []*term, row []crdt.Value) (taken int, err error) {
+	for i, t := range terms {
+		v, err := t.eval(row)
+		if err != nil {
+			return taken, err
+		}
+		if !t.bare {
+			v = v.Clone() // a part of a long text would hold all of it
+		}
+		values[i] = v
+		if n := len(v.Text()); n >= largeValue && !mutant.On("sql-row-unbounded") {
+			taken += n
+			if err := m.take(n); err != nil {
+				return taken, err
+			}
+		}
+	}
+	return taken, nil
+}
+
 func (m *memory) give(n int) {
+	if n == 0 {
+		return
+	}
 	m.bytes -= n
 	processBytes.Add(int64(-n))
 }

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"iter"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/long"
@@ -69,6 +71,28 @@ func TestAQueryFailsBeyond64MiB(t *testing.T) {
 		if held := processBytes.Load(); held != 0 {
 			t.Fatalf("%d bytes are counted after %s", held, text)
 		}
+	}
+}
+
+func TestOneRowFailsBeforeItHasMoreThan64MiB(t *testing.T) {
+	// The division at the end is not reached.
+	for _, form := range [][3]string{{`SELECT `, `label, `, `1 / n FROM numbers`}, {`SELECT 1 FROM numbers GROUP BY `, `label, `, `1 / n`},
+		{`SELECT `, `max(label) FILTER (WHERE n < #), `, `max(1 / n) FROM numbers`}} {
+		text := form[0]
+		for i := range 70 {
+			text += strings.ReplaceAll(form[1], "#", strconv.Itoa(i+1))
+		}
+		if got := answer(wide(), text+form[2]); !strings.HasPrefix(got, "54000") || processBytes.Load() != 0 {
+			t.Errorf("%s gave %.80s, and %d bytes are counted", form, got, processBytes.Load())
+		}
+	}
+}
+
+func TestAPartOfALongTextDoesNotHoldAllOfIt(t *testing.T) {
+	label := strings.Repeat("x", 1<<20)
+	rows, err := all(mustPrepare(t, counting(1, label, new(int64)), `SELECT left(label, 2) FROM numbers`))
+	if err != nil || unsafe.StringData(rows[0][0].Text()) == unsafe.StringData(label) {
+		t.Errorf("it shares the bytes, or %v", err)
 	}
 }
 

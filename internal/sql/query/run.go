@@ -69,7 +69,7 @@ func (q *Query) steps(ctx context.Context, p *plan, m *memory, out func([]crdt.V
 	if q.sel.Distinct {
 		s = &distinct{seen: map[string]struct{}{}, memory: m, step: s}
 	}
-	s = &projection{terms: p.values, row: make([]crdt.Value, len(p.values)), step: s}
+	s = &projection{terms: p.values, row: make([]crdt.Value, len(p.values)), memory: m, step: s}
 	if p.grouping != nil {
 		s = newGroups(p.grouping, m, filter{p.having, s})
 	}
@@ -91,13 +91,16 @@ func (f filter) add(row []crdt.Value) error {
 
 // projection passes on the values of terms.
 type projection struct {
-	terms []*term
-	row   []crdt.Value
+	terms  []*term
+	row    []crdt.Value
+	memory *memory
 	step
 }
 
 func (p *projection) add(row []crdt.Value) error {
-	if err := evalAll(p.row, p.terms, row); err != nil {
+	taken, err := p.memory.evalAll(p.row, p.terms, row)
+	defer p.memory.give(taken)
+	if err != nil {
 		return err
 	}
 	return p.step.add(p.row)

@@ -17,6 +17,7 @@ type term struct {
 	scalar.Expr
 	at      sql.Node
 	program *expr.Program // nil while the query is described
+	bare    bool          // it is a value of the row as it is
 }
 
 // The rows that a field can be of.
@@ -74,7 +75,8 @@ func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
 		return t, nil
 	}
 	fields := expr.Scope{What: "the row", Field: func(path []string) (expr.Binding, string) { return p.fields[path[0]], "" }}
-	if _, bare := p.fields[x.Text]; bare { // most are, and a read of one key would spend its time parsing them
+	_, t.bare = p.fields[x.Text]
+	if t.bare { // most are, and a read of one key would spend its time parsing them
 		t.program, _ = expr.Named([]string{x.Text}, fields)
 		return t, nil
 	}
