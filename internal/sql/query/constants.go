@@ -17,6 +17,9 @@ import (
 // maxParams is the protocol's limit.
 const maxParams = 1<<16 - 1
 
+// maxWritten bounds the bytes of parameters in all places where they are written.
+const maxWritten = 16 << 20
+
 var (
 	textType = scalar.Type{Kind: scalar.Text}
 	timeType = scalar.Type{Kind: scalar.Time}
@@ -97,6 +100,10 @@ func (p *planner) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
 		v, ok := Conform(p.args[i], p.Params[i])
 		if !ok {
 			return scalar.Expr{}, sql.Errorf(e, sql.WrongType, p.Params[i].String(), "parameter $%d is %s", e.Number, show(v))
+		}
+		p.written += len(v.Text())
+		if p.written > maxWritten {
+			return scalar.Expr{}, sql.Errorf(e, sql.TooComplex, "", "the parameters have more than %d MiB in all places where they stand", maxWritten>>20)
 		}
 		return constant(e, v, p.Params[i])
 	}

@@ -96,6 +96,17 @@ func TestAPartOfALongTextDoesNotHoldAllOfIt(t *testing.T) {
 	}
 }
 
+func TestAllExpressionsOfAQueryShareTheLimitsOnPatternsAndParameters(t *testing.T) {
+	if got := answer(nil, `SELECT `+strings.Repeat(`'a' ~ 'b', `, 257)+`1`); !strings.Contains(got, "too many regular expressions") {
+		t.Errorf("patterns gave %.80s", got)
+	}
+	text := `SELECT 'a' IN (` + strings.Repeat(`$1, `, 300) + `'') OR 'a' IN (` + strings.Repeat(`$2, `, 20) + `'')`
+	got := answer(nil, text, crdt.Text(strings.Repeat("x", 4000)), crdt.Text(strings.Repeat("x", 1<<20)))
+	if !strings.Contains(got, "the parameters have more than 16 MiB") {
+		t.Errorf("parameters gave %.80s", got)
+	}
+}
+
 func TestOrderByWithLimitKeepsOnlyWhatItNeeds(t *testing.T) {
 	if got := answer(wide(), `SELECT n FROM numbers ORDER BY n DESC, label LIMIT 2 OFFSET 1`); got != "98; 97" {
 		t.Errorf("got %.80s", got)

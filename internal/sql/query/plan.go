@@ -34,6 +34,8 @@ type planner struct {
 	running bool
 	session Session
 	args    []crdt.Value
+	written int          // bytes of args in translations
+	checker expr.Checker // one for all terms, which so share its limits
 
 	// While the query is described, by the place of a parameter:
 	texts   map[sql.Pos]bool // it is a text

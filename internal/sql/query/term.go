@@ -69,6 +69,10 @@ func (p *planner) typed(e sql.Expr, want scalar.Type, s scalar.Scope, what strin
 	return t, nil
 }
 
+func newChecker() expr.Checker {
+	return expr.Checker{Version: 2, SQLNulls: true, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
+}
+
 func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
 	t := &term{Expr: x, at: at}
 	if !p.running {
@@ -80,12 +84,11 @@ func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
 		t.program, _ = expr.Named([]string{x.Text}, fields)
 		return t, nil
 	}
-	checker := expr.Checker{Version: 2, SQLNulls: true, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
-	parsed, problem := checker.Parse(x.Text, "the expression")
+	parsed, problem := p.checker.Parse(x.Text, "the expression")
 	if problem != nil {
 		return nil, sql.Errorf(at, sql.TooComplex, problem.Expected, "%s", problem.What)
 	}
-	program, problems := checker.Check(parsed, expr.Use{Where: "the expression", Scope: fields, Want: expr.Any | expr.List})
+	program, problems := p.checker.Check(parsed, expr.Use{Where: "the expression", Scope: fields, Want: expr.Any | expr.List})
 	if problems != nil {
 		return nil, sql.Errorf(at, sql.WrongValue, problems[0].Expected, "%s", problems[0].What)
 	}
