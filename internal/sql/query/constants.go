@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"errors"
 	"strconv"
 	"time"
@@ -34,11 +35,11 @@ var standIns = map[scalar.Kind][]string{scalar.Int: {"1"}, scalar.Text: {`""`, `
 const maxRefused = 32
 
 // describe finds the types of the query's parameters and columns.
-func (q *Query) describe() error {
+func (q *Query) describe(ctx context.Context) error {
 	refused := map[sql.Pos]int{}
 	plan := func() (*plan, error) {
 		for {
-			p := &planner{Query: q, refused: refused, texts: map[sql.Pos]bool{}}
+			p := &planner{Query: q, ctx: ctx, refused: refused, texts: map[sql.Pos]bool{}}
 			plan, err := p.plan()
 			at, ok := errors.AsType[*sql.Error](err)
 			if !ok || !p.texts[at.Pos] || refused[at.Pos] == len(standIns[scalar.Text])-1 || len(refused) > maxRefused {
@@ -70,8 +71,11 @@ func (q *Query) describe() error {
 	return nil
 }
 
-// constants is the scope in which nothing is read from a row.
+// constants is the scope in which nothing is read from a row. The other scopes end in it.
 func (p *planner) constants(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
+	if err := p.ctx.Err(); err != nil {
+		return scalar.Expr{}, true, err
+	}
 	switch e := e.(type) {
 	case *sql.Param:
 		x, err := p.param(e, want)

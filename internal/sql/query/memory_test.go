@@ -57,6 +57,32 @@ func TestCancellingEndsTheScanAndTheRowsThatAreHeld(t *testing.T) {
 	}
 }
 
+// ending is a context that ends when it is asked whether it has, once a row is made. So it ends within that row.
+type ending struct {
+	context.Context
+	cancel func()
+	made   *int64
+}
+
+func (e ending) Err() error {
+	if *e.made > 0 {
+		defer e.cancel()
+	}
+	return e.Context.Err()
+}
+
+func TestCancellingEndsATranslationAndARowThatIsBeingMade(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	made := new(int64)
+	q := mustPrepare(t, counting(1, "", made), `SELECT 1 / n FROM numbers`)
+	if err := q.run(ending{ctx, cancel, made}, session, nil, nil); !errors.Is(err, context.Canceled) {
+		t.Errorf("the row gave %v", err)
+	}
+	if _, err := Prepare(ctx, counting(1, "", made), q.sel, nil); !errors.Is(err, context.Canceled) {
+		t.Errorf("the translation gave %v", err)
+	}
+}
+
 // wide has a hundred rows of 1 MiB.
 func wide() relations { return counting(100, strings.Repeat("x", 1<<20), new(int64)) }
 

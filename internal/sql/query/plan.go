@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"math"
 	"slices"
 	"strconv"
@@ -29,6 +30,7 @@ const noLimit = math.MaxInt64
 // planner translates a query, either to describe it or to run it.
 type planner struct {
 	*Query
+	ctx    context.Context         // translating a large query takes seconds, and so may one row
 	fields map[string]expr.Binding // by their names in translations
 
 	running bool

@@ -55,7 +55,7 @@ func Prepare(ctx context.Context, source Source, s *sql.Select, params []scalar.
 		return nil, err
 	}
 	q := &Query{Params: slices.Clone(params), sel: s, relation: relation}
-	if err := q.describe(); err != nil {
+	if err := q.describe(ctx); err != nil {
 		return nil, err
 	}
 	return q, nil

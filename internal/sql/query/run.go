@@ -21,7 +21,7 @@ func (q *Query) run(ctx context.Context, s Session, args []crdt.Value, out func(
 	if len(args) != len(q.Params) {
 		return sql.Errorf(q.sel, unknownParam, "", "the query has %d parameters, and %d are given", len(q.Params), len(args))
 	}
-	planner := &planner{Query: q, running: true, session: s, args: args, checker: newChecker()}
+	planner := &planner{Query: q, ctx: ctx, running: true, session: s, args: args, checker: newChecker()}
 	p, err := planner.plan()
 	if err != nil || p.limit == 0 {
 		return err

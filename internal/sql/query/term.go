@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"errors"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 // term is a translated expression over a row.
 type term struct {
 	scalar.Expr
+	ctx     context.Context
 	at      sql.Node
 	program *expr.Program // nil while the query is described
 	bare    bool          // it is a value of the row as it is
@@ -74,7 +76,7 @@ func newChecker() expr.Checker {
 }
 
 func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
-	t := &term{Expr: x, at: at}
+	t := &term{Expr: x, ctx: p.ctx, at: at}
 	if !p.running {
 		return t, nil
 	}
@@ -98,6 +100,9 @@ func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
 
 // eval returns the term's value, as a Column of its type holds it.
 func (t *term) eval(row []crdt.Value) (crdt.Value, error) {
+	if !t.bare && t.ctx.Err() != nil {
+		return crdt.Null(), t.ctx.Err()
+	}
 	v, err := t.program.Eval(row)
 	if err != nil {
 		return v, evalError(t.at, err)
