@@ -223,7 +223,6 @@ func (s *scanner) inQuotes(from int, escapes bool) (string, int) {
 		switch c, more := s.rest[i], i+1 < len(s.rest); {
 		case c == '\\' && escapes && more:
 			i += s.escape(&b, s.rest[i:]) - 1
-		case c == '\r' && more && s.rest[i+1] == '\n': // a file means the same with either line end
 		case c != quote:
 			b.WriteByte(c)
 		case more && s.rest[i+1] == quote:

@@ -60,6 +60,12 @@ func TestACastOfWhatIsGroupedByCounts(t *testing.T) {
 	}
 }
 
+func TestATextInQuotesKeepsItsLineEnds(t *testing.T) {
+	if got := answer(counting(1, "a\r\nb", new(int64)), "SELECT n FROM numbers WHERE label = 'a\r\nb'"); got != "0" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestAWrongQuerySaysWhereAndWhy(t *testing.T) {
 	for text, want := range map[string]string{
 		`SELECT 1 FROM best_countrie`:                                `42P01 1:15: there is no job or table "best_countrie" (did you mean`,

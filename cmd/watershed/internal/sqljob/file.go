@@ -49,13 +49,15 @@ func (f *File) Parse() (*job.Job, error) {
 	return j, f.RewordError(err)
 }
 
-// decode returns a file's text. Windows saves UTF-16 with a byte order mark.
+// decode returns a file's text. Windows saves UTF-16 with a byte order mark, and other line ends, also within quotes.
 func decode(b []byte) string {
-	wide := bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff"))
-	if wide && len(b) <= sql.MaxBytes { // a longer file may have been cut, and must not shrink to a size that passes
+	if len(b) > sql.MaxBytes { // it may have been cut, and must not shrink to a size that passes
+		return string(b)
+	}
+	if bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff")) {
 		if text, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(b); err == nil {
-			return string(text)
+			b = text
 		}
 	}
-	return string(b)
+	return strings.ReplaceAll(string(b), "\r\n", "\n")
 }

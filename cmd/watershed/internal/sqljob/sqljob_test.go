@@ -170,7 +170,7 @@ func TestRowsHaveWhatTheSelectNamesAndFollowSQL(t *testing.T) {
 }
 
 func TestAFileMeansTheSameAsWindowsSavesIt(t *testing.T) {
-	text := read(t, root+"examples/shop/revenue.sql")
+	const text = "CREATE SOURCE s (k TEXT) -- größe\nWITH (format = 'json');\nCREATE MATERIALIZED VIEW v AS SELECT count(*) FROM s WHERE k = 'a\nb';\n"
 	want, _ := mustParse(t, "x.sql", text)
 	crlf := strings.ReplaceAll(text, "\n", "\r\n")
 	little, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(crlf)
