@@ -127,6 +127,9 @@ func (t *translator) alike(list []sql.Expr, want Type, what string) ([]Expr, Typ
 				want = all
 			}
 			out[i] = t.expr(e, want)
+			if adapts && out[i].Type.Kind == Time {
+				out[i].Type.local = want.local
+			}
 			both, ok := common(all, out[i].Type)
 			if !ok {
 				t.fail(e, sql.WrongType, "a cast of one of them", "%s has both %s and %s", what, all, out[i].Type)

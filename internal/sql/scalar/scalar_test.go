@@ -144,6 +144,13 @@ func TestACastThatWouldRoundATimeIsRefused(t *testing.T) {
 	}
 }
 
+func TestAConstantBesideALocalTimeIsLocal(t *testing.T) {
+	x, err := translate("greatest(t AT TIME ZONE 'Asia/Tokyo', '2026-01-01') AT TIME ZONE 'Asia/Tokyo'")
+	if !strings.HasPrefix(x.Text, "from_zone(") {
+		t.Errorf("it becomes %s, %v", x.Text, err)
+	}
+}
+
 func TestALongListOfConstantsIsWithinTheBounds(t *testing.T) {
 	x, err := translate("i NOT IN (" + strings.Repeat("12345, -1, ", 5000) + "0) OR s IN (" + strings.Repeat("'abc', ", 5000) + "'')")
 	if err == nil {
