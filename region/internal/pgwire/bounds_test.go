@@ -108,6 +108,13 @@ func TestAConnectionHoldsFewStatementsAndPortals(t *testing.T) {
 	c.round("ParseComplete ParseComplete ERROR:54000 ready:I", parse(long+"1", ""), parse(long+"2", ""), parse(long+"3", ""))
 }
 
+func TestTheColumnsOfAStatementCount(t *testing.T) {
+	c := serve(t).logIn()
+	long := strings.Repeat("n", maxMessage-10_000)
+	c.round("ParseComplete ParseComplete ERROR:54000 ready:I", parse(long+"1", ""), parse(long+"2", ""),
+		parse("3", "SELECT "+strings.Repeat("*,", 800)+"* FROM numbers"))
+}
+
 func TestALongMessageIsRefusedByItsLength(t *testing.T) {
 	inBubble(t, func(t *testing.T, p *port) {
 		c := p.logIn()

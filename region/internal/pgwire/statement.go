@@ -23,7 +23,8 @@ const (
 	maxPortals = 16
 	// maxHeld bounds the names, texts and parameters of both together, in bytes.
 	maxHeld = 2 << 20
-	// parameterSize is what a parameter counts for beside its bytes. A short text may name 65,535 of them.
+	// parameterSize is what a parameter counts for beside its bytes. A short text may name 65,535 of them. A column counts as much, since
+	// a star stands for many.
 	parameterSize = 32
 )
 
@@ -106,7 +107,7 @@ func (c *session) parse(ctx context.Context, m *pgproto3.Parse) (err error) {
 	if err := c.prepare(ctx, s); err != nil {
 		return err
 	}
-	s.size = len(m.Name) + len(m.Query) + parameterSize*len(s.oids)
+	s.size = len(m.Name) + len(m.Query) + parameterSize*(len(s.oids)+len(s.plan.columns))
 	if err := c.room(s.size, "prepared statements", len(c.statements), maxStatements); err != nil {
 		return err
 	}
