@@ -109,7 +109,7 @@ var may = map[string][]string{
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
-	"region/internal/pgwire":  {"crdt", "internal/sql/...", "region/limit"},
+	"region/internal/pgwire":  {"crdt", "internal/expr", "internal/sql/...", "region/limit"},
 	"region/internal/datadir": {"region/config"},
 	"region/internal/peering": {"crdt", "crdt/table", "keyspace", "proto", "region/access", "region/config", "region/group",
 		"region/internal/datadir", "region/internal/state/registry", "region/limit", "region/metrics", "region/peer", "region/replica",

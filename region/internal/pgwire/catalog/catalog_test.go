@@ -36,6 +36,7 @@ func TestAQueryListsWhatItsConditionsChoose(t *testing.T) {
 		list + "WHERE n.nspname LIKE 'other'":                          head,
 		list + "WHERE n.nspname LIKE 'p_blic' AND c.relname LIKE $1":   head + "[public a_table table ]",
 		list + "WHERE c.relname OPERATOR(pg_catalog.~) '^(()$'":        head + "error",
+		list + "WHERE c.relname OPERATOR(pg_catalog.~) '(abc){1000}'":  head + "error",
 		columns + `where quote_ident(table_name) = '"Top-10"'`:         `[column type]["order" bigint][at timestamp with time zone]`,
 		list + "; SELECT 1":                                   "no match",
 		"SELECT * FROM pg_catalog.pg_class":                   "no match",

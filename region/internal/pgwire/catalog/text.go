@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sql"
 )
@@ -105,9 +106,9 @@ func (c condition) filter(items []facts, args []crdt.Value) ([]facts, error) {
 		}
 		return "^" + regexp.QuoteMeta(want) + "$"
 	}), "|")
-	matcher, err := regexp.Compile(expression)
-	if err != nil {
-		return nil, &sql.Error{Code: "2201B", What: "invalid pattern: " + strings.TrimPrefix(err.Error(), "error parsing regexp: ")}
+	matcher, problem := expr.Pattern(expression)
+	if problem != nil {
+		return nil, &sql.Error{Code: "2201B", What: "invalid pattern: " + problem.What}
 	}
 	return lists.Filter(items, func(item facts) bool { return matcher.MatchString(item[c.fact]) }), nil
 }
