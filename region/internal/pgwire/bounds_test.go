@@ -196,3 +196,16 @@ func TestAStoppingNodeTellsItsClientsAndWaitsForNone(t *testing.T) {
 		}
 	})
 }
+
+func TestAStoppingNodeDoesNotWaitForAStatementThatCannotBeCancelled(t *testing.T) {
+	inBubble(t, func(t *testing.T, p *port) {
+		p.busy.Store(true)
+		p.logIn().send(&pgproto3.Query{String: "SELECT * FROM rides"})
+		synctest.Wait()
+		began := time.Now()
+		if p.stop(); time.Since(began) > stopWithin {
+			t.Errorf("stopping took %s", time.Since(began))
+		}
+		p.after(time.Hour)
+	})
+}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sql/query"
 	"github.com/watershed-db/watershed/internal/sql/scalar"
@@ -37,6 +38,7 @@ type port struct {
 	revoked  context.Context
 	revoke   func()
 	scans    atomic.Int64 // under way
+	busy     atomic.Bool  // listing the relations takes an hour, and can't be cancelled
 	remade   atomic.Int64 // how often the relation "remade" was made anew
 }
 
@@ -95,6 +97,9 @@ func column(name string, kind scalar.Kind) query.Column {
 
 // Relations has rides with a column of each type, numbers without an end, stuck with no row ever, and remade.
 func (p *port) Relations(context.Context) ([]query.Relation, error) {
+	if p.busy.Load() {
+		clock.Sleep(context.Background(), time.Hour)
+	}
 	n, life := []query.Column{column("n", scalar.Int)}, p.remade.Load()
 	return []query.Relation{
 		{Name: "numbers", Columns: n, Scan: p.counted(func(_ context.Context, s query.Scan) (err error) {

@@ -31,6 +31,9 @@ const (
 	logInWithin = 30 * time.Second
 	// goodbyeWithin is how long a client has to take the reason why its connection ends.
 	goodbyeWithin = time.Second
+	// stopWithin is how long a stopping server waits for its sessions. Their connections are closed by then, but one expression over
+	// long texts can take minutes, and nothing interrupts it.
+	stopWithin = 2 * goodbyeWithin
 	// acceptPause is the pause after Accept has failed, for example for lack of file descriptors.
 	acceptPause = 50 * time.Millisecond
 )
@@ -79,7 +82,7 @@ func New(o Options) *Server {
 // Serve answers the clients of l until ctx ends. It then closes l, tells the clients why, and returns when their connections are closed.
 func (s *Server) Serve(ctx context.Context, l net.Listener) {
 	var clients sync.WaitGroup
-	defer clients.Wait()
+	defer await(&clients)
 	context.AfterFunc(ctx, func() { l.Close() })
 	failures := clock.Seldom{Every: time.Minute}
 	for {
@@ -93,6 +96,19 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 		case failures.Due(""):
 			s.o.Logger.Warn("accepting a connection failed", "error", err)
 		}
+	}
+}
+
+// await waits for the sessions of a server that stops, but no longer than stopWithin.
+func await(clients *sync.WaitGroup) {
+	ended := make(chan struct{})
+	go func() {
+		clients.Wait()
+		close(ended)
+	}()
+	select {
+	case <-ended:
+	case <-time.After(stopWithin):
 	}
 }
 
