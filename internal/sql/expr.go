@@ -234,14 +234,16 @@ func (p *parser) chain(operand func() Expr, operators ...string) Expr {
 
 // operator moves past an operator, and counts it.
 func (p *parser) operator() token {
-	if p.operators++; p.operators > maxOperators {
+	p.operators++
+	if p.operators > maxOperators {
 		fail(p.next(), TooComplex, "at most 2,000; IN (a, b) takes long lists", "the text has too many operators")
 	}
 	return p.advance()
 }
 
 func (p *parser) nested(read func() Expr) Expr {
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		fail(p.next(), TooComplex, "at most 100 levels", "the expression is nested too deeply")
 	}
 	x := read()
@@ -254,7 +256,8 @@ func (p *parser) read() int { return p.at + p.repeated }
 
 // repeat counts a part that stands in the tree once more. Repeats within repeats would grow without bound.
 func (p *parser) repeat(tokens int) {
-	if p.repeated += tokens; p.read() > maxTokens {
+	p.repeated += tokens
+	if p.read() > maxTokens {
 		fail(p.next(), TooComplex, "fewer BETWEEN and CASE within each other", "the expression is too large")
 	}
 }

@@ -145,7 +145,8 @@ func (s *scanner) token() token {
 		t.text, size = s.inQuotes(1, true)
 	case first == '"' || first == '`':
 		t.kind = quoted
-		if t.text, size = s.inQuotes(0, false); t.text == "" {
+		t.text, size = s.inQuotes(0, false)
+		if t.text == "" {
 			fail(t, Syntax, "a name, or '' for the empty text", "a name in quotes is empty")
 		}
 	case isDigit(first) || first == '.' && isDigit(second):
