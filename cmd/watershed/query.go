@@ -38,7 +38,7 @@ func newQuery() *cobra.Command {
 		Long: "Print the current rows of a job from all shards, ordered by window end, window start and key. Open windows are\n" +
 			"included unless --closed is given. If the answer breaks off, the command says so, and the exit status is 1. With\n" +
 			"--output json, the output also says what the rows reflect: offsets and watermark by shard.\n" +
-			"In a table and in CSV, the rows of --top are in the order of their ranks. In CSV, null is an empty field, and a text\n" +
+			"On a terminal and in CSV, the rows of --top are in the order of their ranks. In CSV, null is an empty field, and a text\n" +
 			"that a spreadsheet would take for a formula begins with an apostrophe.",
 		Example: "  watershed query surge --endpoint 127.0.0.1:7401 --closed\n" +
 			"  watershed query surge --key cell=dr5reg --from 2026-01-01T00:00:00Z --to 2026-01-02T00:00:00Z\n" +
@@ -53,7 +53,7 @@ func newQuery() *cobra.Command {
 			}
 			return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
 				if !cmd.Flags().Changed("rank") {
-					o.rank = o.top > 0 && (f == output.Table || f == output.CSV)
+					o.rank = o.top > 0 && (f == output.CSV || f == output.Table && output.IsTerminal(cmd.OutOrStdout()))
 				}
 				if err := o.query(ctx, c, request, f, cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
 					return fmt.Errorf("query %s: %w", args[0], err)
@@ -72,7 +72,7 @@ func newQuery() *cobra.Command {
 	f.Uint32Var(&o.top, "top", 0, "only the N rows of each window with the greatest value of --by")
 	f.StringVar(&o.by, "by", "", "the aggregate or derived value that --top compares")
 	f.BoolVar(&o.rank, "rank", false,
-		"print the rows of --top with the greatest first, and their ranks; equal values share one (default in a table and in CSV)")
+		"print the rows of --top with the greatest first, and their ranks; equal values share one (default on a terminal and in CSV)")
 	f.Uint32Var(&o.limit, "limit", 0, "print only the first N rows")
 	o.csv = true
 	o.flags(cmd, 10*time.Second, "how long to wait for the answer to begin")

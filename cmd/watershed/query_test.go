@@ -47,7 +47,9 @@ func TestTheTopIsInRankOrderExceptForProgramsThatDoNotAsk(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--output jsonl": window + `"key":{"cell":"a","vip":null},"requests":1,"surge":10000000000000000.10,"revision":1,"complete":false}`,
 		"--rank":         window + `"key":{"cell":"b","vip":null},"requests":1,"surge":10000000000000000.30,"revision":1,"complete":false,"rank":1}`,
-		"--output table": `WINDOW_START          WINDOW_END            RANK  cell  vip   requests  surge                 REVISION  COMPLETE
+		"--output table": `WINDOW_START          WINDOW_END            cell  vip   requests  surge                 REVISION  COMPLETE
+1970-01-01T00:00:00Z  1970-01-01T00:00:01Z  a     null  1         10000000000000000.10  1         no`,
+		"--output table --rank": `WINDOW_START          WINDOW_END            RANK  cell  vip   requests  surge                 REVISION  COMPLETE
 1970-01-01T00:00:00Z  1970-01-01T00:00:01Z  1     b     null  1         10000000000000000.30  1         no`,
 	} {
 		if got := top(strings.Fields(flags + " --limit 1")...); got != want+"\n" {
