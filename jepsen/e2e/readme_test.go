@@ -9,10 +9,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/leftout"
 )
 
 // shellBlock matches the commands of a page.
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
+
+// sqlBlock matches a job in SQL.
+var sqlBlock = regexp.MustCompile("(?s)```sql\n(.*?)```")
 
 // elsewhere are commands of the README that other tests run: TestGoInstallGivesABinaryThatRunsTheREADMEsJob, TestTheDemoEndsWithEqualRowsDespiteItsFaults, TestTheCommandEndsAsPromisedAndLeavesNothing, and the suite itself.
 var elsewhere = regexp.MustCompile(`^(go install |go run ./cmd/watershed demo$|go run ./jepsen$|go test |jepsen/suite\.sh)`)
@@ -21,6 +26,7 @@ var elsewhere = regexp.MustCompile(`^(go install |go run ./cmd/watershed demo$|g
 // the examples. `dev` runs beside what comes behind it, as in a terminal of its own.
 func TestTheREADMERunsAsPrinted(t *testing.T) {
 	t.Parallel()
+	needPsql(t, "the README's commands")
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +39,7 @@ func TestTheREADMERunsAsPrinted(t *testing.T) {
 	if err := os.Symlink(filepath.Join(root, "examples"), filepath.Join(dir, "examples")); err != nil {
 		t.Fatal(err)
 	}
-	said, ran := map[string]string{}, 0
+	said, ran, psql := map[string]string{}, 0, "false"
 	for _, block := range shellBlock.FindAllSubmatch(page, -1) {
 		for line := range strings.Lines(string(block[1])) {
 			line = strings.TrimSpace(line)
@@ -48,18 +54,30 @@ func TestTheREADMERunsAsPrinted(t *testing.T) {
 				out := shell(t, dir, env, line+"; printf %s \"$WATERSHED_ENDPOINT\"")
 				env = append(env, "WATERSHED_ENDPOINT="+out)
 				continue
+			case strings.HasPrefix(line, "psql "):
+				psql = line
 			}
 			said[line] = shell(t, dir, env, line)
 			ran++
 		}
 	}
-	if ran < 12 || !strings.Contains(said["watershed table get visits home"], "5") {
+	if ran < 11 || !strings.Contains(said["watershed table get visits home"], "5") {
 		t.Errorf("%d commands, which said %q", ran, said)
 	}
 	await(t, settleWithin, "rows of what was produced", func() (bool, string) {
-		rows := shell(t, dir, env, "watershed query surge")
-		return strings.Contains(rows, `"requests":10,`) && strings.Contains(rows, `"drivers":4,`), rows
+		rows := shell(t, dir, env, psql)
+		return strings.Contains(rows, " 584.90 |"), rows
 	})
+	if example, err := os.ReadFile(filepath.Join(root, "examples/shop/revenue.sql")); err != nil || !strings.Contains(string(example), sqlBlock.FindStringSubmatch(string(page))[1]) {
+		t.Errorf("the README's job is not that of the examples: %v", err)
+	}
+}
+
+func needPsql(t *testing.T, what string) {
+	t.Helper()
+	if _, err := exec.LookPath("psql"); err != nil {
+		leftout.Skip(t, what, err)
+	}
 }
 
 // shell runs a line as a shell does, and returns what it printed; it must succeed.

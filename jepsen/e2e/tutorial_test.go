@@ -21,6 +21,7 @@ var (
 // prints what the page shows, as a reader does who asks too early. Only records are written no more than once.
 func TestTheTutorialPrintsWhatItShows(t *testing.T) {
 	t.Parallel()
+	needPsql(t, "the tutorial")
 	r := openPage(t, "tutorial.md", "")
 	exports, compared := "", 0
 	for _, step := range tutorialStep.FindAllStringSubmatch(r.page, -1) {
@@ -66,11 +67,12 @@ func printsAsShown(out, shown string) bool {
 	return slices.Equal(got, want)
 }
 
-// linesByOwner splits an output into lines, in which a row's owner stands for its epoch and its generation.
+// linesByOwner splits an output into lines, in which a row's owner stands for its epoch and its generation. The spaces and
+// empty lines that psql puts at the ends don't count.
 func linesByOwner(out string) []string {
 	out = rowOrigin.ReplaceAllStringFunc(out, func(origin string) string {
 		epoch, _ := strconv.ParseUint(rowOrigin.FindStringSubmatch(origin)[1], 10, 64)
 		return fmt.Sprint("owner ", uint16(epoch))
 	})
-	return slices.CompactFunc(strings.Split(out, "\n"), func(a, b string) bool { return a == b && strings.Contains(a, ",owner ") })
+	return slices.CompactFunc(strings.Split(strings.TrimRight(strings.ReplaceAll(out, " \n", "\n"), "\n"), "\n"), func(a, b string) bool { return a == b && strings.Contains(a, ",owner ") })
 }
