@@ -104,6 +104,13 @@ func (v Value) Clone() Value {
 // a decimal the integer or float that equals it, if there is one, or else has its fewest places, and an untyped text becomes a text.
 // A list has canonical items.
 func (v Value) Canonical() Value {
+	if v.kind == KindText || v.kind == KindInt {
+		return v // most keys, without a call: this much is inlined
+	}
+	return v.canonical()
+}
+
+func (v Value) canonical() Value {
 	switch v.kind {
 	case KindFloat:
 		if f := v.Float(); f == math.Trunc(f) && f >= -(1<<63) && f < 1<<63 {
