@@ -12,7 +12,8 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
-// Bounds of patterns. Matching takes time in proportion to the text's length times the pattern's size.
+// Bounds of patterns. Matching takes time in proportion to the text's length times the pattern's size. regexp_replace may take that
+// for each match.
 const (
 	MaxPattern     = 1024 // bytes
 	MaxPatternSize = 2000 // characters and operators of a regular expression, with its counted repetitions written out
