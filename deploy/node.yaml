@@ -77,7 +77,7 @@ nodes:
 #  raft: "0.0.0.0:7400"        # Raft, between nodes of the region
 #  grpc: "0.0.0.0:7401"        # clients, other nodes and other regions
 #  http: "0.0.0.0:7402"        # /metrics /healthz /readyz /debug/pprof
-#  sql: "0.0.0.0:7403"         # psql and other clients of PostgreSQL (docs/guides/sql-clients.md). Default: no such port
+#  sql: "0.0.0.0:7403"         # psql and other clients of PostgreSQL (docs/guides/sql-clients.md). Default: $WATERSHED_LISTEN_SQL, or no such port
 
 # TLS on all ports, and towards other nodes (docs/operations/security.md). Without this section the ports take plain text, whoever reaches them
 # may do everything, and the node warns of it unless it listens only on loopback. The files may be replaced while the node runs.

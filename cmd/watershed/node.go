@@ -135,6 +135,7 @@ func (f *nodeFile) read() (config.Config, error) {
 	if err != nil {
 		return config.Config{}, fmt.Errorf("configuration: %w", err)
 	}
+	f.SQL = os.Getenv(config.SQLVariable)
 	return config.ParseWith(f.name, src, f.Flags)
 }
 

@@ -31,6 +31,7 @@ func ParseWith(filename string, src []byte, flags Flags) (Config, error) {
 	var c Config
 	err := parse(filename, src, "a node's configuration", &c, func() []problem {
 		c.Node, c.Zone = cmp.Or(flags.Node, c.Node), cmp.Or(flags.Zone, c.Zone)
+		c.Listen.SQL = cmp.Or(c.Listen.SQL, flags.SQL)
 		c = c.Defaults()
 		return c.problems()
 	})

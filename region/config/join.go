@@ -57,7 +57,13 @@ func (a *Advertise) of(id string) Node {
 
 // Flags are a node's command-line settings, which let all nodes of a region share one file. A non-empty one overrides the
 // field of the same name.
-type Flags struct{ Node, Zone string }
+type Flags struct {
+	Node, Zone string
+	SQL        string // from SQLVariable; it counts only if the file has no listen.sql
+}
+
+// SQLVariable is the variable of the environment that has the default of listen.sql.
+const SQLVariable = "WATERSHED_LISTEN_SQL"
 
 // listed reports whether this node is among Nodes.
 func (c Config) listed() bool {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/log/kafka"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
 )
 
 const (
@@ -45,7 +46,7 @@ func (d *Deployment) startKafka(ctx context.Context, r *regionLayout) error {
 
 func (d *Deployment) runKafka(ctx context.Context, r *regionLayout) error {
 	dir := filepath.Join(d.options.Data, r.Name, "kafka")
-	p, err := d.launch(kafkaName(r.Name), filepath.Join(dir, "kafka.log"),
+	p, err := d.launch(kafkaName(r.Name), filepath.Join(dir, "kafka.log"), nil,
 		"embedded-kafka", "--port", fmt.Sprint(r.Kafka), "--data", filepath.Join(dir, "data"))
 	if err != nil {
 		return err
@@ -71,11 +72,13 @@ func (d *Deployment) startNodes(ctx context.Context, r *regionLayout) error {
 
 // runNode starts a node and waits until it is ready.
 func (d *Deployment) runNode(ctx context.Context, r *regionLayout, n nodeLayout) error {
-	config, err := d.writeConfig(r, n)
+	file, err := d.writeConfig(r, n)
 	if err != nil {
 		return err
 	}
-	p, err := d.launch(n.ID, filepath.Join(d.nodeDir(r.Name, n.ID), "node.log"), "node", "--config", config)
+	// The port for SQL is not in the file: an older build would refuse it, and a node that starts from a copy would find it taken.
+	env := []string{config.SQLVariable + "=" + local(n.SQL)}
+	p, err := d.launch(n.ID, filepath.Join(d.nodeDir(r.Name, n.ID), "node.log"), env, "node", "--config", file)
 	if err != nil {
 		return err
 	}
@@ -136,13 +139,13 @@ func ready(ctx context.Context, address string) error {
 }
 
 // launch starts a child process with a name that no living one has.
-func (d *Deployment) launch(name, logFile string, args ...string) (*process, error) {
+func (d *Deployment) launch(name, logFile string, env []string, args ...string) (*process, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.mu.stopping {
 		return nil, errStopping
 	}
-	p, err := launch(d.spawner, name, logFile, append(slices.Clone(d.options.Command), args...), d.ended)
+	p, err := launch(d.spawner, name, logFile, append(slices.Clone(d.options.Command), args...), env, d.ended)
 	if err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ func (d *Deployment) runMirror(pair [2]*regionLayout) error {
 	if err := writeYAML(file, c); err != nil {
 		return fmt.Errorf("configure %s: %w", name, err)
 	}
-	_, err = d.launch(name, filepath.Join(dir, "mirror.log"), "mirror", "--config", file)
+	_, err = d.launch(name, filepath.Join(dir, "mirror.log"), nil, "mirror", "--config", file)
 	return err
 }
 

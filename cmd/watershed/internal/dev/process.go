@@ -61,7 +61,7 @@ type process struct {
 
 // launch starts a child process that appends its output to a log file. It calls ended from another goroutine when the process
 // has ended.
-func launch(s *spawner, name, logFile string, argv []string, ended func(*process)) (*process, error) {
+func launch(s *spawner, name, logFile string, argv, env []string, ended func(*process)) (*process, error) {
 	if err := os.MkdirAll(filepath.Dir(logFile), 0o755); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
@@ -71,7 +71,7 @@ func launch(s *spawner, name, logFile string, argv []string, ended func(*process
 	}
 	defer out.Close() // the child has its own copy
 	cmd := exec.Command(argv[0], argv[1:]...)
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout, cmd.Stderr, cmd.Env = out, out, append(os.Environ(), env...)
 	// The child gets its own process group. So Ctrl-C on the terminal reaches only this process, which stops the others in
 	// order.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
