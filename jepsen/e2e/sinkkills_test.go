@@ -138,6 +138,9 @@ func askInstead(t *testing.T, endpoint string, flow *eventFlow) {
 	if rows := p.must("watershed query JOB --closed"); strings.Contains(rows, `"complete":false`) || !strings.Contains(rows, `"complete":true`) {
 		t.Errorf("the closed rows are %s", rows)
 	}
+	if rows := p.must("watershed query JOB --from"); !strings.HasPrefix(rows, "window_start,window_end,k,") {
+		t.Errorf("the CSV of the last hour is %s", rows)
+	}
 	watch := p.beside("watershed watch")
 	await(t, settleWithin, "a change to be printed", func() (bool, string) {
 		flow.produce(t.Context(), []*kgo.Record{flow.event(0, "k1", flow.now)})
