@@ -343,8 +343,8 @@ func TestPartitionsAddedToTheOriginAreCopiedToo(t *testing.T) {
 	}
 	await(t, "producer to learn of them", func() bool {
 		a.raw.ForceMetadataRefresh()
-		d, err := a.Client.Describe(t.Context(), "rides")
-		return err == nil && d["rides"].Partitions == 3
+		leader, _, err := a.raw.PartitionLeader("rides", 2)
+		return err == nil && leader >= 0
 	})
 	a.produce(t, "rides", 3, 30, kgo.TryCommit)
 	for i := range int32(3) {
