@@ -230,7 +230,8 @@ func (c *Coordinator) propose(ctx context.Context, id keyspace.ShardID, command 
 // region's own sources that were decided, and which tables are live. It drops only generations that the registry knows as
 // gone, so an older copy of the registry does no harm. It is a pure function.
 func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []shard.Command {
-	var todo []shard.Command
+	untold := state.Untold(reg)
+	todo := lineagesOf(untold)
 	for _, g := range state.Generations() {
 		if reg.Gone(g.ID, g.Name) {
 			todo = append(todo, &shard.DropGeneration{ID: g.ID})
@@ -249,15 +250,29 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 			todo = append(todo, addSources(e.Generation, self, decided))
 		}
 	}
-	return append(todo, state.Untold(reg)...)
+	return append(todo, slices.DeleteFunc(untold, tellsLineages)...)
+}
+
+// lineagesOf returns the command among tells that goes first: a generation must know its start and its segments when it begins.
+func lineagesOf(tells []shard.Command) []shard.Command {
+	if c, ok := lists.Find(tells, tellsLineages); ok {
+		return []shard.Command{c}
+	}
+	return nil
+}
+
+func tellsLineages(c shard.Command) bool {
+	_, ok := c.(*registry.TellLineages)
+	return ok
 }
 
 // Everything lists the commands that bring a shard up to date with the registry, whatever it knows already. It is a pure
 // function.
 func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
-	var todo []shard.Command
+	tells := shard.TellAll(reg)
+	todo := lineagesOf(tells)
 	for _, e := range reg.After(0) {
-		if e.Op == registry.JobDeleted {
+		if e.Op == registry.JobAdded && reg.Gone(e.Generation, e.Name) {
 			todo = append(todo, &shard.DropGeneration{ID: e.Generation})
 		}
 	}
@@ -267,7 +282,7 @@ func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
 			todo = append(todo, addSources(e.Generation, self, decided))
 		}
 	}
-	return append(todo, shard.TellAll(reg)...)
+	return append(todo, slices.DeleteFunc(tells, tellsLineages)...)
 }
 
 func lacksSources(g *shard.Generation, decided []registry.Decided, self crdt.RegionID) bool {

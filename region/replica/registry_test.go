@@ -43,7 +43,8 @@ func samples(t *testing.T) [2][]any {
 	id, source := registry.GenerationOf(ownerEpoch, 1), crdt.Source{Region: "a", Topic: "events"}
 	both := []any{"count", true, uint32(7), int64(7), uint64(ownerEpoch), id, source, j.Meaning(), j.Builtins(), def, crdt.RegionID("c"),
 		registry.Leaving, registry.Tag{1}, registry.Seal{Log: source}, registry.Verdict{Generation: id, Source: source, Finding: registry.Open}}
-	return [2][]any{slices.Concat(both, []any{j.File}), slices.Concat(both, []any{tableFile})}
+	first := registry.Lineage{Job: "count", Generations: []registry.Generation{{Number: 1, Name: "count"}}}
+	return [2][]any{slices.Concat(both, []any{j.File, first}), slices.Concat(both, []any{tableFile, registry.PlainLineage("count", id)})}
 }
 
 // filled returns a command of a kind whose fields have the values of their types.

@@ -121,7 +121,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 			if err := s.checkPins(e.Name, e.Pinned); err != nil {
 				return err
 			}
-			if err := e.Op.CheckFormat(s.Format); err != nil {
+			if err := e.CheckFormat(s.Format); err != nil {
 				return fmt.Errorf("%w: %w", ErrInvalid, err)
 			}
 			if s.Format < registry.TagFormat && e.Tag != (registry.Tag{}) {

@@ -24,9 +24,12 @@ type opRule struct {
 	value  func(*Reader)          // if set, reads the value that an entry's File encodes, to check it
 }
 
-// CheckFormat fails if a shard may not store entries with this op while a format is in force.
-func (op EntryOp) CheckFormat(inForce uint32) error {
-	if rule := ops[op]; inForce < rule.format {
+// CheckFormat fails if a shard may not store the entry's op or Lineage while a format is in force.
+func (e Entry) CheckFormat(inForce uint32) error {
+	if e.Lineage != nil && inForce < LineageFormat {
+		return fmt.Errorf("a pause, start or replay of job %s, which format %d brings, in force is %d", e.Lineage.Job, LineageFormat, inForce)
+	}
+	if rule := ops[e.Op]; inForce < rule.format {
 		return fmt.Errorf("%s, which format %d brings, in force is %d", rule.noun, rule.format, inForce)
 	}
 	return nil
@@ -43,6 +46,7 @@ type Entry struct {
 	Meaning         [32]byte
 	Pinned          []job.Pinned
 	Tag             Tag
+	Lineage         *Lineage // of the job from this entry on; nil if that stays as it is
 }
 
 // GenerationOf returns the id of the generation that the entry at (epoch, position) began. A region's own counter could be
@@ -70,6 +74,9 @@ var formatMarks = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
 
 // format returns the format that the entry's encoding names. Up to format 5 it says nothing of the op.
 func (e Entry) format() uint32 {
+	if e.Lineage != nil {
+		return max(LineageFormat, FormatOf(e.Pinned))
+	}
 	if f := ops[e.Op].format; f > uint32(len(formatMarks)) {
 		return max(f, FormatOf(e.Pinned))
 	}
@@ -121,6 +128,11 @@ func (e Entry) AppendTo(b []byte) []byte {
 	if e.Tag != (Tag{}) {
 		b = append(b, e.Tag[:]...)
 	}
+	if e.format() >= LineageFormat {
+		if b = wire.AppendBool(b, e.Lineage != nil); e.Lineage != nil {
+			b = e.Lineage.AppendTo(b)
+		}
+	}
 	return b
 }
 
@@ -145,11 +157,15 @@ func (r *Reader) Entry() (e Entry) {
 		return e
 	}
 	e.Meaning, e.Pinned = r.Take32(), r.Pins()
-	if r.Err == nil && format != e.format() {
-		r.Fail("registry entry of format %d with the pins of another format", format)
-	}
 	if hasTag {
 		e.Tag = r.Tag()
+	}
+	if format >= LineageFormat && r.Bool() {
+		l := r.storedLineage()
+		e.Lineage = &l
+	}
+	if r.Err == nil && format != e.format() {
+		r.Fail("registry entry of format %d with the pins of another format", format)
 	}
 	if read := ops[e.Op].value; read != nil && r.Err == nil {
 		value := Reader{wire.Reader{B: e.File}}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -119,8 +120,10 @@ func (c *JobApply) Entry(r *Registry, _ Deployment) (Entry, error) { return c.en
 func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	e := r.Next(c.Epoch, JobAdded)
 	e.Name, e.File, e.Meaning, e.Pinned, e.Tag = c.Name, bytes.Clone(c.File), c.Meaning, c.Pinned, tag
-	live, ok := r.Job(c.Name)
-	switch {
+	live, ok := r.Serving(c.Name)
+	switch other, taken := r.Job(c.Name); {
+	case !ok && taken:
+		return other, fmt.Errorf("that is the name of a generation of job %s", r.LineageOf(other).Job)
 	case !ok:
 		return e, nil
 	case live.Meaning != c.Meaning:
@@ -128,7 +131,7 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	case bytes.Equal(live.File, c.File):
 		return live, NoChange{}
 	}
-	e.Op, e.Generation, e.Pinned = JobUpdated, live.Generation, Updated(live.Pinned, c.Pinned)
+	e.Op, e.Name, e.Generation, e.Pinned = JobUpdated, live.Name, live.Generation, Updated(live.Pinned, c.Pinned)
 	if !mutant.On("tag-changes-with-the-file") {
 		e.Tag = live.Tag
 	}
@@ -181,13 +184,16 @@ func (c *JobDelete) Prepare(o Owner) (Command, error) {
 // Raise implements Command.
 func (c *JobDelete) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
-// Entry deletes the job if it is live.
+// Entry deletes the job if it is live, with all its generations.
 func (c *JobDelete) Entry(r *Registry, _ Deployment) (Entry, error) {
-	live, ok := r.Job(c.Name)
+	live, ok := r.Serving(c.Name)
 	if !ok {
 		return Entry{}, NoChange{"there is no such job"}
 	}
 	live.Epoch, live.Position, live.Op, live.File = c.Epoch, r.Position()+1, JobDeleted, nil
+	if _, stored := r.lineages[c.Name]; stored {
+		live.Lineage = &Lineage{Job: c.Name, At: GenerationOf(live.Epoch, live.Position)}
+	}
 	return live, nil
 }
 

@@ -15,11 +15,14 @@ var Commands = []CommandKind{
 	{Kind: Kind{44, 1, ""}, New: newCommand[SealLog]},
 	{Kind: Kind{51, TagFormat, "job_apply_tagged"}, New: newCommand[JobApplyTagged], Grows: true},
 	{Kind: Kind{53, VerdictFormat, "enter_verdict"}, New: newCommand[EnterVerdict]},
+	{Kind: Kind{128, LineageFormat, "set_lineage"}, New: newCommand[SetLineage]},
+	{Kind: Kind{129, LineageFormat, "job_begin"}, New: newCommand[JobBegin], Grows: true},
 }
 
 // Tells has a row for each part of the registry that every shard keeps as it was told.
 var Tells = []TellKind{
 	{Kind: Kind{54, VerdictFormat, "tell_verdicts"}, New: newTell[TellVerdicts], Op: VerdictEntered, Record: "V"},
+	{Kind: Kind{130, LineageFormat, "tell_lineages"}, New: newTell[TellLineages], Op: JobSet, Record: "RL"},
 }
 
 // What registry entries do. The numbers are on disk.
@@ -34,6 +37,7 @@ const (
 	RegionRemoved
 	LogSealed      // File is the encoded Seal
 	VerdictEntered // File is the encoded Verdict
+	JobSet         // it has only a Lineage
 )
 
 // ops has a row for each EntryOp.
@@ -48,9 +52,12 @@ var ops = map[EntryOp]opRule{
 	RegionRemoved:  {format: 1, enter: (*Registry).enterRegion},
 	LogSealed:      {format: 1, enter: (*Registry).enterSeal, value: func(r *Reader) { r.Seal() }},
 	VerdictEntered: {format: VerdictFormat, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }, noun: "a verdict"},
+	JobSet:         {format: LineageFormat, enter: func(*Registry, Entry) {}},
 }
 
 // parts holds what ops keep in a Registry. Its clones share the values, so an op replaces a value and never changes it.
 type parts struct {
 	verdicts map[crdt.GenerationID][]Verdict
+	lineages map[string]Lineage           // by job
+	jobOf    map[crdt.GenerationID]string // for the generations in lineages
 }

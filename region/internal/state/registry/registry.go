@@ -4,6 +4,7 @@ package registry
 
 import (
 	"bytes"
+	"encoding/binary"
 	"maps"
 	"slices"
 
@@ -83,12 +84,20 @@ func (r *Registry) Holds(epoch, position uint64) bool {
 	return position == 0 || position <= r.Position() && r.entries[position-1].Epoch == epoch
 }
 
+// PositionOf returns the position of the entry with an id, 0 if the registry does not have it.
+func (r *Registry) PositionOf(id crdt.GenerationID) uint64 {
+	if position := binary.BigEndian.Uint64(id[8:]); r.Holds(binary.BigEndian.Uint64(id[:8]), position) {
+		return position
+	}
+	return 0
+}
+
 // After lists the entries above a position.
 func (r *Registry) After(position uint64) []Entry {
 	return r.entries[min(position, r.Position()):]
 }
 
-// Jobs lists the live jobs by name, each as its last entry left it.
+// Jobs lists the live generations by name, each as its last entry left it.
 func (r *Registry) Jobs() []Entry {
 	return lists.Map(slices.Sorted(maps.Keys(r.live)), func(name string) Entry { return r.live[name] })
 }
@@ -96,7 +105,7 @@ func (r *Registry) Jobs() []Entry {
 // Live returns how many jobs are live.
 func (r *Registry) Live() int { return len(r.live) }
 
-// Job returns a live job.
+// Job returns a live generation by the name of its entry. Serving takes the name of a job.
 func (r *Registry) Job(name string) (Entry, bool) {
 	e, ok := r.live[name]
 	return e, ok
@@ -142,6 +151,9 @@ func (r *Registry) Enter(e Entry) {
 	r.entries = append(r.entries, e)
 	r.changed[e.Op] = GenerationOf(e.Epoch, e.Position)
 	ops[e.Op].enter(r, e)
+	if e.Lineage != nil {
+		r.enterLineage(*e.Lineage)
+	}
 }
 
 // Cut returns the registry without the entries from a position on, and without what was recorded of the jobs that they began.

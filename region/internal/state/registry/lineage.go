@@ -1,0 +1,244 @@
+package registry
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// LineageFormat is the first format of shards that has lineages.
+const LineageFormat = 9
+
+// MaxGenerations bounds the live generations of one job.
+const MaxGenerations = 16
+
+// Unlimited is the Rate of a generation that reads as fast as it can.
+const Unlimited = -1
+
+// Lineage is a job's generations, and its timeline. Each generation is a live entry of the registry, under a name of its own. The
+// registry stores no Lineage for a job that was only ever applied, and makes up the plain one. Its lists are immutable: see Clone.
+type Lineage struct {
+	Job         string
+	At          crdt.GenerationID // the id of the entry that made it so
+	Generations []Generation      // by number; none if the job is deleted
+	Timeline    Timeline
+	Hold        *Hold  // nil, unless a switch is being decided
+	Sinks       []Sink // those that follow the timeline, by outlet
+}
+
+// Generation is a generation's part in its job's Lineage.
+type Generation struct {
+	ID     crdt.GenerationID
+	Number uint32 // from 1
+	Name   string // of its entry: the job's for the first generation
+	Rate   int64  // records a second in each region; 0 is a pause
+	Start  int64  // windows that begin earlier have no rows; crdt.MinTime if it reads all
+	// KeepUntil is the time, in Unix milliseconds, until which it runs although another generation has replaced it; else 0.
+	KeepUntil int64
+}
+
+// Hold asks every shard to raise no watermark of the job, so that the registry's owner can decide a switch.
+type Hold struct {
+	To      crdt.GenerationID
+	After   int64           // the boundary that was asked for, or NextWindow
+	Keep    int64           // for how many milliseconds the replaced generation runs on
+	Without []crdt.RegionID // regions that are not asked; sorted
+}
+
+// NextWindow asks for a switch after the last window that any region has closed.
+const NextWindow = crdt.MaxTime
+
+// Sink is a sink that follows the timeline. Its cursors and rows name the generation that began it, whichever one sends.
+type Sink struct {
+	Outlet string
+	Began  crdt.GenerationID
+}
+
+// Label returns the name that means this generation alone.
+func (g Generation) Label() string {
+	if g.Number == 1 {
+		return g.Name + "-v1"
+	}
+	return g.Name
+}
+
+// Generation returns a live generation of the job.
+func (l Lineage) Generation(id crdt.GenerationID) (Generation, bool) {
+	return lists.Find(l.Generations, func(g Generation) bool { return g.ID == id })
+}
+
+// Serving returns the generation that serves future windows.
+func (l Lineage) Serving() Generation {
+	g, _ := l.Generation(l.Timeline.Last().Generation)
+	return g
+}
+
+// Clone returns a Lineage that may be changed.
+func (l Lineage) Clone() Lineage {
+	l.Generations, l.Timeline, l.Sinks = slices.Clone(l.Generations), slices.Clone(l.Timeline), slices.Clone(l.Sinks)
+	if l.Hold != nil {
+		hold := *l.Hold
+		l.Hold = &hold
+	}
+	return l
+}
+
+// Without returns the Lineage after the deletion of a generation.
+func (l Lineage) Without(id crdt.GenerationID) Lineage {
+	l.Generations = slices.DeleteFunc(slices.Clone(l.Generations), func(g Generation) bool { return g.ID == id })
+	l.Timeline = l.Timeline.without(id)
+	return l
+}
+
+// check says what is wrong with the Lineage of a live job.
+func (l Lineage) check() error {
+	isLive := func(id crdt.GenerationID) bool { _, ok := l.Generation(id); return ok }
+	switch {
+	case len(l.Generations) > MaxGenerations:
+		return fmt.Errorf("a job has at most %d generations: delete one", MaxGenerations)
+	case !l.Timeline.valid():
+		return fmt.Errorf("a timeline has 1 to %d segments, in order", MaxSegments)
+	case !isLive(l.Timeline.Last().Generation):
+		return errors.New("no generation would serve the next windows")
+	case slices.ContainsFunc(l.Timeline, func(s Segment) bool { return s.Generation != crdt.GenerationID{} && !isLive(s.Generation) }):
+		return errors.New("the timeline names a generation that the job does not have")
+	case l.Hold != nil && !isLive(l.Hold.To):
+		return errors.New("a switch to that generation is being decided")
+	case slices.ContainsFunc(l.Generations, func(g Generation) bool { return g.Rate < Unlimited }):
+		return errors.New("a rate is negative")
+	}
+	return nil
+}
+
+// AppendTo appends the encoding.
+func (l Lineage) AppendTo(b []byte) []byte {
+	b = append(wire.AppendBytes(append(b, RecordVersion), l.Job), l.At[:]...)
+	b = wire.AppendList(b, l.Generations, func(g Generation, b []byte) []byte {
+		b = wire.AppendBytes(binary.AppendUvarint(append(b, g.ID[:]...), uint64(g.Number)), g.Name)
+		return binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, g.Rate), g.Start), g.KeepUntil)
+	})
+	if b = wire.AppendBool(l.Timeline.AppendTo(b), l.Hold != nil); l.Hold != nil {
+		b = binary.AppendVarint(binary.AppendVarint(append(b, l.Hold.To[:]...), l.Hold.After), l.Hold.Keep)
+		b = AppendRegions(b, l.Hold.Without)
+	}
+	return wire.AppendList(b, l.Sinks, func(s Sink, b []byte) []byte { return append(wire.AppendBytes(b, s.Outlet), s.Began[:]...) })
+}
+
+// Lineage decodes what AppendTo wrote. It shares no bytes with the buffer.
+func (r *Reader) Lineage() (l Lineage) {
+	r.RecordVersion()
+	l.Job, l.At = r.Text(MaxName), r.Take16()
+	l.Generations = wire.List(&r.Reader, MaxGenerations+1, func() Generation { // check refuses the last one, and says why
+		return Generation{r.Take16(), r.Uint32(), r.Text(MaxName), r.Varint(), r.Varint(), r.Varint()}
+	}, func(a, b Generation) int { return cmp.Compare(a.Number, b.Number) })
+	if l.Timeline = r.Timeline(); r.Bool() {
+		l.Hold = &Hold{r.Take16(), r.Varint(), r.Varint(), r.Regions()}
+	}
+	l.Sinks = wire.List(&r.Reader, MaxGenerations*job.MaxSinks, func() Sink { return Sink{r.Text(MaxFile), r.Take16()} },
+		func(a, b Sink) int { return strings.Compare(a.Outlet, b.Outlet) })
+	return l
+}
+
+// storedLineage takes a Lineage that the registry has accepted.
+func (r *Reader) storedLineage() Lineage {
+	l := r.Lineage()
+	if r.Err == nil && len(l.Generations) > 0 {
+		if err := l.check(); err != nil {
+			r.Fail("lineage of %s: %v", l.Job, err)
+		}
+	}
+	return l
+}
+
+// PlainLineage returns the Lineage of a job that was only ever applied.
+func PlainLineage(name string, id crdt.GenerationID) Lineage {
+	return Lineage{Job: name, At: id, Timeline: Timeline{{crdt.MinTime, id}},
+		Generations: []Generation{{ID: id, Number: 1, Name: name, Rate: Unlimited, Start: crdt.MinTime}}}
+}
+
+// Lineage returns that of a job, by the job's name.
+func (r *Registry) Lineage(name string) (Lineage, bool) {
+	if e, ok := r.live[name]; ok {
+		l := r.LineageOf(e)
+		return l, l.Job == name
+	}
+	l, ok := r.lineages[name] // its first generation is deleted
+	return l, ok
+}
+
+// LineageOf returns the Lineage that has a live entry's generation.
+func (r *Registry) LineageOf(e Entry) Lineage {
+	if l, ok := r.lineages[r.jobOf[e.Generation]]; ok {
+		return l
+	}
+	return PlainLineage(e.Name, e.Generation)
+}
+
+// Lineages lists those of all jobs, by name.
+func (r *Registry) Lineages() []Lineage {
+	byName := map[string]Lineage{}
+	for _, e := range r.live {
+		l := r.LineageOf(e)
+		byName[l.Job] = l
+	}
+	return sortedLineages(byName)
+}
+
+func sortedLineages(byName map[string]Lineage) []Lineage {
+	return lists.Map(slices.Sorted(maps.Keys(byName)), func(name string) Lineage { return byName[name] })
+}
+
+// Resolve says what a user means by a name: a job with all its generations, and then only is nil, or one generation.
+func (r *Registry) Resolve(name string) (l Lineage, only *Generation, ok bool) {
+	if l, ok = r.Lineage(name); ok {
+		return l, nil, true
+	}
+	e, ok := r.live[name]
+	if !ok {
+		e, ok = r.live[strings.TrimSuffix(name, "-v1")]
+	}
+	if !ok {
+		return Lineage{}, nil, false
+	}
+	l = r.LineageOf(e)
+	g, _ := l.Generation(e.Generation)
+	return l, &g, g.Label() == name
+}
+
+// Serving returns the entry of the generation that serves a job's future windows.
+func (r *Registry) Serving(name string) (Entry, bool) {
+	l, ok := r.Lineage(name)
+	if !ok {
+		return Entry{}, false
+	}
+	return r.Job(l.Serving().Name)
+}
+
+// enterLineage applies the Lineage of an entry, and deletes the generations that it no longer has. The registry must be a clone.
+func (r *Registry) enterLineage(l Lineage) {
+	lineages, jobOf := map[string]Lineage{}, map[crdt.GenerationID]string{}
+	maps.Copy(lineages, r.lineages)
+	maps.Copy(jobOf, r.jobOf)
+	for _, g := range lineages[l.Job].Generations {
+		if _, stays := l.Generation(g.ID); !stays {
+			delete(r.live, g.Name)
+			delete(jobOf, g.ID)
+		}
+	}
+	for _, g := range l.Generations {
+		jobOf[g.ID] = l.Job
+	}
+	if lineages[l.Job] = l; len(l.Generations) == 0 {
+		delete(lineages, l.Job)
+	}
+	r.lineages, r.jobOf, r.changed[JobSet] = lineages, jobOf, l.At
+}
