@@ -30,6 +30,7 @@ const (
 	state       = "/watershed.v1.StateService/"
 	job         = "/watershed.v1.JobService/"
 	pipe        = "/watershed.v1.PipeService/"
+	lifecycle   = "/watershed.v1.LifecycleService/"
 	table       = "/watershed.v1.TableService/"
 	cluster     = "/watershed.v1.ClusterService/"
 	shard       = "/watershed.region.v1.ShardService/"
@@ -69,6 +70,10 @@ var Methods = map[string]Row{
 	pipe + "Show":     {Least: secure.Reader, From: Holder},
 	pipe + "Apply":    {Least: secure.Editor},
 	pipe + "Delete":   {Least: secure.Editor},
+
+	lifecycle + "SetRate": {Least: secure.Editor},
+	lifecycle + "Replay":  {Least: secure.Editor},
+	lifecycle + "Switch":  {Least: secure.Editor},
 
 	table + "Validate": {Least: secure.Reader},
 	table + "List":     {Least: secure.Reader},

@@ -126,7 +126,7 @@ func (s *Server) checkHoldsData(method string) error {
 	}
 	for _, about := range [...]string{
 		watershedv1.StateService_ServiceDesc.ServiceName, watershedv1.JobService_ServiceDesc.ServiceName,
-		watershedv1.PipeService_ServiceDesc.ServiceName,
+		watershedv1.PipeService_ServiceDesc.ServiceName, watershedv1.LifecycleService_ServiceDesc.ServiceName,
 		watershedv1.TableService_ServiceDesc.ServiceName,
 	} {
 		if strings.HasPrefix(method, "/"+about+"/") {

@@ -275,6 +275,7 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 		Name: e.Name, Generation: e.Generation[:], State: "running", File: e.File, Pipe: job.PinsAPipe(e.Pinned),
 		Warnings: s.o.Coordinator.Warnings(e.Generation), Columns: columnsOf(states[0].Generation(e.Generation)),
 	}
+	out.Lineage = toLineage(states[0].Registry().LineageOf(e))
 	if g := states[0].Generation(e.Generation); g != nil {
 		out.Warnings = append(out.Warnings, g.Job.Warnings()...)
 	}

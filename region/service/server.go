@@ -167,6 +167,7 @@ func (s *Server) newPublic(maxMessage int) *grpc.Server {
 	watershedv1.RegisterStateServiceServer(g, stateService{Server: s})
 	watershedv1.RegisterJobServiceServer(g, jobService{Server: s})
 	watershedv1.RegisterPipeServiceServer(g, jobService{Server: s, pipes: true})
+	watershedv1.RegisterLifecycleServiceServer(g, lifecycleService{Server: s})
 	watershedv1.RegisterTableServiceServer(g, tableService{Server: s})
 	watershedv1.RegisterClusterServiceServer(g, clusterService{Server: s, Runner: s.Workflows})
 	healthv1.RegisterHealthServer(g, s.health)

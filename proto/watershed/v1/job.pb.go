@@ -273,6 +273,7 @@ type Job struct {
 	LeftOut       []*LeftOut             `protobuf:"bytes,8,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // the latest of each input and outcome, among the sources that the answering region reads
 	Stalls        []*Stall               `protobuf:"bytes,9,rep,name=stalls,proto3" json:"stalls,omitempty"`                  // only Show fills it
 	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`               // of its rows, in List and Show; unset if StateService can't read it, and from older builds
+	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`               // in List and Show; unset from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -377,6 +378,218 @@ func (x *Job) GetColumns() *Columns {
 	return nil
 }
 
+func (x *Job) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+// Lineage is a job's generations, and which of them serves which windows.
+type Lineage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`                   // rises with each change, 16 bytes
+	Generations   []*Generation          `protobuf:"bytes,3,rep,name=generations,proto3" json:"generations,omitempty"` // the oldest first
+	Timeline      []*Segment             `protobuf:"bytes,4,rep,name=timeline,proto3" json:"timeline,omitempty"`       // a window belongs to the last segment that begins before its end
+	Held          bool                   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`              // no window closes, since a switch is being decided
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lineage) Reset() {
+	*x = Lineage{}
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lineage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lineage) ProtoMessage() {}
+
+func (x *Lineage) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
+func (*Lineage) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Lineage) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Lineage) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *Lineage) GetGenerations() []*Generation {
+	if x != nil {
+		return x.Generations
+	}
+	return nil
+}
+
+func (x *Lineage) GetTimeline() []*Segment {
+	if x != nil {
+		return x.Timeline
+	}
+	return nil
+}
+
+func (x *Lineage) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
+type Generation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // such as NAME-v2
+	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Rate          *int64                 `protobuf:"varint,3,opt,name=rate,proto3,oneof" json:"rate,omitempty"`                              // records a second in each region; 0: paused; unset: no limit
+	StartMs       *int64                 `protobuf:"varint,4,opt,name=start_ms,json=startMs,proto3,oneof" json:"start_ms,omitempty"`         // windows that begin earlier have no rows
+	KeepUntilMs   int64                  `protobuf:"varint,5,opt,name=keep_until_ms,json=keepUntilMs,proto3" json:"keep_until_ms,omitempty"` // if it was replaced: when it may stop, in Unix time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Generation) Reset() {
+	*x = Generation{}
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Generation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Generation) ProtoMessage() {}
+
+func (x *Generation) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Generation.ProtoReflect.Descriptor instead.
+func (*Generation) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Generation) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Generation) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *Generation) GetRate() int64 {
+	if x != nil && x.Rate != nil {
+		return *x.Rate
+	}
+	return 0
+}
+
+func (x *Generation) GetStartMs() int64 {
+	if x != nil && x.StartMs != nil {
+		return *x.StartMs
+	}
+	return 0
+}
+
+func (x *Generation) GetKeepUntilMs() int64 {
+	if x != nil {
+		return x.KeepUntilMs
+	}
+	return 0
+}
+
+type Segment struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AfterMs       int64                  `protobuf:"varint,1,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"` // it has the windows that end after this time; the least int64 in the first segment
+	Generation    string                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`           // its name; "" if it was deleted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Segment) Reset() {
+	*x = Segment{}
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Segment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Segment) ProtoMessage() {}
+
+func (x *Segment) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Segment.ProtoReflect.Descriptor instead.
+func (*Segment) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Segment) GetAfterMs() int64 {
+	if x != nil {
+		return x.AfterMs
+	}
+	return 0
+}
+
+func (x *Segment) GetGeneration() string {
+	if x != nil {
+		return x.Generation
+	}
+	return ""
+}
+
 // LeftOut is a record that is in no row, although the job does not filter it.
 type LeftOut struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -391,7 +604,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -403,7 +616,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -416,7 +629,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -471,7 +684,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -483,7 +696,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -496,7 +709,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Stall) GetKind() string {
@@ -574,7 +787,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -586,7 +799,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -599,7 +812,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -691,7 +904,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -703,7 +916,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -716,7 +929,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -750,7 +963,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -762,7 +975,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -775,7 +988,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -806,7 +1019,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -818,7 +1031,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -831,7 +1044,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -873,7 +1086,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -885,7 +1098,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -898,7 +1111,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -931,7 +1144,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -943,7 +1156,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -956,7 +1169,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -976,7 +1189,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -988,7 +1201,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1001,7 +1214,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -1038,7 +1251,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xd6\x02\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\x87\x03\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1052,7 +1265,28 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\bleft_out\x18\b \x03(\v2\x15.watershed.v1.LeftOutR\aleftOut\x12+\n" +
 	"\x06stalls\x18\t \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12/\n" +
 	"\acolumns\x18\n" +
-	" \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\"\x84\x01\n" +
+	" \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12/\n" +
+	"\alineage\x18\v \x01(\v2\x15.watershed.v1.LineageR\alineage\"\xae\x01\n" +
+	"\aLineage\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\x12:\n" +
+	"\vgenerations\x18\x03 \x03(\v2\x18.watershed.v1.GenerationR\vgenerations\x121\n" +
+	"\btimeline\x18\x04 \x03(\v2\x15.watershed.v1.SegmentR\btimeline\x12\x12\n" +
+	"\x04held\x18\x05 \x01(\bR\x04held\"\xa3\x01\n" +
+	"\n" +
+	"Generation\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\x12\x17\n" +
+	"\x04rate\x18\x03 \x01(\x03H\x00R\x04rate\x88\x01\x01\x12\x1e\n" +
+	"\bstart_ms\x18\x04 \x01(\x03H\x01R\astartMs\x88\x01\x01\x12\"\n" +
+	"\rkeep_until_ms\x18\x05 \x01(\x03R\vkeepUntilMsB\a\n" +
+	"\x05_rateB\v\n" +
+	"\t_start_ms\"D\n" +
+	"\aSegment\x12\x19\n" +
+	"\bafter_ms\x18\x01 \x01(\x03R\aafterMs\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\tR\n" +
+	"generation\"\x84\x01\n" +
 	"\aLeftOut\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\tR\aoutcome\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
@@ -1136,61 +1370,67 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
 	(*ApplyJobRequest)(nil),     // 2: watershed.v1.ApplyJobRequest
 	(*ApplyJobResponse)(nil),    // 3: watershed.v1.ApplyJobResponse
 	(*Job)(nil),                 // 4: watershed.v1.Job
-	(*LeftOut)(nil),             // 5: watershed.v1.LeftOut
-	(*Stall)(nil),               // 6: watershed.v1.Stall
-	(*JobSource)(nil),           // 7: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 8: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 9: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 10: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 11: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 12: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 13: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 14: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 15: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 16: watershed.v1.ShardState
+	(*Lineage)(nil),             // 5: watershed.v1.Lineage
+	(*Generation)(nil),          // 6: watershed.v1.Generation
+	(*Segment)(nil),             // 7: watershed.v1.Segment
+	(*LeftOut)(nil),             // 8: watershed.v1.LeftOut
+	(*Stall)(nil),               // 9: watershed.v1.Stall
+	(*JobSource)(nil),           // 10: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 11: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 12: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 13: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 14: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 15: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 16: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 17: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 18: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 19: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	4,  // 0: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	7,  // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	5,  // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	6,  // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	14, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	15, // 5: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	4,  // 6: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	4,  // 7: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	16, // 8: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 9: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 10: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	8,  // 11: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	10, // 12: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	12, // 13: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 14: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 15: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	8,  // 16: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	10, // 17: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	12, // 18: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 19: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 20: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	9,  // 21: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	11, // 22: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	13, // 23: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 24: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 25: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	9,  // 26: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	11, // 27: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	13, // 28: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	19, // [19:29] is the sub-list for method output_type
-	9,  // [9:19] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	10, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	8,  // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	9,  // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	17, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	5,  // 5: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	6,  // 6: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	7,  // 7: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	18, // 8: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	4,  // 9: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	4,  // 10: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	19, // 11: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 12: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 13: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	11, // 14: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	13, // 15: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	15, // 16: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 17: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 18: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	11, // 19: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	13, // 20: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	15, // 21: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 22: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 23: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	12, // 24: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	14, // 25: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	16, // 26: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 27: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 28: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	12, // 29: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	14, // 30: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	16, // 31: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	22, // [22:32] is the sub-list for method output_type
+	12, // [12:22] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -1199,15 +1439,16 @@ func file_watershed_v1_job_proto_init() {
 		return
 	}
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_job_proto_msgTypes[8].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[10].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[6].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[11].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -1,0 +1,33 @@
+package service
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// lifecycleService changes jobs that run.
+type lifecycleService struct {
+	watershedv1.UnimplementedLifecycleServiceServer
+	*Server
+}
+
+// toLineage converts a Lineage for clients.
+func toLineage(l registry.Lineage) *watershedv1.Lineage {
+	out := &watershedv1.Lineage{Job: l.Job, Id: l.At[:], Held: l.Hold != nil}
+	for _, g := range l.Generations {
+		x := &watershedv1.Generation{Name: g.Label(), Id: g.ID[:], KeepUntilMs: g.KeepUntil}
+		if g.Rate != registry.Unlimited {
+			x.Rate = &g.Rate
+		}
+		if g.Start != crdt.MinTime {
+			x.StartMs = &g.Start
+		}
+		out.Generations = append(out.Generations, x)
+	}
+	for _, s := range l.Timeline {
+		g, _ := l.Generation(s.Generation)
+		out.Timeline = append(out.Timeline, &watershedv1.Segment{AfterMs: s.After, Generation: g.Label()})
+	}
+	return out
+}
