@@ -24,7 +24,8 @@ const (
 type ValidateJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	FileName      string                 `protobuf:"bytes,1,opt,name=file_name,json=fileName,proto3" json:"file_name,omitempty"`
-	File          []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"` // at most 1 MiB
+	File          []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`      // at most 1 MiB
+	Replay        bool                   `protobuf:"varint,3,opt,name=replay,proto3" json:"replay,omitempty"` // check it as the file of a new generation, which keeps nothing that the running one has pinned
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -71,6 +72,13 @@ func (x *ValidateJobRequest) GetFile() []byte {
 		return x.File
 	}
 	return nil
+}
+
+func (x *ValidateJobRequest) GetReplay() bool {
+	if x != nil {
+		return x.Replay
+	}
+	return false
 }
 
 type ValidateJobResponse struct {
@@ -265,7 +273,7 @@ type Job struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"` // (epoch, position), 16 bytes
-	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`           // running | deleted
+	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`           // running | paused | deleted; of one generation also replaying | replaced
 	File          []byte                 `protobuf:"bytes,4,opt,name=file,proto3" json:"file,omitempty"`
 	Sources       []*JobSource           `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
 	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // e.g. a topic that does not exist
@@ -274,6 +282,7 @@ type Job struct {
 	Stalls        []*Stall               `protobuf:"bytes,9,rep,name=stalls,proto3" json:"stalls,omitempty"`                  // only Show fills it
 	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`               // of its rows, in List and Show; unset if StateService can't read it, and from older builds
 	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`               // in List and Show; unset from older builds
+	Progress      *Progress              `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`             // only Show of one generation fills it, such as NAME-v2
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -385,6 +394,99 @@ func (x *Job) GetLineage() *Lineage {
 	return nil
 }
 
+func (x *Job) GetProgress() *Progress {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+// Progress is how far a generation is behind the one that serves, in the answering region. Show watches one that is behind for up to
+// a second.
+type Progress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	RecordsLeft   int64                  `protobuf:"varint,1,opt,name=records_left,json=recordsLeft,proto3" json:"records_left,omitempty"`
+	CaughtUp      bool                   `protobuf:"varint,2,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`                  // within that second it has reached what the serving one had read
+	Behind        []string               `protobuf:"bytes,3,rep,name=behind,proto3" json:"behind,omitempty"`                                       // otherwise: the regions in whose logs it has not
+	WholeFromMs   *int64                 `protobuf:"varint,4,opt,name=whole_from_ms,json=wholeFromMs,proto3,oneof" json:"whole_from_ms,omitempty"` // windows that begin earlier lack records of this region; unset until that is known
+	Rate          int64                  `protobuf:"varint,5,opt,name=rate,proto3" json:"rate,omitempty"`                                          // records that it has read in that second
+	TimeLeftMs    *int64                 `protobuf:"varint,6,opt,name=time_left_ms,json=timeLeftMs,proto3,oneof" json:"time_left_ms,omitempty"`    // unset if it has not gained in that second
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Progress) Reset() {
+	*x = Progress{}
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Progress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Progress) ProtoMessage() {}
+
+func (x *Progress) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Progress.ProtoReflect.Descriptor instead.
+func (*Progress) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Progress) GetRecordsLeft() int64 {
+	if x != nil {
+		return x.RecordsLeft
+	}
+	return 0
+}
+
+func (x *Progress) GetCaughtUp() bool {
+	if x != nil {
+		return x.CaughtUp
+	}
+	return false
+}
+
+func (x *Progress) GetBehind() []string {
+	if x != nil {
+		return x.Behind
+	}
+	return nil
+}
+
+func (x *Progress) GetWholeFromMs() int64 {
+	if x != nil && x.WholeFromMs != nil {
+		return *x.WholeFromMs
+	}
+	return 0
+}
+
+func (x *Progress) GetRate() int64 {
+	if x != nil {
+		return x.Rate
+	}
+	return 0
+}
+
+func (x *Progress) GetTimeLeftMs() int64 {
+	if x != nil && x.TimeLeftMs != nil {
+		return *x.TimeLeftMs
+	}
+	return 0
+}
+
 // Lineage is a job's generations, and which of them serves which windows.
 type Lineage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -399,7 +501,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -411,7 +513,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -424,7 +526,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Lineage) GetJob() string {
@@ -475,7 +577,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -487,7 +589,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -500,7 +602,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Generation) GetName() string {
@@ -548,7 +650,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -560,7 +662,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -573,7 +675,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -604,7 +706,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -616,7 +718,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -629,7 +731,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -684,7 +786,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -696,7 +798,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -709,7 +811,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Stall) GetKind() string {
@@ -787,7 +889,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -799,7 +901,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -812,7 +914,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -898,13 +1000,14 @@ type ListJobsRequest struct {
 	// If set, the answer is a page of about 1 MiB that begins after this name; "" for the first. Older builds list all.
 	After         *string `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	FilesOnly     bool    `protobuf:"varint,3,opt,name=files_only,json=filesOnly,proto3" json:"files_only,omitempty"` // a job has only name, generation, file, pipe and columns; no other region or broker is asked
+	Generations   bool    `protobuf:"varint,4,opt,name=generations,proto3" json:"generations,omitempty"`              // list each generation of a job that has several, under its own name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -916,7 +1019,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -929,7 +1032,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -953,6 +1056,13 @@ func (x *ListJobsRequest) GetFilesOnly() bool {
 	return false
 }
 
+func (x *ListJobsRequest) GetGenerations() bool {
+	if x != nil {
+		return x.Generations
+	}
+	return false
+}
+
 type ListJobsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Jobs          []*Job                 `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`  // by name
@@ -963,7 +1073,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -975,7 +1085,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -988,7 +1098,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -1019,7 +1129,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1031,7 +1141,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1044,7 +1154,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -1086,7 +1196,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1098,7 +1208,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1111,7 +1221,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -1144,7 +1254,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1156,7 +1266,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1169,7 +1279,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -1189,7 +1299,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1201,7 +1311,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1214,7 +1324,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -1235,10 +1345,11 @@ var File_watershed_v1_job_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x16watershed/v1/job.proto\x12\fwatershed.v1\x1a\x18watershed/v1/state.proto\"E\n" +
+	"\x16watershed/v1/job.proto\x12\fwatershed.v1\x1a\x18watershed/v1/state.proto\"]\n" +
 	"\x12ValidateJobRequest\x12\x1b\n" +
 	"\tfile_name\x18\x01 \x01(\tR\bfileName\x12\x12\n" +
-	"\x04file\x18\x02 \x01(\fR\x04file\"a\n" +
+	"\x04file\x18\x02 \x01(\fR\x04file\x12\x16\n" +
+	"\x06replay\x18\x03 \x01(\bR\x06replay\"a\n" +
 	"\x13ValidateJobResponse\x12\x1a\n" +
 	"\bproblems\x18\x01 \x03(\tR\bproblems\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12\x12\n" +
@@ -1251,7 +1362,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\x87\x03\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xbb\x03\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1266,7 +1377,18 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x06stalls\x18\t \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12/\n" +
 	"\acolumns\x18\n" +
 	" \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12/\n" +
-	"\alineage\x18\v \x01(\v2\x15.watershed.v1.LineageR\alineage\"\xae\x01\n" +
+	"\alineage\x18\v \x01(\v2\x15.watershed.v1.LineageR\alineage\x122\n" +
+	"\bprogress\x18\f \x01(\v2\x16.watershed.v1.ProgressR\bprogress\"\xe9\x01\n" +
+	"\bProgress\x12!\n" +
+	"\frecords_left\x18\x01 \x01(\x03R\vrecordsLeft\x12\x1b\n" +
+	"\tcaught_up\x18\x02 \x01(\bR\bcaughtUp\x12\x16\n" +
+	"\x06behind\x18\x03 \x03(\tR\x06behind\x12'\n" +
+	"\rwhole_from_ms\x18\x04 \x01(\x03H\x00R\vwholeFromMs\x88\x01\x01\x12\x12\n" +
+	"\x04rate\x18\x05 \x01(\x03R\x04rate\x12%\n" +
+	"\ftime_left_ms\x18\x06 \x01(\x03H\x01R\n" +
+	"timeLeftMs\x88\x01\x01B\x10\n" +
+	"\x0e_whole_from_msB\x0f\n" +
+	"\r_time_left_ms\"\xae\x01\n" +
 	"\aLineage\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12:\n" +
@@ -1314,13 +1436,14 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05waits\x18\t \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\n" +
 	" \x01(\x04R\aexpired\x12\x1a\n" +
-	"\btroubled\x18\v \x01(\bR\btroubled\"t\n" +
+	"\btroubled\x18\v \x01(\bR\btroubled\"\x96\x01\n" +
 	"\x0fListJobsRequest\x12\x1d\n" +
 	"\n" +
 	"with_pipes\x18\x01 \x01(\bR\twithPipes\x12\x19\n" +
 	"\x05after\x18\x02 \x01(\tH\x00R\x05after\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"files_only\x18\x03 \x01(\bR\tfilesOnlyB\b\n" +
+	"files_only\x18\x03 \x01(\bR\tfilesOnly\x12 \n" +
+	"\vgenerations\x18\x04 \x01(\bR\vgenerationsB\b\n" +
 	"\x06_after\"M\n" +
 	"\x10ListJobsResponse\x12%\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\x12\x12\n" +
@@ -1370,67 +1493,69 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
 	(*ApplyJobRequest)(nil),     // 2: watershed.v1.ApplyJobRequest
 	(*ApplyJobResponse)(nil),    // 3: watershed.v1.ApplyJobResponse
 	(*Job)(nil),                 // 4: watershed.v1.Job
-	(*Lineage)(nil),             // 5: watershed.v1.Lineage
-	(*Generation)(nil),          // 6: watershed.v1.Generation
-	(*Segment)(nil),             // 7: watershed.v1.Segment
-	(*LeftOut)(nil),             // 8: watershed.v1.LeftOut
-	(*Stall)(nil),               // 9: watershed.v1.Stall
-	(*JobSource)(nil),           // 10: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 11: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 12: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 13: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 14: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 15: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 16: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 17: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 18: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 19: watershed.v1.ShardState
+	(*Progress)(nil),            // 5: watershed.v1.Progress
+	(*Lineage)(nil),             // 6: watershed.v1.Lineage
+	(*Generation)(nil),          // 7: watershed.v1.Generation
+	(*Segment)(nil),             // 8: watershed.v1.Segment
+	(*LeftOut)(nil),             // 9: watershed.v1.LeftOut
+	(*Stall)(nil),               // 10: watershed.v1.Stall
+	(*JobSource)(nil),           // 11: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 12: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 13: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 14: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 15: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 16: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 17: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 18: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 19: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 20: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	4,  // 0: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	10, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	8,  // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	9,  // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	17, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	5,  // 5: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
-	6,  // 6: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	7,  // 7: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	18, // 8: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	4,  // 9: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	4,  // 10: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	19, // 11: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 12: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 13: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	11, // 14: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	13, // 15: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	15, // 16: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 17: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 18: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	11, // 19: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	13, // 20: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	15, // 21: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 22: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 23: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	12, // 24: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	14, // 25: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	16, // 26: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 27: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 28: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	12, // 29: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	14, // 30: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	16, // 31: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	22, // [22:32] is the sub-list for method output_type
-	12, // [12:22] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	11, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	9,  // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	10, // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	18, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	6,  // 5: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	5,  // 6: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
+	7,  // 7: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	8,  // 8: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	19, // 9: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	4,  // 10: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	4,  // 11: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	20, // 12: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 13: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 14: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	12, // 15: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	14, // 16: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	16, // 17: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 18: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 19: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	12, // 20: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	14, // 21: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	16, // 22: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 23: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 24: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	13, // 25: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	15, // 26: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	17, // 27: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 28: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 29: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	13, // 30: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	15, // 31: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	17, // 32: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	23, // [23:33] is the sub-list for method output_type
+	13, // [13:23] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -1439,16 +1564,17 @@ func file_watershed_v1_job_proto_init() {
 		return
 	}
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_job_proto_msgTypes[6].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[11].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[13].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[5].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[7].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[12].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -149,8 +149,11 @@ type ReplayRequest struct {
 	As       string                 `protobuf:"bytes,4,opt,name=as,proto3" json:"as,omitempty"`     // the generation's name; "" for NAME-vN
 	// Windows that begin earlier have no rows. Unset: one retention back. The least int64 reads the whole log.
 	FromMs        *int64 `protobuf:"varint,5,opt,name=from_ms,json=fromMs,proto3,oneof" json:"from_ms,omitempty"`
-	Rate          *int64 `protobuf:"varint,6,opt,name=rate,proto3,oneof" json:"rate,omitempty"`             // as in SetRateRequest
-	DryRun        bool   `protobuf:"varint,7,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"` // only say what it would do
+	Rate          *int64 `protobuf:"varint,6,opt,name=rate,proto3,oneof" json:"rate,omitempty"`                             // as in SetRateRequest
+	DryRun        bool   `protobuf:"varint,7,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                 // only say what it would do
+	IfChanged     bool   `protobuf:"varint,8,opt,name=if_changed,json=ifChanged,proto3" json:"if_changed,omitempty"`        // begin nothing if JobService.Apply takes the file
+	Abandon       bool   `protobuf:"varint,9,opt,name=abandon,proto3" json:"abandon,omitempty"`                             // first delete the job's replay, if that is another one
+	RepeatCalls   bool   `protobuf:"varint,10,opt,name=repeat_calls,json=repeatCalls,proto3" json:"repeat_calls,omitempty"` // a fold's function may be called again for every event
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -234,13 +237,37 @@ func (x *ReplayRequest) GetDryRun() bool {
 	return false
 }
 
+func (x *ReplayRequest) GetIfChanged() bool {
+	if x != nil {
+		return x.IfChanged
+	}
+	return false
+}
+
+func (x *ReplayRequest) GetAbandon() bool {
+	if x != nil {
+		return x.Abandon
+	}
+	return false
+}
+
+func (x *ReplayRequest) GetRepeatCalls() bool {
+	if x != nil {
+		return x.RepeatCalls
+	}
+	return false
+}
+
 type ReplayResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lineage       *Lineage               `protobuf:"bytes,1,opt,name=lineage,proto3" json:"lineage,omitempty"`
-	Generation    string                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"` // the name of the replay
+	Generation    string                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"` // the name of the replay; "" if if_changed needs none
 	Begun         bool                   `protobuf:"varint,3,opt,name=begun,proto3" json:"begun,omitempty"`          // false if this replay runs already
 	Missing       []string               `protobuf:"bytes,4,rep,name=missing,proto3" json:"missing,omitempty"`       // regions that are unreachable now and will learn of it later
 	Warnings      []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Changes       []string               `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`        // what the file changes of the job's meaning
+	Updates       []string               `protobuf:"bytes,7,rep,name=updates,proto3" json:"updates,omitempty"`        // what else it changes
+	Records       *int64                 `protobuf:"varint,8,opt,name=records,proto3,oneof" json:"records,omitempty"` // with dry_run: about how many it would read in the answering region; unset if that is not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -308,6 +335,27 @@ func (x *ReplayResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *ReplayResponse) GetChanges() []string {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *ReplayResponse) GetUpdates() []string {
+	if x != nil {
+		return x.Updates
+	}
+	return nil
+}
+
+func (x *ReplayResponse) GetRecords() int64 {
+	if x != nil && x.Records != nil {
+		return *x.Records
+	}
+	return 0
 }
 
 type SwitchRequest struct {
@@ -501,7 +549,7 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\alineage\x18\x01 \x01(\v2\x15.watershed.v1.LineageR\alineage\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\amissing\x18\x03 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xc9\x01\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xa5\x02\n" +
 	"\rReplayRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tfile_name\x18\x02 \x01(\tR\bfileName\x12\x12\n" +
@@ -509,10 +557,15 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\x02as\x18\x04 \x01(\tR\x02as\x12\x1c\n" +
 	"\afrom_ms\x18\x05 \x01(\x03H\x00R\x06fromMs\x88\x01\x01\x12\x17\n" +
 	"\x04rate\x18\x06 \x01(\x03H\x01R\x04rate\x88\x01\x01\x12\x17\n" +
-	"\adry_run\x18\a \x01(\bR\x06dryRunB\n" +
+	"\adry_run\x18\a \x01(\bR\x06dryRun\x12\x1d\n" +
+	"\n" +
+	"if_changed\x18\b \x01(\bR\tifChanged\x12\x18\n" +
+	"\aabandon\x18\t \x01(\bR\aabandon\x12!\n" +
+	"\frepeat_calls\x18\n" +
+	" \x01(\bR\vrepeatCallsB\n" +
 	"\n" +
 	"\b_from_msB\a\n" +
-	"\x05_rate\"\xad\x01\n" +
+	"\x05_rate\"\x8c\x02\n" +
 	"\x0eReplayResponse\x12/\n" +
 	"\alineage\x18\x01 \x01(\v2\x15.watershed.v1.LineageR\alineage\x12\x1e\n" +
 	"\n" +
@@ -520,7 +573,12 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"generation\x12\x14\n" +
 	"\x05begun\x18\x03 \x01(\bR\x05begun\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xce\x01\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12\x18\n" +
+	"\achanges\x18\x06 \x03(\tR\achanges\x12\x18\n" +
+	"\aupdates\x18\a \x03(\tR\aupdates\x12\x1d\n" +
+	"\arecords\x18\b \x01(\x03H\x00R\arecords\x88\x01\x01B\n" +
+	"\n" +
+	"\b_records\"\xce\x01\n" +
 	"\rSwitchRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x1e\n" +
@@ -593,6 +651,7 @@ func file_watershed_v1_lifecycle_proto_init() {
 	file_watershed_v1_job_proto_init()
 	file_watershed_v1_lifecycle_proto_msgTypes[0].OneofWrappers = []any{}
 	file_watershed_v1_lifecycle_proto_msgTypes[2].OneofWrappers = []any{}
+	file_watershed_v1_lifecycle_proto_msgTypes[3].OneofWrappers = []any{}
 	file_watershed_v1_lifecycle_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
