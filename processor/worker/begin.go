@@ -119,7 +119,7 @@ func (t *task) points(ctx context.Context) ([]*Progress, error) {
 	for shard, err := range errs {
 		switch {
 		case out[shard] != nil && !out[shard].Known:
-			return nil, fmt.Errorf("shard %d does not know the job yet", shard)
+			return nil, fmt.Errorf("shard %d does not know the job yet, or is copying its cells", shard)
 		case out[shard] != nil:
 			answered++
 		case err != nil && t.only >= 0:

@@ -99,9 +99,18 @@ func (j *stateJoin) install(ctx context.Context, c *staging.Copy, have crdt.Fron
 // chunkWithin bounds the tries of one chunk.
 const chunkWithin = time.Minute
 
-// addChunk adds a chunk of size bytes to a copy, and rests about as long as that took. It tries again while the shard is busy, or
-// a long transfer would begin anew after every busy moment. A chunk that comes twice is a duplicate.
+// addChunk adds a chunk of size bytes from the peer to a copy.
 func (p *puller) addChunk(ctx context.Context, c *staging.Copy, chunk shard.Command, size int) error {
+	err := p.shard.addChunk(ctx, c, chunk)
+	if err == nil {
+		p.joined.Add(uint64(size))
+	}
+	return err
+}
+
+// addChunk adds a chunk to a copy, and rests about as long as that took. It tries again while the shard is busy, or
+// a long transfer would begin anew after every busy moment. A chunk that comes twice is a duplicate.
+func (s *Shard) addChunk(ctx context.Context, c *staging.Copy, chunk shard.Command) error {
 	start := time.Now()
 	for {
 		err := c.Add(ctx, chunk)
@@ -109,12 +118,11 @@ func (p *puller) addChunk(ctx context.Context, c *staging.Copy, chunk shard.Comm
 			break
 		}
 		busy := errors.Is(err, limit.ErrExhausted) || errors.Is(err, group.ErrUnavailable)
-		if !busy || time.Since(start) >= chunkWithin || mutant.On("busy-shard-ends-the-join") || !clock.Sleep(ctx, p.timing.FirstPause) {
+		if !busy || time.Since(start) >= chunkWithin || mutant.On("busy-shard-ends-the-join") || !clock.Sleep(ctx, s.o.Timing.FirstPause) {
 			return err
 		}
 	}
-	p.joined.Add(uint64(size))
-	clock.Sleep(ctx, min(time.Since(start), p.timing.JoinRest))
+	clock.Sleep(ctx, min(time.Since(start), s.o.Timing.JoinRest))
 	return ctx.Err()
 }
 

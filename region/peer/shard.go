@@ -53,6 +53,7 @@ func (s *Shard) Run(ctx context.Context) {
 	defer s.leadership.Store(nil)
 	var running sync.WaitGroup
 	running.Go(func() { s.proofs.run(ctx) })
+	running.Go(func() { s.copyOriginals(ctx) })
 	for _, p := range s.pullers {
 		running.Go(func() { p.run(ctx) })
 	}

@@ -152,7 +152,7 @@ func (r *Router) ProposeEncoded(ctx context.Context, id keyspace.ShardID, raw []
 type Progress struct {
 	Points crdt.Frontier
 	Index  uint64
-	Known  bool // the shard knows the generation
+	Known  bool // the shard knows the generation, and does not wait for its copy
 	// Ahead are sources of which another region may have taken more. Those records should come from that region, not from
 	// the logs.
 	Ahead []crdt.Source
@@ -220,7 +220,7 @@ func (r *Router) LeaderProgress(ctx context.Context, here *replica.Replica, gene
 	}
 	state := here.State()
 	at.Index, at.Format, at.Horizon = state.Index, state.Format, crdt.MinTime
-	if g := state.Generation(generation); g != nil {
+	if g := state.Generation(generation); g != nil && state.Original(g, here.Config().Self) == nil {
 		at.Known, at.Points, at.Idle, at.Horizon = true, g.Points(), g.Idle(), g.Horizon
 	}
 	if r.o.Ahead != nil {

@@ -44,6 +44,8 @@ type Generation struct {
 	Start  int64  // windows that begin earlier have no rows; crdt.MinTime if it reads all
 	// KeepUntil is the time, in Unix milliseconds, until which it runs although another generation has replaced it; else 0.
 	KeepUntil int64
+	// CopyOf is set if it begins with the first points and the cells of another generation, and reads the log only from there.
+	CopyOf crdt.GenerationID
 }
 
 // Hold asks every shard to raise no watermark of the job, so that the registry's owner can decide a switch.
@@ -124,7 +126,8 @@ func (l Lineage) AppendTo(b []byte) []byte {
 	b = append(wire.AppendBytes(append(b, RecordVersion), l.Job), l.At[:]...)
 	b = wire.AppendList(b, l.Generations, func(g Generation, b []byte) []byte {
 		b = wire.AppendBytes(binary.AppendUvarint(append(b, g.ID[:]...), uint64(g.Number)), g.Name)
-		return binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, g.Rate), g.Start), g.KeepUntil)
+		b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, g.Rate), g.Start), g.KeepUntil)
+		return append(b, g.CopyOf[:]...)
 	})
 	if b = wire.AppendBool(l.Timeline.AppendTo(b), l.Hold != nil); l.Hold != nil {
 		b = binary.AppendVarint(binary.AppendVarint(append(b, l.Hold.To[:]...), l.Hold.After), l.Hold.Keep)
@@ -138,7 +141,7 @@ func (r *Reader) Lineage() (l Lineage) {
 	r.RecordVersion()
 	l.Job, l.At = r.Text(MaxName), r.Take16()
 	l.Generations = wire.List(&r.Reader, MaxGenerations+1, func() Generation { // check refuses the last one, and says why
-		return Generation{r.Take16(), r.Uint32(), r.Text(MaxName), r.Varint(), r.Varint(), r.Varint()}
+		return Generation{r.Take16(), r.Uint32(), r.Text(MaxName), r.Varint(), r.Varint(), r.Varint(), r.Take16()}
 	}, func(a, b Generation) int { return cmp.Compare(a.Number, b.Number) })
 	if l.Timeline = r.Timeline(); r.Bool() {
 		l.Hold = &Hold{r.Take16(), r.Varint(), r.Varint(), r.Regions()}

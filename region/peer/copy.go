@@ -1,0 +1,61 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/staging"
+)
+
+// A generation that differs from another only in what it makes of its cells begins as a copy of that one: see shard.State.Original.
+// Each region copies its own origin by a state join with itself, and the others then take that state as they take any other.
+
+// copyEvery is how often a leader looks for generations that wait for their copy.
+const copyEvery = 100 * time.Millisecond
+
+// copyOriginals fills the generations that wait for a copy, until ctx ends.
+func (s *Shard) copyOriginals(ctx context.Context) {
+	for pause := copyEvery; clock.Sleep(ctx, pause); {
+		pause = copyEvery
+		st := s.o.Replica.State()
+		for _, id := range st.AwaitingCopy(s.o.Self) {
+			if err := s.copyOriginal(ctx, id); err != nil && ctx.Err() == nil {
+				s.logger.Warn("a generation's cells were not copied; trying again", "job", st.Generation(id).Name, "error", err)
+				pause = s.o.Timing.Again
+			}
+		}
+	}
+}
+
+func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID) (err error) {
+	s.joining.Lock()
+	defer s.joining.Unlock()
+	snap, err := s.o.Replica.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, snap.Close()) }()
+	self := s.o.Self
+	original := snap.Original(snap.Generation(id), self)
+	if original == nil {
+		return nil
+	}
+	c, err := staging.Begin(ctx, s.o.Replica.Propose, &shard.StageBegin{Generation: id, Origin: self})
+	if err != nil {
+		return err
+	}
+	cells := &chunker{chunk: crdt.Advance{Generation: id, Origin: self}, send: func(x *crdt.Advance) error {
+		return s.addChunk(ctx, c, &shard.StageChunk{Generation: id, Origin: self, Copy: c.Number, Number: c.Chunks, Deltas: slices.Clone(x.Deltas)})
+	}}
+	if err := cells.all(snap, original, self); err != nil {
+		return fmt.Errorf("copy cells: %w", err) // the next Begin drops the copy
+	}
+	return c.Switch(ctx, &shard.Install{Chunks: c.Chunks,
+		Install: crdt.Install{Generation: id, Origin: self, Copy: c.Number, To: original.OriginPoints(self), Horizon: original.Horizon}})
+}
