@@ -5,7 +5,11 @@ import (
 	"errors"
 
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/emission"
+	"github.com/watershed-db/watershed/region/folding"
+	"github.com/watershed-db/watershed/region/internal/sharing"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
 )
@@ -16,7 +20,8 @@ func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission
 		Logger: n.o.Logger, Metrics: n.emissionMetrics})
 }
 
-// taggingOpener completes the specs of outlets with what the node knows: the deployment's name and the job's tag, before any that the spec has.
+// taggingOpener completes the specs of outlets with what the node knows: the deployment's name, the job's tag, before any that the spec has,
+// and the generations that share the sink.
 type taggingOpener struct{ n *Node }
 
 // errNoEntry says that this node has not received the job's registry entry yet, which has the name for the job's transactions.
@@ -24,9 +29,22 @@ var errNoEntry = errors.New("this node's copy of the registry lacks the job")
 
 // Open implements emit.Opener.
 func (s taggingOpener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	tag, known := s.n.env.Router.State(0).Registry().Tag(spec.Generation)
+	r := s.n.env.Router.State(0).Registry()
+	tag, known := r.Tag(spec.Generation)
 	if !known {
 		return nil, errNoEntry
+	}
+	id, outlet := spec.Generation, job.OutletOf(spec.Sinks[0])
+	if spec.Tag == folding.RefusalsTag {
+		outlet = job.RefusalsOutlet
+	}
+	if sink, shared := r.LineageOf(registry.Entry{Generation: id}).Sink(id, outlet); shared {
+		began, _ := r.Tag(sink.Began) // its entry precedes that of id
+		spec.Began, spec.BeganTag = sink.Began, began.Suffix()
+	}
+	spec.Sharers = func() []*job.Job {
+		st := s.n.env.Router.State(0)
+		return sharing.In(st, st.Registry().LineageOf(registry.Entry{Generation: id})).Sharers(id, outlet)
 	}
 	spec.Deployment, spec.Tag = s.n.o.Config.Deployment, tag.Suffix()+spec.Tag
 	return s.n.o.Parts.Sinks.Open(ctx, spec)

@@ -1,6 +1,8 @@
 package region
 
 import (
+	"context"
+
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -9,6 +11,14 @@ import (
 func (p Parts) checkSink(sink job.Sink) error {
 	if c, ok := p.Sinks.(emit.Checker); ok {
 		return c.Check(sink)
+	}
+	return nil
+}
+
+// fitSink asks whether a shared sink can take a job's rows.
+func (p Parts) fitSink(ctx context.Context, spec emit.Spec) error {
+	if f, ok := p.Sinks.(emit.Fitter); ok {
+		return f.Fit(ctx, spec)
 	}
 	return nil
 }

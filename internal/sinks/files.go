@@ -48,6 +48,13 @@ func (s FilesSink) overlap(sink Sink, place func(Sink) string) Overlap {
 	return Overlap{Text: "the files of " + s.Target() + ": readers find the rows of both there; give it a path of its own, outside the other's"}
 }
 
+func (s FilesSink) misfit(other Sink, _, _ []string) string {
+	if s.Parquet != other.(FilesSink).Parquet {
+		return "has files of the other format: keep the format, or name another path"
+	}
+	return ""
+}
+
 func (s FilesSink) nameWarnings(j *Job) []string {
 	const byCase = " %q and %q differ only in letter case, so readers such as DuckDB take one for the other"
 	if s.Parquet {

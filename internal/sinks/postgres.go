@@ -55,6 +55,17 @@ func (s PostgresSink) overlap(sink Sink, place func(Sink) string) Overlap {
 	return Overlap{Text: table + ": each replaces the other's row of a window and key; give it a table of its own", Replaces: sure}
 }
 
+// misfit refuses what would need another unique index.
+func (s PostgresSink) misfit(other Sink, mine, theirs []string) string {
+	switch {
+	case s.Append != other.(PostgresSink).Append:
+		return "is written in the other mode: keep the mode, or name another table"
+	case !slices.Equal(slices.Sorted(slices.Values(mine)), slices.Sorted(slices.Values(theirs))):
+		return "has the key (" + strings.Join(theirs, ", ") + "), not (" + strings.Join(mine, ", ") + "): keep the key's members, or name another table"
+	}
+	return ""
+}
+
 // maxIdentifier is how many bytes of a name PostgreSQL keeps.
 const maxIdentifier = 63
 

@@ -57,6 +57,17 @@ func OverlapOf(a, b Sink, place func(Sink) string) Overlap {
 	return Overlap{}
 }
 
+// Misfit says why two generations of a job can't share a sink that both their files name, or "". mine and theirs are the members of
+// their keys. The text follows the sink's name in a sentence.
+func Misfit(s, other Sink, mine, theirs []string) string {
+	if m, ok := s.(interface {
+		misfit(other Sink, mine, theirs []string) string
+	}); ok {
+		return m.misfit(other, mine, theirs)
+	}
+	return ""
+}
+
 // NameWarnings lists the job's names that a sink takes, and that some of its readers can't tell apart.
 func NameWarnings(s Sink, j *Job) []string {
 	if d, ok := s.(described); ok {

@@ -70,6 +70,7 @@ var may = map[string][]string{
 	"internal/objects":              {"internal/redial"},
 	"region/internal/state/foldlog": {"crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold", "processor/job"},
 	"region/folding":                {"internal/sinks", "region/internal/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/internal/state/foldlog", "region/internal/state/registry", "region/shard"},
+	"region/internal/sharing":       {"internal/sinks", "crdt", "keyspace", "processor/job", "region/internal/state/registry", "region/shard"},
 	"region/internal/stall":         {"crdt", "proto"},
 	"region/limit":                  {},
 	"region/carrier": {"keyspace", "proto", "region/group", "region/placement", "region/router",
@@ -105,7 +106,7 @@ var may = map[string][]string{
 	"region/workflow": {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
+	"region/service": {"processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 

@@ -28,8 +28,14 @@ type Spec struct {
 	Generation         crdt.GenerationID
 	// Tag distinguishes the generation from that of another deployment of the same name: a dash and random digits. The
 	// oldest jobs have none.
-	Tag   string
-	Shard uint32
+	Tag string
+	// Began is the generation that rows name, and BeganTag its tag, if the job's generations share the sink: the one that wrote to
+	// it first. Otherwise Began is zero, and rows name Generation. Cursors and fences are always Generation's.
+	Began    crdt.GenerationID
+	BeganTag string
+	// Sharers, if set, returns the job's other generations that write to the sink now. They come and go while the outlet is open.
+	Sharers func() []*job.Job
+	Shard   uint32
 	// Epoch is the one that rows are sent under. With 0 the outlet writes nothing: it only ends the region's earlier outlet and reads
 	// the cursor, whichever region owns the shard now.
 	Epoch uint64

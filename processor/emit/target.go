@@ -1,9 +1,12 @@
 package emit
 
 import (
+	"context"
 	"encoding/hex"
 	"strconv"
 
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -18,14 +21,47 @@ type Locator interface {
 	Place(sink job.Sink) string
 }
 
-// GenerationName returns what tables, files and requests call the generation: its id and the job's tag. With the tag, a job that was
-// deleted and applied again has another one. Its revisions and epochs can't be compared with the earlier ones.
-func (s Spec) GenerationName() string { return hex.EncodeToString(s.Generation[:]) + s.Tag }
+// Fitter is an Opener whose targets take the rows of some jobs only.
+type Fitter interface {
+	// Fit fails with ErrShape if a shared sink can't take the rows of the spec's job beside those of its Sharers, or can't take a
+	// correction. It may ask the target, and changes nothing there. The spec names no generation, shard or epoch.
+	Fit(ctx context.Context, spec Spec) error
+}
+
+// Correction is what a correction adds to revisions, so that its rows rank above those that they replace.
+const Correction = 1_000_000_000_000
+
+// Shared reports whether the sink follows the job's timeline, so that it may hold rows of other generations.
+func (s Spec) Shared() bool { return s.Began != crdt.GenerationID{} || len(s.Others()) > 0 }
+
+// Others returns what Sharers does, or nothing.
+func (s Spec) Others() []*job.Job {
+	if s.Sharers == nil {
+		return nil
+	}
+	return s.Sharers()
+}
+
+// Named returns the generation that rows name, with its tag.
+func (s Spec) Named() (id crdt.GenerationID, tag string) {
+	if s.Began == (crdt.GenerationID{}) || mutant.On("rows-name-their-sender") {
+		return s.Generation, s.Tag
+	}
+	return s.Began, s.BeganTag
+}
+
+// GenerationName returns what tables, files and requests call the generation that rows name: its id and its tag. With the tag, a job that
+// was deleted and applied again has another one. Its revisions and epochs can't be compared with the earlier ones.
+func (s Spec) GenerationName() string {
+	id, tag := s.Named()
+	return hex.EncodeToString(id[:]) + tag
+}
 
 // AppendRanked appends the JSON of a row or its retraction, with epoch and generation as its last members.
 func (s Spec) AppendRanked(b []byte, row *job.Row) []byte {
 	b = s.Job.AppendSent(b, row)
 	b = strconv.AppendUint(append(b[:len(b)-1], `,"epoch":`...), s.Epoch, 10)
-	b = hex.AppendEncode(append(b, `,"generation":"`...), s.Generation[:])
-	return append(append(b, s.Tag...), `"}`...)
+	id, tag := s.Named()
+	b = hex.AppendEncode(append(b, `,"generation":"`...), id[:])
+	return append(append(b, tag...), `"}`...)
 }

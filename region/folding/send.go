@@ -30,6 +30,9 @@ const (
 	bytesForm = " %d"
 )
 
+// RefusalsTag is the Tag of the spec of job.RefusalsOutlet.
+const RefusalsTag = "-refusals"
+
 // sender sends a fold's confirmed rows through one outlet.
 type sender struct {
 	*runner
@@ -49,7 +52,7 @@ func (r *runner) sender(name string) *sender {
 	s := &sender{runner: r, name: name, wake: make(chan struct{}, 1), ended: make(chan struct{}), spec: emit.Spec{Region: string(cfg.Self), Job: r.job,
 		Generation: r.id, Shard: uint32(cfg.Shard), Epoch: uint64(r.epoch), Sinks: r.job.Emit.SinksOf(name), Steps: r.steps[name]}}
 	if name == job.RefusalsOutlet { // a second outlet to Kafka needs an ID of its own
-		s.spec.Job, s.spec.Tag = r.job.Refusals(), "-refusals"
+		s.spec.Job, s.spec.Tag = r.job.Refusals(), RefusalsTag
 		s.spec.Sinks = s.spec.Job.Emit.Sinks
 	}
 	return s

@@ -107,6 +107,9 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	if problems := s.missingFunctionsElsewhere(ctx, in.GetFileName(), j); problems != nil {
 		return nil, status.Error(codes.FailedPrecondition, strings.Join(problems, "\n"))
 	}
+	if err := s.checkApplied(j); err != nil {
+		return nil, err
+	}
 	if err := s.roomForJob(j.Name); err != nil {
 		return nil, err
 	}

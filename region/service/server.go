@@ -25,6 +25,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -78,6 +79,8 @@ type Options struct {
 	Folds Folds
 	// Targets returns why this node can't write to a sink, or nil. It may be nil.
 	Targets func(job.Sink) error
+	// Fits asks whether a shared sink can take a job's rows, as emit.Fitter does. It may be nil.
+	Fits func(context.Context, emit.Spec) error
 	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
 	Places    func(job.Sink) string
 	Carrier   *carrier.Carrier

@@ -24,7 +24,7 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 	j := o.spec.Job
 	headers := []crdt.Header{
 		{Key: "job", Value: []byte(j.Name)},
-		{Key: "generation", Value: hex.AppendEncode(nil, o.spec.Generation[:])},
+		{Key: "generation", Value: []byte(o.generation())},
 		{Key: "epoch", Value: strconv.AppendUint(nil, o.spec.Epoch, 10)},
 	}
 	messages = slices.Grow(messages, len(rows)*len(o.sinks))
@@ -48,12 +48,18 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 	return messages
 }
 
+// generation returns the value of the header of that name.
+func (o *outlet) generation() string {
+	id, _ := o.spec.Named()
+	return hex.EncodeToString(id[:])
+}
+
 // parseSent reads a record back. It is not ours if it is not a row, or belongs to another generation.
 func (o *outlet) parseSent(r *log.Record) (row emit.Sent, ours bool, err error) {
 	for _, h := range r.Headers {
 		switch h.Key {
 		case "generation":
-			ours = string(h.Value) == hex.EncodeToString(o.spec.Generation[:])
+			ours = string(h.Value) == o.generation()
 		case "epoch":
 			row.Epoch, err = strconv.ParseUint(string(h.Value), 10, 64)
 			if err != nil {

@@ -42,6 +42,14 @@ func (o openers) Check(sink job.Sink) error {
 	return nil
 }
 
+// Fit implements emit.Fitter.
+func (o openers) Fit(ctx context.Context, spec emit.Spec) error {
+	if f, ok := o[spec.Sinks[0].Kind()].(emit.Fitter); ok {
+		return f.Fit(ctx, spec)
+	}
+	return nil
+}
+
 // Place implements emit.Locator.
 func (o openers) Place(sink job.Sink) string {
 	if l, ok := o[sink.Kind()].(emit.Locator); ok {

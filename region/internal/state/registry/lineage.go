@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // LineageFormat is the first format of shards that has lineages.
@@ -32,7 +31,7 @@ type Lineage struct {
 	Generations []Generation      // by number; none if the job is deleted
 	Timeline    Timeline
 	Hold        *Hold  // nil, unless a switch is being decided
-	Sinks       []Sink // those that follow the timeline, by outlet
+	Sinks       []Sink // those that generations share: see TimelineOf
 }
 
 // Generation is a generation's part in its job's Lineage.
@@ -58,12 +57,6 @@ type Hold struct {
 
 // NextWindow asks for a switch after the last window that any region has closed.
 const NextWindow = crdt.MaxTime
-
-// Sink is a sink that follows the timeline. Its cursors and rows name the generation that began it, whichever one sends.
-type Sink struct {
-	Outlet string
-	Began  crdt.GenerationID
-}
 
 // Label returns the name that means this generation alone.
 func (g Generation) Label() string {
@@ -96,6 +89,7 @@ func (l Lineage) Clone() Lineage {
 
 // Without returns the Lineage after the deletion of a generation.
 func (l Lineage) Without(id crdt.GenerationID) Lineage {
+	l.Sinks = l.sinksWithout(id)
 	l.Generations = slices.DeleteFunc(slices.Clone(l.Generations), func(g Generation) bool { return g.ID == id })
 	l.Timeline = l.Timeline.without(id)
 	return l
@@ -133,7 +127,7 @@ func (l Lineage) AppendTo(b []byte) []byte {
 		b = binary.AppendVarint(binary.AppendVarint(append(b, l.Hold.To[:]...), l.Hold.After), l.Hold.Keep)
 		b = AppendRegions(b, l.Hold.Without)
 	}
-	return wire.AppendList(b, l.Sinks, func(s Sink, b []byte) []byte { return append(wire.AppendBytes(b, s.Outlet), s.Began[:]...) })
+	return wire.AppendList(b, l.Sinks, Sink.appendTo)
 }
 
 // Lineage decodes what AppendTo wrote. It shares no bytes with the buffer.
@@ -146,8 +140,7 @@ func (r *Reader) Lineage() (l Lineage) {
 	if l.Timeline = r.Timeline(); r.Bool() {
 		l.Hold = &Hold{r.Take16(), r.Varint(), r.Varint(), r.Regions()}
 	}
-	l.Sinks = wire.List(&r.Reader, MaxGenerations*job.MaxSinks, func() Sink { return Sink{r.Text(MaxFile), r.Take16()} },
-		func(a, b Sink) int { return strings.Compare(a.Outlet, b.Outlet) })
+	l.Sinks = wire.List(&r.Reader, maxSinks, r.sink, nil)
 	return l
 }
 

@@ -1,0 +1,194 @@
+// Package sharing decides which sinks the generations of a job share, and whether a job file fits those that it would share. It
+// compares files only. What a target can take is its driver's to say: see emit.Fitter.
+package sharing
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Files is a job's Lineage with the files of its generations.
+type Files struct {
+	registry.Lineage
+	// Of returns a generation's file, or nil if it is not known.
+	Of func(crdt.GenerationID) *job.Job
+}
+
+// In returns a Lineage with the files that the state of shard 0 has.
+func In(st *shard.State, l registry.Lineage) Files {
+	return Files{l, func(id crdt.GenerationID) *job.Job {
+		if g := st.Generation(id); g != nil {
+			return g.Job
+		}
+		g, _ := l.Generation(id) // the registry has it before the shard is told
+		e, _ := st.Registry().Job(g.Name)
+		j, _ := job.ParsePinned(e.Name, e.File, e.Pinned)
+		return j
+	}}
+}
+
+// Outlets returns the outlets of a file that generations can share.
+func Outlets(j *job.Job) []string {
+	if j.Fold != nil {
+		return j.FoldOutlets()
+	}
+	return j.Emit.Outlets()
+}
+
+// targets returns what an outlet of a file writes to, sorted: nothing if the file has no such outlet.
+func targets(j *job.Job, outlet string) []string {
+	if outlet == job.RefusalsOutlet && slices.Contains(Outlets(j), outlet) {
+		return []string{j.SideOutputs.Invalid}
+	}
+	return slices.Sorted(slices.Values(lists.Map(j.Emit.SinksOf(outlet), job.Sink.Target)))
+}
+
+// meeting lists the generations other than self that write to a target of an outlet of a file. The one that serves comes first.
+func (f Files) meeting(self crdt.GenerationID, j *job.Job, outlet string) (list []registry.Generation) {
+	mine := targets(j, outlet)
+	for _, g := range slices.Backward(f.Generations) {
+		if g.ID == self || g.ID == (crdt.GenerationID{}) {
+			continue
+		}
+		other := f.Of(g.ID)
+		if other == nil || !slices.ContainsFunc(targets(other, outlet), func(t string) bool { return slices.Contains(mine, t) }) {
+			continue
+		}
+		if list = append(list, g); g.ID == f.Serving().ID {
+			list[0], list[len(list)-1] = g, list[0]
+		}
+	}
+	return list
+}
+
+// Replay returns the Lineage's Sinks once a generation with a number has begun with a file: it shares each sink that another generation
+// writes to. The Lineage may list the new generation already, without an ID.
+func (f Files) Replay(number uint32, j *job.Job) ([]registry.Sink, error) {
+	all := slices.Clone(f.Sinks)
+	for _, outlet := range Outlets(j) {
+		met := f.meeting(crdt.GenerationID{}, j, outlet)
+		if len(met) == 0 {
+			continue
+		}
+		if theirs := targets(f.Of(met[0].ID), outlet); !slices.Equal(theirs, targets(j, outlet)) && !mutant.On("some-topics-are-shared") {
+			return nil, fmt.Errorf("a job's topics are all shared, or none: name those of %s (%s), or only others; once the job is switched, apply can add and remove topics",
+				met[0].Label(), strings.Join(theirs, ", "))
+		}
+		i := slices.IndexFunc(all, func(s registry.Sink) bool { return s.Outlet == outlet && slices.Contains(s.Writers, met[0].Number) })
+		if i < 0 {
+			i, all = len(all), append(all, registry.Sink{Outlet: outlet, Began: met[0].ID, Writers: []uint32{met[0].Number}})
+		}
+		if err := allWrite(all[i], outlet, met); err != nil {
+			return nil, err
+		}
+		all[i].Writers = append(slices.Clip(all[i].Writers), number)
+	}
+	return all, nil
+}
+
+// allWrite fails unless each of some generations is one of a sink's writers.
+func allWrite(sink registry.Sink, outlet string, list []registry.Generation) error {
+	for _, g := range list {
+		if !slices.Contains(sink.Writers, g.Number) && !mutant.On("two-generations-one-sink") {
+			return fmt.Errorf("%s writes to the sink %s, and does not share it: delete that generation first, or name another target", g.Label(), outlet)
+		}
+	}
+	return nil
+}
+
+// Apply fails if a file would make a live generation write to another's sink without sharing it. Both would send the same windows.
+func (f Files) Apply(id crdt.GenerationID, j *job.Job) error {
+	for _, outlet := range Outlets(j) {
+		sink, _ := f.Sink(id, outlet)
+		if err := allWrite(sink, outlet, f.meeting(id, j, outlet)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Sharers returns the files of the other generations that write to the sink of a generation's outlet.
+func (f Files) Sharers(id crdt.GenerationID, outlet string) (files []*job.Job) {
+	sink, _ := f.Sink(id, outlet)
+	for _, g := range f.Generations {
+		if g.ID == id || !slices.Contains(sink.Writers, g.Number) {
+			continue
+		}
+		if other := f.Of(g.ID); other != nil && slices.Contains(Outlets(other), outlet) {
+			files = append(files, other)
+		}
+	}
+	return files
+}
+
+// Misfits says why a generation's file does not fit the sinks that it shares. A correction asks for more.
+func (f Files) Misfits(id crdt.GenerationID, j *job.Job, correction bool) (list []string) {
+	for _, outlet := range j.Emit.Outlets() {
+		for _, other := range f.Sharers(id, outlet) {
+			if why := misfit(j, other, outlet, correction); why != "" {
+				list = append(list, fmt.Sprintf("the sink %s %s", outlet, why))
+				break
+			}
+		}
+	}
+	return list
+}
+
+func misfit(j, other *job.Job, outlet string, correction bool) string {
+	if mine, theirs := rowsOf(j), rowsOf(other); mine != theirs {
+		return fmt.Sprintf("has rows of %s, and the file gives rows of %s: name another target", theirs, mine)
+	}
+	sink := j.Emit.SinksOf(outlet)[0]
+	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.KeyNames, other.KeyNames); why != "" {
+		return why
+	}
+	if correction && !slices.Equal(j.KeyColumns(), other.KeyColumns()) && !mutant.On("correction-with-another-key") {
+		return fmt.Sprintf("has rows with the key (%s), which a generation with the key (%s) can't retract: switch at next, or name another target",
+			keyOf(other), keyOf(j))
+	}
+	return ""
+}
+
+// rowsOf names the kind of a job's rows. Rows of different kinds have no timeline in common.
+func rowsOf(j *job.Job) string {
+	switch {
+	case j.Fold != nil:
+		return "a fold"
+	case j.Window.Kind == keyspace.Global:
+		return "a global window"
+	}
+	return "windows"
+}
+
+func keyOf(j *job.Job) string {
+	return strings.Join(lists.Map(j.KeyColumns(), func(c job.RowColumn) string { return c.Name + " " + c.Type.String() }), ", ")
+}
+
+// Aliases lists the sinks of a generation's file that spell another generation's table or path differently. They would not be shared,
+// and both would write there. place is that of job.Job.Overlaps.
+func (f Files) Aliases(id crdt.GenerationID, j *job.Job, place func(job.Sink) string) (list []string) {
+	for _, g := range f.Generations {
+		if g.ID == id || f.Of(g.ID) == nil {
+			continue
+		}
+		for _, mine := range j.Emit.Sinks {
+			for _, theirs := range f.Of(g.ID).Emit.Sinks {
+				if job.OutletOf(mine) != job.OutletOf(theirs) && sinks.OverlapOf(mine, theirs, place).Text != "" {
+					list = append(list, fmt.Sprintf("the sink %s overlaps %s of %s: spell both alike to share it, or name another target",
+						job.OutletOf(mine), job.OutletOf(theirs), g.Label()))
+				}
+			}
+		}
+	}
+	return list
+}
