@@ -39,7 +39,8 @@ type looker struct {
 	decoder  decode.Decoder       // nil if there is a view
 	view     *view
 	time     clock
-	millis   bool // times are numbers of milliseconds
+	first    int64 // earlier events are filtered
+	millis   bool  // times are numbers of milliseconds
 	hasher   crdt.Hasher
 	unhashed bool // see Scout.SkipHashes
 	row      *decode.Row
@@ -59,7 +60,7 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 		return k, fmt.Errorf("source %s of input %d: the job has %d", source, source.Input, len(stage.Inputs))
 	}
 	in := &stage.Inputs[source.Input]
-	k = looker{input: in, millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
+	k = looker{input: in, first: stage.FirstEvent(), millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
 	switch body := stage.Body.(type) {
 	case *plan.Windows:
 		for _, a := range body.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
@@ -145,6 +146,10 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		return v
 	}
 	l.moves = true
+	if et < k.first && !mutant.On("start-filters-nothing") {
+		v.Outcome = crdt.Filtered
+		return v
+	}
 	if k.input.Explode != "" {
 		v.Outcome, v.Reason = k.explode(l)
 		return v

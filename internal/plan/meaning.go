@@ -39,6 +39,7 @@ func (p *Plan) describe() description {
 	if p.SQLNulls {
 		d.meaning("nulls", "sql")
 	}
+	p.Start.describe(&d)
 	if p.Last().Body.Needs().Shards {
 		d.inPlace("retention", "%d", p.Retention)
 		d.inPlace("max_session", "%d", p.MaxSession)

@@ -19,6 +19,7 @@ func (p *Plan) Pins() map[string]uint16 {
 	all := &pins{versions: p.Versions, used: make(map[string]uint16)}
 	all.use("expression")
 	all.useIf(p.SQLNulls, "nulls")
+	all.useIf(p.Start.Kind != Earliest, StartPin)
 	sends := false
 	for _, o := range p.Outputs {
 		switch {

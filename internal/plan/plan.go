@@ -15,7 +15,8 @@ type Plan struct {
 	Stages  []Stage  // in order; a job file has one
 	Outputs []Output // of the last stage
 
-	SQLNulls bool // see expr.Checker
+	SQLNulls bool  // see expr.Checker
+	Start    Start // as the file says it
 
 	// How long shards keep cells, and how rows are sent. None of these changes a result.
 	Retention, MaxSession int64
@@ -35,6 +36,7 @@ type Stage struct {
 	Inputs []Input  // a crdt.Source's Input is an index into it
 	Key    []string // the names of the key's members, in declared order
 	Body   Body
+	Start  Start // the beginning of its first window, or Earliest
 }
 
 // Body is what a stage does with its records: *Windows, *Fold or *Pipe.

@@ -239,6 +239,7 @@ func (r *Run) Rows(emit func(*job.Row) error) error {
 		return errors.New("a function makes this job's rows: call Fold instead of Rows")
 	}
 	span := job.Everything()
+	span.Horizon = r.cfg.Job.Plan().Last().FirstHorizon()
 	span.Overflowed = func([]byte, int64, int64) { r.overflowed.Add(1) }
 	return r.cfg.Job.Rows(span, r.shard.Slots(), emit)
 }

@@ -110,6 +110,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"sink.filtered", 1, 5},
 	{"sink.global", 1, 5},
 	{"sink.session", 1, 5},
+	{"start", 1, 9},
 	{"syntax.aliases", 1, 7},
 	{"syntax.lists", 1, 7},
 	{"time", 1, 1},

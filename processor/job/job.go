@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -58,6 +59,8 @@ type Job struct {
 	columns   []RowColumn // as in rows.Maker
 	versions  versions
 	sqlNulls  bool
+	start     plan.Start // as the file says it
+	from      plan.Start // that, unless From has replaced it
 	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
 	aliases, longLists bool
 }

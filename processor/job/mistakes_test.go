@@ -84,8 +84,8 @@ var mistakes = []mistake{
 		"9:12: retention 36h is less than allowed_lateness 2d; expected a retention of at least 2d", 0},
 	{"default retention below lateness", "", "window:", "allowed_lateness: 8d\nwindow:",
 		"8:19: the default retention 7d is less than allowed_lateness 8d", 0},
-	{"start of a source", "", "time:", "start: latest\n    time:", "5:12: start: latest is not supported yet; expected earliest", 0},
-	{"start", "", "window:", "start: 2026-01-01T00:00:00Z\nwindow:", "8:8: start", 0},
+	{"start of a source", "", "time:", "start: latest\n    time:", "5:12: sources[0].start is not that of the job", 0},
+	{"start", "", "window:", "start: 2026-01-01\nwindow:", `8:8: start is "2026-01-01"; expected earliest, latest, or a time`, 0},
 	// where
 	{"where that is no expression", "", "time:", "where: 'a >'\n    time:", "5:15: sources[0].where: unexpected token EOF; expected an expression", 0},
 	{"where of nothing", "", "time:", "where:\n    time:", "5:11: sources[0].where is nothing; expected an expression", 0},

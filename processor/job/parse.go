@@ -61,7 +61,6 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 type parser struct {
 	strict.Reader
 	job   *Job
-	start strict.Pair
 	names map[string]taken // of key members, aggregates and derived values
 	wrong []string         // names of aggregates that could not be read
 	ids   []*yaml.Node     // names of the parameters that get a record's id
@@ -102,8 +101,8 @@ func (p *parser) root(root *yaml.Node) {
 	p.name(root, m, "the job")
 	p.job.sqlNulls = p.choice(m["nulls"], "nulls", "sql") == "sql"
 	p.expressions.SQLNulls = p.job.sqlNulls
-	p.start = m["start"]
-	p.checkStart(p.start)
+	p.job.start, _ = p.start(m["start"])
+	p.job.from = p.job.start
 	if m["fold"].Given() {
 		p.fold(m)
 	} else {
@@ -123,17 +122,6 @@ func (p *parser) root(root *yaml.Node) {
 	}
 	if s := m["side_outputs"]; s.Given() {
 		p.sideOutputs(s.Value)
-	}
-}
-
-// checkStart checks where a source begins: what is kept of its log, as far as it is done yet.
-func (p *parser) checkStart(s strict.Pair) {
-	const expected = "earliest"
-	if !s.Given() {
-		return
-	}
-	if v, ok := p.Text(s.Value, "start", expected); ok && v != "earliest" {
-		p.Later(s.Value, fmt.Sprintf("start: %s", strict.Shorten(v)), expected)
 	}
 }
 

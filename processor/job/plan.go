@@ -10,7 +10,8 @@ import (
 // from the job's fields on each call, and shares their memory.
 func (j *Job) Plan() *plan.Plan {
 	return &plan.Plan{Stages: []plan.Stage{*j.stage()}, Outputs: j.outputs(), Retention: j.Retention, MaxSession: j.MaxSession,
-		EveryRegion: j.Emit.EveryRegion, Partial: j.Emit.Partial, PartialAfter: j.Emit.PartialAfter, SQLNulls: j.sqlNulls, Versions: j.versions}
+		EveryRegion: j.Emit.EveryRegion, Partial: j.Emit.Partial, PartialAfter: j.Emit.PartialAfter, SQLNulls: j.sqlNulls, Start: j.start,
+		Versions: j.versions}
 }
 
 // Needs returns what the body of the job's Plan needs, for Watershed's own packages. It allocates nothing.
@@ -26,7 +27,7 @@ func (j *Job) stage() *plan.Stage {
 	if body == nil {
 		body = j.windows()
 	}
-	return &plan.Stage{Inputs: j.Inputs, Key: j.KeyNames, Body: body}
+	return &plan.Stage{Inputs: j.Inputs, Key: j.KeyNames, Body: body, Start: j.stageStart()}
 }
 
 // foldOrPipe returns the job's body if it is a field of the job, and nil if the job has windows.

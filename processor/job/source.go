@@ -68,7 +68,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 		}
 	}
 	p.duration(&in.MaxPast, m["max_past"], what+".max_past", 1)
-	p.checkStart(m["start"])
+	p.sourceStart(m["start"], what)
 	in.NotNull = p.notNull(m["not_null"], what+".not_null", s)
 	if w := m["where"]; w.Given() {
 		in.Where = p.decision(w.Value, what+".where", s, expr.Bool)

@@ -1,0 +1,82 @@
+package plan
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+)
+
+// StartPin is pinned by a job whose file has another start than earliest.
+const StartPin = "start"
+
+// Start says from when a job has rows. The zero Start is earliest.
+type Start struct {
+	Kind StartKind
+	Time int64 // of StartAt
+}
+
+// StartKind is a way to say a Start.
+type StartKind uint8
+
+// The ways to say a Start.
+const (
+	Earliest StartKind = iota
+	Latest             // when the job is applied
+	StartAt
+)
+
+// Resolve returns the start of a job that is applied now, crdt.MinTime for Earliest.
+func (s Start) Resolve(now int64) int64 {
+	switch s.Kind {
+	case Latest:
+		return now
+	case StartAt:
+		return s.Time
+	}
+	return crdt.MinTime
+}
+
+func (s Start) describe(d *description) {
+	switch s.Kind {
+	case Latest:
+		d.meaning("start", "latest")
+	case StartAt:
+		d.meaning("start", "%d", s.Time)
+	}
+}
+
+// FirstWindow returns the least start of a window at or after t. For sessions that is a multiple of the gap, since the horizon hides
+// whole cells. Infinite times stay as they are.
+func FirstWindow(w keyspace.Window, t int64) int64 {
+	switch {
+	case t == crdt.MinTime || t == crdt.MaxTime || w.Kind == keyspace.Global || mutant.On("start-not-rounded"):
+		return t
+	case w.Kind == keyspace.Session:
+		return w.NextEnd(t - 1)
+	}
+	return w.Start(w.NextEnd(w.EndOfLast(t - 1)))
+}
+
+// FirstEvent returns the time of the earliest event that the stage takes. Sessions need one gap before their start: only that shows
+// which of them began earlier.
+func (s *Stage) FirstEvent() int64 {
+	if s.Start.Kind != StartAt {
+		return crdt.MinTime
+	}
+	if w := s.Cells().Window; w.Kind == keyspace.Session && !mutant.On("session-start-without-its-gap") {
+		return s.Start.Time - w.Size
+	}
+	return s.Start.Time
+}
+
+// FirstHorizon returns the horizon that hides the windows which begin before the stage's start, and no others.
+func (s *Stage) FirstHorizon() int64 {
+	switch w := s.Cells().Window; {
+	case s.Start.Kind != StartAt || w.Kind == keyspace.Global || mutant.On("start-sets-no-horizon"):
+		return crdt.MinTime
+	case w.Kind == keyspace.Session:
+		return s.Start.Time
+	default:
+		return w.EndOfLast(s.Start.Time - 1)
+	}
+}

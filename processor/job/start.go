@@ -1,0 +1,71 @@
+package job
+
+import (
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// FirstWindow rounds a start up, to the beginning of the job's first window at or after t. Infinite times stay as they are.
+func (j *Job) FirstWindow(t int64) int64 { return plan.FirstWindow(j.Window, t) }
+
+// From returns the job with rows only in windows that begin at or after start, whatever its file says. Earlier events count as filtered.
+// With crdt.MinTime it takes all events. Its meaning stays that of the file.
+func (j *Job) From(start int64) *Job {
+	from := *j
+	from.from = plan.Start{}
+	if start != crdt.MinTime {
+		from.from = plan.Start{Kind: plan.StartAt, Time: start}
+	}
+	return &from
+}
+
+// stageStart returns the start that the job's stage runs with.
+func (j *Job) stageStart() plan.Start {
+	if j.from.Kind != plan.StartAt {
+		return plan.Start{}
+	}
+	return plan.Start{Kind: plan.StartAt, Time: j.FirstWindow(j.from.Time)}
+}
+
+const startExpected = "earliest, latest, or a time such as 2026-01-01T00:00:00Z"
+
+// start reads the start of the job or of a source.
+func (p *parser) start(s strict.Pair) (start plan.Start, ok bool) {
+	if !s.Given() {
+		return start, true
+	}
+	has, expected := p.job.versions.has(plan.StartPin), "earliest"
+	if has {
+		expected = startExpected
+	}
+	text := s.Value.Value
+	if !has || s.Value.ShortTag() != "!!timestamp" {
+		if text, ok = p.Text(s.Value, "start", expected); !ok {
+			return start, false
+		}
+	}
+	at, err := time.Parse(time.RFC3339, text)
+	switch {
+	case text == "earliest":
+		return start, true
+	case !has:
+		p.Later(s.Value, "start: "+strict.Shorten(text), expected)
+	case text == "latest":
+		return plan.Start{Kind: plan.Latest}, true
+	case err == nil:
+		return plan.Start{Kind: plan.StartAt, Time: at.UnixMilli()}, true
+	default:
+		p.Fail(s.Value, expected, "start is %q", strict.Shorten(text))
+	}
+	return start, false
+}
+
+// sourceStart checks the start of a source. A window needs all its sources, so they can't begin at different times.
+func (p *parser) sourceStart(s strict.Pair, what string) {
+	if start, ok := p.start(s); ok && s.Given() && start != p.job.start {
+		p.Fail(s.Value, "the same start at the top of the file: it holds for all sources", "%s.start is not that of the job", what)
+	}
+}
