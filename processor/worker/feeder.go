@@ -41,6 +41,7 @@ type feeder struct {
 	reached atomic.Pointer[time.Time]
 	// omissions limits the log's lines about records that are left out.
 	omissions clock.Seldom
+	limiter   limiter // of all its tasks
 
 	mu struct {
 		sync.Mutex
@@ -96,6 +97,7 @@ func (f *feeder) expire(s crdt.Source, offset int64) {
 func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 	f := &feeder{w: w, job: j, id: a.Generation, origin: a.Origin, log: w.log(a.Origin), file: a.File, suffix: a.Suffix,
 		logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1), wanted: make(chan wanted, maxWanted), reads: make(chan read)}
+	f.limiter.setRate(time.Now(), a.Rate)
 	if f.copied() {
 		f.logger = f.logger.With("of", a.Origin)
 	}
@@ -124,6 +126,7 @@ func (f *feeder) assign(a Assigned) bool {
 	if !bytes.Equal(f.file, a.File) {
 		return false
 	}
+	f.limiter.setRate(time.Now(), a.Rate)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if sources := bySource(a.Sources); !maps.Equal(sources, f.mu.sources) {

@@ -20,19 +20,29 @@ type fetched struct {
 	next    int               // the number in looked of the next record
 }
 
+func recordsIn(batches []log.Batch) (n int) {
+	for i := range batches {
+		n += len(batches[i].Records)
+	}
+	return n
+}
+
 // readInput hands every poll of an input's reader to out, one at a time. The next poll begins when the task has acknowledged
 // the last one, so a task that takes nothing fetches nothing. It returns nil when ctx ends. calls is nil for an input without a function.
-func readInput(ctx context.Context, r log.Consumer, input int, calls *caller, out chan<- fetched) error {
+func readInput(ctx context.Context, r log.Consumer, input int, calls *caller, rate *limiter, out chan<- fetched) error {
 	if !calls.awaitResume(ctx) {
 		return nil
 	}
 	for {
-		batches, err := r.Poll(ctx, calls.pollSize())
+		batches, err := r.Poll(ctx, rate.pollSize(calls.pollSize(), limitedPoll))
 		if ctx.Err() != nil {
 			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("read input %d: %w", input, err)
+		}
+		if !rate.wait(ctx, recordsIn(batches)) {
+			return nil
 		}
 		f := fetched{input: input, batches: batches, ack: make(chan struct{})}
 		if calls != nil {

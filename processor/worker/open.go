@@ -37,7 +37,7 @@ func (t *task) openAll(ctx context.Context, group *errgroup.Group) error {
 			}
 			t.callers[input] = calls
 			group.Go(func() error {
-				t.fail(t.noteSuspect(input, readInput(ctx, r, input, calls, t.fetched)))
+				t.fail(t.noteSuspect(input, readInput(ctx, r, input, calls, &t.f.limiter, t.fetched)))
 				return nil
 			})
 		}

@@ -199,7 +199,7 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 	at, read := w.Point(), int64(0)
 	for {
 		polling, cancel := context.WithTimeout(ctx, cursorEvery)
-		batches, err := r.Poll(polling, p.limit)
+		batches, err := r.Poll(polling, p.f.limiter.pollSize(p.limit, pipePace/4))
 		cancel()
 		if err != nil && (ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded)) {
 			return unread(err)
@@ -211,6 +211,9 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 				break
 			}
 			records, read = append(records, b.Records...), b.Next
+		}
+		if len(records) > 0 && !p.f.limiter.wait(ctx, len(records)) {
+			return ctx.Err()
 		}
 		poll := maker.Look(records)
 		answer, err := p.ask(ctx, poll)

@@ -87,6 +87,15 @@ type Assigned struct {
 	// Suffix ends the names of the job's consumer groups and transactions, after the job's name or the generation. Old jobs
 	// have none.
 	Suffix string
+	Start  *int64  // windows that begin earlier have no rows, whatever File says; nil if it takes all events
+	Rate   float64 // records a second, over all of Sources; 0 is no limit
+}
+
+func (a Assigned) start() int64 {
+	if a.Start == nil {
+		return crdt.MinTime
+	}
+	return *a.Start
 }
 
 // EmptyRange is a stretch of a log that was read and holds no records, only transaction markers and aborted records. A point lies
@@ -272,7 +281,7 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 		if f != nil { // the file is another one with the same meaning
 			f.stop()
 		}
-		f = newFeeder(w, j, a)
+		f = newFeeder(w, j.From(a.start()), a)
 		w.mu.feeders[key] = f
 		all.Go(func() { f.run(ctx) })
 	}

@@ -77,6 +77,8 @@ type Coordinator struct {
 		reported map[Task]SourceStatus
 		upstream map[Task][]upstream // as the assignment tells it
 		takeover *takeover
+		shares   map[Task]float64 // of the rates of limited generations
+		shared   time.Time        // when they were divided
 	}
 }
 

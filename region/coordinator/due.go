@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -20,6 +21,9 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
 	reaches := c.Reaches(ctx)
 	state := c.o.Shards.State(0)
 	for _, g := range state.Generations() {
+		if state.Registry().Paused(g.ID) && !mutant.On("pause-is-a-stall") {
+			continue
+		}
 		if len(state.Registry().Decided(g.ID)) == 0 {
 			list = append(list, c.warnings.undescribed(g)...)
 		}
@@ -108,7 +112,7 @@ func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Sight) 
 	}
 	for _, g := range state.Generations() {
 		ahead := first.Generation(g.ID)
-		if ahead == nil {
+		if ahead == nil || first.Registry().Paused(g.ID) {
 			continue
 		}
 		own := g.SourceStates(self)

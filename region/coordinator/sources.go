@@ -57,13 +57,14 @@ func (t *topics) describe(ctx context.Context, logs Logs, wanted []string, every
 
 // decide records the first points of own sources that have none yet, after a new job or new partitions.
 func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
-	jobs, wanted := map[crdt.GenerationID]*job.Job{}, map[string]bool{}
+	jobs, wanted := map[crdt.GenerationID]*shard.Generation{}, map[string]bool{}
 	for _, e := range reg.Jobs() {
 		g := c.o.Shards.State(0).Generation(e.Generation)
 		if g == nil {
 			continue // at the next look
 		}
-		jobs[e.Generation] = g.Job
+		jobs[e.Generation] = g
+		_ = c.recordWhole(ctx, g, unreadUntil(c.o.Shards.State(0), g)) // the next look tries again
 		for _, topic := range topicsOf(g.Job) {
 			wanted[topic] = true
 		}
@@ -83,12 +84,13 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 	for id := range jobs {
 		read = append(read, liveSources(reg, id)...)
 	}
-	for id, j := range jobs {
+	for id, g := range jobs {
+		j := g.Job
 		if !fresh && len(liveSources(reg, id)) > 0 {
 			continue // a new job does not wait for the next look, new partitions do
 		}
 		c.warnings.set(id, append(problems(j, known, read, c.o.Region), tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region)...))
-		if err := c.decideJob(ctx, reg, id, j, known, read); err != nil && ctx.Err() == nil {
+		if err := c.decideJob(ctx, reg, g, known, read); err != nil && ctx.Err() == nil {
 			c.warnings.warn(id, "the first points of a job's sources are not decided; trying again", "job", j.Name, "error", err)
 			c.topics.clear()
 		}
@@ -144,12 +146,13 @@ func replaced(name string, t log.Topic, decided []registry.Decided) bool {
 	})
 }
 
-// decideJob decides the first points of a job's sources that have none: the current start of the log. While any of the job's
+// decideJob decides the first points of a job's sources that have none: see firstOffsets. While any of the job's
 // topics can't be read it decides nothing, since the region's sources would be declared without that topic. A sealed log is an
 // exception: its source is declared already, and continues. read are the decided sources of all jobs whose logs are still read.
-func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id crdt.GenerationID, j *job.Job,
+func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *shard.Generation,
 	known map[string]log.Topic, read []registry.Decided,
 ) error {
+	id, j := g.ID, g.Job
 	decided, whole := liveSources(reg, id), true
 	var missing []crdt.Source
 	names := map[string]bool{}
@@ -175,13 +178,13 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id 
 	if err != nil {
 		return err
 	}
+	first, err := c.firstOffsets(ask, j, reg.Generation(id), missing, spans)
+	if err != nil {
+		return err
+	}
 	command := &shard.SourcesDecided{Generation: id}
 	for _, s := range missing {
-		span, ok := spans[partitionOf(s)]
-		if !ok {
-			return fmt.Errorf("the log does not tell where %s begins", s)
-		}
-		if d, ok := begin(reg, id, s, known[s.Topic], span.Start); ok {
+		if d, ok := begin(reg, id, s, known[s.Topic], spans[partitionOf(s)].Start, first[s]); ok {
 			command.Sources = append(command.Sources, d)
 		} else {
 			c.warnings.warn(id, "a log was sealed without this region, and still holds what was taken: say by `watershed source seal --from` "+
@@ -190,6 +193,9 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id 
 	}
 	if len(command.Sources) == 0 {
 		return nil
+	}
+	if err := c.recordLost(ask, g, command.Sources, spans); err != nil {
+		return err
 	}
 	slices.SortFunc(command.Sources, func(a, b registry.Decided) int { return crdt.CompareSources(a.Source, b.Source) })
 	c.propose(ctx, 0, command)
@@ -211,12 +217,12 @@ func sealBefore(reg *registry.Registry, id crdt.GenerationID, s crdt.Source) *re
 	return nil
 }
 
-// begin decides the first point of a source in the current topic, whose partition begins at start. If ok is false, an operator
-// has to decide.
-func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t log.Topic, start int64) (d registry.Decided, ok bool) {
+// begin decides the first point of a source in the current topic, whose partition begins at start. Unless it continues a sealed
+// log, that is offset. If ok is false, an operator has to decide.
+func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t log.Topic, start, offset int64) (d registry.Decided, ok bool) {
 	seal := sealBefore(reg, id, s)
 	if seal == nil {
-		return registry.Decided{SourcePoint: crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, start)}, TopicID: topicID(t)}, true
+		return registry.Decided{SourcePoint: crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, offset)}, TopicID: topicID(t)}, true
 	}
 	first, ok := seal.Begins(start, slices.ContainsFunc(reg.Decided(id), func(d registry.Decided) bool {
 		return registry.LogOf(d.Source) == seal.Log && replaced(s.Topic, t, []registry.Decided{d})

@@ -310,6 +310,7 @@ func (c *Coordinator) assign() {
 	unfinished, regions := Unfinished(state), state.Members(&shard.Config{Regions: c.o.Members})
 	lost := takeoverCandidates(state, unfinished)
 	tasks := append(tasksOf(state), c.mu.takeover.tasks(time.Now(), regions, state.Unreachable, lost, unfinished...)...)
+	tasks = unpaused(reg, tasks)
 	if stage, _ := reg.Region(c.o.Region); stage > registry.Member || state.Removed() {
 		tasks = nil // this region takes no new records
 	}
@@ -321,10 +322,14 @@ func (c *Coordinator) assign() {
 		}
 	}
 	fed := upstreams(pipesOf(state), tasks, c.mu.reported)
-	if reg == c.mu.registry && maps.Equal(next, c.mu.assigned) && maps.EqualFunc(fed, c.mu.upstream, slices.Equal) {
+	same, rates := reg == c.mu.registry && maps.Equal(next, c.mu.assigned), c.mu.shares
+	if !same || time.Since(c.mu.shared) >= shareEvery {
+		rates, c.mu.shared = shares(reg, next, c.mu.reported), time.Now()
+	}
+	if same && maps.EqualFunc(fed, c.mu.upstream, slices.Equal) && maps.Equal(rates, c.mu.shares) {
 		return
 	}
-	c.mu.registry, c.mu.assigned, c.mu.upstream = reg, next, fed
+	c.mu.registry, c.mu.assigned, c.mu.upstream, c.mu.shares = reg, next, fed, rates
 	c.mu.revision++
 	for _, w := range c.mu.members {
 		w.session.wake()
@@ -365,6 +370,9 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 	read := emptyRanges(c.o.Shards.State(0))
 	for _, e := range c.mu.registry.Jobs() {
 		part := &regionv1.JobAssignment{Generation: e.Generation[:], File: e.File, Suffix: e.Tag.Suffix()}
+		if start := c.mu.registry.Generation(e.Generation).Start; start != crdt.MinTime {
+			part.StartMs = &start
+		}
 		for _, p := range e.Pinned {
 			part.Pinned = append(part.Pinned, &regionv1.PinnedVersion{Name: p.Name, Version: uint32(p.Version)})
 		}
@@ -372,7 +380,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 			if c.mu.assigned[Task{e.Generation, sp.Source}] == name {
 				s := &regionv1.AssignedSource{
 					Source: crdt.AppendSource(nil, sp.Source), First: crdt.AppendPoint(nil, sp.Point), TopicId: sp.TopicID,
-					Passed: c.mu.registry.Passed(e.Generation, sp.Source),
+					Passed: c.mu.registry.Passed(e.Generation, sp.Source), Rate: c.mu.shares[Task{e.Generation, sp.Source}],
 				}
 				if i, ok := slices.BinarySearchFunc(read, registry.LogOf(sp.Source), compareEmptyRange); ok {
 					s.ReadFrom, s.ReadTo = read[i].from, read[i].to
@@ -385,7 +393,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 			if t.Generation == e.Generation && t.Source.Region != c.o.Region && c.mu.assigned[t] == name {
 				part.Sources = append(part.Sources, &regionv1.AssignedSource{
 					Source: crdt.AppendSource(nil, t.Source), First: crdt.AppendPoint(nil, crdt.Point{}),
-					Passed: c.mu.registry.Passed(e.Generation, t.Source),
+					Passed: c.mu.registry.Passed(e.Generation, t.Source), Rate: c.mu.shares[t],
 				})
 			}
 		}

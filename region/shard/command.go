@@ -21,7 +21,7 @@ type Kind uint8
 // Kinds is one above the greatest possible kind.
 const Kinds = 1 << 8
 
-// The kinds of commands. The gaps, and the numbers from 128 up, are those of registry.Commands and registry.Tells.
+// The kinds of commands. The gaps, and most numbers from 128 up, are those of registry.Commands and registry.Tells.
 const (
 	KindAddGeneration Kind = iota + 1
 	KindUpdateGeneration

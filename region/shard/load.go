@@ -68,6 +68,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameEntry, l.entry)
 	l.scan(nameDecided, l.decided)
 	l.scan(nameStopped, l.stopped)
+	l.scan(nameWhole, l.whole)
 	l.scan(nameNote, l.note)
 	l.tells()
 	st.regions, st.seals = members.Load(l.scanName), seals.Load(l.scanName)

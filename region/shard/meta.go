@@ -25,6 +25,7 @@ import (
 //	'r' position (8)                          registry entry
 //	'c' generation source                     first point, decided here, and the topic's id
 //	't' generation source                     why the source was stopped
+//	'W' generation                            from when it is whole
 //	'b' ..., 'w' ...                          of region/internal/state/tables
 //	'o' ...                                   of region/internal/state/ownedlog
 //	'e'                                       of region/internal/state/members
@@ -45,6 +46,7 @@ const (
 	nameEntry      = 'r'
 	nameDecided    = 'c'
 	nameStopped    = 't'
+	nameWhole      = 'W'
 )
 
 func name(kind byte, parts ...[]byte) []byte {

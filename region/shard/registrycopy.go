@@ -3,6 +3,7 @@ package shard
 import (
 	"bytes"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -68,6 +69,9 @@ func (a *applier) cutRegistry(from uint64) {
 		if e.Op == registry.JobAdded {
 			a.Clear(keyspace.PrefixRange(decidedKey(e.Generation, nil)))
 			a.Clear(keyspace.PrefixRange(stoppedKey(e.Generation, nil)))
+			if from, _ := old.WholeFrom(e.Generation); from != crdt.MinTime {
+				a.Set(wholeKey(e.Generation), nil)
+			}
 		}
 	}
 }

@@ -63,7 +63,7 @@ type Observation struct {
 
 // Decide returns what to propose, in order. Where one of them fails, those after it must not be proposed.
 func (d *Decider) Decide(s *Observation) []shard.Command {
-	list := slices.Concat(dropLostGenerations(s), stopped(s), d.idle(s), advanceIdleTime(s))
+	list := slices.Concat(dropLostGenerations(s), stopped(s), paused(s), d.idle(s), advanceIdleTime(s))
 	if reach := d.reach(s); reach != nil {
 		list = append(list, reach)
 	}
@@ -93,6 +93,25 @@ func stopped(s *Observation) (list []shard.Command) {
 			if st, ok := g.SourceState(x.Source); ok && st.Idle && !mutant.On("idle-kept-when-stopped") {
 				list = append(list, clearIdle(g, &st))
 			}
+		}
+	}
+	return list
+}
+
+// paused takes all idle flags away from paused generations. Nobody looks at their logs, and the first worker to resume would close
+// windows over the partitions of the others.
+func paused(s *Observation) (list []shard.Command) {
+	for _, g := range s.State.Generations() {
+		if !s.State.Paused(g) || mutant.On("idle-kept-when-paused") {
+			continue
+		}
+		c := &shard.Idle{Generation: g.ID}
+		for _, source := range g.Idle() {
+			at, _ := g.Point(source)
+			c.Sources = append(c.Sources, shard.SourceMark{Source: source, Mark: at.Mark()})
+		}
+		if len(inOrder(c.Sources)) > 0 {
+			list = append(list, c)
 		}
 	}
 	return list
@@ -190,7 +209,7 @@ func (d *Decider) idle(s *Observation) []shard.Command {
 		for i := range s.Peers {
 			p := &s.Peers[i]
 			told := p.Told[g.ID]
-			if told == nil || !p.Connected || s.Now.Sub(p.Heard) > d.UnreachableAfter {
+			if told == nil || s.State.Paused(g) || !p.Connected || s.Now.Sub(p.Heard) > d.UnreachableAfter {
 				continue
 			}
 			for _, st := range g.SourceStates(p.Region) {

@@ -285,11 +285,12 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 	var out []worker.Assigned
 	for _, j := range a.GetJobs() {
 		w := worker.Assigned{File: j.GetFile(), Suffix: j.GetSuffix(), Upstream: map[crdt.Source][]worker.Upstream{},
-			Passed: map[crdt.Source][]int64{}}
+			Passed: map[crdt.Source][]int64{}, Start: j.StartMs}
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})
 		}
 		groups, read := map[crdt.RegionID][]worker.Source{}, map[crdt.Source]worker.EmptyRange{}
+		rates := map[crdt.RegionID]float64{}
 		if copy(w.Generation[:], j.GetGeneration()) != len(w.Generation) {
 			return nil, errors.New("malformed generation")
 		}
@@ -307,6 +308,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 				copy(topic[:], raw)
 			}
 			groups[id.Region] = append(groups[id.Region], worker.Source{ID: id, First: first, Topic: topic})
+			rates[id.Region] += s.GetRate()
 			if len(s.GetPassed()) > 0 {
 				w.Passed[id] = s.GetPassed()
 			}
@@ -319,7 +321,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 			}
 		}
 		for _, region := range slices.Sorted(maps.Keys(groups)) {
-			w.Origin, w.Sources, w.Read = region, groups[region], read
+			w.Origin, w.Sources, w.Read, w.Rate = region, groups[region], read, rates[region]
 			out = append(out, w)
 		}
 	}

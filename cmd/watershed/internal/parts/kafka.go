@@ -167,6 +167,24 @@ func (k *cluster) Names(ctx context.Context) ([]string, error) {
 	return client.Names(ctx)
 }
 
+// Seek implements log.Seeker.
+func (k *cluster) Seek(ctx context.Context, topic string, t int64) (map[log.Partition]int64, error) {
+	client, err := k.now()
+	if err != nil {
+		return nil, err
+	}
+	return client.Seek(ctx, topic, t)
+}
+
+// Fetch is that of log.Cluster.
+func (k *cluster) Fetch(ctx context.Context, p log.Partition, offset int64, maxBytes int32) ([]log.Record, int64, error) {
+	client, err := k.now()
+	if err != nil {
+		return nil, 0, err
+	}
+	return client.Fetch(ctx, p, offset, maxBytes)
+}
+
 // Spans implements coordinator.Logs.
 func (k *cluster) Spans(ctx context.Context, topics ...string) (map[log.Partition]log.Span, error) {
 	client, err := k.now()

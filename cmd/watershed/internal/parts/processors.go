@@ -56,9 +56,14 @@ func (n *Node) job(id crdt.GenerationID) (*job.Job, error) {
 	if r == nil {
 		return nil, errors.New("the node does not run yet")
 	}
-	for _, e := range r.State(0).Registry().Jobs() {
+	reg := r.State(0).Registry()
+	for _, e := range reg.Jobs() {
 		if e.Generation == id {
-			return job.ParsePinned(e.Name, e.File, e.Pinned)
+			j, err := job.ParsePinned(e.Name, e.File, e.Pinned)
+			if err != nil {
+				return nil, err
+			}
+			return j.From(reg.Generation(id).Start), nil
 		}
 	}
 	return nil, fmt.Errorf("generation %x is not live", id)

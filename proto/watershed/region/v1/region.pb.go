@@ -2486,8 +2486,9 @@ type JobAssignment struct {
 	Generation    []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	File          []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	Sources       []*AssignedSource      `protobuf:"bytes,3,rep,name=sources,proto3" json:"sources,omitempty"`
-	Pinned        []*PinnedVersion       `protobuf:"bytes,4,rep,name=pinned,proto3" json:"pinned,omitempty"` // of the job's built-ins; those not listed have version 1
-	Suffix        string                 `protobuf:"bytes,5,opt,name=suffix,proto3" json:"suffix,omitempty"` // appended to the generation or job name in the names of the job's transactions and consumer groups
+	Pinned        []*PinnedVersion       `protobuf:"bytes,4,rep,name=pinned,proto3" json:"pinned,omitempty"`                           // of the job's built-ins; those not listed have version 1
+	Suffix        string                 `protobuf:"bytes,5,opt,name=suffix,proto3" json:"suffix,omitempty"`                           // appended to the generation or job name in the names of the job's transactions and consumer groups
+	StartMs       *int64                 `protobuf:"zigzag64,6,opt,name=start_ms,json=startMs,proto3,oneof" json:"start_ms,omitempty"` // windows that begin earlier have no rows; unset: it takes all events
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2557,6 +2558,13 @@ func (x *JobAssignment) GetSuffix() string {
 	return ""
 }
 
+func (x *JobAssignment) GetStartMs() int64 {
+	if x != nil && x.StartMs != nil {
+		return *x.StartMs
+	}
+	return 0
+}
+
 type PinnedVersion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2618,6 +2626,7 @@ type AssignedSource struct {
 	ReadTo        int64                  `protobuf:"varint,5,opt,name=read_to,json=readTo,proto3" json:"read_to,omitempty"`       // up to here a worker has found only transaction markers, no record
 	Upstream      []*Upstream            `protobuf:"bytes,6,rep,name=upstream,proto3" json:"upstream,omitempty"`
 	Passed        []int64                `protobuf:"varint,7,rep,packed,name=passed,proto3" json:"passed,omitempty"` // ascending offsets of the records that verdicts have skipped
+	Rate          float64                `protobuf:"fixed64,8,opt,name=rate,proto3" json:"rate,omitempty"`           // its share of the job's rate, in records a second; 0: no limit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2699,6 +2708,13 @@ func (x *AssignedSource) GetPassed() []int64 {
 		return x.Passed
 	}
 	return nil
+}
+
+func (x *AssignedSource) GetRate() float64 {
+	if x != nil {
+		return x.Rate
+	}
+	return 0
 }
 
 // Upstream is a log whose records reach a source's log through pipes.
@@ -3394,7 +3410,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x126\n" +
 	"\x04jobs\x18\x02 \x03(\v2\".watershed.region.v1.JobAssignmentR\x04jobs\x12\x19\n" +
 	"\blease_ms\x18\x03 \x01(\x03R\aleaseMs\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xd6\x01\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\x83\x02\n" +
 	"\rJobAssignment\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3402,10 +3418,12 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x04file\x18\x02 \x01(\fR\x04file\x12=\n" +
 	"\asources\x18\x03 \x03(\v2#.watershed.region.v1.AssignedSourceR\asources\x12:\n" +
 	"\x06pinned\x18\x04 \x03(\v2\".watershed.region.v1.PinnedVersionR\x06pinned\x12\x16\n" +
-	"\x06suffix\x18\x05 \x01(\tR\x06suffix\"=\n" +
+	"\x06suffix\x18\x05 \x01(\tR\x06suffix\x12\x1e\n" +
+	"\bstart_ms\x18\x06 \x01(\x12H\x00R\astartMs\x88\x01\x01B\v\n" +
+	"\t_start_ms\"=\n" +
 	"\rPinnedVersion\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\rR\aversion\"\xe2\x01\n" +
+	"\aversion\x18\x02 \x01(\rR\aversion\"\xf6\x01\n" +
 	"\x0eAssignedSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\fR\x06source\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\fR\x05first\x12\x19\n" +
@@ -3413,7 +3431,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\tread_from\x18\x04 \x01(\x03R\breadFrom\x12\x17\n" +
 	"\aread_to\x18\x05 \x01(\x03R\x06readTo\x129\n" +
 	"\bupstream\x18\x06 \x03(\v2\x1d.watershed.region.v1.UpstreamR\bupstream\x12\x16\n" +
-	"\x06passed\x18\a \x03(\x03R\x06passed\"l\n" +
+	"\x06passed\x18\a \x03(\x03R\x06passed\x12\x12\n" +
+	"\x04rate\x18\b \x01(\x01R\x04rate\"l\n" +
 	"\bUpstream\x12\x12\n" +
 	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1c\n" +
@@ -3617,6 +3636,7 @@ func file_watershed_region_v1_region_proto_init() {
 	file_watershed_region_v1_region_proto_msgTypes[7].OneofWrappers = []any{}
 	file_watershed_region_v1_region_proto_msgTypes[19].OneofWrappers = []any{}
 	file_watershed_region_v1_region_proto_msgTypes[33].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

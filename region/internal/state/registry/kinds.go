@@ -60,4 +60,5 @@ type parts struct {
 	verdicts map[crdt.GenerationID][]Verdict
 	lineages map[string]Lineage           // by job
 	jobOf    map[crdt.GenerationID]string // for the generations in lineages
+	whole    map[crdt.GenerationID]int64  // see WholeFrom; the region records it, and no op
 }

@@ -159,7 +159,7 @@ func (r *Registry) Enter(e Entry) {
 // Cut returns the registry without the entries from a position on, and without what was recorded of the jobs that they began.
 func (r *Registry) Cut(from uint64) *Registry {
 	c := New()
-	c.decided, c.stopped = maps.Clone(r.decided), maps.Clone(r.stopped)
+	c.decided, c.stopped, c.whole = maps.Clone(r.decided), maps.Clone(r.stopped), maps.Clone(r.whole)
 	for _, e := range r.entries[:from-1] {
 		c.Enter(e)
 	}
@@ -167,6 +167,7 @@ func (r *Registry) Cut(from uint64) *Registry {
 		if e.Op == JobAdded {
 			delete(c.decided, e.Generation)
 			delete(c.stopped, e.Generation)
+			delete(c.whole, e.Generation)
 		}
 	}
 	return c

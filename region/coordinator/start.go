@@ -1,0 +1,198 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// firstStamp returns the least timestamp of a record that can count for a generation in one of its inputs, crdt.MinTime if any can. An
+// earlier record has an earlier event than the first window, or an implausible one. So it can't make a later record late either.
+func firstStamp(j *job.Job, g registry.Generation, in *job.Input) int64 {
+	p := j.From(g.Start).Plan()
+	switch first := p.Last().FirstEvent(); {
+	case first == crdt.MinTime, p.Start.Kind == plan.Latest && g.Number == 1, mutant.On("start-does-not-look-back"):
+		return first
+	case in.MaxFuture == job.NoMaxFuture:
+		return crdt.MinTime
+	default:
+		return first - in.MaxFuture
+	}
+}
+
+// firstOffsets returns where a generation begins to read sources whose logs have the given spans.
+func (c *Coordinator) firstOffsets(ctx context.Context, j *job.Job, g registry.Generation, sources []crdt.Source,
+	spans map[log.Partition]log.Span,
+) (map[crdt.Source]int64, error) {
+	seeker, seeks := c.o.Logs.(log.Seeker)
+	out, found := map[crdt.Source]int64{}, map[uint16]map[log.Partition]int64{} // by input
+	for _, s := range sources {
+		span, ok := spans[partitionOf(s)]
+		if !ok {
+			return nil, fmt.Errorf("the log does not tell where %s begins", s)
+		}
+		if stamp := firstStamp(j, g, &j.Inputs[s.Input]); seeks && stamp != crdt.MinTime && found[s.Input] == nil {
+			var err error
+			if found[s.Input], err = seeker.Seek(ctx, s.Topic, stamp); err != nil {
+				return nil, err
+			}
+		}
+		out[s] = max(span.Start, found[s.Input][partitionOf(s)])
+	}
+	return out, nil
+}
+
+// fetcher is what Logs offer if they can look at single records. See log.Cluster.
+type fetcher interface {
+	Fetch(ctx context.Context, p log.Partition, offset int64, maxBytes int32) (records []log.Record, next int64, err error)
+}
+
+// stampAt returns the timestamp of a log's first record at or after an offset and below end, log.NoTimestamp if there is none.
+func (c *Coordinator) stampAt(ctx context.Context, p log.Partition, offset, end int64) (int64, error) {
+	for f, ok := c.o.Logs.(fetcher); ok && offset < end; {
+		records, next, err := f.Fetch(ctx, p, offset, 1)
+		switch {
+		case err != nil:
+			return 0, err
+		case len(records) > 0:
+			return records[0].Timestamp, nil
+		}
+		offset, ok = next, next > offset
+	}
+	return log.NoTimestamp, nil
+}
+
+// lostUntil returns a time after every event that a source's log has lost before its span.
+func (c *Coordinator) lostUntil(ctx context.Context, g *shard.Generation, s crdt.Source, span log.Span) (int64, error) {
+	until := readUntil(c.o.Shards.State(0), g, s, span.Start)
+	stamp, err := c.stampAt(ctx, partitionOf(s), span.Start, span.End)
+	if err != nil {
+		return 0, err
+	}
+	if stamp == log.NoTimestamp {
+		stamp = time.Now().UnixMilli()
+	}
+	switch future := g.Job.Inputs[s.Input].MaxFuture; {
+	case future != job.NoMaxFuture:
+		return min(until, stamp+future+1), nil
+	case until == crdt.MaxTime: // nothing bounds the lost events, and their timestamps are the best guess
+		return stamp + 1, nil
+	}
+	return until, nil
+}
+
+// readUntil returns a time after every event below an offset of a log, as the job's other generations know it from reading them. It
+// returns crdt.MaxTime if none has come that far.
+func readUntil(state *shard.State, g *shard.Generation, s crdt.Source, offset int64) int64 {
+	until := int64(crdt.MaxTime)
+	for _, other := range siblings(state, g) {
+		for _, at := range other.SourceStates(s.Region) {
+			if registry.LogOf(at.Source) == registry.LogOf(s) && at.Point.Offset >= offset {
+				until = min(until, afterEvents(other, at))
+			}
+		}
+	}
+	return until
+}
+
+// siblings returns the other generations of a generation's job.
+func siblings(state *shard.State, g *shard.Generation) (list []*shard.Generation) {
+	if l := state.Lineage(g); l != nil {
+		for _, part := range l.Generations {
+			if other := state.Generation(part.ID); other != nil && other.ID != g.ID {
+				list = append(list, other)
+			}
+		}
+	}
+	return list
+}
+
+// afterEvents returns a time after every event that a generation has read of a source, crdt.MinTime if it has read none.
+func afterEvents(g *shard.Generation, at shard.SourceState) int64 {
+	if w := at.Point.Watermark; w == crdt.MinTime || w == crdt.MaxTime {
+		return w
+	}
+	return at.Point.Watermark + g.Job.Inputs[at.Source.Input].Bound + 1
+}
+
+// unreadUntil returns a time after every event that the job's other generations have from sealed logs and removed regions, and that g
+// will never read. It is a pure function.
+func unreadUntil(state *shard.State, g *shard.Generation) int64 {
+	reg, until := state.Registry(), int64(crdt.MinTime)
+	for _, other := range siblings(state, g) {
+		for _, origin := range other.Origins() {
+			stage, _ := reg.Region(origin)
+			for _, at := range other.SourceStates(origin) {
+				seal := reg.Seal(registry.LogOf(at.Source))
+				if (seal != nil || stage == registry.Removed) && lacks(g, seal, at) {
+					until = max(until, afterEvents(other, at))
+				}
+			}
+		}
+	}
+	return until
+}
+
+// lacks reports whether a generation ends before another one's point in a log that nobody reads any more. seal is nil for a log of a
+// removed region.
+func lacks(g *shard.Generation, seal *registry.Seal, other shard.SourceState) bool {
+	return slices.ContainsFunc(g.Job.Inputs, func(in job.Input) bool {
+		s := other.Source
+		s.Input = uint16(in.Index)
+		end, _ := g.Point(s)
+		if seal != nil {
+			end, _ = seal.End(g.ID, s)
+		}
+		return in.Topic == s.Topic && end.Offset < other.Point.Offset
+	})
+}
+
+// errUnrecorded says that shard 0 has not taken a WholeFrom.
+var errUnrecorded = errors.New("shard 0 has not recorded from when the job is whole")
+
+// recordWhole records that a generation may lack events before a time.
+func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, until int64) error {
+	if until == crdt.MinTime || mutant.On("replay-counts-as-whole") {
+		return nil
+	}
+	if w := g.Job.Window; w.Kind == keyspace.Session { // a lost event would have been part of a session that begins within its gap
+		until = min(until, crdt.MaxTime-w.Size) + w.Size
+	}
+	if from, _ := c.registry().WholeFrom(g.ID); until > from && !c.propose(ctx, 0, &shard.WholeFrom{Generation: g.ID, From: until}) {
+		return errUnrecorded
+	}
+	return nil
+}
+
+// recordLost records from when a generation is whole, given first points that are about to be decided. It is only kept for a job that
+// has several generations.
+func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first []registry.Decided, spans map[log.Partition]log.Span) error {
+	state := c.o.Shards.State(0)
+	if len(siblings(state, g)) == 0 {
+		return nil
+	}
+	until := unreadUntil(state, g)
+	for _, d := range first {
+		span := spans[partitionOf(d.Source)]
+		if span.Start == 0 || d.Point.Offset > span.Start || sealBefore(state.Registry(), g.ID, d.Source) != nil {
+			continue
+		}
+		lost, err := c.lostUntil(ctx, g, d.Source, span)
+		if err != nil {
+			return err
+		}
+		until = max(until, lost)
+	}
+	return c.recordWhole(ctx, g, until)
+}

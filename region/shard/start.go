@@ -1,0 +1,64 @@
+package shard
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// part returns a generation's part in its job's Lineage, if the job has one.
+func (s *State) part(g *Generation) (registry.Generation, bool) {
+	if l := s.Lineage(g); l != nil {
+		return l.Generation(g.ID)
+	}
+	return registry.Generation{}, false
+}
+
+// Paused reports whether the shard was told that a generation reads nothing.
+func (s *State) Paused(g *Generation) bool {
+	part, ok := s.part(g)
+	return ok && part.Rate == 0
+}
+
+// Started returns a generation's job with the generation's start. Whoever judges its records must use this one.
+func (s *State) Started(g *Generation) *job.Job {
+	if part, ok := s.part(g); ok {
+		return g.Job.From(part.Start)
+	}
+	return g.Job
+}
+
+// KindWholeFrom is the kind of WholeFrom.
+const KindWholeFrom Kind = 140
+
+// WholeFrom records on shard 0 that a generation may lack records in windows that begin before a time. The time only rises.
+type WholeFrom struct {
+	Generation crdt.GenerationID
+	From       int64
+}
+
+func (c *WholeFrom) AppendBody(b []byte) []byte {
+	return appendVarint(append(b, c.Generation[:]...), c.From)
+}
+
+func (c *WholeFrom) ReadBody(r *registry.Reader) { c.Generation, c.From = r.Take16(), r.Varint() }
+
+func wholeKey(id crdt.GenerationID) []byte { return name(nameWhole, id[:]) }
+
+func (a *applier) wholeFrom(c *WholeFrom) {
+	if !a.holdsRegistry() {
+		return
+	}
+	if from, _ := a.st.registry.WholeFrom(c.Generation); c.From <= from {
+		a.end(Duplicate, "")
+		return
+	}
+	a.editRegistry().SetWholeFrom(c.Generation, c.From)
+	a.Set(wholeKey(c.Generation), appendVarint([]byte{registry.RecordVersion}, c.From))
+	a.end(Applied, "")
+}
+
+func (l *loader) whole(name, value *registry.Reader) {
+	value.RecordVersion()
+	l.st.registry.SetWholeFrom(name.Take16(), value.Varint())
+}
