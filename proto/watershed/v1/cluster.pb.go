@@ -3414,8 +3414,9 @@ func (x *ReplayConflictResponse) GetOwner() string {
 
 type SourcesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`     // "": all
-	After         *string                `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"` // asks for a page of each region's jobs, as in ListJobsRequest
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`               // "": all
+	After         *string                `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"`           // asks for a page of each region's jobs, as in ListJobsRequest
+	EndsOf        []string               `protobuf:"bytes,3,rep,name=ends_of,json=endsOf,proto3" json:"ends_of,omitempty"` // topics: answer with the ends of their logs in place of jobs; older builds ignore it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3462,6 +3463,13 @@ func (x *SourcesRequest) GetAfter() string {
 		return *x.After
 	}
 	return ""
+}
+
+func (x *SourcesRequest) GetEndsOf() []string {
+	if x != nil {
+		return x.EndsOf
+	}
+	return nil
 }
 
 type SourcesResponse struct {
@@ -3515,6 +3523,7 @@ type RegionSources struct {
 	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`  // why nothing is known, e.g. the region cannot be reached
 	Jobs          []*Job                 `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`  // without their files
 	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"` // another page of this region follows
+	Ends          *LogEnds               `protobuf:"bytes,5,opt,name=ends,proto3" json:"ends,omitempty"`  // only with ends_of
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3577,6 +3586,58 @@ func (x *RegionSources) GetMore() bool {
 	return false
 }
 
+func (x *RegionSources) GetEnds() *LogEnds {
+	if x != nil {
+		return x.Ends
+	}
+	return nil
+}
+
+// LogEnds says how far a region's logs went after the call began. A log that a job has stopped reading is left out.
+type LogEnds struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Logs          []*SourcePoint         `protobuf:"bytes,1,rep,name=logs,proto3" json:"logs,omitempty"` // a source whose point has reached the offset has every record; input means nothing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogEnds) Reset() {
+	*x = LogEnds{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogEnds) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogEnds) ProtoMessage() {}
+
+func (x *LogEnds) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogEnds.ProtoReflect.Descriptor instead.
+func (*LogEnds) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *LogEnds) GetLogs() []*SourcePoint {
+	if x != nil {
+		return x.Logs
+	}
+	return nil
+}
+
 type SealSourceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`                               // REGION/TOPIC/PARTITION, or REGION/TOPIC for all partitions that are stopped
@@ -3589,7 +3650,7 @@ type SealSourceRequest struct {
 
 func (x *SealSourceRequest) Reset() {
 	*x = SealSourceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3601,7 +3662,7 @@ func (x *SealSourceRequest) String() string {
 func (*SealSourceRequest) ProtoMessage() {}
 
 func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3614,7 +3675,7 @@ func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceRequest.ProtoReflect.Descriptor instead.
 func (*SealSourceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SealSourceRequest) GetSource() string {
@@ -3655,7 +3716,7 @@ type SealSourceResponse struct {
 
 func (x *SealSourceResponse) Reset() {
 	*x = SealSourceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3667,7 +3728,7 @@ func (x *SealSourceResponse) String() string {
 func (*SealSourceResponse) ProtoMessage() {}
 
 func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3680,7 +3741,7 @@ func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceResponse.ProtoReflect.Descriptor instead.
 func (*SealSourceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SealSourceResponse) GetSources() []*SealedSource {
@@ -3713,7 +3774,7 @@ type SealedSource struct {
 
 func (x *SealedSource) Reset() {
 	*x = SealedSource{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3725,7 +3786,7 @@ func (x *SealedSource) String() string {
 func (*SealedSource) ProtoMessage() {}
 
 func (x *SealedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3738,7 +3799,7 @@ func (x *SealedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedSource.ProtoReflect.Descriptor instead.
 func (*SealedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SealedSource) GetSource() string {
@@ -3808,7 +3869,7 @@ type SealedPipe struct {
 
 func (x *SealedPipe) Reset() {
 	*x = SealedPipe{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3820,7 +3881,7 @@ func (x *SealedPipe) String() string {
 func (*SealedPipe) ProtoMessage() {}
 
 func (x *SealedPipe) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3833,7 +3894,7 @@ func (x *SealedPipe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedPipe.ProtoReflect.Descriptor instead.
 func (*SealedPipe) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SealedPipe) GetPipe() string {
@@ -4111,18 +4172,22 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\aapplied\x18\x01 \x01(\bR\aapplied\x12\x14\n" +
 	"\x05again\x18\x02 \x01(\bR\x05again\x12\x18\n" +
 	"\averdict\x18\x03 \x01(\tR\averdict\x12\x14\n" +
-	"\x05owner\x18\x04 \x01(\tR\x05owner\"M\n" +
+	"\x05owner\x18\x04 \x01(\tR\x05owner\"f\n" +
 	"\x0eSourcesRequest\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x19\n" +
-	"\x05after\x18\x02 \x01(\tH\x00R\x05after\x88\x01\x01B\b\n" +
+	"\x05after\x18\x02 \x01(\tH\x00R\x05after\x88\x01\x01\x12\x17\n" +
+	"\aends_of\x18\x03 \x03(\tR\x06endsOfB\b\n" +
 	"\x06_after\"H\n" +
 	"\x0fSourcesResponse\x125\n" +
-	"\aregions\x18\x01 \x03(\v2\x1b.watershed.v1.RegionSourcesR\aregions\"v\n" +
+	"\aregions\x18\x01 \x03(\v2\x1b.watershed.v1.RegionSourcesR\aregions\"\xa1\x01\n" +
 	"\rRegionSources\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12%\n" +
 	"\x04jobs\x18\x03 \x03(\v2\x11.watershed.v1.JobR\x04jobs\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\x84\x01\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\x12)\n" +
+	"\x04ends\x18\x05 \x01(\v2\x15.watershed.v1.LogEndsR\x04ends\"8\n" +
+	"\aLogEnds\x12-\n" +
+	"\x04logs\x18\x01 \x03(\v2\x19.watershed.v1.SourcePointR\x04logs\"\x84\x01\n" +
 	"\x11SealSourceRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x17\n" +
 	"\x04from\x18\x02 \x01(\x03H\x00R\x04from\x88\x01\x01\x12!\n" +
@@ -4184,7 +4249,7 @@ func file_watershed_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_cluster_proto_rawDescData
 }
 
-var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*TopologyRequest)(nil),         // 0: watershed.v1.TopologyRequest
 	(*TopologyResponse)(nil),        // 1: watershed.v1.TopologyResponse
@@ -4241,13 +4306,14 @@ var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*SourcesRequest)(nil),          // 52: watershed.v1.SourcesRequest
 	(*SourcesResponse)(nil),         // 53: watershed.v1.SourcesResponse
 	(*RegionSources)(nil),           // 54: watershed.v1.RegionSources
-	(*SealSourceRequest)(nil),       // 55: watershed.v1.SealSourceRequest
-	(*SealSourceResponse)(nil),      // 56: watershed.v1.SealSourceResponse
-	(*SealedSource)(nil),            // 57: watershed.v1.SealedSource
-	(*SealedPipe)(nil),              // 58: watershed.v1.SealedPipe
-	(*SourcePoint)(nil),             // 59: watershed.v1.SourcePoint
-	(*Value)(nil),                   // 60: watershed.v1.Value
-	(*Job)(nil),                     // 61: watershed.v1.Job
+	(*LogEnds)(nil),                 // 55: watershed.v1.LogEnds
+	(*SealSourceRequest)(nil),       // 56: watershed.v1.SealSourceRequest
+	(*SealSourceResponse)(nil),      // 57: watershed.v1.SealSourceResponse
+	(*SealedSource)(nil),            // 58: watershed.v1.SealedSource
+	(*SealedPipe)(nil),              // 59: watershed.v1.SealedPipe
+	(*SourcePoint)(nil),             // 60: watershed.v1.SourcePoint
+	(*Value)(nil),                   // 61: watershed.v1.Value
+	(*Job)(nil),                     // 62: watershed.v1.Job
 }
 var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	9,  // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
@@ -4260,7 +4326,7 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	13, // 7: watershed.v1.Shard.lag:type_name -> watershed.v1.PeerLag
 	26, // 8: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
 	26, // 9: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
-	59, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
+	60, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
 	36, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
 	39, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
 	37, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
@@ -4269,60 +4335,62 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	38, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
 	38, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
 	47, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
-	60, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
+	61, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
 	54, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
-	61, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
-	57, // 22: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
-	58, // 23: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
-	0,  // 24: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
-	2,  // 25: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
-	3,  // 26: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
-	5,  // 27: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
-	6,  // 28: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
-	18, // 29: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
-	20, // 30: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
-	22, // 31: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
-	24, // 32: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
-	16, // 33: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
-	34, // 34: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
-	40, // 35: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
-	43, // 36: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
-	45, // 37: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
-	48, // 38: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
-	50, // 39: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
-	52, // 40: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
-	28, // 41: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
-	30, // 42: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
-	32, // 43: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
-	14, // 44: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
-	55, // 45: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
-	1,  // 46: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
-	7,  // 47: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
-	4,  // 48: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
-	7,  // 49: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
-	7,  // 50: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
-	19, // 51: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
-	21, // 52: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
-	23, // 53: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
-	25, // 54: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
-	17, // 55: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
-	35, // 56: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
-	41, // 57: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
-	44, // 58: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
-	46, // 59: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
-	49, // 60: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
-	51, // 61: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
-	53, // 62: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
-	29, // 63: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
-	31, // 64: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
-	33, // 65: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
-	15, // 66: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
-	56, // 67: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
-	46, // [46:68] is the sub-list for method output_type
-	24, // [24:46] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	62, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
+	55, // 22: watershed.v1.RegionSources.ends:type_name -> watershed.v1.LogEnds
+	60, // 23: watershed.v1.LogEnds.logs:type_name -> watershed.v1.SourcePoint
+	58, // 24: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
+	59, // 25: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
+	0,  // 26: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
+	2,  // 27: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
+	3,  // 28: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
+	5,  // 29: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
+	6,  // 30: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
+	18, // 31: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
+	20, // 32: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
+	22, // 33: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
+	24, // 34: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
+	16, // 35: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
+	34, // 36: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
+	40, // 37: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
+	43, // 38: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
+	45, // 39: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
+	48, // 40: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
+	50, // 41: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
+	52, // 42: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
+	28, // 43: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
+	30, // 44: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
+	32, // 45: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
+	14, // 46: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
+	56, // 47: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
+	1,  // 48: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
+	7,  // 49: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
+	4,  // 50: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
+	7,  // 51: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
+	7,  // 52: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
+	19, // 53: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
+	21, // 54: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
+	23, // 55: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
+	25, // 56: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
+	17, // 57: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
+	35, // 58: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
+	41, // 59: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
+	44, // 60: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
+	46, // 61: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
+	49, // 62: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
+	51, // 63: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
+	53, // 64: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
+	29, // 65: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
+	31, // 66: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
+	33, // 67: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
+	15, // 68: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
+	57, // 69: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
+	48, // [48:70] is the sub-list for method output_type
+	26, // [26:48] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_cluster_proto_init() }
@@ -4335,14 +4403,14 @@ func file_watershed_v1_cluster_proto_init() {
 	file_watershed_v1_cluster_proto_msgTypes[30].OneofWrappers = []any{}
 	file_watershed_v1_cluster_proto_msgTypes[45].OneofWrappers = []any{}
 	file_watershed_v1_cluster_proto_msgTypes[52].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[55].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[56].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_cluster_proto_rawDesc), len(file_watershed_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   59,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

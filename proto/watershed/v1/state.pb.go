@@ -345,7 +345,8 @@ type Row struct {
 	Revision      uint64                 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"` // number of records merged into the row
 	Complete      bool                   `protobuf:"varint,6,opt,name=complete,proto3" json:"complete,omitempty"` // its window has closed with no region left out
 	Shard         uint32                 `protobuf:"varint,7,opt,name=shard,proto3" json:"shard,omitempty"`
-	Retracted     bool                   `protobuf:"varint,8,opt,name=retracted,proto3" json:"retracted,omitempty"` // the row is gone; revision is the record count that caused it
+	Retracted     bool                   `protobuf:"varint,8,opt,name=retracted,proto3" json:"retracted,omitempty"`  // the row is gone; revision is the record count that caused it
+	Generation    string                 `protobuf:"bytes,9,opt,name=generation,proto3" json:"generation,omitempty"` // the one that made it, such as NAME-v2; "" while the job has only its first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -434,6 +435,13 @@ func (x *Row) GetRetracted() bool {
 		return x.Retracted
 	}
 	return false
+}
+
+func (x *Row) GetGeneration() string {
+	if x != nil {
+		return x.Generation
+	}
+	return ""
 }
 
 // Columns describes the rows of a job. Older builds send only the names.
@@ -684,6 +692,9 @@ func (x *SourcePoint) GetCounts() []uint64 {
 }
 
 // ShardState says what one shard's answer reflects.
+//
+// If it has segments, it sums them up: generation is the last one's; the rows hold at least the records below the points; the
+// windows up to the watermark are closed; and none above the horizon has expired.
 type ShardState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -695,8 +706,10 @@ type ShardState struct {
 	Missing       []string               `protobuf:"bytes,7,rep,name=missing,proto3" json:"missing,omitempty"`                             // regions that cannot be reached from here
 	StalenessMs   int64                  `protobuf:"varint,8,opt,name=staleness_ms,json=stalenessMs,proto3" json:"staleness_ms,omitempty"` // since the replica last heard from its leader; 0 on the leader
 	Generation    []byte                 `protobuf:"bytes,9,opt,name=generation,proto3" json:"generation,omitempty"`
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"` // records that arrived below the horizon: they are in no row
-	Fold          *FoldState             `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`        // unset for a job without a fold
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`  // records that arrived below the horizon: they are in no row
+	Timeline      []byte                 `protobuf:"bytes,11,opt,name=timeline,proto3" json:"timeline,omitempty"` // in Get and Scan: identifies the timeline that the answer follows; unset from older builds
+	Segments      []*SegmentState        `protobuf:"bytes,12,rep,name=segments,proto3" json:"segments,omitempty"` // in Get and Scan, if that timeline has several: all of them, in order
+	Fold          *FoldState             `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`         // unset for a job without a fold
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -801,9 +814,84 @@ func (x *ShardState) GetExpired() uint64 {
 	return 0
 }
 
+func (x *ShardState) GetTimeline() []byte {
+	if x != nil {
+		return x.Timeline
+	}
+	return nil
+}
+
+func (x *ShardState) GetSegments() []*SegmentState {
+	if x != nil {
+		return x.Segments
+	}
+	return nil
+}
+
 func (x *ShardState) GetFold() *FoldState {
 	if x != nil {
 		return x.Fold
+	}
+	return nil
+}
+
+// SegmentState says what the rows of one segment of a timeline reflect in a shard.
+type SegmentState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AfterMs       int64                  `protobuf:"zigzag64,1,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"` // it has the windows that end after this time, up to the next segment's
+	Generation    string                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`             // its name; "" if it was deleted, and the windows have no rows
+	State         *ShardState            `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`                       // of that generation alone
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SegmentState) Reset() {
+	*x = SegmentState{}
+	mi := &file_watershed_v1_state_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SegmentState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SegmentState) ProtoMessage() {}
+
+func (x *SegmentState) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_state_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SegmentState.ProtoReflect.Descriptor instead.
+func (*SegmentState) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *SegmentState) GetAfterMs() int64 {
+	if x != nil {
+		return x.AfterMs
+	}
+	return 0
+}
+
+func (x *SegmentState) GetGeneration() string {
+	if x != nil {
+		return x.Generation
+	}
+	return ""
+}
+
+func (x *SegmentState) GetState() *ShardState {
+	if x != nil {
+		return x.State
 	}
 	return nil
 }
@@ -826,7 +914,7 @@ type FoldState struct {
 
 func (x *FoldState) Reset() {
 	*x = FoldState{}
-	mi := &file_watershed_v1_state_proto_msgTypes[7]
+	mi := &file_watershed_v1_state_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -838,7 +926,7 @@ func (x *FoldState) String() string {
 func (*FoldState) ProtoMessage() {}
 
 func (x *FoldState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[7]
+	mi := &file_watershed_v1_state_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -851,7 +939,7 @@ func (x *FoldState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoldState.ProtoReflect.Descriptor instead.
 func (*FoldState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *FoldState) GetOwner() string {
@@ -919,7 +1007,7 @@ func (x *FoldState) GetWarning() string {
 
 type Selection struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`                              // NAME follows the job's timeline; NAME-v2 reads one generation
 	Key           []*KeyFilter           `protobuf:"bytes,2,rep,name=key,proto3" json:"key,omitempty"`                              // all must match
 	FromMs        *int64                 `protobuf:"zigzag64,3,opt,name=from_ms,json=fromMs,proto3,oneof" json:"from_ms,omitempty"` // window start, inclusive
 	ToMs          *int64                 `protobuf:"zigzag64,4,opt,name=to_ms,json=toMs,proto3,oneof" json:"to_ms,omitempty"`       // window start, exclusive
@@ -928,13 +1016,15 @@ type Selection struct {
 	Seen          []*SourcePoint         `protobuf:"bytes,7,rep,name=seen,proto3" json:"seen,omitempty"`                                             // the answer must reflect at least these points
 	OmitPoints    bool                   `protobuf:"varint,8,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"`              // the answer's shard states need no points; older builds send them anyway
 	EndsAfterMs   *int64                 `protobuf:"zigzag64,9,opt,name=ends_after_ms,json=endsAfterMs,proto3,oneof" json:"ends_after_ms,omitempty"` // window end, exclusive; older builds send earlier windows too
+	Timeline      []byte                 `protobuf:"bytes,10,opt,name=timeline,proto3" json:"timeline,omitempty"`                                    // that of an earlier answer: if the job has another one now, fail with ABORTED
+	Complete      *Completeness          `protobuf:"bytes,11,opt,name=complete,proto3" json:"complete,omitempty"`                                    // for Get and Scan; the read is then linearizable
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Selection) Reset() {
 	*x = Selection{}
-	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	mi := &file_watershed_v1_state_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +1036,7 @@ func (x *Selection) String() string {
 func (*Selection) ProtoMessage() {}
 
 func (x *Selection) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	mi := &file_watershed_v1_state_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +1049,7 @@ func (x *Selection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selection.ProtoReflect.Descriptor instead.
 func (*Selection) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Selection) GetJob() string {
@@ -1025,6 +1115,83 @@ func (x *Selection) GetEndsAfterMs() int64 {
 	return 0
 }
 
+func (x *Selection) GetTimeline() []byte {
+	if x != nil {
+		return x.Timeline
+	}
+	return nil
+}
+
+func (x *Selection) GetComplete() *Completeness {
+	if x != nil {
+		return x.Complete
+	}
+	return nil
+}
+
+// Completeness makes a read wait until its answer holds every record before an event time that the logs had when the call began, and
+// until each source has passed that time or is idle. If it can wait no longer, it fails with DEADLINE_EXCEEDED and the reason
+// "incomplete", and names a source that it has waited for. Older builds ignore it: look for `complete` in the answer.
+type Completeness struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ToMs          int64                  `protobuf:"zigzag64,1,opt,name=to_ms,json=toMs,proto3" json:"to_ms,omitempty"`
+	Regions       []string               `protobuf:"bytes,2,rep,name=regions,proto3" json:"regions,omitempty"`              // whose logs count; none: all that hold data
+	WaitMs        int64                  `protobuf:"varint,3,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"` // how long to wait at most; 0: until shortly before the call's deadline
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Completeness) Reset() {
+	*x = Completeness{}
+	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Completeness) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Completeness) ProtoMessage() {}
+
+func (x *Completeness) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Completeness.ProtoReflect.Descriptor instead.
+func (*Completeness) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Completeness) GetToMs() int64 {
+	if x != nil {
+		return x.ToMs
+	}
+	return 0
+}
+
+func (x *Completeness) GetRegions() []string {
+	if x != nil {
+		return x.Regions
+	}
+	return nil
+}
+
+func (x *Completeness) GetWaitMs() int64 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
 // KeyFilter matches one part of the key. A string also matches the number, boolean or null that it spells. A decimal needs
 // only `decimal`.
 type KeyFilter struct {
@@ -1038,7 +1205,7 @@ type KeyFilter struct {
 
 func (x *KeyFilter) Reset() {
 	*x = KeyFilter{}
-	mi := &file_watershed_v1_state_proto_msgTypes[9]
+	mi := &file_watershed_v1_state_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1050,7 +1217,7 @@ func (x *KeyFilter) String() string {
 func (*KeyFilter) ProtoMessage() {}
 
 func (x *KeyFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[9]
+	mi := &file_watershed_v1_state_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1063,7 +1230,7 @@ func (x *KeyFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyFilter.ProtoReflect.Descriptor instead.
 func (*KeyFilter) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *KeyFilter) GetName() string {
@@ -1096,7 +1263,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	mi := &file_watershed_v1_state_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1275,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	mi := &file_watershed_v1_state_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1288,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetRequest) GetSelection() *Selection {
@@ -1136,13 +1303,15 @@ type GetResponse struct {
 	Columns       *Columns               `protobuf:"bytes,1,opt,name=columns,proto3" json:"columns,omitempty"`
 	Rows          []*Row                 `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
 	Shard         *ShardState            `protobuf:"bytes,3,opt,name=shard,proto3" json:"shard,omitempty"`
+	OtherShards   []*ShardState          `protobuf:"bytes,4,rep,name=other_shards,json=otherShards,proto3" json:"other_shards,omitempty"` // further shards that have rows, as when the job's key has changed
+	Complete      bool                   `protobuf:"varint,5,opt,name=complete,proto3" json:"complete,omitempty"`                         // the node has honoured selection.complete
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[11]
+	mi := &file_watershed_v1_state_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1154,7 +1323,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[11]
+	mi := &file_watershed_v1_state_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1167,7 +1336,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetResponse) GetColumns() *Columns {
@@ -1191,6 +1360,20 @@ func (x *GetResponse) GetShard() *ShardState {
 	return nil
 }
 
+func (x *GetResponse) GetOtherShards() []*ShardState {
+	if x != nil {
+		return x.OtherShards
+	}
+	return nil
+}
+
+func (x *GetResponse) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
 type ScanRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Selection *Selection             `protobuf:"bytes,1,opt,name=selection,proto3" json:"selection,omitempty"`
@@ -1205,7 +1388,7 @@ type ScanRequest struct {
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[12]
+	mi := &file_watershed_v1_state_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1217,7 +1400,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[12]
+	mi := &file_watershed_v1_state_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1230,7 +1413,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ScanRequest) GetSelection() *Selection {
@@ -1270,13 +1453,14 @@ type ScanResponse struct {
 	//	*ScanResponse_Summary
 	//	*ScanResponse_Shard
 	Part          isScanResponse_Part `protobuf_oneof:"part"`
+	Complete      bool                `protobuf:"varint,5,opt,name=complete,proto3" json:"complete,omitempty"` // in the first message: the node honours selection.complete
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[13]
+	mi := &file_watershed_v1_state_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1472,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[13]
+	mi := &file_watershed_v1_state_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1485,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ScanResponse) GetPart() isScanResponse_Part {
@@ -1347,6 +1531,13 @@ func (x *ScanResponse) GetShard() *ShardState {
 	return nil
 }
 
+func (x *ScanResponse) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
 type isScanResponse_Part interface {
 	isScanResponse_Part()
 }
@@ -1384,7 +1575,7 @@ type Rows struct {
 
 func (x *Rows) Reset() {
 	*x = Rows{}
-	mi := &file_watershed_v1_state_proto_msgTypes[14]
+	mi := &file_watershed_v1_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1396,7 +1587,7 @@ func (x *Rows) String() string {
 func (*Rows) ProtoMessage() {}
 
 func (x *Rows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[14]
+	mi := &file_watershed_v1_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1409,7 +1600,7 @@ func (x *Rows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rows.ProtoReflect.Descriptor instead.
 func (*Rows) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Rows) GetRows() []*Row {
@@ -1428,7 +1619,7 @@ type ScanSummary struct {
 
 func (x *ScanSummary) Reset() {
 	*x = ScanSummary{}
-	mi := &file_watershed_v1_state_proto_msgTypes[15]
+	mi := &file_watershed_v1_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1631,7 @@ func (x *ScanSummary) String() string {
 func (*ScanSummary) ProtoMessage() {}
 
 func (x *ScanSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[15]
+	mi := &file_watershed_v1_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1644,7 @@ func (x *ScanSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanSummary.ProtoReflect.Descriptor instead.
 func (*ScanSummary) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ScanSummary) GetShards() []*ShardState {
@@ -1472,7 +1663,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[16]
+	mi := &file_watershed_v1_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1675,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[16]
+	mi := &file_watershed_v1_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,7 +1688,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchRequest) GetSelection() *Selection {
@@ -1511,14 +1702,14 @@ type WatchResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Columns       *Columns               `protobuf:"bytes,1,opt,name=columns,proto3" json:"columns,omitempty"` // in the first message
 	Rows          []*Row                 `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
-	Shard         *ShardState            `protobuf:"bytes,3,opt,name=shard,proto3" json:"shard,omitempty"`
+	Shard         *ShardState            `protobuf:"bytes,3,opt,name=shard,proto3" json:"shard,omitempty"` // of the one generation that these rows are of
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[17]
+	mi := &file_watershed_v1_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1530,7 +1721,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[17]
+	mi := &file_watershed_v1_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1543,7 +1734,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WatchResponse) GetColumns() *Columns {
@@ -1579,7 +1770,7 @@ type WriteSession struct {
 
 func (x *WriteSession) Reset() {
 	*x = WriteSession{}
-	mi := &file_watershed_v1_state_proto_msgTypes[18]
+	mi := &file_watershed_v1_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1782,7 @@ func (x *WriteSession) String() string {
 func (*WriteSession) ProtoMessage() {}
 
 func (x *WriteSession) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[18]
+	mi := &file_watershed_v1_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1795,7 @@ func (x *WriteSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteSession.ProtoReflect.Descriptor instead.
 func (*WriteSession) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WriteSession) GetBornMs() int64 {
@@ -1630,7 +1821,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[19]
+	mi := &file_watershed_v1_state_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1642,7 +1833,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[19]
+	mi := &file_watershed_v1_state_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1655,7 +1846,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *OpenSessionRequest) GetTable() string {
@@ -1679,7 +1870,7 @@ type OpenSessionResponse struct {
 
 func (x *OpenSessionResponse) Reset() {
 	*x = OpenSessionResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[20]
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1691,7 +1882,7 @@ func (x *OpenSessionResponse) String() string {
 func (*OpenSessionResponse) ProtoMessage() {}
 
 func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[20]
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1704,7 +1895,7 @@ func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionResponse.ProtoReflect.Descriptor instead.
 func (*OpenSessionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *OpenSessionResponse) GetSession() *WriteSession {
@@ -1760,7 +1951,7 @@ type OperationID struct {
 
 func (x *OperationID) Reset() {
 	*x = OperationID{}
-	mi := &file_watershed_v1_state_proto_msgTypes[21]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1772,7 +1963,7 @@ func (x *OperationID) String() string {
 func (*OperationID) ProtoMessage() {}
 
 func (x *OperationID) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[21]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1785,7 +1976,7 @@ func (x *OperationID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationID.ProtoReflect.Descriptor instead.
 func (*OperationID) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *OperationID) GetSession() *WriteSession {
@@ -1813,7 +2004,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1825,7 +2016,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1838,7 +2029,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Version) GetEpoch() uint64 {
@@ -1883,7 +2074,7 @@ type WriteRequest struct {
 
 func (x *WriteRequest) Reset() {
 	*x = WriteRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1895,7 +2086,7 @@ func (x *WriteRequest) String() string {
 func (*WriteRequest) ProtoMessage() {}
 
 func (x *WriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1908,7 +2099,7 @@ func (x *WriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRequest.ProtoReflect.Descriptor instead.
 func (*WriteRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *WriteRequest) GetTable() string {
@@ -2083,7 +2274,7 @@ type CompareAndSet struct {
 
 func (x *CompareAndSet) Reset() {
 	*x = CompareAndSet{}
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2095,7 +2286,7 @@ func (x *CompareAndSet) String() string {
 func (*CompareAndSet) ProtoMessage() {}
 
 func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2108,7 +2299,7 @@ func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSet.ProtoReflect.Descriptor instead.
 func (*CompareAndSet) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CompareAndSet) GetExpect() isCompareAndSet_Expect {
@@ -2182,7 +2373,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2385,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2398,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
 }
 
 type WriteResponse struct {
@@ -2222,7 +2413,7 @@ type WriteResponse struct {
 
 func (x *WriteResponse) Reset() {
 	*x = WriteResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2234,7 +2425,7 @@ func (x *WriteResponse) String() string {
 func (*WriteResponse) ProtoMessage() {}
 
 func (x *WriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2247,7 +2438,7 @@ func (x *WriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResponse.ProtoReflect.Descriptor instead.
 func (*WriteResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WriteResponse) GetRegion() string {
@@ -2290,7 +2481,7 @@ type GetValueRequest struct {
 
 func (x *GetValueRequest) Reset() {
 	*x = GetValueRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2493,7 @@ func (x *GetValueRequest) String() string {
 func (*GetValueRequest) ProtoMessage() {}
 
 func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2506,7 @@ func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueRequest.ProtoReflect.Descriptor instead.
 func (*GetValueRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GetValueRequest) GetTable() string {
@@ -2360,7 +2551,7 @@ type GetValueResponse struct {
 
 func (x *GetValueResponse) Reset() {
 	*x = GetValueResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2372,7 +2563,7 @@ func (x *GetValueResponse) String() string {
 func (*GetValueResponse) ProtoMessage() {}
 
 func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2385,7 +2576,7 @@ func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueResponse.ProtoReflect.Descriptor instead.
 func (*GetValueResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GetValueResponse) GetValue() *TableValue {
@@ -2447,7 +2638,7 @@ type TableValue struct {
 
 func (x *TableValue) Reset() {
 	*x = TableValue{}
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2459,7 +2650,7 @@ func (x *TableValue) String() string {
 func (*TableValue) ProtoMessage() {}
 
 func (x *TableValue) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2472,7 +2663,7 @@ func (x *TableValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableValue.ProtoReflect.Descriptor instead.
 func (*TableValue) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TableValue) GetKey() *Value {
@@ -2561,7 +2752,7 @@ type Elements struct {
 
 func (x *Elements) Reset() {
 	*x = Elements{}
-	mi := &file_watershed_v1_state_proto_msgTypes[30]
+	mi := &file_watershed_v1_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +2764,7 @@ func (x *Elements) String() string {
 func (*Elements) ProtoMessage() {}
 
 func (x *Elements) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[30]
+	mi := &file_watershed_v1_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +2777,7 @@ func (x *Elements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elements.ProtoReflect.Descriptor instead.
 func (*Elements) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Elements) GetElements() [][]byte {
@@ -2608,7 +2799,7 @@ type ScanTableRequest struct {
 
 func (x *ScanTableRequest) Reset() {
 	*x = ScanTableRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[31]
+	mi := &file_watershed_v1_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2620,7 +2811,7 @@ func (x *ScanTableRequest) String() string {
 func (*ScanTableRequest) ProtoMessage() {}
 
 func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[31]
+	mi := &file_watershed_v1_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2633,7 +2824,7 @@ func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableRequest.ProtoReflect.Descriptor instead.
 func (*ScanTableRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ScanTableRequest) GetTable() string {
@@ -2674,7 +2865,7 @@ type ScanTableResponse struct {
 
 func (x *ScanTableResponse) Reset() {
 	*x = ScanTableResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[32]
+	mi := &file_watershed_v1_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2686,7 +2877,7 @@ func (x *ScanTableResponse) String() string {
 func (*ScanTableResponse) ProtoMessage() {}
 
 func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[32]
+	mi := &file_watershed_v1_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2699,7 +2890,7 @@ func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableResponse.ProtoReflect.Descriptor instead.
 func (*ScanTableResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ScanTableResponse) GetValues() []*TableValue {
@@ -2731,7 +2922,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x04list\x18\a \x01(\v2\x12.watershed.v1.ListR\x04listB\x06\n" +
 	"\x04kind\"1\n" +
 	"\x04List\x12)\n" +
-	"\x05items\x18\x01 \x03(\v2\x13.watershed.v1.ValueR\x05items\"\xc1\x02\n" +
+	"\x05items\x18\x01 \x03(\v2\x13.watershed.v1.ValueR\x05items\"\xe1\x02\n" +
 	"\x03Row\x12+\n" +
 	"\x0fwindow_start_ms\x18\x01 \x01(\x12H\x00R\rwindowStartMs\x88\x01\x01\x12'\n" +
 	"\rwindow_end_ms\x18\x02 \x01(\x12H\x01R\vwindowEndMs\x88\x01\x01\x12%\n" +
@@ -2740,7 +2931,10 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\brevision\x18\x05 \x01(\x04R\brevision\x12\x1a\n" +
 	"\bcomplete\x18\x06 \x01(\bR\bcomplete\x12\x14\n" +
 	"\x05shard\x18\a \x01(\rR\x05shard\x12\x1c\n" +
-	"\tretracted\x18\b \x01(\bR\tretractedB\x12\n" +
+	"\tretracted\x18\b \x01(\bR\tretracted\x12\x1e\n" +
+	"\n" +
+	"generation\x18\t \x01(\tR\n" +
+	"generationB\x12\n" +
 	"\x10_window_start_msB\x10\n" +
 	"\x0e_window_end_ms\"\xbd\x01\n" +
 	"\aColumns\x12\x10\n" +
@@ -2776,7 +2970,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x05chain\x18\b \x01(\fR\x05chain\x12\x12\n" +
 	"\x04last\x18\t \x01(\fR\x04last\x12\x16\n" +
 	"\x06counts\x18\n" +
-	" \x03(\x04R\x06counts\"\xf8\x02\n" +
+	" \x03(\x04R\x06counts\"\xcc\x03\n" +
 	"\n" +
 	"ShardState\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
@@ -2792,8 +2986,16 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"generation\x18\t \x01(\fR\n" +
 	"generation\x12\x18\n" +
 	"\aexpired\x18\n" +
-	" \x01(\x04R\aexpired\x12+\n" +
-	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\"\xe7\x01\n" +
+	" \x01(\x04R\aexpired\x12\x1a\n" +
+	"\btimeline\x18\v \x01(\fR\btimeline\x126\n" +
+	"\bsegments\x18\f \x03(\v2\x1a.watershed.v1.SegmentStateR\bsegments\x12+\n" +
+	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\"y\n" +
+	"\fSegmentState\x12\x19\n" +
+	"\bafter_ms\x18\x01 \x01(\x12R\aafterMs\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\tR\n" +
+	"generation\x12.\n" +
+	"\x05state\x18\x03 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\"\xe7\x01\n" +
 	"\tFoldState\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x15\n" +
 	"\x06end_ms\x18\x02 \x01(\x12R\x05endMs\x12\x12\n" +
@@ -2803,7 +3005,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x06unsent\x18\x06 \x01(\x04R\x06unsent\x12\x18\n" +
 	"\arefused\x18\a \x01(\x04R\arefused\x12!\n" +
 	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\x12\x18\n" +
-	"\awarning\x18\t \x01(\tR\awarning\"\xf6\x02\n" +
+	"\awarning\x18\t \x01(\tR\awarning\"\xca\x03\n" +
 	"\tSelection\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x03key\x18\x02 \x03(\v2\x17.watershed.v1.KeyFilterR\x03key\x12\x1c\n" +
@@ -2814,32 +3016,42 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x04seen\x18\a \x03(\v2\x19.watershed.v1.SourcePointR\x04seen\x12\x1f\n" +
 	"\vomit_points\x18\b \x01(\bR\n" +
 	"omitPoints\x12'\n" +
-	"\rends_after_ms\x18\t \x01(\x12H\x02R\vendsAfterMs\x88\x01\x01B\n" +
+	"\rends_after_ms\x18\t \x01(\x12H\x02R\vendsAfterMs\x88\x01\x01\x12\x1a\n" +
+	"\btimeline\x18\n" +
+	" \x01(\fR\btimeline\x126\n" +
+	"\bcomplete\x18\v \x01(\v2\x1a.watershed.v1.CompletenessR\bcompleteB\n" +
 	"\n" +
 	"\b_from_msB\b\n" +
 	"\x06_to_msB\x10\n" +
-	"\x0e_ends_after_ms\"`\n" +
+	"\x0e_ends_after_ms\"V\n" +
+	"\fCompleteness\x12\x13\n" +
+	"\x05to_ms\x18\x01 \x01(\x12R\x04toMs\x12\x18\n" +
+	"\aregions\x18\x02 \x03(\tR\aregions\x12\x17\n" +
+	"\await_ms\x18\x03 \x01(\x03R\x06waitMs\"`\n" +
 	"\tKeyFilter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.watershed.v1.ValueR\x05value\x12\x14\n" +
 	"\x05exact\x18\x03 \x01(\bR\x05exact\"C\n" +
 	"\n" +
 	"GetRequest\x125\n" +
-	"\tselection\x18\x01 \x01(\v2\x17.watershed.v1.SelectionR\tselection\"\x95\x01\n" +
+	"\tselection\x18\x01 \x01(\v2\x17.watershed.v1.SelectionR\tselection\"\xee\x01\n" +
 	"\vGetResponse\x12/\n" +
 	"\acolumns\x18\x01 \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12%\n" +
 	"\x04rows\x18\x02 \x03(\v2\x11.watershed.v1.RowR\x04rows\x12.\n" +
-	"\x05shard\x18\x03 \x01(\v2\x18.watershed.v1.ShardStateR\x05shard\"\x8b\x01\n" +
+	"\x05shard\x18\x03 \x01(\v2\x18.watershed.v1.ShardStateR\x05shard\x12;\n" +
+	"\fother_shards\x18\x04 \x03(\v2\x18.watershed.v1.ShardStateR\votherShards\x12\x1a\n" +
+	"\bcomplete\x18\x05 \x01(\bR\bcomplete\"\x8b\x01\n" +
 	"\vScanRequest\x125\n" +
 	"\tselection\x18\x01 \x01(\v2\x17.watershed.v1.SelectionR\tselection\x12\x10\n" +
 	"\x03top\x18\x02 \x01(\rR\x03top\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12#\n" +
-	"\rstream_states\x18\x04 \x01(\bR\fstreamStates\"\xdc\x01\n" +
+	"\rstream_states\x18\x04 \x01(\bR\fstreamStates\"\xf8\x01\n" +
 	"\fScanResponse\x121\n" +
 	"\acolumns\x18\x01 \x01(\v2\x15.watershed.v1.ColumnsH\x00R\acolumns\x12(\n" +
 	"\x04rows\x18\x02 \x01(\v2\x12.watershed.v1.RowsH\x00R\x04rows\x125\n" +
 	"\asummary\x18\x03 \x01(\v2\x19.watershed.v1.ScanSummaryH\x00R\asummary\x120\n" +
-	"\x05shard\x18\x04 \x01(\v2\x18.watershed.v1.ShardStateH\x00R\x05shardB\x06\n" +
+	"\x05shard\x18\x04 \x01(\v2\x18.watershed.v1.ShardStateH\x00R\x05shard\x12\x1a\n" +
+	"\bcomplete\x18\x05 \x01(\bR\bcompleteB\x06\n" +
 	"\x04part\"-\n" +
 	"\x04Rows\x12%\n" +
 	"\x04rows\x18\x01 \x03(\v2\x11.watershed.v1.RowR\x04rows\"?\n" +
@@ -2959,7 +3171,7 @@ func file_watershed_v1_state_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_watershed_v1_state_proto_goTypes = []any{
 	(Consistency)(0),            // 0: watershed.v1.Consistency
 	(ColumnType_Kind)(0),        // 1: watershed.v1.ColumnType.Kind
@@ -2970,32 +3182,34 @@ var file_watershed_v1_state_proto_goTypes = []any{
 	(*ColumnType)(nil),          // 6: watershed.v1.ColumnType
 	(*SourcePoint)(nil),         // 7: watershed.v1.SourcePoint
 	(*ShardState)(nil),          // 8: watershed.v1.ShardState
-	(*FoldState)(nil),           // 9: watershed.v1.FoldState
-	(*Selection)(nil),           // 10: watershed.v1.Selection
-	(*KeyFilter)(nil),           // 11: watershed.v1.KeyFilter
-	(*GetRequest)(nil),          // 12: watershed.v1.GetRequest
-	(*GetResponse)(nil),         // 13: watershed.v1.GetResponse
-	(*ScanRequest)(nil),         // 14: watershed.v1.ScanRequest
-	(*ScanResponse)(nil),        // 15: watershed.v1.ScanResponse
-	(*Rows)(nil),                // 16: watershed.v1.Rows
-	(*ScanSummary)(nil),         // 17: watershed.v1.ScanSummary
-	(*WatchRequest)(nil),        // 18: watershed.v1.WatchRequest
-	(*WatchResponse)(nil),       // 19: watershed.v1.WatchResponse
-	(*WriteSession)(nil),        // 20: watershed.v1.WriteSession
-	(*OpenSessionRequest)(nil),  // 21: watershed.v1.OpenSessionRequest
-	(*OpenSessionResponse)(nil), // 22: watershed.v1.OpenSessionResponse
-	(*OperationID)(nil),         // 23: watershed.v1.OperationID
-	(*Version)(nil),             // 24: watershed.v1.Version
-	(*WriteRequest)(nil),        // 25: watershed.v1.WriteRequest
-	(*CompareAndSet)(nil),       // 26: watershed.v1.CompareAndSet
-	(*Delete)(nil),              // 27: watershed.v1.Delete
-	(*WriteResponse)(nil),       // 28: watershed.v1.WriteResponse
-	(*GetValueRequest)(nil),     // 29: watershed.v1.GetValueRequest
-	(*GetValueResponse)(nil),    // 30: watershed.v1.GetValueResponse
-	(*TableValue)(nil),          // 31: watershed.v1.TableValue
-	(*Elements)(nil),            // 32: watershed.v1.Elements
-	(*ScanTableRequest)(nil),    // 33: watershed.v1.ScanTableRequest
-	(*ScanTableResponse)(nil),   // 34: watershed.v1.ScanTableResponse
+	(*SegmentState)(nil),        // 9: watershed.v1.SegmentState
+	(*FoldState)(nil),           // 10: watershed.v1.FoldState
+	(*Selection)(nil),           // 11: watershed.v1.Selection
+	(*Completeness)(nil),        // 12: watershed.v1.Completeness
+	(*KeyFilter)(nil),           // 13: watershed.v1.KeyFilter
+	(*GetRequest)(nil),          // 14: watershed.v1.GetRequest
+	(*GetResponse)(nil),         // 15: watershed.v1.GetResponse
+	(*ScanRequest)(nil),         // 16: watershed.v1.ScanRequest
+	(*ScanResponse)(nil),        // 17: watershed.v1.ScanResponse
+	(*Rows)(nil),                // 18: watershed.v1.Rows
+	(*ScanSummary)(nil),         // 19: watershed.v1.ScanSummary
+	(*WatchRequest)(nil),        // 20: watershed.v1.WatchRequest
+	(*WatchResponse)(nil),       // 21: watershed.v1.WatchResponse
+	(*WriteSession)(nil),        // 22: watershed.v1.WriteSession
+	(*OpenSessionRequest)(nil),  // 23: watershed.v1.OpenSessionRequest
+	(*OpenSessionResponse)(nil), // 24: watershed.v1.OpenSessionResponse
+	(*OperationID)(nil),         // 25: watershed.v1.OperationID
+	(*Version)(nil),             // 26: watershed.v1.Version
+	(*WriteRequest)(nil),        // 27: watershed.v1.WriteRequest
+	(*CompareAndSet)(nil),       // 28: watershed.v1.CompareAndSet
+	(*Delete)(nil),              // 29: watershed.v1.Delete
+	(*WriteResponse)(nil),       // 30: watershed.v1.WriteResponse
+	(*GetValueRequest)(nil),     // 31: watershed.v1.GetValueRequest
+	(*GetValueResponse)(nil),    // 32: watershed.v1.GetValueResponse
+	(*TableValue)(nil),          // 33: watershed.v1.TableValue
+	(*Elements)(nil),            // 34: watershed.v1.Elements
+	(*ScanTableRequest)(nil),    // 35: watershed.v1.ScanTableRequest
+	(*ScanTableResponse)(nil),   // 36: watershed.v1.ScanTableResponse
 }
 var file_watershed_v1_state_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.Value.list:type_name -> watershed.v1.List
@@ -3006,65 +3220,69 @@ var file_watershed_v1_state_proto_depIdxs = []int32{
 	6,  // 5: watershed.v1.Columns.value_types:type_name -> watershed.v1.ColumnType
 	1,  // 6: watershed.v1.ColumnType.kind:type_name -> watershed.v1.ColumnType.Kind
 	7,  // 7: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
-	9,  // 8: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
-	11, // 9: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
-	0,  // 10: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
-	7,  // 11: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
-	2,  // 12: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
-	10, // 13: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 14: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 15: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
-	8,  // 16: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
-	10, // 17: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 18: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
-	16, // 19: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
-	17, // 20: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
-	8,  // 21: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
-	4,  // 22: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
-	8,  // 23: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
-	10, // 24: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 25: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 26: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
-	8,  // 27: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	20, // 28: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	20, // 29: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	2,  // 30: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	20, // 31: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	26, // 32: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	27, // 33: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	23, // 34: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	24, // 35: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	24, // 36: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	2,  // 37: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 38: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	31, // 39: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	23, // 40: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	2,  // 41: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	2,  // 42: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	32, // 43: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	24, // 44: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	2,  // 45: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 46: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	31, // 47: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	12, // 48: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	14, // 49: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	18, // 50: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	21, // 51: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	25, // 52: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	29, // 53: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	33, // 54: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	13, // 55: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	15, // 56: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	19, // 57: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	22, // 58: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	28, // 59: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	30, // 60: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	34, // 61: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	55, // [55:62] is the sub-list for method output_type
-	48, // [48:55] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	9,  // 8: watershed.v1.ShardState.segments:type_name -> watershed.v1.SegmentState
+	10, // 9: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
+	8,  // 10: watershed.v1.SegmentState.state:type_name -> watershed.v1.ShardState
+	13, // 11: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
+	0,  // 12: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
+	7,  // 13: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
+	12, // 14: watershed.v1.Selection.complete:type_name -> watershed.v1.Completeness
+	2,  // 15: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
+	11, // 16: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 17: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 18: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
+	8,  // 19: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
+	8,  // 20: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
+	11, // 21: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 22: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
+	18, // 23: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
+	19, // 24: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
+	8,  // 25: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
+	4,  // 26: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
+	8,  // 27: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
+	11, // 28: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 29: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 30: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
+	8,  // 31: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
+	22, // 32: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	22, // 33: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	2,  // 34: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	22, // 35: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	28, // 36: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	29, // 37: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	25, // 38: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	26, // 39: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	26, // 40: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	2,  // 41: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 42: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	33, // 43: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	25, // 44: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	2,  // 45: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	2,  // 46: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	34, // 47: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	26, // 48: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	2,  // 49: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 50: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	33, // 51: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	14, // 52: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	16, // 53: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	20, // 54: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	23, // 55: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	27, // 56: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	31, // 57: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	35, // 58: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	15, // 59: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	17, // 60: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	21, // 61: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	24, // 62: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	30, // 63: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	32, // 64: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	36, // 65: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	59, // [59:66] is the sub-list for method output_type
+	52, // [52:59] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }
@@ -3080,14 +3298,14 @@ func file_watershed_v1_state_proto_init() {
 		(*Value_Big)(nil),
 	}
 	file_watershed_v1_state_proto_msgTypes[2].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[8].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[13].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[9].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[15].OneofWrappers = []any{
 		(*ScanResponse_Columns)(nil),
 		(*ScanResponse_Rows)(nil),
 		(*ScanResponse_Summary)(nil),
 		(*ScanResponse_Shard)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[23].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[25].OneofWrappers = []any{
 		(*WriteRequest_Put)(nil),
 		(*WriteRequest_CompareAndSet)(nil),
 		(*WriteRequest_Delete)(nil),
@@ -3095,13 +3313,13 @@ func file_watershed_v1_state_proto_init() {
 		(*WriteRequest_Add)(nil),
 		(*WriteRequest_Remove)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[24].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[26].OneofWrappers = []any{
 		(*CompareAndSet_Version)(nil),
 		(*CompareAndSet_Value)(nil),
 		(*CompareAndSet_Absent)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[27].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[29].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[29].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[31].OneofWrappers = []any{
 		(*TableValue_Bytes)(nil),
 		(*TableValue_Count)(nil),
 		(*TableValue_Elements)(nil),
@@ -3112,7 +3330,7 @@ func file_watershed_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_state_proto_rawDesc), len(file_watershed_v1_state_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   33,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
