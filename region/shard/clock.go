@@ -66,6 +66,9 @@ func (a *applier) reach(c *Reach) {
 
 // tick raises the watermarks as far as the current points, idle flags and reachable regions allow. They never go back.
 func (a *applier) tick(g *Generation) {
+	if a.st.Held(g) && !mutant.On("time-passes-a-hold") {
+		return
+	}
 	full, ok := leastWatermark(g, a.st.Members(a.cfg), a.st.Unreachable, nil)
 	if ok && (full > g.Watermark || mutant.On("watermark-goes-back")) {
 		g.Watermark = full
@@ -76,6 +79,21 @@ func (a *applier) tick(g *Generation) {
 	}
 	if partial, ok := leastWatermark(g, a.st.Members(a.cfg), a.st.Unreachable, g.Excluded); ok {
 		g.Partial = max(g.Partial, partial)
+	}
+}
+
+// Held reports whether a switch of the generation's job is being decided. Records still count, but no window closes.
+func (s *State) Held(g *Generation) bool {
+	l := s.Lineage(g)
+	return l != nil && l.Hold != nil
+}
+
+// endHolds lets time catch up in the generations that were held in an earlier state. No record may come to do that.
+func (a *applier) endHolds(before *State) {
+	for _, g := range a.st.Generations() {
+		if before.Held(g) && !mutant.On("time-stands-after-a-hold") {
+			a.tick(a.edit(g.ID))
+		}
 	}
 }
 

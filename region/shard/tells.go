@@ -48,9 +48,11 @@ func (a *applier) tell(i int, c registry.Tell) {
 		a.end(Duplicate, "")
 		return
 	}
+	before := *a.st
 	a.st.tells = slices.Clone(a.st.tells)
 	a.st.tells[i] = c
 	a.Set(tellKey(registry.Tells[i]), c.AppendBody([]byte{registry.RecordVersion}))
+	a.endHolds(&before)
 	a.end(Applied, "")
 }
 
