@@ -23,7 +23,9 @@ func newJob() *cobra.Command {
 		Use:     "job",
 		Short:   "Check, apply, list, show and delete jobs",
 		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
-	}, newJobValidate(), newJobApply(), newJobList(), newJobShow(), newJobDelete())
+	}, newJobValidate(), newJobApply(), newJobList(), newJobShow(), newJobDelete(),
+		newJobSwitch(),
+	)
 }
 
 // registered holds what differs between the commands for jobs and for pipes.

@@ -103,10 +103,11 @@ var may = map[string][]string{
 	"region/emission": {"region/internal/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/internal/state/outbox", "region/shard"},
 	"region/coordinator": {"internal/plan", "region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
 		"region/shard"},
-	"region/workflow": {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
+	"region/internal/switching": {"crdt", "keyspace", "processor/job", "region/internal/state/registry"},
+	"region/workflow": {"region/internal/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
+	"region/service": {"region/internal/switching", "processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
@@ -356,7 +357,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "cmd/watershed/internal/sqljob", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
+	pure := []string{"region/internal/switching", "internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "cmd/watershed/internal/sqljob", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

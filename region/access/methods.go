@@ -131,6 +131,7 @@ var Methods = map[string]Row{
 	peer + "Submit":   {Least: secure.Node, From: Holder | Removed},
 	peer + "HoldLog":  {Least: secure.Node, From: Holder | Removed},
 	peer + "Account":  {Least: secure.Node, From: Holder | Removed},
+	peer + "Survey":   {Least: secure.Node, From: Holder},
 	peer + "Summary":  {Least: secure.Node, From: members | Removed},
 	peer + "Nodes":    {Least: secure.Node, From: members | Removed},
 	peer + "Own":      {Least: secure.Node, From: members | Removed},

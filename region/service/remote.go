@@ -60,6 +60,9 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 			at, _ := g.SourceState(fromSource(p))
 			out.Expired = append(out.Expired, at.Expired)
 		}
+		if l := st.Lineage(g); l != nil {
+			out.Lineage, out.Extent = l.At[:], workflow.EncodeExtent(extentOf(st, g, out.State))
+		}
 	}
 	return out
 }

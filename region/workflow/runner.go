@@ -58,6 +58,10 @@ type Calls interface {
 	CatchUp(context.Context) error
 	// Settled reports whether every shard of this region is up to a position of the registry.
 	Settled(ctx context.Context, position uint64) bool
+	// OwnSurvey is this region's answer to PeerService.Survey.
+	OwnSurvey(context.Context, *peerv1.SurveyRequest) (*peerv1.SurveyResponse, error)
+	// OwnProgress returns how far a generation is behind the serving one in this region.
+	OwnProgress(ctx context.Context, name string) (*watershedv1.Progress, error)
 }
 
 // Runner runs the workflows that begin in a region, and this region's part in those of others.

@@ -29,6 +29,7 @@ import (
 // once.
 type world struct {
 	*Runner
+	surveyed
 	machines []*shard.Machine
 	// play says what region b, c, … answers a call; without it they answer that they hold all and have nothing to say.
 	play    func(region string, in proto.Message) (proto.Message, error)

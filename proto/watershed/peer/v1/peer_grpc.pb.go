@@ -32,6 +32,7 @@ const (
 	PeerService_OwnState_FullMethodName = "/watershed.peer.v1.PeerService/OwnState"
 	PeerService_HoldLog_FullMethodName  = "/watershed.peer.v1.PeerService/HoldLog"
 	PeerService_Account_FullMethodName  = "/watershed.peer.v1.PeerService/Account"
+	PeerService_Survey_FullMethodName   = "/watershed.peer.v1.PeerService/Survey"
 )
 
 // PeerServiceClient is the client API for PeerService service.
@@ -67,6 +68,8 @@ type PeerServiceClient interface {
 	// Account streams what this region sent of a generation's rows while it owned a shard, to the owner that took over. Any
 	// replica answers: with UNAVAILABLE if the account is not available yet, with FAILED_PRECONDITION if it never will be.
 	Account(ctx context.Context, in *AccountRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[AccountResponse], error)
+	// Survey says how far a job's generations are in this region. It waits until every shard knows the lineage that is named.
+	Survey(ctx context.Context, in *SurveyRequest, opts ...grpc.CallOption) (*SurveyResponse, error)
 }
 
 type peerServiceClient struct {
@@ -229,6 +232,16 @@ func (c *peerServiceClient) Account(ctx context.Context, in *AccountRequest, opt
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PeerService_AccountClient = grpc.ServerStreamingClient[AccountResponse]
 
+func (c *peerServiceClient) Survey(ctx context.Context, in *SurveyRequest, opts ...grpc.CallOption) (*SurveyResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SurveyResponse)
+	err := c.cc.Invoke(ctx, PeerService_Survey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeerServiceServer is the server API for PeerService service.
 // All implementations must embed UnimplementedPeerServiceServer
 // for forward compatibility.
@@ -262,6 +275,8 @@ type PeerServiceServer interface {
 	// Account streams what this region sent of a generation's rows while it owned a shard, to the owner that took over. Any
 	// replica answers: with UNAVAILABLE if the account is not available yet, with FAILED_PRECONDITION if it never will be.
 	Account(*AccountRequest, grpc.ServerStreamingServer[AccountResponse]) error
+	// Survey says how far a job's generations are in this region. It waits until every shard knows the lineage that is named.
+	Survey(context.Context, *SurveyRequest) (*SurveyResponse, error)
 	mustEmbedUnimplementedPeerServiceServer()
 }
 
@@ -304,6 +319,9 @@ func (UnimplementedPeerServiceServer) HoldLog(context.Context, *HoldLogRequest) 
 }
 func (UnimplementedPeerServiceServer) Account(*AccountRequest, grpc.ServerStreamingServer[AccountResponse]) error {
 	return status.Error(codes.Unimplemented, "method Account not implemented")
+}
+func (UnimplementedPeerServiceServer) Survey(context.Context, *SurveyRequest) (*SurveyResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Survey not implemented")
 }
 func (UnimplementedPeerServiceServer) mustEmbedUnimplementedPeerServiceServer() {}
 func (UnimplementedPeerServiceServer) testEmbeddedByValue()                     {}
@@ -474,6 +492,24 @@ func _PeerService_Account_Handler(srv interface{}, stream grpc.ServerStream) err
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PeerService_AccountServer = grpc.ServerStreamingServer[AccountResponse]
 
+func _PeerService_Survey_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SurveyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).Survey(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_Survey_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).Survey(ctx, req.(*SurveyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // PeerService_ServiceDesc is the grpc.ServiceDesc for PeerService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -500,6 +536,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "HoldLog",
 			Handler:    _PeerService_HoldLog_Handler,
+		},
+		{
+			MethodName: "Survey",
+			Handler:    _PeerService_Survey_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -9,6 +9,7 @@
 package regionv1
 
 import (
+	v11 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	v1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
@@ -1539,6 +1540,8 @@ type StandResponse struct {
 	Expired       []uint64               `protobuf:"varint,4,rep,packed,name=expired,proto3" json:"expired,omitempty"` // for each of state.points: the source's expired records in this shard
 	Stalls        []*v1.Stall            `protobuf:"bytes,5,rep,name=stalls,proto3" json:"stalls,omitempty"`
 	Overflowed    uint64                 `protobuf:"varint,6,opt,name=overflowed,proto3" json:"overflowed,omitempty"` // rows in which the leader has found an overflowed topk
+	Lineage       []byte                 `protobuf:"bytes,7,opt,name=lineage,proto3" json:"lineage,omitempty"`        // the id of the job's stored lineage, as the shard was told
+	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`          // under that lineage; without logs and whole_from
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1613,6 +1616,20 @@ func (x *StandResponse) GetOverflowed() uint64 {
 		return x.Overflowed
 	}
 	return 0
+}
+
+func (x *StandResponse) GetLineage() []byte {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+func (x *StandResponse) GetExtent() *v11.Extent {
+	if x != nil {
+		return x.Extent
+	}
+	return nil
 }
 
 type ObserveRequest struct {
@@ -3175,7 +3192,7 @@ var File_watershed_region_v1_region_proto protoreflect.FileDescriptor
 
 const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\n" +
-	" watershed/region/v1/region.proto\x12\x13watershed.region.v1\x1a\x16watershed/v1/job.proto\x1a\x18watershed/v1/state.proto\"Z\n" +
+	" watershed/region/v1/region.proto\x12\x13watershed.region.v1\x1a\x1cwatershed/peer/v1/peer.proto\x1a\x16watershed/v1/job.proto\x1a\x18watershed/v1/state.proto\"Z\n" +
 	"\fChainRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3318,7 +3335,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\fR\n" +
 	"generation\x12\x1f\n" +
 	"\vomit_points\x18\x04 \x01(\bR\n" +
-	"omitPoints\"\xd8\x01\n" +
+	"omitPoints\"\xa5\x02\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
@@ -3327,7 +3344,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06stalls\x18\x05 \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12\x1e\n" +
 	"\n" +
 	"overflowed\x18\x06 \x01(\x04R\n" +
-	"overflowed\"0\n" +
+	"overflowed\x12\x18\n" +
+	"\alineage\x18\a \x01(\fR\alineage\x121\n" +
+	"\x06extent\x18\b \x01(\v2\x19.watershed.peer.v1.ExtentR\x06extent\"0\n" +
 	"\x0eObserveRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3562,7 +3581,8 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*v1.TableValue)(nil),           // 50: watershed.v1.TableValue
 	(*v1.GetValueResponse)(nil),     // 51: watershed.v1.GetValueResponse
 	(*v1.Stall)(nil),                // 52: watershed.v1.Stall
-	(*v1.LeftOut)(nil),              // 53: watershed.v1.LeftOut
+	(*v11.Extent)(nil),              // 53: watershed.peer.v1.Extent
+	(*v1.LeftOut)(nil),              // 54: watershed.v1.LeftOut
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	45, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
@@ -3579,53 +3599,54 @@ var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	51, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
 	48, // 12: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
 	52, // 13: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	27, // 14: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	28, // 15: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	35, // 16: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	34, // 17: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	53, // 18: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	37, // 19: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	39, // 20: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	38, // 21: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	40, // 22: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 23: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 24: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 25: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 26: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 27: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 28: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 29: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 30: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	23, // 31: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	25, // 32: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	29, // 33: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 34: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 35: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	31, // 36: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	33, // 37: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	41, // 38: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	43, // 39: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 40: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 41: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 42: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 43: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 44: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 45: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 46: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	24, // 47: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	26, // 48: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	30, // 49: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 50: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 51: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	32, // 52: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	36, // 53: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	42, // 54: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	44, // 55: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	40, // [40:56] is the sub-list for method output_type
-	24, // [24:40] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	53, // 14: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	27, // 15: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	28, // 16: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	35, // 17: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	34, // 18: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	54, // 19: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	37, // 20: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	39, // 21: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	38, // 22: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	40, // 23: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 24: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 25: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 26: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 27: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 28: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 29: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 30: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 31: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	23, // 32: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	25, // 33: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	29, // 34: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 35: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 36: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	31, // 37: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	33, // 38: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	41, // 39: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	43, // 40: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 41: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 42: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 43: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 44: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 45: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 46: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 47: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	24, // 48: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	26, // 49: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	30, // 50: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 51: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 52: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	32, // 53: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	36, // 54: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	42, // 55: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	44, // 56: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	41, // [41:57] is the sub-list for method output_type
+	25, // [25:41] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }

@@ -30,8 +30,9 @@ type Lineage struct {
 	At          crdt.GenerationID // the id of the entry that made it so
 	Generations []Generation      // by number; none if the job is deleted
 	Timeline    Timeline
-	Hold        *Hold  // nil, unless a switch is being decided
-	Sinks       []Sink // those that generations share: see TimelineOf
+	Hold        *Hold   // nil, unless a switch is being decided
+	Undo        Segment // the switch that takes back the last one; zero before the first
+	Sinks       []Sink  // those that generations share: see TimelineOf
 }
 
 // Generation is a generation's part in its job's Lineage.
@@ -127,6 +128,7 @@ func (l Lineage) AppendTo(b []byte) []byte {
 		b = binary.AppendVarint(binary.AppendVarint(append(b, l.Hold.To[:]...), l.Hold.After), l.Hold.Keep)
 		b = AppendRegions(b, l.Hold.Without)
 	}
+	b = append(binary.AppendVarint(b, l.Undo.After), l.Undo.Generation[:]...)
 	return wire.AppendList(b, l.Sinks, Sink.appendTo)
 }
 
@@ -140,6 +142,7 @@ func (r *Reader) Lineage() (l Lineage) {
 	if l.Timeline = r.Timeline(); r.Bool() {
 		l.Hold = &Hold{r.Take16(), r.Varint(), r.Varint(), r.Regions()}
 	}
+	l.Undo = Segment{r.Varint(), r.Take16()}
 	l.Sinks = wire.List(&r.Reader, maxSinks, r.sink, nil)
 	return l
 }

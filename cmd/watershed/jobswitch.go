@@ -1,0 +1,140 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// switchOptions holds the flags of all commands that switch a job.
+type switchOptions struct {
+	at      string
+	keep    time.Duration
+	without []string
+	force   bool
+}
+
+// switchFlags adds them to a command.
+func switchFlags(cmd *cobra.Command) *switchOptions {
+	o := &switchOptions{}
+	cmd.Flags().StringVar(&o.at, "at", "next", "windows that end after this `TIME` switch: next, earliest, RFC 3339, or how long ago, such as 2h; "+
+		"a time in the past corrects the sinks")
+	cmd.Flags().DurationVar(&o.keep, "keep", time.Hour, "how long the replaced generation runs on at least")
+	cmd.Flags().StringSliceVar(&o.without, "without", nil, "do not ask this `REGION`, which is away; what it sends meanwhile is corrected when it is back")
+	cmd.Flags().BoolVar(&o.force, "force", false, "switch a fold that is stuck, although a stretch of time then has no rows")
+	return o
+}
+
+// request returns the request for a switch of a job to a generation, or a usage error.
+func (o *switchOptions) request(name, to string) (in *watershedv1.SwitchRequest, err error) {
+	if o.keep < 0 {
+		return nil, usagef("--keep %s: want 0s or more", o.keep)
+	}
+	in = &watershedv1.SwitchRequest{Name: name, To: to, KeepMs: new(o.keep.Milliseconds()), Without: o.without, Force: o.force}
+	switch o.at {
+	case "next":
+	case "earliest":
+		in.AfterMs = new(int64(math.MinInt64))
+	default:
+		if in.AfterMs, err = timeFlag("at", o.at, time.Now()); in.AfterMs == nil {
+			return nil, usagef("--at %q: want next, earliest, a time such as 2026-01-31T12:00:00Z, or how long ago, such as 2h", o.at)
+		}
+	}
+	return in, err
+}
+
+func newJobSwitch() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "switch NAME (--to GENERATION | --undo)",
+		Short: "Give a job's windows to another generation, in every region and sink",
+		Long: "Give the windows that end after a boundary to a replay that has caught up, and print the boundary. By default that is\n" +
+			"the last window which any region has closed: no row is lost or repeated. A boundary in the past is a correction: sinks\n" +
+			"get the new rows, and retractions of those that only the old generation has. The old generation runs on for --keep, is\n" +
+			"then paused, and deleted when retention has passed its windows. --undo switches back at the same boundary, and waits\n" +
+			"until the old generation has caught up. The same command twice switches once. If it is interrupted, the regions finish\n" +
+			"the switch or give it up by themselves.",
+		Example: "  watershed job switch fares --to fares-v2\n" +
+			"  watershed job switch fares --to fares-v2 --at earliest\n" +
+			"  watershed job switch fares --undo",
+		Args:              exactArgs(1),
+		ValidArgsFunction: completeJobs,
+	}
+	to := cmd.Flags().String("to", "", "the `GENERATION` that takes over, such as NAME-v2")
+	undo := cmd.Flags().Bool("undo", false, "take back the last switch")
+	o := switchFlags(cmd)
+	var in *watershedv1.SwitchRequest
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
+		switch {
+		case *undo == (*to != ""):
+			return usagef("%s needs either --to GENERATION or --undo", cmd.CommandPath())
+		case *undo && cmd.Flags().Changed("at"):
+			return usagef("--undo switches back at the boundary of the last switch; for another one use --to with --at")
+		}
+		if in, err = o.request(args[0], *to); err == nil {
+			in.Undo = *undo
+		}
+		return err
+	}
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+		return runSwitch(ctx, cmd, c, f, in, in.GetUndo())
+	})
+}
+
+// switchResult is the result of a switch.
+type switchResult struct {
+	Job        string   `json:"job"`
+	To         string   `json:"to"`
+	After      *string  `json:"after"` // null if the generation has all windows
+	Changed    bool     `json:"changed"`
+	Correction bool     `json:"correction"`
+	Missing    []string `json:"missing"` // regions that could not be reached and will learn of it
+	Warnings   []string `json:"warnings"`
+}
+
+// runSwitch switches a job, and prints the result. If patient, it waits for a generation that lags.
+func runSwitch(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, in *watershedv1.SwitchRequest, patient bool) error {
+	answer, err := c.SwitchJob(ctx, in)
+	for told := (time.Time{}); patient && client.Detail(err).GetReason() == "lags" && clock.Sleep(ctx, time.Second); {
+		if time.Since(told) >= 10*time.Second {
+			how, _, _ := strings.Cut(status.Convert(err).Message(), ": switch when")
+			fmt.Fprintf(cmd.ErrOrStderr(), "watershed: waiting: %s\n", output.Printable(how))
+			told = time.Now()
+		}
+		answer, err = c.SwitchJob(ctx, in)
+	}
+	if err != nil {
+		return fmt.Errorf("switch %s: %w", in.GetName(), err)
+	}
+	r := switchResult{Job: in.GetName(), After: output.TimeOrNull(answer.GetAfterMs()), Changed: answer.GetChanged(), Correction: answer.GetCorrection(),
+		Missing: append([]string{}, answer.GetMissing()...), Warnings: append([]string{}, answer.GetWarnings()...)}
+	if timeline := answer.GetLineage().GetTimeline(); len(timeline) > 0 {
+		r.To = timeline[len(timeline)-1].GetGeneration()
+	}
+	if f != output.Table {
+		return output.Object(cmd.OutOrStdout(), f, r)
+	}
+	warn(cmd, r.Job, r.Warnings)
+	result, windows := "unchanged", "all"
+	switch {
+	case r.Correction:
+		result = "corrected"
+	case r.Changed:
+		result = "switched"
+	}
+	if r.After != nil {
+		windows = "after " + *r.After
+	}
+	t := output.NewTable(cmd.OutOrStdout(), "JOB", "RESULT", "TO", "WINDOWS", "NOT YET IN")
+	t.Add(r.Job, result, r.To, windows, listed(r.Missing))
+	return t.Flush()
+}

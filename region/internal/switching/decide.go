@@ -1,0 +1,251 @@
+package switching
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Earliest asks for the earliest boundary that a switch can have.
+const Earliest = crdt.MinTime
+
+// Decision is the outcome of a switch.
+type Decision struct {
+	Lineage    registry.Lineage // without a hold
+	Changed    bool             // the timeline is another one
+	Correction bool             // closed windows change hands
+	Warnings   []string
+}
+
+// Done reports whether a timeline already is as a hold asks. It is false if only a View can tell.
+func Done(t registry.Timeline, h registry.Hold) bool {
+	return t.Last().Generation == h.To && t.Last().After <= h.After
+}
+
+// Decide returns the Lineage after the switch that a hold asks for, or the refusal, which says what to do. now is in Unix
+// milliseconds. The result may be entered only if every shard has reported under that hold; otherwise it is a forecast.
+func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
+	d, to := Decision{Lineage: v.Lineage.Clone()}, v.generation(h.To)
+	if d.Lineage.Hold = nil; Done(v.Lineage.Timeline, h) {
+		return d, nil
+	}
+	after, err := v.boundary(to, h)
+	if err != nil {
+		return d, err
+	}
+	d.Lineage.Timeline = v.Lineage.Timeline.Switched(after, to.ID)
+	if d.Changed = !slices.Equal(d.Lineage.Timeline, v.Lineage.Timeline); !d.Changed {
+		return d, nil
+	}
+	if len(d.Lineage.Timeline) > registry.MaxSegments {
+		return d, fmt.Errorf("a timeline has at most %d segments: delete a replaced generation, or switch with --at earliest", registry.MaxSegments)
+	}
+	rivals := v.rivals(to, after)
+	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(rivals, (*Generation).global)
+	d.Warnings = v.warnings(to, h, after)
+	if err := fits(to, rivals, d.Correction); err != nil {
+		return d, err
+	}
+	if len(rivals) > 0 && !v.undoes(h) {
+		d.Lineage.Undo = registry.Segment{After: after, Generation: rivals[len(rivals)-1].ID}
+		if to.Job.Fold != nil {
+			d.Lineage.Undo.After = registry.NextWindow
+		}
+	}
+	for i := range d.Lineage.Generations {
+		switch g := &d.Lineage.Generations[i]; {
+		case g.ID == to.ID:
+			g.Rate, g.KeepUntil = registry.Unlimited, 0
+		case slices.Contains(rivals, v.generation(g.ID)):
+			g.KeepUntil = max(g.KeepUntil, now+h.Keep)
+		}
+	}
+	return d, nil
+}
+
+// undoes reports whether a hold takes back the last switch. The Lineage then keeps its Undo, so a second undo finds nothing to do.
+func (v View) undoes(h registry.Hold) bool {
+	return v.Lineage.Undo == registry.Segment{After: h.After, Generation: h.To} && !mutant.On("undo-is-undone")
+}
+
+// closed returns the end of the last window that any shard has closed in the generation that serves it.
+func (v View) closed() int64 {
+	last := int64(crdt.MinTime)
+	for _, g := range v.Generations {
+		for after, upTo := range v.Lineage.Timeline.Stretches(g.ID) {
+			if end := g.floor(min(g.Closed, upTo)); end >= after {
+				last = max(last, end)
+			}
+		}
+	}
+	return last
+}
+
+// boundary returns the time after which the windows go to a generation.
+func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
+	rivals := v.rivals(to, crdt.MinTime)
+	switch serving := v.serving(); {
+	case (to.Job.Fold == nil) != (serving.Job.Fold == nil):
+		return 0, fmt.Errorf("only one of %s and %s has a fold: apply the new file under another name", to.Label(), serving.Label())
+	case to.WholeFrom == crdt.MaxTime:
+		return 0, fmt.Errorf("%s has not begun to read in every region: watershed job show %[1]s says why", to.Label())
+	case to.global() || serving.global():
+		return crdt.MinTime, checkGlobal(to, serving, h)
+	case to.Job.Fold != nil && h.After != registry.NextWindow:
+		return 0, errors.New("a fold's rows can't be retracted: it switches only with --at next")
+	}
+	whole, kept := wholeAfter(to, rivals), keptAfter(to, rivals)
+	after, err := v.wanted(to, h, whole, kept)
+	switch {
+	case err != nil:
+		return 0, err
+	case after == crdt.MaxTime:
+		return 0, errors.New("the job has closed all its windows: switch with --at earliest")
+	case after < whole && !mutant.On("fragments-replace-rows"):
+		return 0, fmt.Errorf("%s lacks records of the windows that end up to %s, and the switch would be at %s: %s", to.Label(), timeText(whole),
+			timeText(after), laterOr(to, "replay it with an earlier --from if the log reaches further back"))
+	case after < kept && !mutant.On("switch-below-a-horizon"):
+		return 0, fmt.Errorf("retention has passed the windows that end up to %s, and the switch would be at %s: %s", timeText(kept),
+			timeText(after), laterOr(to, "name a later time"))
+	}
+	return after, nil
+}
+
+func laterOr(to *Generation, other string) string {
+	if to.Job.Fold != nil {
+		return "switch later"
+	}
+	return "use --at earliest, or " + other
+}
+
+// wanted returns the boundary that a hold means. whole and kept are the least ones that lose no rows.
+func (v View) wanted(to *Generation, h registry.Hold, whole, kept int64) (int64, error) {
+	switch closed := v.closed(); {
+	case to.Job.Fold != nil: // the new one has dropped its rows up to its own watermark
+		if !mutant.On("fold-switches-at-the-old-watermark") {
+			closed = max(closed, to.Closed)
+		}
+		return max(closed, v.serving().Closed), nil
+	case h.After == Earliest, h.After == registry.NextWindow && closed == crdt.MinTime:
+		return v.commonFrom(to, max(whole, kept)), nil
+	case h.After == registry.NextWindow:
+		return v.commonFrom(to, closed), nil
+	case v.undoes(h) && h.After < kept: // what has expired since the switch stays as it was sent
+		return v.commonFrom(to, kept), nil
+	}
+	old := v.before(to, h.After)
+	earlier, shares := common(old, to, h.After, (*Generation).floor)
+	if shares && earlier < max(old.floor(h.After), to.floor(h.After)) && !old.gridless() && !to.gridless() {
+		return 0, fmt.Errorf("%s is no boundary of the windows of both %s and %s: the nearest are %s and %s", timeText(h.After), old.Label(), to.Label(),
+			timeText(earlier), timeText(v.commonFrom(to, h.After)))
+	}
+	if !shares {
+		return old.floor(h.After), nil
+	}
+	return earlier, nil
+}
+
+// before returns the generation whose windows end just before a boundary, or to if that was deleted.
+func (v View) before(to *Generation, after int64) *Generation {
+	if g := v.generation(v.Lineage.Timeline.At(after)); g != nil {
+		return g
+	}
+	return to
+}
+
+// commonFrom returns the first boundary from a time on that a generation shares with the one before it. If they share none, it is that one's.
+func (v View) commonFrom(to *Generation, t int64) int64 {
+	old := v.before(to, t)
+	if after, ok := common(old, to, t, (*Generation).ceiling); ok && !mutant.On("boundary-of-one-generation") {
+		return after
+	}
+	return old.ceiling(t)
+}
+
+// begins returns the time from which a generation has every record.
+func (g *Generation) begins() int64 { return max(g.WholeFrom, g.Start) }
+
+// wholeAfter returns the end of the last window in which a generation may lack records that a rival has.
+func wholeAfter(to *Generation, rivals []*Generation) int64 {
+	from, w := to.begins(), to.Job.Window
+	switch {
+	case lists.All(rivals, func(g *Generation) bool { return g.begins() >= from }):
+		return crdt.MinTime
+	case to.Job.Fold != nil:
+		return from
+	case w.Kind == keyspace.Session:
+		return from + w.Size
+	}
+	return w.EndOfLast(from - 1)
+}
+
+// keptAfter returns the end of the last window that may have expired before the shards hear of the switch. A horizon still rises
+// during a hold, as far as the watermark allows.
+func keptAfter(to *Generation, rivals []*Generation) int64 {
+	kept := int64(crdt.MinTime)
+	if to.Job.Fold != nil { // its rows are not made from cells that expire
+		return kept
+	}
+	for _, g := range append([]*Generation{to}, rivals...) {
+		horizon := g.Horizon
+		if g.Closed != crdt.MaxTime {
+			horizon = max(horizon, g.Job.Window.HorizonAt(g.Closed, g.Job.Retention))
+		}
+		kept = max(kept, g.floor(horizon))
+	}
+	return kept
+}
+
+// checkGlobal refuses a switch from or to a global window, which replaces all rows.
+func checkGlobal(to, serving *Generation, h registry.Hold) error {
+	switch {
+	case h.After != registry.NextWindow && h.After != Earliest:
+		return errors.New("a global window has no boundary, so a switch replaces all its rows: leave out --at")
+	case to.WholeFrom > max(to.Start, serving.begins()) && !mutant.On("global-replay-lacks-records"):
+		return fmt.Errorf("%s lacks records from before %s, which the log no longer has: give its file a start from then on, and replay it again",
+			to.Label(), timeText(to.WholeFrom))
+	}
+	return nil
+}
+
+// fits refuses a generation whose rows can't follow those of its rivals in a sink that they share.
+func fits(to *Generation, rivals []*Generation, correction bool) error {
+	for _, old := range rivals {
+		if why := misfits(to, old, correction); len(why) > 0 && !mutant.On("misfit-switches") {
+			return fmt.Errorf("%s does not fit a sink that it shares with %s: %s", to.Label(), old.Label(), strings.Join(why, "; "))
+		}
+	}
+	return nil
+}
+
+func misfits(_, _ *Generation, _ bool) []string { return nil }
+
+func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []string) {
+	if len(h.Without) > 0 {
+		list = append(list, fmt.Sprintf("%s may serve %s until it is back; rows that it sends of later windows are corrected then",
+			strings.Join(lists.Strings(h.Without), ", "), v.serving().Label()))
+	}
+	if v.undoes(h) && h.After != registry.NextWindow && after > h.After {
+		list = append(list, fmt.Sprintf("retention has passed the windows that end up to %s: sinks keep the rows that they have of them", timeText(after)))
+	}
+	old := v.before(to, after)
+	switch {
+	case old == to || after == crdt.MinTime || to.Job.Fold != nil:
+	case old.gridless() || to.gridless():
+		list = append(list, fmt.Sprintf("sessions go by their end: if the gap or a filter has changed, those around %s can overlap, or be missed",
+			timeText(after)))
+	case to.floor(after) != after:
+		list = append(list, fmt.Sprintf("the windows of %s and %s share no boundary: those around %s overlap", old.Label(), to.Label(), timeText(after)))
+	case old.floor(old.Closed) < after && to.Closed >= after:
+		list = append(list, fmt.Sprintf("%s serves the windows that end up to %s, and has not closed them all: if it is stuck, switch again "+
+			"with an earlier --at", old.Label(), timeText(after)))
+	}
+	return list
+}

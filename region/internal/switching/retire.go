@@ -1,0 +1,65 @@
+package switching
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// KeptUntil returns the first time at which Retire may change a Lineage, in Unix milliseconds. It is not ok without a replaced generation.
+func KeptUntil(l registry.Lineage) (first int64, ok bool) {
+	for _, g := range l.Generations {
+		if g.KeepUntil != 0 && (!ok || g.KeepUntil < first) {
+			first, ok = g.KeepUntil, true
+		}
+	}
+	return first, ok
+}
+
+// Retire pauses or deletes one replaced generation whose time has come. did is "paused" or "deleted", and "" if none is due.
+func (v View) Retire(now int64) (next registry.Lineage, name, did string) {
+	serving := v.serving()
+	for i := range v.Generations {
+		g := &v.Generations[i]
+		if g.KeepUntil == 0 || now < g.KeepUntil && !mutant.On("keep-ignored") || g == serving {
+			continue
+		}
+		last := v.lastWindow(g)
+		switch {
+		case g.Rate != 0 && (g.Final >= last || v.expired(g, last) || mutant.On("paused-before-final")):
+			next = v.Lineage.Clone()
+			next.Generations[i].Rate = 0
+			return next, g.Label(), "paused"
+		case g.Rate == 0 && v.expired(g, last) && (v.sent(g, last) && v.sent(serving, g.Shown) || mutant.On("deleted-before-sent")):
+			return v.Lineage.Without(g.ID), g.Label(), "deleted"
+		}
+	}
+	return v.Lineage, "", ""
+}
+
+// lastWindow returns the watermark at which a replaced generation has closed all that it serves; crdt.MinTime if it serves nothing.
+func (v View) lastWindow(g *Generation) int64 {
+	last := int64(crdt.MinTime)
+	for _, upTo := range v.Lineage.Timeline.Stretches(g.ID) {
+		last = g.floor(upTo)
+	}
+	if g.Job.Fold != nil && last != crdt.MinTime { // a step takes the events before its end
+		return last + 1
+	}
+	return last
+}
+
+// expired reports whether retention has passed a replaced generation's last window. Its own time stands still once it is paused.
+func (v View) expired(g *Generation, last int64) bool {
+	serving := v.serving()
+	return g.Job.Window.HorizonAt(serving.Watermark, max(g.Job.Retention, serving.Job.Retention)) >= last || mutant.On("deleted-within-retention")
+}
+
+// sent reports whether a generation's sinks have all that it has to send of the windows that end up to a time. For the serving one
+// that includes retractions, which it makes from the cells of the replaced one.
+func (v View) sent(g *Generation, upTo int64) bool {
+	if g.global() { // its cursor is no time: it is at the end, or just below while rows are dirty
+		upTo = min(upTo, crdt.MaxTime-2)
+	}
+	return upTo == crdt.MinTime || len(g.Senders) == v.Shards && g.Sent >= upTo
+}

@@ -1,0 +1,97 @@
+// Package switching decides where a job switches from one generation to another, and when a replaced generation pauses and ends.
+// All of it is pure: region/workflow asks the regions, and enters the decisions. DESIGN.md has the reasons.
+package switching
+
+import (
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// View is a job as the regions have reported it under one Lineage.
+type View struct {
+	Lineage     registry.Lineage
+	Generations []Generation // those of the Lineage
+	Shards      int
+}
+
+// Generation is all that decisions know of a generation.
+type Generation struct {
+	registry.Generation
+	Extent
+	Job *job.Job
+}
+
+// generation returns nil for one that was deleted.
+func (v View) generation(id crdt.GenerationID) *Generation {
+	for i := range v.Generations {
+		if v.Generations[i].ID == id {
+			return &v.Generations[i]
+		}
+	}
+	return nil
+}
+
+// serving returns the generation that serves future windows.
+func (v View) serving() *Generation { return v.generation(v.Lineage.Timeline.Last().Generation) }
+
+// rivals lists the other generations that serve windows which end after a time, in the order of the timeline.
+func (v View) rivals(of *Generation, after int64) (list []*Generation) {
+	t := v.Lineage.Timeline
+	for i, s := range t {
+		if g := v.generation(s.Generation); g != nil && g != of && (i+1 == len(t) || t[i+1].After > after) {
+			list = append(list, g)
+		}
+	}
+	return list
+}
+
+func (g *Generation) global() bool { return g.Job.Fold == nil && g.Job.Window.Kind == keyspace.Global }
+
+// gridless reports whether any time is a boundary: a session can end at any time, and a fold's rows have any.
+func (g *Generation) gridless() bool { return g.Job.Fold != nil || g.Job.Window.Period() == 0 }
+
+// floor returns the last boundary at or before a time.
+func (g *Generation) floor(t int64) int64 {
+	if g.gridless() {
+		return t
+	}
+	return g.Job.Window.LastEnd(t)
+}
+
+// ceiling returns the first boundary at or after a time.
+func (g *Generation) ceiling(t int64) int64 {
+	if g.floor(t) == t {
+		return t
+	}
+	return g.Job.Window.NextEnd(t)
+}
+
+// maxRounds bounds the search for a common boundary. Windows with different offsets may have none.
+const maxRounds = 10_000
+
+// common moves a time by round, which is floor or ceiling, until it is a boundary of both generations.
+func common(a, b *Generation, t int64, round func(*Generation, int64) int64) (int64, bool) {
+	for range maxRounds {
+		next := round(b, round(a, t))
+		if next == t {
+			return t, true
+		}
+		t = next
+	}
+	return 0, false
+}
+
+// timeText returns a time as commands take it.
+func timeText(ms int64) string {
+	switch ms {
+	case crdt.MinTime:
+		return "the beginning"
+	case crdt.MaxTime:
+		return "the end of time"
+	}
+	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
+}

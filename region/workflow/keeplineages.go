@@ -1,0 +1,150 @@
+package workflow
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// The pause between two looks at a replaced generation begins at retireSoon, and grows to retireSeldom: retention may take weeks.
+const retireSoon, retireSeldom = 100 * time.Millisecond, 30 * time.Second
+
+// KeepLineages decides the switches that were asked for and retires replaced generations, while this region owns the registry. It is a
+// task of shard 0's leader. changed returns a channel that is closed when that shard has applied its next command.
+func (w *Runner) KeepLineages(ctx context.Context, changed func() <-chan struct{}) {
+	type term struct {
+		registry *registry.Registry
+		epoch    uint64 // 0 while another region owns it
+	}
+	var (
+		last  term
+		tasks sync.WaitGroup
+		stops = map[crdt.GenerationID]context.CancelFunc{} // by Lineage.At
+	)
+	defer tasks.Wait()
+	for {
+		next, state := changed(), w.Router.State(0)
+		now := term{registry: state.Registry()}
+		if state.Owns() {
+			now.epoch = uint64(state.Epoch())
+		}
+		if now != last {
+			due := dueLineages(now.registry, now.epoch)
+			for at, stop := range stops {
+				if _, stays := due[at]; !stays || now.epoch != last.epoch {
+					stop()
+					delete(stops, at)
+				}
+			}
+			for at, l := range due {
+				if stops[at] == nil {
+					keeping, stop := context.WithCancel(ctx)
+					stops[at] = stop
+					tasks.Go(func() { w.keep(keeping, l, now.epoch) })
+				}
+			}
+			last = now
+		}
+		if clock.Await(ctx, next) != nil {
+			return
+		}
+	}
+}
+
+// dueLineages returns those that the registry's owner looks after, by id.
+func dueLineages(reg *registry.Registry, epoch uint64) map[crdt.GenerationID]registry.Lineage {
+	due := map[crdt.GenerationID]registry.Lineage{}
+	for _, l := range reg.Lineages() {
+		if epoch > 0 && (len(l.Generations) > 1 || l.Hold != nil) {
+			due[l.At] = l
+		}
+	}
+	return due
+}
+
+// keep makes the next edit that a Lineage needs, if there is one.
+func (w *Runner) keep(ctx context.Context, l registry.Lineage, epoch uint64) {
+	next := l.Clone()
+	next.Hold = nil
+	switch {
+	case binary.BigEndian.Uint64(l.At[:]) < epoch && !mutant.On("lost-switch-stands"):
+		// Shards may know of later edits that were lost with the former owner. They take this one only under an id above those.
+	case l.Hold != nil:
+		decided, err := w.decide(ctx, l)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err == nil:
+			next = decided
+		case mutant.On("hold-outlasts-silence"):
+			return
+		default:
+			w.Logger.Warn("a switch is given up, and nothing changes", "job", l.Job, "why", status.Convert(err).Message())
+		}
+	default:
+		var due bool
+		if next, due = w.awaitRetirement(ctx, l); !due {
+			return
+		}
+	}
+	for backoff := (clock.Backoff{First: askEvery, Last: time.Second}); ; {
+		err := w.enterLineage(ctx, next)
+		if err == nil || !backoff.Sleep(ctx) {
+			return
+		}
+		w.Logger.Debug("the registry has not taken an edit of a job; trying again", "job", l.Job, "error", err)
+	}
+}
+
+// enterLineage enters an edit in this region or not at all: another owner has its own task.
+func (w *Runner) enterLineage(ctx context.Context, l registry.Lineage) error {
+	result, err := w.Enter(ctx, &registry.SetLineage{Lineage: l})
+	if err == nil && result.Code != shard.Applied {
+		return errors.New(result.Reason)
+	}
+	return err
+}
+
+// decide asks every region where it stands under a hold, and returns the Lineage after the switch.
+func (w *Runner) decide(ctx context.Context, l registry.Lineage) (registry.Lineage, error) {
+	v, err := w.survey(ctx, l, l.Hold.Without, false)
+	if err != nil {
+		return l, err
+	}
+	d, err := v.Decide(*l.Hold, time.Now().UnixMilli())
+	if err == nil && d.Changed {
+		w.Logger.Info("a job switches", "job", l.Job, "to", d.Lineage.Serving().Label(), "after_ms", d.Lineage.Timeline.Last().After,
+			"correction", d.Correction)
+	}
+	return d.Lineage, err
+}
+
+// awaitRetirement returns the Lineage in which a replaced generation is paused or deleted, once that is due.
+func (w *Runner) awaitRetirement(ctx context.Context, l registry.Lineage) (next registry.Lineage, due bool) {
+	first, ok := switching.KeptUntil(l)
+	if !ok || !clock.Sleep(ctx, time.Until(time.UnixMilli(first))) {
+		return l, false
+	}
+	for backoff := (clock.Backoff{First: retireSoon, Last: retireSeldom}); backoff.Sleep(ctx); {
+		v, err := w.survey(ctx, l, nil, false)
+		if err != nil { // a region that is away may yet get late records
+			continue
+		}
+		if next, name, did := v.Retire(time.Now().UnixMilli()); did != "" {
+			w.Logger.Info("a replaced generation is "+did, "job", l.Job, "generation", name)
+			return next, true
+		}
+	}
+	return l, false
+}

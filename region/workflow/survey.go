@@ -1,0 +1,140 @@
+package workflow
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
+	"github.com/watershed-db/watershed/region/router"
+)
+
+// surveyWithin bounds the wait for the regions' answers, and so a hold.
+const surveyWithin = 5 * time.Second
+
+// asked lists the regions that take part in a switch. Each one with data does: it answers queries, and may own any shard next.
+func (w *Runner) asked(without []crdt.RegionID) []config.Region {
+	return slices.DeleteFunc(w.Holders(), func(r config.Region) bool {
+		return slices.Contains(without, crdt.RegionID(r.Name)) || r.Name != w.Region && mutant.On("only-the-owner-is-asked")
+	})
+}
+
+// askRegions returns the answers of all regions that take part in a switch, or a refusal that names one which has given none.
+func askRegions[T any](ctx context.Context, w *Runner, without []crdt.RegionID, ask func(context.Context, grpc.ClientConnInterface) (T, error),
+) ([]config.Region, []T, error) {
+	asking, cancel := context.WithTimeout(ctx, surveyWithin)
+	defer cancel()
+	regions := w.asked(without)
+	answers := Each(regions, All, func(r config.Region) (answer T, err error) {
+		for {
+			err = w.Calls.AtRegion(asking, r.Name, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
+				answer, err = ask(ctx, there)
+				return err
+			})
+			if !router.Temporary(err) || !clock.Sleep(asking, askEvery) {
+				return answer, err
+			}
+		}
+	})
+	for i, a := range answers {
+		switch name := regions[i].Name; {
+		case a.Err == nil:
+		case ctx.Err() != nil:
+			return nil, nil, ctx.Err()
+		case status.Code(a.Err) == codes.Unimplemented:
+			return nil, nil, refuse("region %s runs a build that can't switch jobs: upgrade it, and run watershed upgrade", name)
+		case name == w.Region:
+			return nil, nil, refuse("region %s does not answer (%s): switch later", name, status.Convert(a.Err).Message())
+		default:
+			return nil, nil, refuse("region %s does not answer (%s): switch later, or use --without %[1]s", name, status.Convert(a.Err).Message())
+		}
+	}
+	return regions, values(answers), nil
+}
+
+func refuse(format string, args ...any) error {
+	return status.Errorf(codes.FailedPrecondition, format, args...)
+}
+
+// survey asks the regions how far a job is under a Lineage.
+func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.RegionID, offsets bool) (v switching.View, err error) {
+	in := &peerv1.SurveyRequest{Hello: w.hello(), Job: l.Job, Lineage: l.At[:], Offsets: offsets}
+	regions, answers, err := askRegions(ctx, w, without, func(ctx context.Context, there grpc.ClientConnInterface) (*peerv1.SurveyResponse, error) {
+		if there == nil {
+			return w.Calls.OwnSurvey(ctx, in)
+		}
+		return peerv1.NewPeerServiceClient(there).Survey(ctx, in)
+	})
+	if err != nil {
+		return v, err
+	}
+	if v, err = w.emptyView(l); err != nil {
+		return v, err
+	}
+	for i, answer := range answers {
+		if len(answer.GetExtents()) != len(v.Generations) {
+			return v, fmt.Errorf("region %s tells of %d generations, not %d", regions[i].Name, len(answer.GetExtents()), len(v.Generations))
+		}
+		for k, m := range answer.GetExtents() {
+			x, err := DecodeExtent(m)
+			if err != nil {
+				return v, fmt.Errorf("the answer of region %s: %w", regions[i].Name, err)
+			}
+			v.Generations[k].Extent = v.Generations[k].Merge(x)
+		}
+	}
+	return v, nil
+}
+
+// emptyView returns the View to which no region has added yet.
+func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
+	v, reg := switching.View{Lineage: l, Shards: w.Shards}, w.registry()
+	for _, g := range l.Generations {
+		e, _ := reg.Job(g.Name)
+		if e.Generation != g.ID {
+			return v, status.Errorf(codes.Aborted, "%s was deleted meanwhile", g.Label())
+		}
+		j, err := job.ParsePinned(e.Name, e.File, e.Pinned)
+		if err != nil {
+			return v, err
+		}
+		v.Generations = append(v.Generations, switching.Generation{Generation: g, Extent: switching.Nowhere(), Job: j})
+	}
+	return v, nil
+}
+
+// EncodeExtent returns an Extent as nodes send it.
+func EncodeExtent(x switching.Extent) *peerv1.Extent {
+	m := &peerv1.Extent{Closed: x.Closed, Watermark: x.Watermark, Final: x.Final, Horizon: x.Horizon, WholeFrom: x.WholeFrom, Folded: x.Folded,
+		Shown: x.Shown, Sent: x.Sent, Senders: x.Senders}
+	for log, at := range x.Logs {
+		m.Logs = append(m.Logs, &peerv1.LogOffsets{Log: crdt.AppendSource(nil, log), Least: at.Least, Greatest: at.Greatest})
+	}
+	return m
+}
+
+// DecodeExtent reverses EncodeExtent.
+func DecodeExtent(m *peerv1.Extent) (switching.Extent, error) {
+	x := switching.Extent{Closed: m.GetClosed(), Watermark: m.GetWatermark(), Final: m.GetFinal(), Horizon: m.GetHorizon(),
+		WholeFrom: m.GetWholeFrom(), Folded: m.GetFolded(), Shown: m.GetShown(), Sent: m.GetSent(), Senders: m.GetSenders()}
+	for _, at := range m.GetLogs() {
+		log, err := crdt.DecodeSource(at.GetLog())
+		if err != nil {
+			return x, err
+		}
+		x.AddLog(log, switching.Offsets{Least: at.GetLeast(), Greatest: at.GetGreatest()})
+	}
+	return x, nil
+}

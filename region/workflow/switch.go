@@ -1,0 +1,277 @@
+package workflow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
+	"github.com/watershed-db/watershed/region/router"
+)
+
+// A call only checks that a switch can be made, and enters the hold. KeepLineages does the rest, so it does not matter what becomes
+// of the call.
+
+const (
+	// defaultKeep is how long a replaced generation runs on, and maxKeep the most that can be asked for.
+	defaultKeep, maxKeep = time.Hour, 10 * 365 * 24 * time.Hour
+	// readyWithin bounds the wait for a global window's offsets, and for a step of a fold.
+	readyWithin = 5 * time.Second
+	// holdsPerCall is how often a call holds a job before it gives up. A new owner of the registry ends any hold.
+	holdsPerCall = 2
+	// reasonLags is the ErrorDetail.reason of a switch to a generation that has yet to catch up.
+	reasonLags = "lags"
+)
+
+// Switched is the result of Switch.
+type Switched struct {
+	switching.Decision
+	After int64 // the boundary
+}
+
+// errEdited says that somebody else has changed the job, so the call begins again.
+var errEdited = errors.New("edited")
+
+// Switch gives a job's windows after a boundary to another generation.
+func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Switched, error) {
+	for holds := 0; ; {
+		l, err := w.unheld(ctx, in.GetName())
+		if err != nil {
+			return Switched{}, err
+		}
+		h, err := w.holdFor(l, in)
+		if err != nil {
+			return Switched{}, err
+		}
+		forecast, err := w.forecast(ctx, l, h, in.GetForce())
+		switch {
+		case errors.Is(err, errEdited):
+			continue
+		case err != nil || !forecast.Changed:
+			return Switched{Decision: forecast, After: l.Timeline.Last().After}, err
+		case holds == holdsPerCall:
+			return Switched{}, status.Errorf(codes.Aborted, "not every region has held job %s within %v, so nothing has changed: switch again", l.Job, surveyWithin)
+		}
+		next, err := w.hold(ctx, l, h)
+		if errors.Is(err, errEdited) {
+			continue
+		} else if err != nil {
+			return Switched{}, err
+		}
+		if after, changed := l.Timeline.FirstChange(next.Timeline); changed && next.Serving().ID == h.To {
+			forecast.Lineage = next
+			return Switched{Decision: forecast, After: after}, nil
+		}
+		holds++ // the next forecast says why, if the cause lasts
+	}
+}
+
+// unheld returns a job's Lineage once no switch of it is being decided.
+func (w *Runner) unheld(ctx context.Context, name string) (l registry.Lineage, err error) {
+	if err := w.Calls.CatchUp(ctx); err != nil {
+		return l, err
+	}
+	waiting, cancel := context.WithTimeout(ctx, 2*surveyWithin)
+	defer cancel()
+	var only *registry.Generation
+	var known bool
+	ended := w.awaitRegistry(waiting, func(r *registry.Registry) bool {
+		l, only, known = r.Resolve(name)
+		return !known || l.Hold == nil
+	})
+	switch e, _ := w.registry().Serving(name); {
+	case !known:
+		return l, status.Errorf(codes.NotFound, "there is no job %s", name)
+	case only != nil:
+		return l, status.Errorf(codes.InvalidArgument, "%s is a generation: watershed job switch %s --to %[1]s", name, l.Job)
+	case job.PinsAPipe(e.Pinned):
+		return l, refuse("%s is a pipe, which has no windows to switch: watershed pipe apply changes it", name)
+	case ctx.Err() != nil:
+		return l, ctx.Err()
+	case !ended:
+		owner, _ := w.Router.State(0).Owner()
+		return l, status.Errorf(codes.Aborted, "a switch of job %s is being decided by region %s, which owns the registry, and %s has not heard "+
+			"the outcome: watershed job show %[1]s tells it once they are connected", name, owner, w.Region)
+	}
+	return l, nil
+}
+
+// holdFor returns the hold that a request asks for.
+func (w *Runner) holdFor(l registry.Lineage, in *watershedv1.SwitchRequest) (h registry.Hold, err error) {
+	invalid := func(format string, args ...any) error { return status.Errorf(codes.InvalidArgument, format, args...) }
+	h = registry.Hold{After: registry.NextWindow, Keep: defaultKeep.Milliseconds()}
+	if in.AfterMs != nil {
+		h.After = in.GetAfterMs()
+	}
+	if in.KeepMs != nil {
+		h.Keep = in.GetKeepMs()
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(in.GetWithout()))) {
+		if _, known := w.Member(name); !known || name == w.Region {
+			return h, invalid("%.64q is not another region: only those can be left out", name)
+		}
+		h.Without = append(h.Without, crdt.RegionID(name))
+	}
+	to, known := lists.Find(l.Generations, func(g registry.Generation) bool { return g.Label() == in.GetTo() })
+	switch _, live := l.Generation(l.Undo.Generation); {
+	case h.Keep < 0 || h.Keep > maxKeep.Milliseconds():
+		return h, invalid("the time to keep the replaced generation is negative, or more than ten years")
+	case in.GetUndo() == (in.GetTo() != ""), in.GetUndo() && in.AfterMs != nil:
+		return h, invalid("a switch names a generation, or it is an undo, which has neither a generation nor a time")
+	case w.Router.State(0).Format < registry.LineageFormat:
+		return h, refuse("a switch needs format %d, which is not in force: run watershed upgrade", registry.LineageFormat)
+	case !in.GetUndo() && !known:
+		return h, status.Errorf(codes.NotFound, "job %s has no generation %.128q, only %v: watershed job replay %[1]s begins one", l.Job, in.GetTo(),
+			lists.Map(l.Generations, registry.Generation.Label))
+	case !in.GetUndo():
+		h.To = to.ID
+	case l.Undo == registry.Segment{}:
+		return h, refuse("job %s was never switched, so there is nothing to undo", l.Job)
+	case !live:
+		return h, refuse("the generation that the last switch replaced is deleted: apply its file with --replace")
+	default:
+		h.To, h.After = l.Undo.Generation, l.Undo.After
+	}
+	return h, nil
+}
+
+// forecast returns what a switch would come to now, or why it is refused. It holds nothing.
+func (w *Runner) forecast(ctx context.Context, l registry.Lineage, h registry.Hold, force bool) (d switching.Decision, err error) {
+	if switching.Done(l.Timeline, h) {
+		return switching.Decision{Lineage: l}, nil
+	}
+	// Regions answer only under the Lineage that they have, so an edit ends the wait for them.
+	asking, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer clock.Beside(asking, func(ctx context.Context) {
+		if w.awaitRegistry(ctx, func(r *registry.Registry) bool { now, _ := r.Lineage(l.Job); return now.At != l.At }) {
+			cancel(errEdited)
+		}
+	})()
+	v, stuck, err := w.ready(asking, l, h, force)
+	if err != nil {
+		if context.Cause(asking) == errEdited {
+			return d, errEdited
+		}
+		return d, err
+	}
+	if d, err = v.Decide(h, time.Now().UnixMilli()); err != nil {
+		return d, refuse("%v", err)
+	}
+	if stuck != nil {
+		d.Warnings = append(d.Warnings, stuck.Error())
+	}
+	return d, nil
+}
+
+// ready returns a View in which a generation is far enough to take over. stuck is the refusal that force has overruled.
+func (w *Runner) ready(ctx context.Context, l registry.Lineage, h registry.Hold, force bool) (v switching.View, stuck, err error) {
+	if v, err = w.emptyView(l); err != nil {
+		return v, nil, err
+	}
+	offsets := v.NeedsOffsets(h.To)
+	began, err := w.survey(ctx, l, h.Without, offsets)
+	if err != nil || l.Serving().ID == h.To {
+		return began, nil, err
+	}
+	if err := w.checkProgress(ctx, l, h); err != nil {
+		return v, nil, err
+	}
+	for late := time.Now().Add(readyWithin); ; {
+		if v, err = w.survey(ctx, l, h.Without, offsets); err != nil {
+			return v, nil, err
+		}
+		lacks, stuck := v.Lacks(h.To, began), v.Stuck(h.To, began)
+		switch {
+		case lacks == nil && stuck == nil:
+			return v, nil, nil
+		case time.Now().Before(late) && clock.Sleep(ctx, askEvery):
+		case lacks != nil:
+			return v, nil, w.lags(ctx, l, h, lacks.Error())
+		case force:
+			return v, stuck, nil
+		default:
+			return v, nil, refuse("%v; --force switches all the same", stuck)
+		}
+	}
+}
+
+// AskProgress returns the request whose answer has a generation's Progress, and little else.
+func AskProgress(name string) *watershedv1.ShowJobRequest {
+	return &watershedv1.ShowJobRequest{Name: name, OmitPoints: true, FromShard: new(uint32)}
+}
+
+// checkProgress fails unless a generation has caught up with the serving one in every region.
+func (w *Runner) checkProgress(ctx context.Context, l registry.Lineage, h registry.Hold) error {
+	to, _ := l.Generation(h.To)
+	regions, answers, err := askRegions(ctx, w, h.Without, func(ctx context.Context, there grpc.ClientConnInterface) (*watershedv1.Progress, error) {
+		if there == nil {
+			return w.Calls.OwnProgress(ctx, to.Label())
+		}
+		out, err := watershedv1.NewJobServiceClient(there).Show(ctx, AskProgress(to.Label()))
+		return out.GetJob().GetProgress(), err
+	})
+	for i, p := range answers {
+		leftOut := len(p.GetBehind()) > 0 && lists.All(p.GetBehind(), func(r string) bool { return slices.Contains(h.Without, crdt.RegionID(r)) })
+		if p != nil && !p.GetCaughtUp() && !leftOut && !mutant.On("switch-to-a-generation-that-lags") {
+			return w.lags(ctx, l, h, fmt.Sprintf("%s is %d records behind %s in region %s", to.Label(), p.GetRecordsLeft(), l.Serving().Label(), regions[i].Name))
+		}
+	}
+	return err
+}
+
+// lags returns the refusal of a switch to a generation that is behind. It resumes one that was paused after it was replaced.
+func (w *Runner) lags(ctx context.Context, l registry.Lineage, h registry.Hold, how string) error {
+	to, _ := l.Generation(h.To)
+	if to.Rate == 0 && to.KeepUntil == 0 {
+		return refuse("%s, and paused: watershed job resume %s", how, to.Label())
+	}
+	if to.Rate == 0 && !mutant.On("undo-leaves-it-paused") {
+		next := l.Clone()
+		g := &next.Generations[slices.Index(l.Generations, to)]
+		g.Rate, g.KeepUntil = registry.Unlimited, time.Now().Add(defaultKeep).UnixMilli()
+		if _, err := w.swap(ctx, next); err != nil {
+			return err
+		}
+	}
+	return router.WithReason(codes.FailedPrecondition, reasonLags, "%s: switch when it has caught up (watershed job show %s)", how, to.Label())
+}
+
+// swap enters an edit, unless somebody else has changed the job since.
+func (w *Runner) swap(ctx context.Context, next registry.Lineage) (registry.Lineage, error) {
+	return w.EditLineage(ctx, next.Job, func(l *registry.Lineage, _ *registry.Generation) error {
+		if l.At != next.At {
+			return errEdited
+		}
+		*l = next
+		return nil
+	})
+}
+
+// hold holds a job, and returns its Lineage when the registry's owner has ended the hold.
+func (w *Runner) hold(ctx context.Context, l registry.Lineage, h registry.Hold) (registry.Lineage, error) {
+	l.Hold = &h
+	held, err := w.swap(ctx, l)
+	if err != nil {
+		return l, err
+	}
+	waiting, cancel := context.WithTimeout(ctx, surveyWithin)
+	defer cancel()
+	if !w.awaitRegistry(waiting, func(r *registry.Registry) bool { return !registry.Earlier(registry.GenerationOf(r.Last()), held.At) }) {
+		return l, status.Errorf(codes.Unavailable, "region %s no longer hears from the registry's owner, which decides the switch", w.Region)
+	}
+	return w.unheld(ctx, l.Job)
+}
