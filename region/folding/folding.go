@@ -86,13 +86,16 @@ type Folding struct {
 	runners sync.Map // by generation, for Due
 	maxRows int      // bytes that a batch of keys may give
 
-	commitBytes, orderedBytes uint64 // the constants, but in tests
+	// The constants, but in tests.
+	commitBytes, orderedBytes uint64
+	handoverWithin            time.Duration
 }
 
 // New returns the folding of a shard.
 func New(c Config) *Folding {
 	c.Logger = c.Logger.Named("fold").With("shard", c.Replica.Config().Shard)
-	return &Folding{c: c, pauses: make(chan *pauseRequest), maxRows: maxWaiting, commitBytes: commitBytes, orderedBytes: orderedBytes}
+	return &Folding{c: c, pauses: make(chan *pauseRequest), maxRows: maxWaiting, commitBytes: commitBytes, orderedBytes: orderedBytes,
+		handoverWithin: handoverWithin}
 }
 
 // Run folds while this node leads the shard: until ctx ends. It may be called again when it has returned.

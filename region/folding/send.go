@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 const (
@@ -45,6 +46,7 @@ type sender struct {
 	at        foldlog.Position  // of the sink
 	uncertain error             // why the sink may be ahead of at; nil if it is not
 	scannedTo election.Position // the owned log has no unsent rows up to here
+	handover  handover
 }
 
 func (r *runner) sender(name string) *sender {
@@ -130,7 +132,7 @@ func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) 
 	switch {
 	case err != nil:
 		return 0, err
-	case len(rows) == 0 && end != s.at: // the chunks are for other outlets
+	case len(rows) == 0 && end != s.at: // the chunks are for other outlets, or another generation serves their times
 		s.reach(end)
 		return 0, nil
 	case len(rows) == 0:
@@ -144,7 +146,7 @@ func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) 
 	full := end.Bytes-s.at.Bytes >= s.commitBytes
 	s.reach(end)
 	if s.name != job.RefusalsOutlet {
-		s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
+		s.c.Metrics.rows.WithLabelValues(s.runner.name).Add(float64(len(rows)))
 	}
 	if p, ok := s.outlet.Sink().(emit.MinInterval); ok && !full {
 		return p.MinInterval(), nil
@@ -154,9 +156,18 @@ func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) 
 
 // next returns the rows of the next transaction, with the position and the cursor after them.
 func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.Position, cursor string, err error) {
-	err = s.withView(confirmed, func(v *foldlog.View) error {
+	end = s.at
+	err = s.withSnapshot(func(snap *shard.Snapshot) error {
+		v, err := snap.Fold(s.id, confirmed)
+		if err != nil || v.Written.Chunks <= s.at.Chunks {
+			return err
+		}
+		timeline, err := s.timeline(snap.State)
+		if err != nil {
+			return err
+		}
 		cut := s.cutter(v)
-		for end = s.at; cut.more(); {
+		for cut.more() {
 			c, by, ok, err := v.Chunk(end.Chunks)
 			if !ok {
 				s.uncertain = errors.Join(fmt.Errorf("chunk %d of the rows is gone", end.Chunks), err)
@@ -166,7 +177,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 				break
 			}
 			for i := range c.Rows {
-				if c.Rows[i].Refusal != (s.name == job.RefusalsOutlet) {
+				if c.Rows[i].Refusal != (s.name == job.RefusalsOutlet) || !s.serves(timeline, c.Rows[i].Time) {
 					continue
 				}
 				row, err := c.Rows[i].Open(s.spec.Job)
@@ -180,7 +191,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 		if cut.sort(rows); cut.split && s.logLimit.Due("order") {
 			s.logger.Warn("a step of a fold has too many rows to sort, so they are in time order only in parts", "limit_bytes", s.orderedBytes)
 		}
-		return nil
+		return s.awaitPredecessor(snap, confirmed, timeline, rows)
 	})
 	return rows, end, cursor, err
 }

@@ -3,6 +3,7 @@ package shard
 import (
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
@@ -55,4 +56,35 @@ func (s *Snapshot) oldestUnfolded(g *Generation) (int64, error) {
 		return 0, err
 	}
 	return v.Done.Needs(v.Done.To(g.Points(), v.Done.End)), nil
+}
+
+// FoldTimes returns what a switch must know of a fold, whose rows go by their time. All events before folded are folded. No row has a
+// time above reached, as far as this region knows, and none gets one while the job is held. A switch at a lower time would take rows
+// that one generation has sent, or the other has dropped.
+func (s *Snapshot) FoldTimes(g *Generation) (folded, reached int64, err error) {
+	v, err := s.Fold(g.ID, math.MaxInt64)
+	if err != nil {
+		return 0, 0, err
+	}
+	reached = g.Partial
+	if !mutant.On("fold-switches-by-its-own-clock") { // an earlier owner may have been further
+		reached = max(reached, v.Done.End)
+		if v.Open != nil {
+			reached = max(reached, v.Open.End)
+		}
+	}
+	return v.Done.End, reached, nil
+}
+
+// FoldSent reports whether a fold has made all its rows up to a time, and every sink has them. Then it may be paused.
+func (s *Snapshot) FoldSent(g *Generation, upTo int64) (bool, error) {
+	v, err := s.Fold(g.ID, s.own.Record.Confirmed)
+	if err != nil {
+		return false, err
+	}
+	sent, err := v.Sent()
+	if err != nil {
+		return false, err
+	}
+	return v.Past(sent.Least(g.Job.FoldOutlets()), upTo)
 }

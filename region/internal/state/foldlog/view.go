@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -78,6 +79,20 @@ func (v *View) Chunk(number uint64) (c Chunk, by election.EntryID, ok bool, err 
 	}
 	e, err := v.get(chunkKey(number), c.read)
 	return c, e.Version, e.Kind == ownedtable.AtVersion && err == nil, err
+}
+
+// Past reports whether all rows up to a time lie before a position, and no more can come. Late events give rows of the time Done.End.
+func (v *View) Past(at Position, upTo int64) (bool, error) {
+	if v.Done.End <= upTo {
+		return false, nil
+	}
+	for n := at.Chunks; n < v.Written.Chunks; n++ {
+		c, _, _, err := v.Chunk(n)
+		if err != nil || slices.ContainsFunc(c.Rows, func(r fold.Row) bool { return r.Time <= upTo }) {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // Bounds of what one entry removes: the log keeps the old values until all regions have the entry.

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace/table"
 )
 
@@ -113,10 +114,10 @@ func (r *Registry) Job(name string) (Entry, bool) {
 
 // Gone reports whether a job's generation was deleted, or began with an entry that was rolled back. It is false for a
 // generation that this copy of the registry has yet to hear of: ids are those of entries, which only rise, so its id is
-// above the last.
+// above the last. name is that of the generation, or of its job.
 func (r *Registry) Gone(id crdt.GenerationID, name string) bool {
 	last := GenerationOf(r.Last())
-	return r.live[name].Generation != id && bytes.Compare(id[:], last[:]) <= 0
+	return r.live[name].Generation != id && (r.jobOf[id] == "" || mutant.On("replay-counts-as-gone")) && bytes.Compare(id[:], last[:]) <= 0
 }
 
 // Decided lists this region's sources of a generation with their first points, in source order.

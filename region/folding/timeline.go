@@ -1,0 +1,81 @@
+package folding
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// handoverWithin bounds the wait for the last rows of the generation before a switch. That one may be stuck, or paused.
+const handoverWithin = 10 * time.Second
+
+var errHeld = fmt.Errorf("%w, a switch is being decided", errTransient)
+
+// timeline returns the timeline that the outlet follows. While the job is held a shared outlet has none. The switch may be decided
+// already, and an earlier owner, which knew that, may have logged rows beyond it.
+func (s *sender) timeline(st *shard.State) (registry.Timeline, error) {
+	g := st.Generation(s.id)
+	if g == nil {
+		return nil, fmt.Errorf("%w, the generation is deleted", errTransient)
+	}
+	l := st.Lineage(g)
+	if l != nil && l.Hold != nil && !mutant.On("fold-sends-while-held") {
+		if _, shared := l.Sink(s.id, s.name); shared {
+			return nil, errHeld
+		}
+	}
+	return l.TimelineOf(s.id, s.name), nil
+}
+
+// serves reports whether the rows of a time are this generation's to send. It drops the others.
+func (s *sender) serves(t registry.Timeline, at int64) bool {
+	return t.At(at) == s.id || mutant.On("fold-replay-sends-its-rows")
+}
+
+// handover is a sender's wait for the generation that serves up to a boundary.
+type handover struct {
+	boundary int64
+	since    time.Time // zero before the first wait
+	over     bool
+}
+
+// awaitPredecessor fails while rows follow a switch, and the sink has yet to get the last ones before it. So a key's rows keep their order.
+func (s *sender) awaitPredecessor(snap *shard.Snapshot, confirmed election.Position, t registry.Timeline, rows []job.Row) error {
+	if len(rows) == 0 || len(t) == 1 || mutant.On("fold-overtakes-its-predecessor") {
+		return nil
+	}
+	last := slices.MaxFunc(rows, func(a, b job.Row) int { return cmp.Compare(a.End, b.End) }).End
+	i := slices.IndexFunc(t, func(next registry.Segment) bool { return next.After >= last })
+	if i < 0 {
+		i = len(t)
+	}
+	if i < 2 || snap.Generation(t[i-2].Generation) == nil {
+		return nil
+	}
+	before, h := snap.Generation(t[i-2].Generation), &s.handover
+	if h.since.IsZero() || h.boundary != t[i-1].After {
+		*h = handover{boundary: t[i-1].After, since: time.Now()}
+	}
+	if h.over || time.Since(h.since) > s.handoverWithin || !slices.Contains(before.Job.FoldOutlets(), s.name) {
+		return nil
+	}
+	v, err := snap.Fold(before.ID, confirmed)
+	if err != nil {
+		return err
+	}
+	sent, err := v.Sent()
+	if err != nil {
+		return err
+	}
+	if h.over, err = v.Past(sent.Of(s.name), h.boundary); err == nil && !h.over {
+		err = fmt.Errorf("%w, %s has yet to send its last rows", errTransient, before.Name)
+	}
+	return err
+}
