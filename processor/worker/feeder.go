@@ -39,6 +39,7 @@ type feeder struct {
 	reads    chan read   // the same
 	// reached is the main task's, or nil if none runs.
 	reached atomic.Pointer[time.Time]
+	sides   atomic.Pointer[Sides] // as last assigned
 	// omissions limits the log's lines about records that are left out.
 	omissions clock.Seldom
 	limiter   limiter // of all its tasks
@@ -102,6 +103,7 @@ func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 		f.logger = f.logger.With("of", a.Origin)
 	}
 	f.mu.deferrals, f.mu.expired, f.mu.suspended = deferrals{}, make(map[crdt.Source]expiry), make(map[uint16]suspension)
+	f.sides.Store(&a.Sides)
 	f.mu.changed, f.mu.answered = make(chan struct{}), make(map[key]int64)
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
@@ -127,6 +129,7 @@ func (f *feeder) assign(a Assigned) bool {
 		return false
 	}
 	f.limiter.setRate(time.Now(), a.Rate)
+	f.sides.Store(&a.Sides)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if sources := bySource(a.Sources); !maps.Equal(sources, f.mu.sources) {

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"encoding/hex"
 	"slices"
 	"strconv"
 	"sync"
@@ -20,6 +21,12 @@ import (
 
 // sideBatch is how many bytes gather before they are written without waiting for a shard's flush. Reading continues meanwhile.
 const sideBatch = 1 << 20
+
+// Sides says how a generation writes side outputs that other generations of its job may write too.
+type Sides struct {
+	NameGeneration bool     // records get the header generation
+	Muted          []string // topics that get nothing
+}
 
 // side gathers records that were not counted, for their side outputs. They are written before any shard's point moves over
 // them, and once, however often they are read.
@@ -68,6 +75,10 @@ func (s *side) add(feed *processor.Feed, src crdt.Source, rec *log.Record, v pro
 	if topic == "" || v.Outcome == crdt.Filtered && mutant.On("filtered-not-aside") {
 		return
 	}
+	sides := s.f.sides.Load()
+	if slices.Contains(sides.Muted, topic) {
+		return
+	}
 	c := rec.Clone()
 	et := ""
 	if v.Time != crdt.MinTime {
@@ -79,6 +90,9 @@ func (s *side) add(feed *processor.Feed, src crdt.Source, rec *log.Record, v pro
 		crdt.Header{Key: "event_time", Value: []byte(et)})
 	if len(j.Inputs) > 1 { // two of them may read one topic, and judge a record differently
 		headers = append(headers, crdt.Header{Key: "input", Value: strconv.AppendInt(nil, int64(src.Input), 10)})
+	}
+	if sides.NameGeneration {
+		headers = append(headers, crdt.Header{Key: "generation", Value: hex.AppendEncode(nil, s.f.id[:])})
 	}
 	m := log.Message{Topic: topic, Partition: log.AnyPartition, Key: c.Key, Value: c.Value, Headers: headers}
 	if rec.Timestamp != log.NoTimestamp {

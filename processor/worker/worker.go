@@ -89,6 +89,7 @@ type Assigned struct {
 	Suffix string
 	Start  *int64  // windows that begin earlier have no rows, whatever File says; nil if it takes all events
 	Rate   float64 // records a second, over all of Sources; 0 is no limit
+	Sides  Sides
 }
 
 func (a Assigned) start() int64 {

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/sharing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -367,12 +368,14 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 		return nil, true
 	}
 	out := &regionv1.Assignment{Revision: c.mu.revision, LeaseMs: c.o.Lease.Milliseconds()}
-	read := emptyRanges(c.o.Shards.State(0))
+	state := c.o.Shards.State(0)
+	read := emptyRanges(state)
 	for _, e := range c.mu.registry.Jobs() {
 		part := &regionv1.JobAssignment{Generation: e.Generation[:], File: e.File, Suffix: e.Tag.Suffix()}
 		if start := c.mu.registry.Generation(e.Generation).Start; start != crdt.MinTime {
 			part.StartMs = &start
 		}
+		part.NamesGeneration, part.Muted = sharing.In(state, c.mu.registry.LineageOf(e)).Sides(e.Generation)
 		for _, p := range e.Pinned {
 			part.Pinned = append(part.Pinned, &regionv1.PinnedVersion{Name: p.Name, Version: uint32(p.Version)})
 		}

@@ -2499,15 +2499,17 @@ func (x *Assignment) GetMore() bool {
 }
 
 type JobAssignment struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Generation    []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
-	File          []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
-	Sources       []*AssignedSource      `protobuf:"bytes,3,rep,name=sources,proto3" json:"sources,omitempty"`
-	Pinned        []*PinnedVersion       `protobuf:"bytes,4,rep,name=pinned,proto3" json:"pinned,omitempty"`                           // of the job's built-ins; those not listed have version 1
-	Suffix        string                 `protobuf:"bytes,5,opt,name=suffix,proto3" json:"suffix,omitempty"`                           // appended to the generation or job name in the names of the job's transactions and consumer groups
-	StartMs       *int64                 `protobuf:"zigzag64,6,opt,name=start_ms,json=startMs,proto3,oneof" json:"start_ms,omitempty"` // windows that begin earlier have no rows; unset: it takes all events
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Generation      []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	File            []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
+	Sources         []*AssignedSource      `protobuf:"bytes,3,rep,name=sources,proto3" json:"sources,omitempty"`
+	Pinned          []*PinnedVersion       `protobuf:"bytes,4,rep,name=pinned,proto3" json:"pinned,omitempty"`                                           // of the job's built-ins; those not listed have version 1
+	Suffix          string                 `protobuf:"bytes,5,opt,name=suffix,proto3" json:"suffix,omitempty"`                                           // appended to the generation or job name in the names of the job's transactions and consumer groups
+	StartMs         *int64                 `protobuf:"zigzag64,6,opt,name=start_ms,json=startMs,proto3,oneof" json:"start_ms,omitempty"`                 // windows that begin earlier have no rows; unset: it takes all events
+	NamesGeneration bool                   `protobuf:"varint,7,opt,name=names_generation,json=namesGeneration,proto3" json:"names_generation,omitempty"` // records of side outputs get the header generation
+	Muted           []string               `protobuf:"bytes,8,rep,name=muted,proto3" json:"muted,omitempty"`                                             // topics of side outputs that get nothing from this generation yet
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *JobAssignment) Reset() {
@@ -2580,6 +2582,20 @@ func (x *JobAssignment) GetStartMs() int64 {
 		return *x.StartMs
 	}
 	return 0
+}
+
+func (x *JobAssignment) GetNamesGeneration() bool {
+	if x != nil {
+		return x.NamesGeneration
+	}
+	return false
+}
+
+func (x *JobAssignment) GetMuted() []string {
+	if x != nil {
+		return x.Muted
+	}
+	return nil
 }
 
 type PinnedVersion struct {
@@ -3429,7 +3445,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x126\n" +
 	"\x04jobs\x18\x02 \x03(\v2\".watershed.region.v1.JobAssignmentR\x04jobs\x12\x19\n" +
 	"\blease_ms\x18\x03 \x01(\x03R\aleaseMs\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\x83\x02\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xc4\x02\n" +
 	"\rJobAssignment\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3438,7 +3454,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\asources\x18\x03 \x03(\v2#.watershed.region.v1.AssignedSourceR\asources\x12:\n" +
 	"\x06pinned\x18\x04 \x03(\v2\".watershed.region.v1.PinnedVersionR\x06pinned\x12\x16\n" +
 	"\x06suffix\x18\x05 \x01(\tR\x06suffix\x12\x1e\n" +
-	"\bstart_ms\x18\x06 \x01(\x12H\x00R\astartMs\x88\x01\x01B\v\n" +
+	"\bstart_ms\x18\x06 \x01(\x12H\x00R\astartMs\x88\x01\x01\x12)\n" +
+	"\x10names_generation\x18\a \x01(\bR\x0fnamesGeneration\x12\x14\n" +
+	"\x05muted\x18\b \x03(\tR\x05mutedB\v\n" +
 	"\t_start_ms\"=\n" +
 	"\rPinnedVersion\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
