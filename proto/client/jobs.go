@@ -27,15 +27,20 @@ func (c *Client) ApplyJob(ctx context.Context, name string, file []byte) (*water
 
 // ListJobs returns all jobs by name.
 func (c *Client) ListJobs(ctx context.Context) ([]*watershedv1.Job, error) {
-	return list(ctx, c, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.List)
+	return list(ctx, c, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.List, false)
+}
+
+// ListGenerations is ListJobs with the generations that do not serve, such as a replay, each under its own name.
+func (c *Client) ListGenerations(ctx context.Context) ([]*watershedv1.Job, error) {
+	return list(ctx, c, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.List, true)
 }
 
 // list asks for all pages of jobs or pipes.
 func list[S any](ctx context.Context, c *Client, service func(grpc.ClientConnInterface) S,
-	method func(S, context.Context, *watershedv1.ListJobsRequest, ...grpc.CallOption) (*watershedv1.ListJobsResponse, error),
+	method func(S, context.Context, *watershedv1.ListJobsRequest, ...grpc.CallOption) (*watershedv1.ListJobsResponse, error), generations bool,
 ) ([]*watershedv1.Job, error) {
 	return lists.Paged((*watershedv1.Job).GetName, func(after string) ([]*watershedv1.Job, bool, error) {
-		out, err := ask(ctx, c, quick, service, method, &watershedv1.ListJobsRequest{After: &after})
+		out, err := ask(ctx, c, quick, service, method, &watershedv1.ListJobsRequest{After: &after, Generations: generations})
 		return out.GetJobs(), out.GetMore(), err
 	})
 }

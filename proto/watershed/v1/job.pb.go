@@ -273,7 +273,7 @@ type Job struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"` // (epoch, position), 16 bytes
-	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`           // running | paused | deleted; of one generation also replaying | replaced
+	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`           // running | paused | deleted; of one generation as in Generation
 	File          []byte                 `protobuf:"bytes,4,opt,name=file,proto3" json:"file,omitempty"`
 	Sources       []*JobSource           `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
 	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // e.g. a topic that does not exist
@@ -565,12 +565,15 @@ func (x *Lineage) GetHeld() bool {
 }
 
 type Generation struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // such as NAME-v2
-	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	Rate          *int64                 `protobuf:"varint,3,opt,name=rate,proto3,oneof" json:"rate,omitempty"`                              // records a second in each region; 0: paused; unset: no limit
-	StartMs       *int64                 `protobuf:"varint,4,opt,name=start_ms,json=startMs,proto3,oneof" json:"start_ms,omitempty"`         // windows that begin earlier have no rows
-	KeepUntilMs   int64                  `protobuf:"varint,5,opt,name=keep_until_ms,json=keepUntilMs,proto3" json:"keep_until_ms,omitempty"` // if it was replaced: when it may stop, in Unix time
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // such as NAME-v2
+	Id          []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Rate        *int64                 `protobuf:"varint,3,opt,name=rate,proto3,oneof" json:"rate,omitempty"`                              // records a second in each region; 0: paused; unset: no limit
+	StartMs     *int64                 `protobuf:"varint,4,opt,name=start_ms,json=startMs,proto3,oneof" json:"start_ms,omitempty"`         // windows that begin earlier have no rows
+	KeepUntilMs int64                  `protobuf:"varint,5,opt,name=keep_until_ms,json=keepUntilMs,proto3" json:"keep_until_ms,omitempty"` // if it was replaced: when it may stop, in Unix time
+	// running: it serves the next windows | replaying: nobody has switched to it yet | paused: either, at a rate of 0 |
+	// replaced: it runs on after a switch | retired: it was replaced, and reads no more
+	State         string `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -638,6 +641,13 @@ func (x *Generation) GetKeepUntilMs() int64 {
 		return x.KeepUntilMs
 	}
 	return 0
+}
+
+func (x *Generation) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
 }
 
 type Segment struct {
@@ -1000,7 +1010,7 @@ type ListJobsRequest struct {
 	// If set, the answer is a page of about 1 MiB that begins after this name; "" for the first. Older builds list all.
 	After         *string `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	FilesOnly     bool    `protobuf:"varint,3,opt,name=files_only,json=filesOnly,proto3" json:"files_only,omitempty"` // a job has only name, generation, file, pipe and columns; no other region or broker is asked
-	Generations   bool    `protobuf:"varint,4,opt,name=generations,proto3" json:"generations,omitempty"`              // list each generation of a job that has several, under its own name
+	Generations   bool    `protobuf:"varint,4,opt,name=generations,proto3" json:"generations,omitempty"`              // also list the generations that do not serve, each under its own name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1394,14 +1404,15 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12:\n" +
 	"\vgenerations\x18\x03 \x03(\v2\x18.watershed.v1.GenerationR\vgenerations\x121\n" +
 	"\btimeline\x18\x04 \x03(\v2\x15.watershed.v1.SegmentR\btimeline\x12\x12\n" +
-	"\x04held\x18\x05 \x01(\bR\x04held\"\xa3\x01\n" +
+	"\x04held\x18\x05 \x01(\bR\x04held\"\xb9\x01\n" +
 	"\n" +
 	"Generation\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x17\n" +
 	"\x04rate\x18\x03 \x01(\x03H\x00R\x04rate\x88\x01\x01\x12\x1e\n" +
 	"\bstart_ms\x18\x04 \x01(\x03H\x01R\astartMs\x88\x01\x01\x12\"\n" +
-	"\rkeep_until_ms\x18\x05 \x01(\x03R\vkeepUntilMsB\a\n" +
+	"\rkeep_until_ms\x18\x05 \x01(\x03R\vkeepUntilMs\x12\x14\n" +
+	"\x05state\x18\x06 \x01(\tR\x05stateB\a\n" +
 	"\x05_rateB\v\n" +
 	"\t_start_ms\"D\n" +
 	"\aSegment\x12\x19\n" +
