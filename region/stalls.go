@@ -17,8 +17,9 @@ import (
 func (n *Node) openStalls(first *replica.Replica, leads *coordinator.Coordinator) *stall.Board {
 	n.stalls = &stall.Board{Region: n.o.Config.Region, After: n.o.StallAfter, Logger: n.o.Logger.Named("stall"), Jobs: func() map[crdt.GenerationID]string {
 		names := map[crdt.GenerationID]string{}
-		for _, e := range n.env.Router.State(0).Registry().Jobs() {
-			names[e.Generation] = e.Name
+		reg := n.env.Router.State(0).Registry()
+		for _, e := range reg.Jobs() {
+			names[e.Generation] = reg.LineageOf(e).NameOf(e.Generation)
 		}
 		return names
 	}}

@@ -158,7 +158,7 @@ func (e *Emission) startAll(ctx context.Context, st *shard.State, running map[ou
 	for _, g := range st.Generations() {
 		for outlet := range g.Outboxes() {
 			if n := (outletID{g.ID, outlet}); running[n] == nil && needsRunner(st, n.in(st)) {
-				running[n] = e.start(ctx, n, g.Name)
+				running[n] = e.start(ctx, n, g.Job.Name)
 			}
 		}
 	}

@@ -102,7 +102,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full && open.To != outbox.GlobalEnd {
 			end = open.To
 		}
-		r.e.c.Metrics.sent(g.Name, r.sink, w.sent, end, time.Now())
+		r.e.c.Metrics.sent(g.Job.Name, r.sink, w.sent, end, time.Now())
 		return nil
 	})
 }

@@ -82,7 +82,7 @@ func (r *runner) reportLost(g *shard.Generation, l lost) {
 	if l.sessions == 0 {
 		return
 	}
-	r.e.c.Metrics.lost.WithLabelValues(g.Name).Add(float64(l.sessions))
+	r.e.c.Metrics.lost.WithLabelValues(g.Job.Name).Add(float64(l.sessions))
 	key, _ := g.Job.DecodeKey(l.key) // rows were made of such keys
 	r.logger.Warn("sessions are not sent, because retention may have removed their first records: raise max_session", "job", g.Name,
 		"sessions", l.sessions, "key", string(g.Job.AppendKey(nil, key)), "end", time.UnixMilli(l.end).UTC())

@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"maps"
 	"sync"
 	"time"
 
@@ -18,8 +17,9 @@ type Commands struct {
 	self    crdt.RegionID
 	commits prometheus.Histogram
 
-	mu   sync.Mutex
-	jobs map[crdt.GenerationID]taken
+	mu     sync.Mutex
+	jobs   map[crdt.GenerationID]taken // since the last collection
+	byName map[string]taken            // until then
 }
 
 // taken counts a job's records by outcome.
@@ -66,20 +66,24 @@ func (c *Commands) Observe(id keyspace.ShardID, command shard.Command, r shard.R
 }
 
 // of returns the counts of jobs, by name, and forgets those that live does not list. It is called while nothing is counted,
-// so that a job that has just begun is included.
+// so that a job that has just begun is included. A name keeps its counts when it passes to another generation, so its rate has no jump.
 func (c *Commands) of(live func() map[crdt.GenerationID]string) map[string]taken {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	names := live()
 	out := make(map[string]taken, len(names))
 	for id, name := range names {
-		sum, t := out[name], c.jobs[id]
-		sum.expired += t.expired
-		for o, n := range t.counts {
+		sum, summed := out[name]
+		if !summed {
+			sum = c.byName[name]
+		}
+		sum.expired += c.jobs[id].expired
+		for o, n := range c.jobs[id].counts {
 			sum.counts[o] += n
 		}
 		out[name] = sum
 	}
-	maps.DeleteFunc(c.jobs, func(id crdt.GenerationID, _ taken) bool { return names[id] == "" })
+	clear(c.jobs)
+	c.byName = out
 	return out
 }

@@ -44,11 +44,12 @@ func (all timesByJob) add(st *shard.State) {
 		if !g.Job.Needs().Time {
 			continue
 		}
-		s, known := all[g.Name]
+		name := st.NameOf(g)
+		s, known := all[name]
 		if !known {
 			s = jobTimes{watermark: crdt.MaxTime, horizon: crdt.MinTime}
 		}
-		all[g.Name] = jobTimes{min(s.watermark, g.Watermark), max(s.horizon, g.Horizon), s.waiting + g.Pending()}
+		all[name] = jobTimes{min(s.watermark, g.Watermark), max(s.horizon, g.Horizon), s.waiting + g.Pending()}
 	}
 }
 
@@ -93,40 +94,44 @@ func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 func live(r *router.Router) map[crdt.GenerationID]string {
 	out := map[crdt.GenerationID]string{}
 	for _, here := range r.Local().All() {
-		for _, g := range here.State().Generations() {
-			out[g.ID] = g.Name
+		st := here.State()
+		for _, g := range st.Generations() {
+			out[g.ID] = st.NameOf(g)
 		}
 	}
 	return out
 }
 
-// slowest exports what each job's windows are waiting for, according to shard 0's copy of its sources.
+// slowest exports what each job's windows are waiting for, according to shard 0's copy of its sources. It leaves out the
+// generations that do not serve: a replay waits for the past, and nobody is to be paged for that.
 func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	told := map[string]bool{}
 	for _, g := range st.Generations() {
 		source, at, ok := st.Slowest(c, g)
-		if !ok || !g.Job.Needs().Time || at == crdt.MaxTime || told[g.Name] { // one of a name is on its way out
+		name := st.NameOf(g)
+		if !ok || !g.Job.Needs().Time || at == crdt.MaxTime || name != g.Job.Name || told[name] { // one of a name is on its way out
 			continue
 		}
-		told[g.Name] = true
+		told[name] = true
 		partition := ""
 		if source.Topic != "" {
 			partition = strconv.Itoa(int(source.Partition))
 		}
-		jobSlowest.tell(out, since1970(at), g.Name, string(source.Region), source.Topic, partition)
+		jobSlowest.tell(out, since1970(at), name, string(source.Region), source.Topic, partition)
 	}
 }
 
 // verdicts exports how many verdicts each job has.
 func verdicts(out chan<- prometheus.Metric, st *shard.State) {
+	type series struct{ job, finding string }
+	counts := map[series]float64{}
 	for _, e := range st.Registry().Jobs() {
-		counts := map[string]float64{}
 		for _, v := range st.Registry().VerdictsOf(e.Generation) {
-			counts[v.Finding.String()]++
+			counts[series{st.Registry().LineageOf(e).NameOf(e.Generation), v.Finding.String()}]++
 		}
-		for finding, n := range counts {
-			jobVerdicts.tell(out, n, e.Name, finding)
-		}
+	}
+	for of, n := range counts {
+		jobVerdicts.tell(out, n, of.job, of.finding)
 	}
 }
 

@@ -30,22 +30,26 @@ func OldShards(r *router.Router) prometheus.Collector {
 			if floor := state.Tables().Floor; floor > 0 {
 				oldFloor.tell(out, seconds(floor), id)
 			}
+			told := map[string]bool{} // a series that comes twice fails the whole scrape
 			for _, g := range state.Generations() {
-				oldJob(out, id, g)
+				if name := state.NameOf(g); !told[name] {
+					told[name] = true
+					oldJob(out, id, name, g)
+				}
 			}
 		}
 	})
 }
 
-func oldJob(out chan<- prometheus.Metric, id string, g *shard.Generation) {
+func oldJob(out chan<- prometheus.Metric, id, name string, g *shard.Generation) {
 	if g.Watermark != crdt.MinTime && g.Watermark != crdt.MaxTime {
-		oldWatermark.tell(out, seconds(g.Watermark), id, g.Name)
+		oldWatermark.tell(out, seconds(g.Watermark), id, name)
 	}
 	if g.Horizon != crdt.MinTime {
-		oldHorizon.tell(out, seconds(g.Horizon), id, g.Name)
+		oldHorizon.tell(out, seconds(g.Horizon), id, name)
 	}
-	oldExpired.tell(out, float64(g.Expired), id, g.Name)
-	oldPending.tell(out, float64(g.Pending()), id, g.Name)
+	oldExpired.tell(out, float64(g.Expired), id, name)
+	oldPending.tell(out, float64(g.Pending()), id, name)
 	for _, region := range g.Origins() {
 		var offset int64
 		var counts crdt.Counts
@@ -55,9 +59,9 @@ func oldJob(out chan<- prometheus.Metric, id string, g *shard.Generation) {
 				counts[o] += n
 			}
 		}
-		oldOffset.tell(out, float64(offset), id, g.Name, string(region))
+		oldOffset.tell(out, float64(offset), id, name, string(region))
 		for o, n := range counts {
-			oldRecords.tell(out, float64(n), id, g.Name, string(region), crdt.Outcome(o).String())
+			oldRecords.tell(out, float64(n), id, name, string(region), crdt.Outcome(o).String())
 		}
 	}
 }

@@ -78,6 +78,23 @@ func (l Lineage) Serving() Generation {
 	return g
 }
 
+// NameOf returns what metrics and lists call a generation: the job's name while it serves, and else its Label.
+func (l Lineage) NameOf(id crdt.GenerationID) string {
+	if g, _ := l.Generation(id); id != l.Serving().ID {
+		return g.Label()
+	}
+	return l.Job
+}
+
+// Replay returns the generation that runs beside the serving one, and to which nobody has switched yet. A job has at most one.
+func (l Lineage) Replay() (Generation, bool) {
+	last := l.Generations[len(l.Generations)-1]
+	if l.Timeline.Serves(last.ID) || last.KeepUntil != 0 {
+		return Generation{}, false
+	}
+	return last, true
+}
+
 // Clone returns a Lineage that may be changed.
 func (l Lineage) Clone() Lineage {
 	l.Generations, l.Timeline, l.Sinks = slices.Clone(l.Generations), slices.Clone(l.Timeline), slices.Clone(l.Sinks)
