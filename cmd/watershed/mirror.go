@@ -211,7 +211,7 @@ func (t *topicList) list(ctx context.Context) ([]string, error) {
 	if t.jobs == nil {
 		return out, nil
 	}
-	jobs, err := t.jobs.ListJobs(ctx)
+	jobs, err := t.jobs.ListGenerations(ctx)
 	for _, j := range jobs {
 		parsed, parseErr := job.Parse(j.GetName(), j.GetFile())
 		if parseErr != nil {

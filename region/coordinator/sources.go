@@ -243,7 +243,7 @@ func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string,
 		}
 	}
 	if why := j.Loop(); why != "" {
-		if _, runs := c.registry().Job(j.Name); !runs { // a running job gets a warning instead
+		if _, runs := c.registry().Serving(j.Name); !runs { // a running job gets a warning instead
 			return nil, errors.New(why)
 		}
 	}

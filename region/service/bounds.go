@@ -63,11 +63,19 @@ func (s *Server) show(shown *limit.Set) {
 	shown.Show("whole_watches", func() int64 { return maxWholes }, func() int64 { return int64(len(s.wholes)) }, nil)
 }
 
-// roomForJob refuses a job with a new name if there are as many jobs as allowed. Jobs that are applied at the same moment may
-// exceed the limit a little. The refusal names no time to wait, since only people can make room.
+// roomForJob is roomForAnother for a job with a new name.
 func (s *Server) roomForJob(name string) error {
+	if _, there := s.o.Router.State(0).Registry().Serving(name); there {
+		return nil
+	}
+	return s.roomForAnother()
+}
+
+// roomForAnother refuses a generation if there are as many as allowed. Those that begin at the same moment may exceed the limit a
+// little. The refusal names no time to wait, since only people can make room.
+func (s *Server) roomForAnother() error {
 	r := s.o.Router.State(0).Registry()
-	if _, there := r.Job(name); there || int64(r.Live()) < s.bounds.jobs {
+	if int64(r.Live()) < s.bounds.jobs {
 		return nil
 	}
 	s.bounds.refusedJobs.Add(1)

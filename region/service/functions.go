@@ -30,7 +30,7 @@ func (s jobService) missingFunctions(ctx context.Context, name string, j *job.Jo
 		if there == nil {
 			return nil
 		}
-		answer, err := there.Validate(ctx, &watershedv1.ValidateJobRequest{FileName: name, File: j.File})
+		answer, err := there.Validate(ctx, &watershedv1.ValidateJobRequest{FileName: name, File: j.File, Replay: s.replay})
 		lacks := slices.ContainsFunc(answer.GetWarnings(), saysCantCall)
 		if err == nil && len(answer.GetProblems()) == 0 && !lacks {
 			problems = slices.DeleteFunc(problems, saysCantCall)
@@ -65,9 +65,10 @@ func (s *Server) missingFunctionsHere(ctx context.Context, j *job.Job) (problems
 }
 
 // callsAlready reports whether a job already runs with a file's functions. Only a function whose answers are recorded can change.
-func (s *Server) callsAlready(j *job.Job) bool {
+func (s jobService) callsAlready(j *job.Job) bool {
 	state := s.o.Router.State(0)
-	live, runs := state.Registry().Job(j.Name)
+	live, runs := state.Registry().Serving(j.Name)
+	runs = runs && !s.replay
 	f := j.Inputs[0].Process
 	if !runs || f == nil || !f.Recorded {
 		return runs
@@ -87,7 +88,7 @@ func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, 
 		return nil
 	}
 	others := lists.Filter(s.o.Others(), func(r config.Region) bool { return !r.Witness })
-	in := &watershedv1.ValidateJobRequest{FileName: name, File: j.File}
+	in := &watershedv1.ValidateJobRequest{FileName: name, File: j.File, Replay: s.replay}
 	for i, answer := range workflow.Each(others, workflow.All, func(region config.Region) (out *watershedv1.ValidateJobResponse, err error) {
 		err = s.AtRegion(ctx, region.Name, func(ctx context.Context, there grpc.ClientConnInterface) error {
 			out, err = s.client(there).Validate(ctx, in)

@@ -28,7 +28,8 @@ type jobService struct {
 	watershedv1.UnsafeJobServiceServer
 	watershedv1.UnsafePipeServiceServer
 	*Server
-	pipes bool
+	pipes  bool
+	replay bool // files are checked as those of a new generation
 }
 
 // forwarded marks a call that a node of this region has forwarded to the leader of shard 0. The node that receives it answers
@@ -75,8 +76,8 @@ func (s jobService) pin(ctx context.Context, name string, j *job.Job) (*job.Job,
 		return nil, fmt.Errorf("%s: YAML aliases, and lists beyond %d bytes, need format %d, which is not in force in every region: run watershed upgrade", name, job.MaxExpressionBytes, needs)
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
-	if live, ok := s.o.Router.State(0).Registry().Job(j.Name); ok {
-		pins, why = live.Pinned, "the job runs with older versions of what it uses (another name begins with the newest), and"
+	if live, ok := s.o.Router.State(0).Registry().Serving(j.Name); ok && !s.replay {
+		pins, why = live.Pinned, "the job runs with older versions of what it uses ("+s.anew()+" begins with the newest), and"
 	}
 	if s.pipes && !job.PinsAPipe(pins) {
 		return nil, fmt.Errorf("%s: pipes need the newest format in force in every region (watershed upgrade)", name)
@@ -90,6 +91,7 @@ func (s jobService) pin(ctx context.Context, name string, j *job.Job) (*job.Job,
 
 // Validate implements the service.
 func (s jobService) Validate(ctx context.Context, in *watershedv1.ValidateJobRequest) (*watershedv1.ValidateJobResponse, error) {
+	s.replay = in.GetReplay()
 	j, problems, warnings := s.check(ctx, in.GetFileName(), in.GetFile())
 	out := &watershedv1.ValidateJobResponse{Problems: problems, Warnings: warnings}
 	if j != nil {
@@ -128,7 +130,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	}
 	out := &watershedv1.ApplyJobResponse{Changed: result.Code == shard.Applied, Warnings: warnings}
 	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
-		e, ok := r.Job(j.Name)
+		e, ok := r.Serving(j.Name)
 		if !ok || e.Generation != result.Generation || !slices.Equal(e.File, j.File) {
 			return 0
 		}
@@ -142,12 +144,16 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 
 // refused says why a changed file was refused for a live job.
 func (s *Server) refused(j *job.Job, result shard.Result) error {
-	live, ok := s.o.Router.Replica(0).State().Registry().Job(j.Name)
+	live, ok := s.o.Router.Replica(0).State().Registry().Serving(j.Name)
 	old, err := job.ParsePinned(j.Name, live.File, live.Pinned)
 	if !ok || live.Generation != result.Generation || err != nil {
 		return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, result.Reason)
 	}
 	meaning, _ := old.Diff(j)
+	if j.Pipe == nil {
+		return status.Errorf(codes.FailedPrecondition, "job %s runs with another meaning: %s changed; watershed job apply FILE --replace "+
+			"replays the log with the new file, and switches to it", j.Name, strings.Join(meaning, ", "))
+	}
 	also := ""
 	if len(j.Overlaps(old, s.place)) > 0 {
 		also = ", and give its sinks other tables, paths and topics"
@@ -160,6 +166,9 @@ func (s *Server) refused(j *job.Job, result shard.Result) error {
 func (s jobService) Delete(ctx context.Context, in *watershedv1.DeleteJobRequest) (*watershedv1.DeleteJobResponse, error) {
 	if err := s.mayDelete(ctx, in.GetName()); err != nil {
 		return nil, err
+	}
+	if ref, _ := refTo(s.o.Router.State(0).Registry(), in.GetName()); ref.only && !ref.plain() {
+		return s.deleteGeneration(ctx, in.GetName())
 	}
 	existed, missing, err := s.Workflows.Delete(ctx, &registry.JobDelete{Name: in.GetName()}, registry.JobDeleted)
 	return &watershedv1.DeleteJobResponse{Existed: existed, Missing: missing}, err
@@ -178,8 +187,9 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 		out = &watershedv1.ListJobsResponse{}
 		states := s.states()
 		var size page
-		for _, e := range states[0].Registry().Jobs() {
-			if e.Name <= in.GetAfter() || !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
+		for _, ref := range refsOf(states[0].Registry(), in.GetGenerations()) {
+			e := ref.entry
+			if ref.name() <= in.GetAfter() || !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
 				continue
 			}
 			if in.After != nil && size.full() {
@@ -187,12 +197,12 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 				break
 			}
 			j := &watershedv1.Job{
-				Name: e.Name, Generation: e.Generation[:], File: e.File, Pipe: job.PinsAPipe(e.Pinned),
-				Columns: columnsOf(states[0].Generation(e.Generation)),
+				Name: ref.name(), Generation: e.Generation[:], File: e.File, Pipe: job.PinsAPipe(e.Pinned),
+				Columns: columnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage),
 			}
 			if !in.GetFilesOnly() {
 				stands, _ := s.remoteStates(ctx, e.Generation)
-				j = s.describe(e, states, stands)
+				j = s.describe(ref, states, stands)
 			}
 			out.Jobs = append(out.Jobs, j)
 			size.add(j)
@@ -226,13 +236,10 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			out, err = there.Show(ctx, in, takesAnswers)
 			return err
 		}
-		var e registry.Entry
-		err := s.find(ctx, s.kind(), in.GetName(), func(st *shard.State) (ok bool) {
-			e, ok = st.Registry().Job(in.GetName())
-			return ok
-		})
+		ref, err := s.findJob(ctx, in.GetName())
+		e := ref.entry
 		if err == nil && !s.serves(e) {
-			err = status.Error(codes.NotFound, otherKind(e, "show"))
+			err = status.Error(codes.NotFound, otherKind(ref, "show"))
 		}
 		if err != nil {
 			return err
@@ -240,11 +247,15 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 		out = &watershedv1.ShowJobResponse{}
 		var stands map[keyspace.ShardID]*regionv1.StandResponse
 		if in.GetFromShard() == 0 {
-			states := s.states()
+			var progress *watershedv1.Progress
+			if ref.only {
+				progress = s.progress(ctx, ref.lineage, ref.generation)
+			}
 			stands, _ = s.remoteStates(ctx, e.Generation)
-			out.Job = s.describe(e, states, stands)
+			out.Job = s.describe(ref, s.states(), stands)
+			out.Job.Progress = progress
 			stalls, waits, warnings := s.stalls(ctx, e.Generation)
-			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, warnings, s.conflictWarnings(e.Name))
+			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, warnings, s.conflictWarnings(e.Generation))
 		}
 		out.Shards, out.NextShard = s.shardStates(ctx, e.Generation, in, stands)
 		return nil
@@ -273,15 +284,30 @@ func (s jobService) atCoordinator(ctx context.Context, call func(ctx context.Con
 }
 
 // describe returns everything this node knows about a job, from its own replicas and from the leaders of other shards.
-func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) *watershedv1.Job {
+func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) *watershedv1.Job {
+	e := ref.entry
 	out := &watershedv1.Job{
-		Name: e.Name, Generation: e.Generation[:], State: "running", File: e.File, Pipe: job.PinsAPipe(e.Pinned),
+		Name: ref.name(), Generation: e.Generation[:], State: stateOf(ref.lineage, ref.generation), File: e.File, Pipe: job.PinsAPipe(e.Pinned),
 		Warnings: s.o.Coordinator.Warnings(e.Generation), Columns: columnsOf(states[0].Generation(e.Generation)),
+		Lineage: toLineage(ref.lineage), Sources: s.sourcesOf(e, states, stands),
 	}
-	out.Lineage = toLineage(states[0].Registry().LineageOf(e))
 	if g := states[0].Generation(e.Generation); g != nil {
 		out.Warnings = append(out.Warnings, g.Job.Warnings()...)
 	}
+	for i, st := range states {
+		if st == nil && stands[keyspace.ShardID(i)].GetState() == nil || st != nil && st.Generation(e.Generation) == nil {
+			out.Warnings = append(out.Warnings, "not every shard of "+s.o.Region+" has been told of the job yet")
+			break
+		}
+	}
+	addLeftOut(out, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
+		return s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: fromSource(p)})
+	}, time.Now())
+	return out
+}
+
+// sourcesOf returns how far all shards have come in each source of a generation, and what the coordinator knows of the work on it.
+func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) (list []*watershedv1.JobSource) {
 	stopped, expired := states[0].Registry().Stopped(e.Generation), expiredOf(e.Generation, states, stands)
 	there := leastElsewhere(stands)
 	for _, at := range leastPoints(states, e.Generation) {
@@ -296,7 +322,7 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 		if states[0].Format < shard.ExpiryFormat {
 			src.Expired = work.Expired
 		}
-		src.Idle = src.Idle || out.Pipe && work.Idle // the shards keep no idle flags of a pipe
+		src.Idle = src.Idle || job.PinsAPipe(e.Pinned) && work.Idle // the shards keep no idle flags of a pipe
 		src.Read = src.Point.GetOffset()
 		if src.Read >= work.Offset { // transaction markers may follow the last record read
 			src.Read = max(src.Read, work.Read)
@@ -310,16 +336,7 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 		if src.Sealed {
 			src.Worker, src.Waits, src.Stopped, src.Idle = "", "", "", false
 		}
-		out.Sources = append(out.Sources, src)
+		list = append(list, src)
 	}
-	for i, st := range states {
-		if st == nil && stands[keyspace.ShardID(i)].GetState() == nil || st != nil && st.Generation(e.Generation) == nil {
-			out.Warnings = append(out.Warnings, "not every shard of "+s.o.Region+" has been told of the job yet")
-			break
-		}
-	}
-	addLeftOut(out, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
-		return s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: fromSource(p)})
-	}, time.Now())
-	return out
+	return list
 }

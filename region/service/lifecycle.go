@@ -16,7 +16,7 @@ type lifecycleService struct {
 func toLineage(l registry.Lineage) *watershedv1.Lineage {
 	out := &watershedv1.Lineage{Job: l.Job, Id: l.At[:], Held: l.Hold != nil}
 	for _, g := range l.Generations {
-		x := &watershedv1.Generation{Name: g.Label(), Id: g.ID[:], KeepUntilMs: g.KeepUntil}
+		x := &watershedv1.Generation{Name: g.Label(), Id: g.ID[:], KeepUntilMs: g.KeepUntil, State: stateOf(l, g)}
 		if g.Rate != registry.Unlimited {
 			x.Rate = &g.Rate
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -11,18 +12,19 @@ import (
 // maxNeighbourWarnings is about how many warnings name other jobs.
 const maxNeighbourWarnings = 16
 
-// liveJobs returns the job that runs under a name, or nil, and the other live jobs and pipes.
+// liveJobs returns the generation that serves a job, or nil, and all generations of other jobs and pipes.
 func (s *Server) liveJobs(name string) (same *job.Job, others []*job.Job) {
 	state := s.o.Router.State(0)
 	if state == nil {
 		return nil, nil
 	}
+	serving, _ := state.Registry().Serving(name)
 	for _, e := range state.Registry().Jobs() {
 		switch g := state.Generation(e.Generation); {
 		case g == nil:
-		case e.Name == name:
+		case e.Generation == serving.Generation:
 			same = g.Job
-		default:
+		case g.Job.Name != name || mutant.On("generations-overlap"):
 			others = append(others, g.Job)
 		}
 	}
@@ -53,11 +55,13 @@ func (s *Server) checkSinks(file string, j *job.Job) (problems, warnings []strin
 }
 
 // conflictWarnings lists the targets that a live job shares with others, and the topics between them that are not in time order.
-func (s *Server) conflictWarnings(name string) (warnings []string) {
-	live, others := s.liveJobs(name)
-	if live == nil {
+func (s *Server) conflictWarnings(id crdt.GenerationID) (warnings []string) {
+	g := s.o.Router.State(0).Generation(id)
+	if g == nil {
 		return nil
 	}
+	live := g.Job
+	_, others := s.liveJobs(live.Name)
 	for i := 0; i < len(others) && len(warnings) < maxNeighbourWarnings; i++ {
 		for _, o := range live.Overlaps(others[i], s.place) {
 			warnings = append(warnings, o.Text)

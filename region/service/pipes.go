@@ -23,6 +23,14 @@ func (s jobService) kind() string {
 	return "job"
 }
 
+// anew says how a job or a pipe that runs gets a new generation.
+func (s jobService) anew() string {
+	if s.pipes {
+		return "another name"
+	}
+	return "job apply --replace"
+}
+
 // serves reports whether an entry is of the service's kind.
 func (s jobService) serves(e registry.Entry) bool { return job.PinsAPipe(e.Pinned) == s.pipes }
 
@@ -35,9 +43,9 @@ func (s jobService) client(conn grpc.ClientConnInterface) watershedv1.JobService
 }
 
 // otherKind tells somebody who took a job for a pipe, or a pipe for a job, which command to use.
-func otherKind(e registry.Entry, verb string) string {
-	kind := jobService{pipes: job.PinsAPipe(e.Pinned)}.kind()
-	return fmt.Sprintf("%s is a %s: watershed %[2]s %[3]s %[1]s", e.Name, kind, verb)
+func otherKind(ref jobRef, verb string) string {
+	kind := jobService{pipes: job.PinsAPipe(ref.entry.Pinned)}.kind()
+	return fmt.Sprintf("%s is a %s: watershed %[2]s %[3]s %[1]s", ref.name(), kind, verb)
 }
 
 // parse reads a file of the service's kind, whose name must not be taken by one of the other kind.
@@ -50,8 +58,11 @@ func (s jobService) parse(name string, file []byte) (*job.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e, taken := s.o.Router.State(0).Registry().Job(j.Name); taken && !s.serves(e) {
-		return nil, fmt.Errorf("%s: jobs and pipes can't share a name, and %s", name, otherKind(e, "show"))
+	switch ref, taken := refTo(s.o.Router.State(0).Registry(), j.Name); {
+	case ref.only && !ref.plain():
+		return nil, fmt.Errorf("%s: the name %s means a generation of job %s", name, j.Name, ref.lineage.Job)
+	case taken && !ref.only && !s.serves(ref.entry):
+		return nil, fmt.Errorf("%s: jobs and pipes can't share a name, and %s", name, otherKind(ref, "show"))
 	}
 	return j, nil
 }
@@ -64,9 +75,9 @@ func (s jobService) mayDelete(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	switch e, known := s.o.Router.State(0).Registry().Job(name); {
-	case known && !s.serves(e):
-		return status.Error(codes.FailedPrecondition, otherKind(e, "delete"))
+	switch ref, known := refTo(s.o.Router.State(0).Registry(), name); {
+	case known && !s.serves(ref.entry):
+		return status.Error(codes.FailedPrecondition, otherKind(ref, "delete"))
 	case !known && s.pipes:
 		return status.Errorf(codes.NotFound, "there is no pipe %q", name)
 	}

@@ -44,10 +44,10 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*
 // ownStalls answers another region. A job that is not known here has no stalls.
 func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error) {
 	j := &watershedv1.Job{Name: name}
-	if e, known := s.o.Router.State(0).Registry().Job(name); known {
+	if ref, known := refTo(s.o.Router.State(0).Registry(), name); known {
 		ctx, cancel := withHalfTimeout(ctx, readWithin)
 		defer cancel()
-		j.Stalls, _, j.Warnings = s.stalls(ctx, e.Generation)
+		j.Stalls, _, j.Warnings = s.stalls(ctx, ref.generation.ID)
 	}
 	return &watershedv1.ShowJobResponse{Job: j}, nil
 }

@@ -132,7 +132,7 @@ func (w *Runner) unread(ctx context.Context, region string) []string {
 	jobs, err := lists.Paged((*watershedv1.Job).GetName, func(after string) ([]*watershedv1.Job, bool, error) {
 		var out *watershedv1.ListJobsResponse
 		err := w.Calls.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
-			out, err = watershedv1.NewJobServiceClient(there).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, After: &after})
+			out, err = watershedv1.NewJobServiceClient(there).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, Generations: true, After: &after})
 			return err
 		})
 		return out.GetJobs(), out.GetMore(), err
@@ -148,6 +148,9 @@ func (w *Runner) unread(ctx context.Context, region string) []string {
 // logs end; an older build can't, and was asked beforehand.
 func unreadOf(jobs []*watershedv1.Job, region string, leaves bool) (out []string) {
 	for _, j := range jobs {
+		if j.GetState() == "retired" {
+			continue // its windows are final
+		}
 		records, unknown := int64(0), 0
 		for _, src := range j.GetSources() {
 			p := src.GetPoint()

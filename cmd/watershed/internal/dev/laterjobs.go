@@ -87,7 +87,7 @@ func (d *Deployment) jobsAt(ctx context.Context, address string) ([]*watershedv1
 	defer conn.Close()
 	var jobs []*watershedv1.Job
 	for after := ""; ; after = jobs[len(jobs)-1].GetName() {
-		page, err := watershedv1.NewJobServiceClient(conn).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, FilesOnly: true, After: &after})
+		page, err := watershedv1.NewJobServiceClient(conn).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, Generations: true, FilesOnly: true, After: &after})
 		jobs = append(jobs, page.GetJobs()...)
 		if !page.GetMore() || len(page.GetJobs()) == 0 {
 			return jobs, err

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/sqljob"
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// replayFlags are the flags of all commands that begin a replay.
+type replayFlags struct {
+	as, from     string
+	rate         int64
+	abandon, yes bool
+}
+
+func (o *replayFlags) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&o.as, "as", "", "the `NAME` of the new generation (default the job's, with -v2, -v3 and so on)")
+	f.StringVar(&o.from, "from", "", "windows that begin before this `TIME` get no rows: earliest, RFC 3339, or how long ago (default one retention back)")
+	f.Int64Var(&o.rate, "rate", 0, "read at most `N` records a second in each region (default no limit)")
+	f.BoolVar(&o.abandon, "abandon", false, "delete the job's replay first, if it is another one")
+	f.BoolVar(&o.yes, "yes", false, "let the replay of a fold call its function again for every event")
+}
+
+// request returns the request for a replay, without its job and file.
+func (o *replayFlags) request(cmd *cobra.Command) (in *watershedv1.ReplayRequest, err error) {
+	in = &watershedv1.ReplayRequest{As: o.as, Abandon: o.abandon, RepeatCalls: o.yes}
+	if cmd.Flags().Changed("rate") {
+		if in.Rate = &o.rate; o.rate < 1 {
+			return nil, usagef("--rate %d: want at least 1", o.rate)
+		}
+	}
+	if o.from == "earliest" {
+		in.FromMs = new(int64(crdt.MinTime))
+		return in, nil
+	}
+	in.FromMs, err = timeFlag("--from", o.from, time.Now())
+	return in, err
+}
+
+// replayJSON is a replay that has begun, or runs already.
+type replayJSON struct {
+	Job      string   `json:"job"`
+	Replay   string   `json:"replay"`
+	Begun    bool     `json:"begun"`
+	From     *string  `json:"from"`    // null if it reads the whole log
+	Changes  []string `json:"changes"` // of the job's meaning
+	Missing  []string `json:"missing"` // regions that could not be reached and will learn of it
+	Warnings []string `json:"warnings"`
+}
+
+func newReplayJSON(answer *watershedv1.ReplayResponse, file *sqljob.File) replayJSON {
+	g, _ := lists.Find(answer.GetLineage().GetGenerations(), func(g *watershedv1.Generation) bool { return g.GetName() == answer.GetGeneration() })
+	out := replayJSON{
+		Job: answer.GetLineage().GetJob(), Replay: answer.GetGeneration(), Begun: answer.GetBegun(), Changes: reworded(file, answer.GetChanges()),
+		Missing: append([]string{}, answer.GetMissing()...), Warnings: reworded(file, answer.GetWarnings()),
+	}
+	if g != nil && g.StartMs != nil {
+		out.From = output.TimeOrNull(g.GetStartMs())
+	}
+	return out
+}
+
+// from says where the replay begins.
+func (r replayJSON) from() string {
+	if r.From == nil {
+		return "the start of the log"
+	}
+	return *r.From
+}
+
+func newJobReplay() *cobra.Command {
+	var o replayFlags
+	var name string
+	var in *watershedv1.ReplayRequest
+	file := &sqljob.File{}
+	cmd := &cobra.Command{
+		Use:   "replay NAME",
+		Short: "Compute a job again from the log, beside the running one",
+		Long: "Begin a job's next generation, with a changed file or the same one. It reads the log beside the running generation,\n" +
+			"which goes on serving queries and the sinks that both files name. The command returns at once: job show prints the\n" +
+			"progress, job diff compares the rows, and job switch makes the new generation serve. A job has one replay at a time.\n" +
+			"Asking for the same one again changes nothing but its rate.",
+		Example:           "  watershed job replay surge --job surge.yaml --rate 50000 --endpoint 127.0.0.1:7401",
+		Args:              exactArgs(1),
+		ValidArgsFunction: completeJobs,
+	}
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
+		if in, err = o.request(cmd); err != nil || name == "" {
+			return err
+		}
+		text, err := readFile("job", name)
+		if err == nil {
+			file, err = ofJobs.open(name, text)
+		}
+		return err
+	}
+	o.flags(cmd)
+	cmd.Flags().StringVar(&name, "job", "", "the job's new `FILE`, in YAML or SQL (default the running one)")
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+		in.Name, in.FileName, in.File = args[0], name, file.Text
+		answer, err := c.ReplayJob(ctx, in)
+		if err != nil {
+			return fmt.Errorf("replay %s: %w", args[0], file.RewordError(err))
+		}
+		r := newReplayJSON(answer, file)
+		if f != output.Table {
+			return output.Object(cmd.OutOrStdout(), f, r)
+		}
+		warn(cmd, r.Replay, r.Warnings)
+		t := output.NewTable(cmd.OutOrStdout(), "JOB", "REPLAY", "RESULT", "FROM", "NOT YET IN")
+		t.Add(r.Job, r.Replay, map[bool]string{true: "begun", false: "runs already"}[r.Begun], r.from(), listed(r.Missing))
+		return t.Flush()
+	})
+}

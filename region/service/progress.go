@@ -1,0 +1,136 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Under load two generations are never at the same offsets. So one has caught up if it reaches, within catchUpWithin, what the serving
+// one had read when the question came.
+const (
+	catchUpWithin = time.Second
+	catchUpLooks  = 10
+)
+
+// reading is how far a generation has read, in all shards of this region.
+type reading struct {
+	sources []*watershedv1.JobSource
+	unknown []string // regions whose sources some shard does not have yet
+}
+
+// progress says how far a generation is behind the one that serves its job.
+func (s *Server) progress(ctx context.Context, l registry.Lineage, g registry.Generation) *watershedv1.Progress {
+	out := &watershedv1.Progress{CaughtUp: true}
+	if serving := l.Serving(); g.ID != serving.ID {
+		out = s.watch(ctx, serving, g)
+	}
+	if from, decided := s.o.Router.State(0).Registry().WholeFrom(g.ID); decided {
+		out.WholeFromMs = new(max(from, g.Start))
+	}
+	return out
+}
+
+// watch looks at a generation until it has caught up, for at most catchUpWithin.
+func (s *Server) watch(ctx context.Context, serving, g registry.Generation) *watershedv1.Progress {
+	began, lead, first := time.Now(), s.reading(ctx, serving), s.reading(ctx, g)
+	goal, now := goalOf(first, lead), first
+	for {
+		_, behind := now.lacks(goal, lead)
+		if len(behind) == 0 {
+			return &watershedv1.Progress{CaughtUp: true}
+		}
+		if g.Rate == 0 || time.Since(began) >= catchUpWithin || !clock.Sleep(ctx, catchUpWithin/catchUpLooks) {
+			before, _ := first.lacks(goal, lead)
+			left, _ := now.lacks(goalOf(now, s.reading(ctx, serving)), lead)
+			return measured(before, left, now.since(first), time.Since(began), behind)
+		}
+		now = s.reading(ctx, g)
+	}
+}
+
+// measured returns the progress of a generation that has read some records in a time, while those left went from before to left.
+func measured(before, left, read int64, took time.Duration, behind []string) *watershedv1.Progress {
+	ms := max(took.Milliseconds(), 1)
+	out := &watershedv1.Progress{RecordsLeft: left, Behind: behind, Rate: read * 1000 / ms}
+	if left < before {
+		out.TimeLeftMs = new(left * ms / (before - left))
+	}
+	return out
+}
+
+// reading asks the shards how far a generation has read.
+func (s *Server) reading(ctx context.Context, g registry.Generation) (r reading) {
+	states := s.states()
+	stands, _ := s.remoteStates(ctx, g.ID)
+	e, _ := states[0].Registry().Job(g.Name)
+	r.sources = s.sourcesOf(e, states, stands)
+	first := states[0].Generation(g.ID)
+	for _, region := range states[0].Members(s.o.Router.Replica(0).Config()) {
+		there := func(p *watershedv1.SourcePoint) bool { return p.GetRegion() == string(region) }
+		want := lists.Count(r.sources, func(src *watershedv1.JobSource) bool { return there(src.GetPoint()) })
+		known := first != nil && first.Declared(region)
+		for i, st := range states {
+			if st == nil {
+				known = known && lists.Count(stands[keyspace.ShardID(i)].GetState().GetPoints(), there) == want
+			} else {
+				known = known && st.Generation(g.ID) != nil && len(st.Generation(g.ID).SourceStates(region)) == want
+			}
+		}
+		if !known {
+			r.unknown = append(r.unknown, string(region))
+		}
+	}
+	return r
+}
+
+// goalOf returns the offsets that a generation has to reach, by log: those of the serving one, and the ends of logs that it does not read.
+func goalOf(r, serving reading) map[crdt.Source]int64 {
+	goal := map[crdt.Source]int64{}
+	for _, src := range r.sources {
+		goal[logOf(src)] = src.GetLogEnd()
+	}
+	for _, src := range serving.sources {
+		goal[logOf(src)] = src.GetPoint().GetOffset()
+	}
+	return goal
+}
+
+func logOf(src *watershedv1.JobSource) crdt.Source { return registry.LogOf(fromSource(src.GetPoint())) }
+
+// lacks returns how many records a generation is short of a goal, and of which regions. It waits for no region that the serving one waits for.
+func (r reading) lacks(goal map[crdt.Source]int64, serving reading) (records int64, regions []string) {
+	if !mutant.On("replay-caught-up-before-it-began") {
+		regions = lists.Filter(r.unknown, func(region string) bool { return !slices.Contains(serving.unknown, region) })
+	}
+	for _, src := range r.sources {
+		to, known := goal[logOf(src)]
+		// Only the region that reads a log knows its end. A source without a goal has come since the goal was set.
+		unsure := !known || to < 0 && src.GetWorker() != ""
+		if short := max(to-src.GetRead(), 0); (short > 0 || unsure) && !src.GetSealed() {
+			records, regions = records+short, append(regions, src.GetPoint().GetRegion())
+		}
+	}
+	slices.Sort(regions)
+	return records, slices.Compact(regions)
+}
+
+// since returns how many records a generation has read since an earlier reading.
+func (r reading) since(earlier reading) int64 { return max(r.records()-earlier.records(), 0) }
+
+func (r reading) records() (sum int64) {
+	for _, src := range r.sources {
+		for _, n := range src.GetPoint().GetCounts() {
+			sum += int64(n)
+		}
+	}
+	return sum
+}

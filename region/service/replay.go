@@ -1,0 +1,203 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// errNoEdit ends an edit of a Lineage that has nothing to enter.
+var errNoEdit = errors.New("the job stays as it is")
+
+// replayCall is one call of Replay.
+type replayCall struct {
+	jobService
+	in  *watershedv1.ReplayRequest
+	out *watershedv1.ReplayResponse
+}
+
+// Replay implements the service.
+func (s lifecycleService) Replay(ctx context.Context, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {
+	c := replayCall{jobService{Server: s.Server, replay: true}, in, &watershedv1.ReplayResponse{}}
+	l, err := c.lineage(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, replays := l.Replay(); !replays && c.needless(l) { // also where no format has replays
+		return c.out, nil
+	}
+	for again := true; again; {
+		l, err = s.Workflows.SwapLineage(ctx, l.Job, func(l *registry.Lineage, _ *registry.Generation) (command registry.Command, err error) {
+			command, again, err = c.next(ctx, l)
+			return command, err
+		})
+		switch {
+		case errors.Is(err, errNoEdit):
+			again = false
+		case err != nil:
+			return nil, err
+		default:
+			c.out.Lineage = toLineage(l)
+		}
+		if !in.GetDryRun() {
+			c.out.Missing = s.Workflows.AwaitLineage(ctx, l)
+		}
+	}
+	return c.out, nil
+}
+
+// lineage checks the request, and returns the Lineage of the job that it is about.
+func (c replayCall) lineage(ctx context.Context) (none registry.Lineage, _ error) {
+	name := c.in.GetName()
+	switch as := c.in.GetAs(); {
+	case as != "" && !strict.IsName(as):
+		return none, status.Errorf(codes.InvalidArgument, "the name of the replay is %q; expected %s", strict.Shorten(as), strict.NameExpected)
+	case c.in.GetRate() < 0:
+		return none, status.Error(codes.InvalidArgument, "the rate is negative")
+	case name == "" && len(c.in.GetFile()) == 0:
+		return none, status.Error(codes.InvalidArgument, "a replay needs a job's name or its file")
+	case name == "":
+		j, err := job.Parse(c.fileName(), c.in.GetFile())
+		if err != nil {
+			return none, status.Error(codes.InvalidArgument, err.Error())
+		}
+		name = j.Name
+	}
+	ref, err := c.findJob(ctx, name)
+	switch {
+	case err != nil:
+		return none, err
+	case ref.only && ref.plain():
+		return none, status.Errorf(codes.NotFound, "there is no job %q", name)
+	case ref.only:
+		return none, status.Errorf(codes.InvalidArgument, "%s is a generation of job %s, and only a job is replayed", name, ref.lineage.Job)
+	case job.PinsAPipe(ref.entry.Pinned):
+		return none, status.Errorf(codes.FailedPrecondition, "%s is a pipe, which can't be replayed: it would write its records again", name)
+	}
+	return ref.lineage, nil
+}
+
+func (c replayCall) fileName() string { return cmp.Or(c.in.GetFileName(), "job.yaml") }
+
+// file returns the file of the request, or else that of the serving generation.
+func (c replayCall) file(serving registry.Entry) []byte {
+	if len(c.in.GetFile()) == 0 {
+		return serving.File
+	}
+	return c.in.GetFile()
+}
+
+// needless reports whether the request wants a replay only for a new meaning, and the file has none. It then fills in the answer.
+func (c replayCall) needless(l registry.Lineage) bool {
+	e, _ := c.o.Router.State(0).Registry().Job(l.Serving().Name)
+	if !c.in.GetIfChanged() {
+		return false
+	}
+	// With the newest versions even the same file may mean something else, which is no change of the user's.
+	old, errOld := job.ParsePinned(e.Name, e.File, e.Pinned)
+	j, err := job.ParsePinned(c.fileName(), c.file(e), e.Pinned)
+	if errOld != nil || err != nil || j.Name != l.Job || j.Meaning() != e.Meaning {
+		return false
+	}
+	_, c.out.Updates = old.Diff(j)
+	c.out.Lineage = toLineage(l)
+	return true
+}
+
+// next returns the next command that the request needs, or errNoEdit, and whether another may follow. It fills in the answer.
+func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.Command, more bool, err error) {
+	c.out.Reset()
+	var plan replayPlan
+	var j *job.Job
+	if running, replays := l.Replay(); !c.needless(*l) {
+		if j, plan, err = c.plan(ctx, *l); err != nil {
+			return nil, false, err
+		}
+	} else if replays && c.in.GetAbandon() {
+		plan.abandon = running.ID
+	} else if replays {
+		c.out.Warnings = []string{fmt.Sprintf("its replay %s goes on: watershed job delete %[1]s", running.Name)}
+	}
+	// All is checked before the other replay is deleted.
+	var commands []registry.Command
+	if plan.abandons() {
+		*l = l.Without(plan.abandon)
+		commands = append(commands, &registry.SetLineage{Lineage: l.Clone()})
+	}
+	after := l.Clone()
+	switch {
+	case j == nil, slices.Contains(after.Generations, plan.replay):
+	case plan.begins():
+		begin, err := c.begin(ctx, &after, j, plan)
+		if err != nil {
+			return nil, false, err
+		}
+		commands = append(commands, begin)
+	default: // another rate
+		after.Generations[len(after.Generations)-1] = plan.replay
+		commands = append(commands, &registry.SetLineage{Lineage: after})
+	}
+	if c.out.Lineage = toLineage(after); len(commands) == 0 || c.in.GetDryRun() {
+		return nil, false, errNoEdit
+	}
+	if len(commands) == 1 {
+		*l = after
+	}
+	return commands[0], len(commands) > 1, nil
+}
+
+// plan checks the file, and decides the replay.
+func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *job.Job, plan replayPlan, err error) {
+	a := replayAsk{in: c.in, now: time.Now().UnixMilli()}
+	if err := await(ctx, c.o.Router.Replica(0), surelyWithin, func(st *shard.State) bool {
+		a.reg, a.serving = st.Registry(), st.Generation(l.Serving().ID)
+		return a.serving != nil
+	}); err != nil {
+		return nil, plan, status.Errorf(codes.Unavailable, "job %s has yet to begin in %s", l.Job, c.o.Region)
+	}
+	e, _ := a.reg.Job(l.Serving().Name)
+	var problems []string
+	if a.job, problems, c.out.Warnings = c.check(ctx, c.fileName(), c.file(e)); a.job == nil {
+		return nil, plan, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
+	}
+	if a.job.Name != l.Job {
+		return nil, plan, status.Errorf(codes.InvalidArgument, "%s names job %s, not %s", c.fileName(), a.job.Name, l.Job)
+	}
+	if plan, err = a.plan(l); err != nil {
+		return nil, plan, status.Error(codes.FailedPrecondition, err.Error())
+	}
+	c.out.Generation, c.out.Begun = plan.replay.Name, plan.begins()
+	c.out.Changes, c.out.Updates = a.serving.Job.Diff(a.job)
+	return a.job, plan, nil
+}
+
+// begin checks what a new generation needs of the deployment, adds it to a Lineage, and returns the command that does so.
+func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *job.Job, plan replayPlan) (registry.Command, error) {
+	if problems := c.missingFunctionsElsewhere(ctx, c.fileName(), j); problems != nil {
+		return nil, status.Error(codes.FailedPrecondition, strings.Join(problems, "\n"))
+	}
+	if !plan.abandons() {
+		if err := c.roomForAnother(); err != nil {
+			return nil, err
+		}
+	}
+	l.Generations = append(l.Generations, plan.replay)
+	warnings, err := c.shareSinks(ctx, l, j)
+	c.out.Warnings = append(c.out.Warnings, warnings...)
+	begin := &registry.JobBegin{Lineage: *l}
+	begin.JobApply = registry.JobApply{Name: plan.replay.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
+	return begin, err
+}

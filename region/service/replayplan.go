@@ -1,0 +1,120 @@
+package service
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// replayAsk is all that decides a replay. Its methods are pure.
+type replayAsk struct {
+	in      *watershedv1.ReplayRequest
+	job     *job.Job          // the new file, with the newest versions
+	serving *shard.Generation // as shard 0 has it
+	reg     *registry.Registry
+	now     int64
+}
+
+// replayPlan is what a request for a replay comes to.
+type replayPlan struct {
+	replay  registry.Generation // without an ID if it has yet to begin
+	abandon crdt.GenerationID   // a replay that has to be deleted first; else zero
+}
+
+func (p replayPlan) abandons() bool { return p.abandon != crdt.GenerationID{} }
+
+func (p replayPlan) begins() bool { return p.replay.ID == crdt.GenerationID{} }
+
+// plan decides a request for a job with a Lineage.
+func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
+	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Window.Kind == keyspace.Global && a.job.Fold == nil {
+		return p, fmt.Errorf("job %s has a global window, whose rows would lack the earlier records: give its file a start instead of --from", l.Job)
+	}
+	if running, ok := l.Replay(); ok && !mutant.On("two-replays-at-once") {
+		why := a.differs(running)
+		if why == "" {
+			return replayPlan{replay: a.withRate(running)}, nil
+		}
+		if !a.in.GetAbandon() {
+			return p, fmt.Errorf("job %s has a replay already, %s, with another %s: switch to it, or give --abandon to delete it", l.Job, running.Name, why)
+		}
+		p.abandon, l = running.ID, l.Without(running.ID)
+	}
+	if len(l.Generations) >= registry.MaxGenerations {
+		return p, fmt.Errorf("job %s has %d generations, which is the limit: watershed job delete %s", l.Job, len(l.Generations), l.Generations[0].Label())
+	}
+	if a.job.Fold != nil && !a.in.GetRepeatCalls() && !a.in.GetDryRun() {
+		return p, fmt.Errorf("job %s has a fold: a replay calls its function again for every event, side effects included; give --yes to allow that", l.Job)
+	}
+	p.replay = a.withRate(registry.Generation{Rate: registry.Unlimited, Start: a.start(l)})
+	p.replay.Number, p.replay.Name, err = a.name(l, p.abandon)
+	return p, err
+}
+
+// differs names what sets a running replay apart from the one that is asked for, or returns "".
+func (a replayAsk) differs(g registry.Generation) string {
+	e, _ := a.reg.Job(g.Name)
+	switch {
+	case !bytes.Equal(e.File, a.job.File):
+		return "file"
+	case a.in.GetAs() != "" && a.in.GetAs() != g.Name:
+		return "name"
+	case a.in.FromMs != nil && a.start(a.reg.LineageOf(e)) != g.Start:
+		return "start"
+	}
+	return ""
+}
+
+func (a replayAsk) withRate(g registry.Generation) registry.Generation {
+	if a.in.Rate != nil {
+		g.Rate = a.in.GetRate()
+	}
+	return g
+}
+
+// name returns the next generation's number and name. It skips numbers whose names are taken.
+func (a replayAsk) name(l registry.Lineage, abandoned crdt.GenerationID) (number uint32, name string, err error) {
+	taken := func(name string) bool {
+		_, only, ok := a.reg.Resolve(name)
+		return ok && (only == nil || only.ID != abandoned)
+	}
+	number = l.Generations[len(l.Generations)-1].Number + 1
+	if name = a.in.GetAs(); name != "" && taken(name) {
+		return 0, "", fmt.Errorf("the name %s is taken", name)
+	}
+	for ; name == ""; number++ {
+		if next := fmt.Sprintf("%s-v%d", l.Job, number); !taken(next) {
+			return number, next, nil
+		}
+	}
+	return number, name, nil
+}
+
+// start returns the time at which the replay's first window begins.
+func (a replayAsk) start(registry.Lineage) int64 {
+	from := a.in.GetFromMs()
+	if a.in.FromMs == nil {
+		from = a.retained()
+	}
+	return a.job.FirstWindow(from)
+}
+
+// retained returns the start of the first window that either the serving generation or the replay would hold now.
+func (a replayAsk) retained() int64 {
+	w := a.job.Window
+	if a.job.Fold != nil || w.Kind == keyspace.Global || a.serving.Job.Fold != nil {
+		return crdt.MinTime
+	}
+	horizon := min(a.serving.Horizon, w.HorizonAt(a.serving.Watermark, a.job.Retention))
+	if horizon == crdt.MinTime {
+		return horizon
+	}
+	return w.Start(horizon + 1)
+}
