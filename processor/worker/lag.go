@@ -1,6 +1,10 @@
 package worker
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"cmp"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 var lagDesc = prometheus.NewDesc("watershed_source_lag_records",
 	"Offsets of the logs that this node reads for a job and has not read yet, markers of transactions included.",
@@ -19,7 +23,7 @@ func (w *Worker) Collect(out chan<- prometheus.Metric) {
 	for _, f := range w.mu.feeders {
 		for _, r := range f.report(nil) {
 			if r.LogEnd >= 0 {
-				lag[logs{f.job.Name, string(r.Source.Region), r.Source.Topic}] += max(r.LogEnd-max(r.Read, r.Offset), 0)
+				lag[logs{cmp.Or(w.mu.names[f.id], f.job.Name), string(r.Source.Region), r.Source.Topic}] += max(r.LogEnd-max(r.Read, r.Offset), 0)
 			}
 		}
 	}

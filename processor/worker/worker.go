@@ -87,6 +87,7 @@ type Assigned struct {
 	// Suffix ends the names of the job's consumer groups and transactions, after the job's name or the generation. Old jobs
 	// have none.
 	Suffix string
+	Name   string  // of the generation in metrics; "" for its job's
 	Start  *int64  // windows that begin earlier have no rows, whatever File says; nil if it takes all events
 	Rate   float64 // records a second, over all of Sources; 0 is no limit
 	Sides  Sides
@@ -215,6 +216,7 @@ type Worker struct {
 	mu struct {
 		sync.Mutex
 		feeders map[work]*feeder
+		names   map[crdt.GenerationID]string // see Assigned.Name
 	}
 }
 
@@ -264,9 +266,10 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	wanted := make(map[work]bool, len(as))
+	w.mu.names = make(map[crdt.GenerationID]string, len(as))
 	for _, a := range as {
 		key := work{a.Generation, a.Origin}
-		wanted[key] = true
+		wanted[key], w.mu.names[a.Generation] = true, a.Name
 		if a.Origin != w.config.Region.ID && w.config.Copies == nil {
 			continue
 		}

@@ -34,16 +34,15 @@ func (c *Coordinator) CopyEnd(ctx context.Context, log crdt.Source) (end int64, 
 func (c *Coordinator) Log(ctx context.Context, log crdt.Source) (out LogState, err error) {
 	reg := c.registry()
 	for _, e := range reg.Jobs() {
-		stopped, l := reg.Stopped(e.Generation), reg.LineageOf(e)
-		g, _ := l.Generation(e.Generation)
+		stopped, name := reg.Stopped(e.Generation), reg.LineageOf(e).NameOf(e.Generation)
 		for _, d := range reg.Decided(e.Generation) {
 			if registry.LogOf(d.Source) != log {
 				continue
 			}
 			if i := slices.IndexFunc(stopped, func(s registry.Stopped) bool { return s.Source == d.Source }); i >= 0 {
 				out.Stopped = stopped[i].Reason
-			} else if g.Rate != 0 && !slices.Contains(out.Readers, l.NameOf(g.ID)) { // a paused one would never notice
-				out.Readers = append(out.Readers, l.NameOf(g.ID))
+			} else if !reg.Paused(e.Generation) && !slices.Contains(out.Readers, name) { // a paused one would never notice
+				out.Readers = append(out.Readers, name)
 			}
 		}
 	}

@@ -372,6 +372,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 	read := emptyRanges(state)
 	for _, e := range c.mu.registry.Jobs() {
 		part := &regionv1.JobAssignment{Generation: e.Generation[:], File: e.File, Suffix: e.Tag.Suffix()}
+		part.Name = c.mu.registry.LineageOf(e).NameOf(e.Generation)
 		if start := c.mu.registry.Generation(e.Generation).Start; start != crdt.MinTime {
 			part.StartMs = &start
 		}

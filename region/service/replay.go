@@ -150,6 +150,11 @@ func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.C
 		after.Generations[len(after.Generations)-1] = plan.replay
 		commands = append(commands, &registry.SetLineage{Lineage: after})
 	}
+	if c.in.GetDryRun() && c.out.GetBegun() {
+		if n, err := c.o.Coordinator.Backlog(ctx, j, plan.replay); err == nil { // check has warned of a log that does not answer
+			c.out.Records = &n
+		}
+	}
 	if c.out.Lineage = toLineage(after); len(commands) == 0 || c.in.GetDryRun() {
 		return nil, false, errNoEdit
 	}

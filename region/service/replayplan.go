@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -66,7 +67,7 @@ func (a replayAsk) differs(g registry.Generation) string {
 		return "file"
 	case a.in.GetAs() != "" && a.in.GetAs() != g.Name:
 		return "name"
-	case a.in.FromMs != nil && a.start(a.reg.LineageOf(e)) != g.Start:
+	case a.in.FromMs != nil && a.start(a.reg.LineageOf(e)) < g.Start: // "an hour ago" is later each time
 		return "start"
 	}
 	return ""
@@ -97,13 +98,18 @@ func (a replayAsk) name(l registry.Lineage, abandoned crdt.GenerationID) (number
 	return number, name, nil
 }
 
-// start returns the time at which the replay's first window begins.
-func (a replayAsk) start(registry.Lineage) int64 {
+// start returns the time at which the replay's first window begins. That is never before the start of its file.
+func (a replayAsk) start(l registry.Lineage) int64 {
 	from := a.in.GetFromMs()
 	if a.in.FromMs == nil {
 		from = a.retained()
 	}
-	return a.job.FirstWindow(from)
+	start := a.job.Plan().Start
+	least := start.Resolve(a.now)
+	if start.Kind == plan.Latest && a.serving.Job.Plan().Start.Kind == plan.Latest && !mutant.On("replay-resolves-latest-again") {
+		least = l.Serving().Start
+	}
+	return a.job.FirstWindow(max(from, least))
 }
 
 // retained returns the start of the first window that either the serving generation or the replay would hold now.

@@ -284,7 +284,7 @@ func leftOut(o worker.Omission) *watershedv1.LeftOut {
 func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 	var out []worker.Assigned
 	for _, j := range a.GetJobs() {
-		w := worker.Assigned{File: j.GetFile(), Suffix: j.GetSuffix(), Upstream: map[crdt.Source][]worker.Upstream{},
+		w := worker.Assigned{Name: j.GetName(), File: j.GetFile(), Suffix: j.GetSuffix(), Upstream: map[crdt.Source][]worker.Upstream{},
 			Passed: map[crdt.Source][]int64{}, Start: j.StartMs, Sides: worker.Sides{NameGeneration: j.GetNamesGeneration(), Muted: j.GetMuted()}}
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})

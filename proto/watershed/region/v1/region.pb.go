@@ -2508,6 +2508,7 @@ type JobAssignment struct {
 	StartMs         *int64                 `protobuf:"zigzag64,6,opt,name=start_ms,json=startMs,proto3,oneof" json:"start_ms,omitempty"`                 // windows that begin earlier have no rows; unset: it takes all events
 	NamesGeneration bool                   `protobuf:"varint,7,opt,name=names_generation,json=namesGeneration,proto3" json:"names_generation,omitempty"` // records of side outputs get the header generation
 	Muted           []string               `protobuf:"bytes,8,rep,name=muted,proto3" json:"muted,omitempty"`                                             // topics of side outputs that get nothing from this generation yet
+	Name            string                 `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`                                               // of the generation in metrics: its job's while it serves
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2596,6 +2597,13 @@ func (x *JobAssignment) GetMuted() []string {
 		return x.Muted
 	}
 	return nil
+}
+
+func (x *JobAssignment) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
 }
 
 type PinnedVersion struct {
@@ -3445,7 +3453,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x126\n" +
 	"\x04jobs\x18\x02 \x03(\v2\".watershed.region.v1.JobAssignmentR\x04jobs\x12\x19\n" +
 	"\blease_ms\x18\x03 \x01(\x03R\aleaseMs\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xc4\x02\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xd8\x02\n" +
 	"\rJobAssignment\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3456,7 +3464,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06suffix\x18\x05 \x01(\tR\x06suffix\x12\x1e\n" +
 	"\bstart_ms\x18\x06 \x01(\x12H\x00R\astartMs\x88\x01\x01\x12)\n" +
 	"\x10names_generation\x18\a \x01(\bR\x0fnamesGeneration\x12\x14\n" +
-	"\x05muted\x18\b \x03(\tR\x05mutedB\v\n" +
+	"\x05muted\x18\b \x03(\tR\x05muted\x12\x12\n" +
+	"\x04name\x18\t \x01(\tR\x04nameB\v\n" +
 	"\t_start_ms\"=\n" +
 	"\rPinnedVersion\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
