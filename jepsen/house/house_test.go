@@ -107,7 +107,7 @@ var may = map[string][]string{
 	"region/workflow": {"region/internal/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"region/internal/switching", "processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
+	"region/service": {"internal/decimal", "region/internal/switching", "processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
@@ -135,6 +135,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"cmd/watershed/internal/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
 	"cmd/watershed/internal/dev":      {"cmd/watershed/internal/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
+	"cmd/watershed/internal/rowdiff":  {"cmd/watershed/internal/output", "crdt", "internal/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
 	"cmd/watershed/internal/sqljob":   {"internal/sql", "internal/sql/scalar", "internal/strict", "processor/job"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "internal/sql", "internal/sql/query", "internal/sql/scalar", "internal/strict", "cmd/watershed/internal/output"},
 	"cmd/watershed/internal/output":   {"crdt", "proto", "internal/apivalue"},

@@ -36,10 +36,10 @@ func fromValue(v *watershedv1.Value) (crdt.Value, error) {
 	}
 }
 
-func toRow(r *job.Row, id uint32) *watershedv1.Row {
+func toRow(r *job.Row, id uint32, generation string) *watershedv1.Row {
 	out := &watershedv1.Row{
 		Key: lists.Map(r.KeyValues, apivalue.Of), Values: lists.Map(r.Values, apivalue.Of),
-		Revision: r.Revision, Complete: r.Complete, Shard: id,
+		Revision: r.Revision, Complete: r.Complete, Shard: id, Generation: generation,
 	}
 	if !r.Global() {
 		start, end := r.Start, r.End

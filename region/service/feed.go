@@ -16,9 +16,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -73,7 +75,7 @@ type feedKey struct {
 func (fs *feeds) join(s *Server, w *watch) (leave func()) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	k := feedKey{w.replica, w.q.generation}
+	k := feedKey{w.replica, w.segment.generation}
 	f := fs.of[k]
 	if f == nil {
 		f = newFeed(s, w)
@@ -115,6 +117,7 @@ type feed struct {
 	index     uint64                   // of the last state that was read and had the generation
 	watermark int64                    // rows up to here were sent as complete
 	copies    map[crdt.RegionID]uint32 // the copies that the rows were read from
+	lineage   *registry.Lineage        // that the watchers' timelines were compared with
 
 	mu struct {
 		sync.Mutex
@@ -136,6 +139,7 @@ type ends struct{ from, to int64 }
 // changes are rows that changed. Many watchers share them, so nobody may modify them.
 type changes struct {
 	g     *shard.Generation
+	name  string // of the generation, as rows have it
 	state *watershedv1.ShardState
 	bare  *watershedv1.ShardState // the same without points
 	rows  []*job.Row
@@ -163,7 +167,7 @@ func (t *changes) reflects(omitPoints bool) *watershedv1.ShardState {
 // shown returns the rows as they are sent. Nobody may modify them.
 func (t *changes) shown() []*watershedv1.Row {
 	t.converting.Do(func() {
-		t.as = lists.Map(t.rows, func(r *job.Row) *watershedv1.Row { return toRow(r, t.state.GetShard()) })
+		t.as = lists.Map(t.rows, func(r *job.Row) *watershedv1.Row { return toRow(r, t.state.GetShard(), t.name) })
 	})
 	return t.as
 }
@@ -181,7 +185,7 @@ func (t *changes) message(omitPoints bool) (encoded, error) {
 }
 
 func newFeed(s *Server, w *watch) *feed {
-	f := &feed{replica: w.replica, region: s.o.Region, generation: w.q.generation, window: w.q.sel.job.Window, wake: make(chan struct{}, 1),
+	f := &feed{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.job.Window, wake: make(chan struct{}, 1),
 		pace: &s.feeds.pace, index: w.since}
 	f.mu.dirty = map[string]ends{}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
@@ -196,11 +200,11 @@ func (f *feed) add(w *watch) {
 	f.watching.Lock()
 	defer f.watching.Unlock()
 	f.watching.all[w] = struct{}{}
-	if w.q.sel.keys == nil {
+	if w.segment.keys == nil {
 		f.watching.broad[w] = struct{}{}
 		return
 	}
-	for _, k := range w.q.sel.keys {
+	for _, k := range w.segment.keys {
 		if f.watching.keyed[string(k)] == nil {
 			f.watching.keyed[string(k)] = map[*watch]struct{}{}
 		}
@@ -213,7 +217,7 @@ func (f *feed) remove(w *watch) (last bool) {
 	defer f.watching.Unlock()
 	delete(f.watching.all, w)
 	delete(f.watching.broad, w)
-	for _, k := range w.q.sel.keys {
+	for _, k := range w.segment.keys {
 		if delete(f.watching.keyed[string(k)], w); len(f.watching.keyed[string(k)]) == 0 {
 			delete(f.watching.keyed, string(k))
 		}
@@ -270,10 +274,11 @@ func (f *feed) observe(c shard.Change) {
 
 // moved reports whether there is anything to read.
 func (f *feed) moved() bool {
-	g := f.replica.State().Generation(f.generation)
+	st := f.replica.State()
+	g := st.Generation(f.generation)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return g == nil || len(f.mu.dirty) > 0 || f.mu.all || f.mu.look || g.Watermark > f.watermark
+	return g == nil || st.Lineage(g) != f.lineage || len(f.mu.dirty) > 0 || f.mu.all || f.mu.look || g.Watermark > f.watermark
 }
 
 // flush reads the rows that changed since the last flush, and sends them.
@@ -304,7 +309,7 @@ func (f *feed) changedRows() (t *changes, err error) {
 		return nil, nil
 	}
 	g := snap.Generation(f.generation)
-	if g == nil {
+	if f.endOutdated(snap.State, g); g == nil {
 		return nil, status.Error(codes.NotFound, "the job was deleted")
 	}
 	f.index = snap.State.Index
@@ -318,12 +323,28 @@ func (f *feed) changedRows() (t *changes, err error) {
 		f.each(func(w *watch) { w.rescanAll() })
 		return nil, nil
 	}
-	t = &changes{g: g, state: toShardState(f.replica, f.region, snap.State, g, false), bare: toShardState(f.replica, f.region, snap.State, g, true)}
+	t = &changes{g: g, name: generationName(snap.State, g),
+		state: toShardState(f.replica, f.region, snap.State, g, false), bare: toShardState(f.replica, f.region, snap.State, g, true)}
 	t.rows, err = f.changed(snap, g, dirty, closed)
 	if err != nil || len(t.rows) == 0 {
 		return nil, err
 	}
 	return t, nil
+}
+
+// endOutdated ends the watches whose timeline a state has left behind, before they get any row of that state. g may be nil.
+func (f *feed) endOutdated(st *shard.State, g *shard.Generation) {
+	if g != nil {
+		if st.Lineage(g) == f.lineage {
+			return
+		}
+		f.lineage = st.Lineage(g)
+	}
+	f.each(func(w *watch) {
+		if w.view.compare(st) > 0 && !mutant.On("watch-outlives-its-timeline") {
+			w.fail(errOtherTimeline)
+		}
+	})
 }
 
 // changed reads the rows of changed keys, and those that became complete, including hidden ones.
@@ -400,7 +421,7 @@ func (f *feed) audiences(t *changes) []audience {
 		}
 		some := byKey[string(r.Key)]
 		if some == nil {
-			some = &changes{g: t.g, state: t.state, bare: t.bare}
+			some = &changes{g: t.g, name: t.name, state: t.state, bare: t.bare}
 			byKey[string(r.Key)] = some
 			all = append(all, audience{some, slices.Collect(maps.Keys(of))})
 		}

@@ -19,9 +19,9 @@ import (
 )
 
 func watcher(keys ...string) *watch {
-	w := newWatch(nil, nil, &query{sel: &selection{}}, nil)
+	w := newWatch(nil, nil, view{}, &segment{after: crdt.MinTime, upTo: crdt.MaxTime}, nil)
 	for _, k := range keys {
-		w.q.sel.keys = append(w.q.sel.keys, []byte(k))
+		w.segment.keys = append(w.segment.keys, []byte(k))
 	}
 	return w
 }
@@ -92,8 +92,8 @@ func TestWatchersShareAMessage(t *testing.T) {
 	for i := range ws {
 		ws[i] = watcher("x")
 		ws[i].server = &Server{bounds: newBounds(config.Limits{}, limit.NewSet())}
-		ws[i].q.sel.job = &job.Job{}
-		ws[i].q.sel.from, ws[i].q.sel.to = crdt.MinTime, crdt.MaxTime
+		ws[i].segment.job = &job.Job{}
+		ws[i].segment.from, ws[i].segment.to = crdt.MinTime, crdt.MaxTime
 		ws[i].send = func(m any) error { sent[i] = m; return nil }
 	}
 	f := testFeed(ws...)
@@ -182,7 +182,7 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			w := watcher("x")
 			w.server = &Server{bounds: newBounds(config.Limits{}, limit.NewSet())}
-			w.q.sel.job, w.q.sel.from, w.q.sel.to = &job.Job{}, crdt.MinTime, crdt.MaxTime
+			w.segment.job, w.segment.from, w.segment.to = &job.Job{}, crdt.MinTime, crdt.MaxTime
 			w.send = func(m any) error {
 				_, err := newCodec().Marshal(m)
 				return err

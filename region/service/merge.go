@@ -52,6 +52,11 @@ func (s *Server) merge(ctx context.Context, q *query, each func(sortedRow) error
 		})
 	}
 	reads.Go(func() error {
+		for _, c := range cursors { // no row goes out before every shard has agreed to the timeline
+			if c.next(); c.state == nil {
+				return nil
+			}
+		}
 		live := slices.Clone(cursors)
 		for {
 			live = slices.DeleteFunc(live, func(c *cursor) bool { return !c.next() })

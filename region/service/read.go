@@ -65,27 +65,6 @@ type part struct {
 	rows  []sortedRow
 }
 
-// generation finds a job by name. It waits a moment for a job that was just applied and may not have reached this node.
-func (s *Server) generation(ctx context.Context, name string) (*shard.Generation, error) {
-	if s.o.Router.Replica(0).Damage() != nil { // a damaged replica may know no jobs
-		return s.generationElsewhere(name)
-	}
-	var found *shard.Generation
-	err := s.find(ctx, "job", name, func(st *shard.State) bool {
-		if e, ok := st.Registry().Job(name); ok {
-			found = st.Generation(e.Generation)
-		}
-		return found != nil
-	})
-	if _, there := s.o.Router.State(0).Registry().Job(name); there && status.Code(err) == codes.NotFound {
-		return nil, status.Errorf(codes.Unavailable, "shard 0 has not been told of job %q yet", name)
-	}
-	if err == nil && !found.Job.Needs().Shards {
-		return nil, status.Errorf(codes.NotFound, "%s is a pipe: its rows are in topic %s", name, found.Job.Plan().Forwards())
-	}
-	return found, err
-}
-
 // find waits a moment until look finds something in shard 0's state. A node that was away, or whose region has no majority,
 // may not know about it. So find says that it does not exist only if the state holds everything that the region has
 // acknowledged.
@@ -113,22 +92,6 @@ func (s *Server) syncRegistry(ctx context.Context, asked string) error {
 	return nil
 }
 
-// generationElsewhere finds a job by name in the states of shards other than 0.
-func (s *Server) generationElsewhere(name string) (*shard.Generation, error) {
-	for i := 1; i < s.o.Router.Shards(); i++ {
-		st := s.o.Router.State(keyspace.ShardID(i))
-		if st == nil {
-			continue // this node has no replica of it
-		}
-		for _, g := range st.Generations() {
-			if g.Name == name {
-				return g, nil
-			}
-		}
-	}
-	return nil, fmt.Errorf("shard 0: %w", replica.ErrDamaged)
-}
-
 // await waits until a replica's state is as wanted, but at most for within.
 func await(ctx context.Context, r *replica.Replica, within time.Duration, wanted func(*shard.State) bool) error {
 	if wanted(r.State()) { // the usual case, in which Changed would wait for the command being applied
@@ -149,16 +112,16 @@ func await(ctx context.Context, r *replica.Replica, within time.Duration, wanted
 
 // awaitPoints waits until a shard has reached the points that a client has seen elsewhere, or knows to be in the logs. Workers
 // flush what they have read up to there at once.
-func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, id crdt.GenerationID, seen []*watershedv1.SourcePoint) error {
-	w := router.Wanted{}
-	for _, p := range seen {
-		w[fromSource(p)] = max(w[fromSource(p)], p.GetOffset())
+func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, v view, x *segment) error {
+	if len(x.seen) == 0 {
+		return nil
 	}
-	reached := reaches(id, w)
+	w := x.wanted(v, r.State().Members(r.Config()))
+	reached := x.reaches(w)
 	if reached(r.State()) {
 		return nil
 	}
-	stop := clock.Beside(ctx, func(ctx context.Context) { s.o.Router.Want(ctx, r.Shard(), id, w) })
+	stop := clock.Beside(ctx, func(ctx context.Context) { s.o.Router.Want(ctx, r.Shard(), x.generation, w) })
 	defer stop()
 	if err := await(ctx, r, seenWithin, reached); err != nil {
 		return status.Errorf(codes.Unavailable, "shard %d has not reached the points that the client has seen", r.Shard())
@@ -166,43 +129,31 @@ func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, id crdt.Ge
 	return nil
 }
 
-// reaches returns the test whether a shard has taken the wanted records of a generation.
-func reaches(id crdt.GenerationID, w router.Wanted) func(*shard.State) bool {
-	return func(st *shard.State) bool {
-		g := st.Generation(id)
-		for source, offset := range w {
-			if g == nil {
-				return false
-			}
-			if at, ok := g.SourceState(source); !ok || at.Point.Offset < offset {
-				return false
-			}
-		}
-		return true
-	}
-}
-
 // readHere passes on a shard's answer from this node's replica. It keeps a snapshot until the last part is taken.
 func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out func(part) error) (err error) {
 	if r.Damage() != nil {
 		return fmt.Errorf("shard %d: %w", r.Shard(), replica.ErrDamaged)
 	}
-	if err := await(ctx, r, knownWithin, func(st *shard.State) bool { return st.Generation(q.generation) != nil }); err != nil {
-		return status.Errorf(codes.Unavailable, "shard %d has not been told of the job yet", r.Shard())
-	}
-	if err := s.awaitPoints(ctx, r, q.generation, q.sel.seen); err != nil {
+	if _, err := q.await(ctx, r); err != nil {
 		return err
+	}
+	for _, x := range q.segments {
+		if err := s.awaitPoints(ctx, r, q.view, x); err != nil {
+			return err
+		}
 	}
 	snap, err := r.Snapshot()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
-	g := snap.Generation(q.generation)
-	if g == nil {
-		return status.Error(codes.NotFound, "the job was deleted")
+	if err := q.check(snap.State); err != nil {
+		return err
 	}
-	if err := out(part{state: toShardState(r, s.o.Region, snap.State, g, q.sel.omitPoints)}); err != nil {
+	state := q.reflects(snap.State, func(g *shard.Generation) *watershedv1.ShardState {
+		return toShardState(r, s.o.Region, snap.State, g, q.sel.omitPoints)
+	})
+	if err := out(part{state: state}); err != nil {
 		return err
 	}
 	var rows []sortedRow
@@ -217,13 +168,17 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 		return out(part{rows: full})
 	}
 	each, done := q.rank(add)
-	err = q.sel.rows(snap, g, func(row *job.Row) error {
-		return each(toSortedRow(toRow(row, uint32(r.Shard())), bytes.Clone(row.Key)))
-	})
-	if err == nil {
-		err = done()
+	for _, x := range q.segments {
+		g := snap.Generation(x.generation)
+		name := generationName(snap.State, g)
+		err := x.rows(snap, g, func(row *job.Row) error {
+			return each(toSortedRow(toRow(row, uint32(r.Shard()), name), bytes.Clone(row.Key)))
+		})
+		if err != nil {
+			return err
+		}
 	}
-	if err != nil || len(rows) == 0 {
+	if err := done(); err != nil || len(rows) == 0 {
 		return err
 	}
 	return out(part{rows: rows})
@@ -269,7 +224,7 @@ func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) 
 		inTime := context.AfterFunc(try, stop)
 		var err error
 		stream, err = regionv1.NewShardServiceClient(there).Read(reading, &regionv1.ReadRequest{
-			Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.scan,
+			Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.forwarded(),
 		}, takesAnswers)
 		if err == nil {
 			first, err = stream.Recv()

@@ -159,7 +159,7 @@ func (s *Server) readRemote(ctx context.Context, id keyspace.ShardID, q *query, 
 	var stream grpc.ServerStreamingClient[regionv1.ReadResponse]
 	var first *regionv1.ReadResponse
 	err := s.atHolder(id, func(_ router.Node, there *grpc.ClientConn) (err error) {
-		stream, err = regionv1.NewShardServiceClient(there).Read(ctx, &regionv1.ReadRequest{Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.scan}, takesAnswers)
+		stream, err = regionv1.NewShardServiceClient(there).Read(ctx, &regionv1.ReadRequest{Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.forwarded()}, takesAnswers)
 		if err == nil {
 			first, err = stream.Recv()
 		}

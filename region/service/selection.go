@@ -46,8 +46,8 @@ type selection struct {
 func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
 	s := &selection{
 		job: j, closed: in.GetClosed(), from: crdt.MinTime, to: crdt.MaxTime, allowed: make([][]crdt.Value, len(j.KeyNames)),
-		local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL, seen: in.GetSeen(), omitPoints: in.GetOmitPoints(),
-		endsAfter: in.EndsAfterMs,
+		local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL && in.GetComplete() == nil,
+		seen:  in.GetSeen(), omitPoints: in.GetOmitPoints(), endsAfter: in.EndsAfterMs,
 	}
 	if in.FromMs != nil {
 		s.from = in.GetFromMs()
@@ -180,18 +180,4 @@ func (s *selection) wants(r *job.Row) bool {
 		}
 	}
 	return true
-}
-
-// rows calls each with a shard's selected rows in order. each must not keep the row.
-func (s *selection) rows(snap *shard.Snapshot, g *shard.Generation, each func(*job.Row) error) error {
-	filter := func(r *job.Row) error {
-		if !s.wants(r) {
-			return nil
-		}
-		return each(r)
-	}
-	if len(s.keys) == 1 {
-		return snap.RowsOf(g, s.keys[0], s.span(g), filter)
-	}
-	return snap.Rows(g, s.span(g), filter)
 }

@@ -140,21 +140,19 @@ func (s shardService) Read(in *regionv1.ReadRequest, stream regionv1.ShardServic
 	if err != nil {
 		return err
 	}
-	q, err := s.query(ctx, in.GetScan())
-	if err != nil {
-		return err
-	}
-	if !q.sel.local {
-		if err := s.prepareLinearizable(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.Witness(ctx)) }); err != nil {
-			return err
+	err = s.withQuery(ctx, in.GetScan(), func(q *query) error {
+		if !q.sel.local {
+			if err := s.prepareLinearizable(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.Witness(ctx)) }); err != nil {
+				return err
+			}
 		}
-	}
-	err = s.readHere(ctx, r, q, func(p part) error {
-		m := &regionv1.ReadResponse{State: p.state}
-		for _, e := range p.rows {
-			m.Rows, m.Keys = append(m.Rows, e.row), append(m.Keys, e.key)
-		}
-		return stream.Send(m)
+		return s.readHere(ctx, r, q, func(p part) error {
+			m := &regionv1.ReadResponse{State: p.state}
+			for _, e := range p.rows {
+				m.Rows, m.Keys = append(m.Rows, e.row), append(m.Keys, e.key)
+			}
+			return stream.Send(m)
+		})
 	})
 	if err != nil {
 		return err

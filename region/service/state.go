@@ -7,10 +7,9 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -29,57 +28,16 @@ type stateService struct {
 	*Server
 }
 
-// query is a checked scan.
-type query struct {
-	scan       *watershedv1.ScanRequest
-	generation crdt.GenerationID
-	sel        *selection
-	shards     []keyspace.ShardID
-	by         int // index of the value to rank by, if the scan asks for a top
-}
-
-func (s *Server) query(ctx context.Context, scan *watershedv1.ScanRequest) (*query, error) {
-	g, err := s.generation(ctx, scan.GetSelection().GetJob())
-	if err == nil {
-		err = readable(g)
-	}
-	if err != nil {
-		return nil, err
-	}
-	sel, err := newSelection(g.Job, scan.GetSelection())
-	if err != nil {
-		return nil, err
-	}
-	q := &query{scan: scan, generation: g.ID, sel: sel, shards: sel.shards(s.o.Router.Shards())}
-	if scan.GetTop() == 0 {
-		return q, nil
-	}
-	names := toColumns(g.Job).GetValues()
-	q.by = slices.Index(names, scan.GetBy())
-	if q.by < 0 {
-		return nil, status.Errorf(codes.InvalidArgument, "%q is not a value of job %s, which has %q", scan.GetBy(), g.Job.Name, names)
-	}
-	if scan.GetTop() > MaxTop {
-		return nil, status.Errorf(codes.InvalidArgument, "top is %d, the limit is %d", scan.GetTop(), MaxTop)
-	}
-	return q, nil
-}
-
-// rank puts a top before out if the scan asks for the greatest rows. done flushes it.
-func (q *query) rank(out func(sortedRow) error) (each func(sortedRow) error, done func() error) {
-	if q.scan.GetTop() == 0 {
-		return out, func() error { return nil }
-	}
-	t := &topN{n: int(q.scan.GetTop()), by: q.by, out: out}
-	return t.add, t.flush
-}
-
 // Get implements the service.
-func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (*watershedv1.GetResponse, error) {
-	q, err := s.query(ctx, &watershedv1.ScanRequest{Selection: in.GetSelection()})
-	if err != nil {
-		return nil, err
-	}
+func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (out *watershedv1.GetResponse, err error) {
+	err = s.withQuery(ctx, &watershedv1.ScanRequest{Selection: in.GetSelection()}, func(q *query) (err error) {
+		out, err = s.get(ctx, q)
+		return err
+	})
+	return out, err
+}
+
+func (s stateService) get(ctx context.Context, q *query) (*watershedv1.GetResponse, error) {
 	if q.sel.keys == nil {
 		return nil, status.Errorf(codes.InvalidArgument, "Get needs every part of the key of job %s: %q", q.sel.job.Name,
 			q.sel.job.KeyNames)
@@ -100,9 +58,12 @@ func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (*wat
 		return nil, err
 	}
 	out.Shard = states[0]
-	for _, state := range states { // if a text may stand for several keys, take the one that exists
-		if len(out.Rows) > 0 && state.GetShard() == out.Rows[0].GetShard() {
+	for _, state := range states { // a text may stand for several keys, and an earlier generation may have another key
+		switch first := slices.IndexFunc(out.Rows, func(r *watershedv1.Row) bool { return r.GetShard() == state.GetShard() }); {
+		case first == 0:
 			out.Shard = state
+		case first > 0:
+			out.OtherShards = append(out.OtherShards, state)
 		}
 	}
 	return out, nil
@@ -112,14 +73,23 @@ func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (*wat
 func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.StateService_ScanServer) error {
 	ctx, cancel := context.WithTimeout(stream.Context(), scanWithin)
 	defer cancel()
-	q, err := s.query(ctx, in)
-	if err != nil {
-		return err
-	}
-	err = stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Columns{Columns: toColumns(q.sel.job)}})
-	if err != nil {
-		return err
-	}
+	var sent *watershedv1.Columns // before any shard is asked, so that the client knows that this node answers
+	return s.withQuery(ctx, in, func(q *query) error {
+		switch columns := toColumns(q.sel.job); {
+		case sent == nil:
+			sent = columns
+			if err := stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Columns{Columns: columns}}); err != nil {
+				return err
+			}
+		case !proto.Equal(columns, sent) && !mutant.On("rows-under-earlier-columns"):
+			return errBeginAgain
+		}
+		return s.scan(ctx, q, stream)
+	})
+}
+
+// scan sends what follows the columns.
+func (s stateService) scan(ctx context.Context, q *query, stream watershedv1.StateService_ScanServer) error {
 	var batch []*watershedv1.Row
 	var size page
 	flush := func() error {
@@ -146,7 +116,7 @@ func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.State
 	if err != nil {
 		return err
 	}
-	return endScan(stream, states, in.GetStreamStates())
+	return endScan(stream, states, q.scan.GetStreamStates())
 }
 
 // endScan sends what the rows reflect: in the summary, or one by one before it.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -29,13 +30,15 @@ func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q 
 	if len(q.sel.seen) > 0 || q.sel.closed {
 		return check()
 	}
-	asked := s.o.Router.Ask(r.Shard(), q.generation, q.sel.keys)
+	asked := lists.Map(q.segments, func(x *segment) *router.UnflushedRequest { return s.o.Router.Ask(r.Shard(), x.generation, x.keys) })
 	if err := check(); err != nil {
 		return err
 	}
-	if w := asked.Wait(ctx); len(w) > 0 && !mutant.On("reads-before-the-flush") {
-		came := await(ctx, r, flushedWithin, reaches(q.generation, w)) == nil
-		s.metrics.waited.WithLabelValues(strconv.FormatBool(came)).Inc()
+	for i, x := range q.segments {
+		if w := asked[i].Wait(ctx); len(w) > 0 && !mutant.On("reads-before-the-flush") {
+			came := await(ctx, r, flushedWithin, x.reaches(w)) == nil
+			s.metrics.waited.WithLabelValues(strconv.FormatBool(came)).Inc()
+		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -33,33 +34,47 @@ const (
 
 // Watch implements the service. Whatever the consistency, rows come from this node's replicas, or from another node's for
 // shards without a replica here. If a row changes again before it was sent, only the last change is sent.
+//
+// A watch ends when its timeline changes, and the client begins again.
 func (s stateService) Watch(in *watershedv1.WatchRequest, stream watershedv1.StateService_WatchServer) error {
 	ctx := stream.Context()
-	q, err := s.query(ctx, &watershedv1.ScanRequest{Selection: in.GetSelection()})
-	if err != nil {
-		return err
+	if in.GetSelection().GetComplete() != nil {
+		return status.Error(codes.InvalidArgument, "a watch is never complete: use Get or Scan")
 	}
 	only, err := relayed(ctx)
 	if err != nil {
 		return err
 	}
-	shards, ctx := errgroup.WithContext(ctx)
-	h := &header{stream: stream, sent: make(chan struct{})}
-	waiting := 0
-	begun := make(chan struct{}, len(q.shards))
-	for _, id := range q.shards {
-		if !contains(only, id) {
-			continue
+	return s.withQuery(ctx, &watershedv1.ScanRequest{Selection: in.GetSelection()}, func(q *query) error {
+		h := &header{stream: stream, sent: make(chan struct{})}
+		err := s.watchShards(ctx, q, only, h)
+		if status.Code(err) == codes.Aborted && h.wasSent() {
+			return errBeginAgain
 		}
-		waiting++
-		here := s.o.Router.Replica(id)
-		switch {
+		return err
+	})
+}
+
+// watchShards watches each segment of a query in each of its shards.
+func (s stateService) watchShards(ctx context.Context, q *query, only []keyspace.ShardID, h *header) error {
+	shards, ctx := errgroup.WithContext(ctx)
+	waiting := 0
+	begun := make(chan struct{}, len(q.shards)*len(q.segments))
+	for _, id := range q.shards {
+		switch here := s.o.Router.Replica(id); {
+		case !contains(only, id):
 		case here != nil && here.Damage() == nil:
-			w := newWatch(s.Server, here, q, func(m any) error { return h.follow(ctx, m) })
-			shards.Go(func() error { return w.run(ctx, begun) })
+			for _, x := range q.segments {
+				waiting++
+				w := newWatch(s.Server, here, q.view, x, func(m any) error { return h.follow(ctx, m) })
+				shards.Go(func() error { return w.run(ctx, begun) })
+			}
 		case only != nil:
+			waiting++
 			shards.Go(func() error { return s.o.Router.Status(s.o.Router.Elsewhere(id)) })
 		default:
+			waiting++
+			in := &watershedv1.WatchRequest{Selection: q.forwarded().GetSelection()}
 			shards.Go(func() error { return s.watchRemote(ctx, id, in, begun, h.follow) })
 		}
 	}
@@ -87,6 +102,15 @@ func (h *header) send(columns *watershedv1.Columns) error {
 	return h.stream.Send(&watershedv1.WatchResponse{Columns: columns})
 }
 
+func (h *header) wasSent() bool {
+	select {
+	case <-h.sent:
+		return true
+	default:
+		return false
+	}
+}
+
 // follow sends a WatchResponse, or an encoded one, after the header.
 func (h *header) follow(ctx context.Context, m any) error {
 	if clock.Await(ctx, h.sent) != nil {
@@ -97,11 +121,12 @@ func (h *header) follow(ctx context.Context, m any) error {
 	return h.stream.SendMsg(m)
 }
 
-// watch is one watcher of one shard. Its queue is bounded: a watcher that falls further behind reads all rows.
+// watch is one watcher of one segment in one shard. Its queue is bounded: a watcher that falls further behind reads all rows.
 type watch struct {
 	server  *Server
 	replica *replica.Replica
-	q       *query
+	view    view
+	segment *segment
 	send    func(m any) error // takes a WatchResponse or an encoded one
 	wake    chan struct{}     // holds one value
 
@@ -124,22 +149,23 @@ type sentKey struct {
 	key string
 }
 
-func newWatch(s *Server, r *replica.Replica, q *query, send func(m any) error) *watch {
-	return &watch{server: s, replica: r, q: q, send: send, wake: make(chan struct{}, 1), sent: map[sentKey]struct{}{},
+func newWatch(s *Server, r *replica.Replica, v view, x *segment, send func(m any) error) *watch {
+	return &watch{server: s, replica: r, view: v, segment: x, send: send, wake: make(chan struct{}, 1), sent: map[sentKey]struct{}{},
 		sessions: sentSessions{}}
 }
 
 // run sends every change after it has sent to begun, which has room for that, until ctx ends.
 func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
-	err := await(ctx, w.replica, knownWithin, func(st *shard.State) bool {
-		w.since = st.Index
-		return st.Generation(w.q.generation) != nil
-	})
+	at, err := w.view.await(ctx, w.replica)
 	if err != nil {
-		return status.Errorf(codes.Unavailable, "shard %d has not been told of the job yet", w.replica.Shard())
+		return err
 	}
+	w.since = at.Index
 	defer w.server.feeds.join(w.server, w)()
 	defer w.forget()
+	if w.view.compare(w.replica.State()) > 0 { // the feed has seen that before this watch joined it
+		return errOtherTimeline
+	}
 	begun <- struct{}{}
 	for {
 		if err := w.flush(ctx); err != nil {
@@ -179,11 +205,11 @@ func (w *watch) rescanAll() {
 	clock.Wake(w.wake)
 }
 
-// fail ends the watch.
+// fail ends the watch. The first reason counts.
 func (w *watch) fail(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.mu.err = err
+	w.mu.err = cmp.Or(w.mu.err, err)
 	clock.Wake(w.wake)
 }
 
@@ -208,12 +234,12 @@ func (w *watch) flush(ctx context.Context) error {
 		}
 	}
 	for _, t := range queue {
-		b := &watchBatch{watch: w, ctx: ctx, state: t.reflects(w.q.sel.omitPoints), of: t}
-		span := w.q.sel.span(t.g)
+		b := &watchBatch{watch: w, ctx: ctx, name: t.name, state: t.reflects(w.segment.omitPoints), of: t}
+		span := w.segment.span(t.g)
 		w.expire(t.g)
 		shown := t.shown()
 		for i, r := range t.rows {
-			if r.End > span.To { // a session may have grown out of the span
+			if r = w.segment.shape.of(r); r.End > span.To { // a session may have grown out of the span
 				b.retractParts(r)
 			}
 			if r.End <= span.From || r.End > span.To || len(queue) > 1 && latest[keyOf(r)] != t {
@@ -245,13 +271,17 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
-	g := snap.Generation(w.q.generation)
+	g := snap.Generation(w.segment.generation)
 	if g == nil { // the feed knows whether the job was deleted or the replica is being rebuilt
 		return nil
 	}
+	if w.view.compare(snap.State) > 0 {
+		return errOtherTimeline
+	}
 	w.expire(g)
-	b := &watchBatch{watch: w, ctx: ctx, state: toShardState(w.replica, w.server.o.Region, snap.State, g, w.q.sel.omitPoints)}
-	span := w.q.sel.span(g)
+	b := &watchBatch{watch: w, ctx: ctx, name: generationName(snap.State, g),
+		state: toShardState(w.replica, w.server.o.Region, snap.State, g, w.segment.omitPoints)}
+	span := w.segment.span(g)
 	span.Hidden = true
 	if err := snap.Rows(g, span, b.add); err != nil {
 		return err
@@ -295,6 +325,7 @@ func (w *watch) remember(k sentKey) {
 type watchBatch struct {
 	*watch
 	ctx   context.Context
+	name  string // of the generation, as rows have it
 	state *watershedv1.ShardState
 	of    *changes // the changes that shared rows come from; nil if there are none
 	own   bool     // there is a row that does not come from them
@@ -303,11 +334,13 @@ type watchBatch struct {
 }
 
 // add adds a row that only this watcher gets.
-func (b *watchBatch) add(r *job.Row) error { return b.put(r, toRow(r, uint32(b.replica.Shard()))) }
+func (b *watchBatch) add(r *job.Row) error {
+	return b.put(b.segment.shape.of(r), nil)
+}
 
-// put adds a row that watchers share, and that nobody may modify.
+// put adds r, which has the answer's columns. row is nil, or the message of r's generation that watchers share: nobody may modify it.
 func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
-	if b.retractParts(r) || !b.q.sel.wants(r) {
+	if b.retractParts(r) || !b.segment.wants(r) {
 		return b.ctx.Err()
 	}
 	k := sentKey{r.End, string(r.Key)}
@@ -315,16 +348,18 @@ func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
 	if r.Hidden && !known && b.sent != nil {
 		return b.ctx.Err()
 	}
+	if row == nil || r.Hidden || b.segment.shape != nil {
+		row, b.own = toRow(r, b.state.GetShard(), b.name), true
+	}
 	switch {
 	case r.Hidden:
-		row = toRow(r, row.GetShard())
-		row.Retracted, row.Values, b.own = true, nil, true
+		row.Retracted, row.Values = true, nil
 		if known {
 			delete(b.sent, k)
 			b.server.bounds.remember.Give(1)
 		}
 	default:
-		if b.remember(k); b.sent != nil && b.q.sel.job.Window.Kind == keyspace.Session {
+		if b.remember(k); b.sent != nil && b.segment.job.Window.Kind == keyspace.Session {
 			b.sessions.add(r)
 		}
 	}
@@ -346,7 +381,7 @@ func (b *watchBatch) flush() error {
 	rows := b.rows
 	b.rows, b.size = nil, page{}
 	if b.of != nil && !b.own && len(rows) == len(b.of.rows) {
-		m, err := b.of.message(b.q.sel.omitPoints)
+		m, err := b.of.message(b.segment.omitPoints)
 		if err != nil {
 			return err
 		}

@@ -60,7 +60,7 @@ func (b *watchBatch) retractParts(r *job.Row) (stale bool) {
 		return stale
 	}
 	for _, part := range list[from:to] {
-		row := toRow(&job.Row{Start: part.start, End: part.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard())
+		row := toRow(&job.Row{Start: part.start, End: part.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard(), b.name)
 		row.Retracted = true
 		b.push(row)
 		b.own = true

@@ -20,8 +20,8 @@ func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 	var got []string
 	w := watcher("x")
 	w.server = &Server{bounds: newBounds(config.Limits{}, limit.NewSet())}
-	w.q.sel.job = &job.Job{Window: keyspace.Window{Kind: keyspace.Session, Size: 10}}
-	w.q.sel.from, w.q.sel.to = crdt.MinTime, crdt.MaxTime
+	w.segment.job = &job.Job{Window: keyspace.Window{Kind: keyspace.Session, Size: 10}}
+	w.segment.from, w.segment.to = crdt.MinTime, crdt.MaxTime
 	w.send = func(m any) error {
 		r, plain := m.(*watershedv1.WatchResponse)
 		if !plain {
@@ -55,7 +55,7 @@ func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 		{start: 2, end: 50, want: []string{"2-50 10 false"}},
 		{start: 2, end: 110, closed: true, want: []string{"2-50 11 true"}},
 	} {
-		got, w.q.sel.closed = nil, c.closed
+		got, w.segment.closed = nil, c.closed
 		row := &job.Row{Start: c.start, End: c.end, Key: []byte("x"), Revision: uint64(i + 1), Hidden: c.hidden}
 		f.tell(t.Context(), &changes{g: g, state: &watershedv1.ShardState{}, rows: []*job.Row{row}})
 		if err := w.flush(t.Context()); err != nil || !slices.Equal(got, c.want) {

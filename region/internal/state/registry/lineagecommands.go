@@ -147,14 +147,23 @@ func (t *TellLineages) AsOf() crdt.GenerationID { return t.At }
 // Empty implements Tell.
 func (t *TellLineages) Empty() bool { return len(t.Lineages) == 0 }
 
-// Of returns the Lineage of a job if it has the generation, and else nil.
-func (t *TellLineages) Of(name string, id crdt.GenerationID) *Lineage {
+// Named returns the Lineage of a job, or nil.
+func (t *TellLineages) Named(name string) *Lineage {
 	i, found := slices.BinarySearchFunc(t.Lineages, name, func(l Lineage, name string) int { return strings.Compare(l.Job, name) })
 	if !found {
 		return nil
 	}
-	if _, has := t.Lineages[i].Generation(id); !has {
+	return &t.Lineages[i]
+}
+
+// Of returns the Lineage of a job if it has the generation, and else nil.
+func (t *TellLineages) Of(name string, id crdt.GenerationID) *Lineage {
+	l := t.Named(name)
+	if l == nil {
 		return nil
 	}
-	return &t.Lineages[i]
+	if _, has := l.Generation(id); !has {
+		return nil
+	}
+	return l
 }

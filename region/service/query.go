@@ -1,0 +1,105 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// maxPlans bounds how often one read is planned, each time with a later timeline.
+const maxPlans = 3
+
+// query is a checked scan.
+type query struct {
+	view
+	scan     *watershedv1.ScanRequest
+	sel      *selection // in the columns of the serving generation
+	segments []*segment // those of the timeline that may have selected rows, in order
+	shards   []keyspace.ShardID
+	by       int // index of the value to rank by, if the scan asks for a top
+}
+
+// withQuery checks a scan, and calls read with it. If read finds that the timeline has changed, this node catches up and calls it again.
+func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, read func(*query) error) error {
+	for plans := 1; ; plans++ {
+		v, err := s.view(ctx, scan.GetSelection().GetJob())
+		if err != nil {
+			return err
+		}
+		q, err := newQuery(v, scan, s.o.Router.Shards())
+		if err == nil {
+			err = read(q)
+		}
+		switch {
+		case status.Code(err) != codes.Aborted:
+			return err
+		case plans == maxPlans && scan.GetSelection().GetTimeline() != nil:
+			return errOtherTimeline
+		case plans == maxPlans:
+			return errBeginAgain
+		}
+		if err := s.syncRegistry(ctx, "which timeline the job has"); err != nil {
+			return err
+		}
+	}
+}
+
+// errBeginAgain ends a read that can't go on with another timeline. Clients retry after its code.
+var errBeginAgain = status.Error(codes.Unavailable, "the job's timeline has changed")
+
+func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error) {
+	if want := scan.GetSelection().GetTimeline(); want != nil && !bytes.Equal(want, v.id()) && !mutant.On("two-timelines-in-one-answer") {
+		return nil, errOtherTimeline
+	}
+	g := v.serving()
+	if err := readable(g); err != nil {
+		return nil, err
+	}
+	sel, err := newSelection(g.Job, scan.GetSelection())
+	if err != nil {
+		return nil, err
+	}
+	q := &query{view: v, scan: scan, sel: sel, segments: segmentsOf(v, sel), shards: sel.shards(shards)}
+	if slices.ContainsFunc(q.segments, func(x *segment) bool { return x.keys == nil }) {
+		q.shards = keyspace.Shards(shards)
+	}
+	if scan.GetTop() == 0 {
+		return q, nil
+	}
+	names := toColumns(g.Job).GetValues()
+	q.by = slices.Index(names, scan.GetBy())
+	if q.by < 0 {
+		return nil, status.Errorf(codes.InvalidArgument, "%q is not a value of job %s, which has %q", scan.GetBy(), g.Job.Name, names)
+	}
+	if scan.GetTop() > MaxTop {
+		return nil, status.Errorf(codes.InvalidArgument, "top is %d, the limit is %d", scan.GetTop(), MaxTop)
+	}
+	return q, nil
+}
+
+// forwarded returns the scan for another node, which must answer from the same timeline.
+func (q *query) forwarded() *watershedv1.ScanRequest {
+	scan := proto.CloneOf(q.scan)
+	scan.Selection.Timeline = q.id()
+	if !q.sel.local { // an older build does not know that a complete read is linearizable
+		scan.Selection.Consistency = watershedv1.Consistency_CONSISTENCY_LINEARIZABLE
+	}
+	return scan
+}
+
+// rank puts a top before out if the scan asks for the greatest rows. done flushes it.
+func (q *query) rank(out func(sortedRow) error) (each func(sortedRow) error, done func() error) {
+	if q.scan.GetTop() == 0 {
+		return out, func() error { return nil }
+	}
+	t := &topN{n: int(q.scan.GetTop()), by: q.by, out: out}
+	return t.add, t.flush
+}

@@ -1,0 +1,159 @@
+package service
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// segment is the part of a query that one generation answers: the windows that end after one time, up to another.
+type segment struct {
+	// selection has the generation's job. It has no keys if that job has another key than the answer.
+	selection
+	generation  crdt.GenerationID
+	after, upTo int64
+	shape       *shape
+}
+
+// segmentsOf cuts a selection along a view's timeline. It leaves out earlier segments that can have none of its rows.
+func segmentsOf(v view, sel *selection) (list []*segment) {
+	last := len(v.timeline) - 1
+	for i, s := range v.timeline[:last] {
+		g, upTo := v.known.Generation(s.Generation), v.timeline[i+1].After
+		if g == nil || readable(g) != nil || upTo <= sel.from || sel.endsAfter != nil && upTo <= *sel.endsAfter {
+			continue
+		}
+		x := &segment{*sel, g.ID, s.After, upTo, newShape(g.Job, sel.job)}
+		if !slices.Equal(g.Job.KeyColumns(), sel.job.KeyColumns()) && !mutant.On("old-key-looked-up-as-new") {
+			x.keys = nil
+		}
+		x.job = g.Job
+		list = append(list, x)
+	}
+	return append(list, &segment{*sel, v.timeline[last].Generation, v.timeline[last].After, crdt.MaxTime, nil})
+}
+
+// span returns the window ends to read in a shard.
+func (x *segment) span(g *shard.Generation) job.Span {
+	span := x.selection.span(g)
+	if !mutant.On("segments-overlap") {
+		span.From, span.To = max(span.From, x.after), min(span.To, x.upTo)
+	}
+	return span
+}
+
+// rows calls each with a shard's selected rows in order, in the answer's columns. each must not keep the row.
+func (x *segment) rows(snap *shard.Snapshot, g *shard.Generation, each func(*job.Row) error) error {
+	filter := func(r *job.Row) error {
+		if r = x.shape.of(r); !x.wants(r) {
+			return nil
+		}
+		return each(r)
+	}
+	if len(x.keys) == 1 {
+		return snap.RowsOf(g, x.keys[0], x.span(g), filter)
+	}
+	return snap.Rows(g, x.span(g), filter)
+}
+
+// wanted returns the points that a client has seen, as sources of the segment's generation. They may be another generation's, so
+// an input's number means nothing, and there may be logs that this one will never read: other topics, and those of a removed region.
+func (x *segment) wanted(v view, members []crdt.RegionID) router.Wanted {
+	w := router.Wanted{}
+	first := v.lineage.Generations[len(v.lineage.Generations)-1].Number == 1
+	for _, p := range x.seen {
+		source := fromSource(p)
+		if first {
+			w[source] = max(w[source], p.GetOffset())
+			continue
+		}
+		for i, in := range x.job.Inputs {
+			if source.Input = uint16(i); in.Topic == source.Topic && slices.Contains(members, source.Region) {
+				w[source] = max(w[source], p.GetOffset())
+			}
+		}
+	}
+	return w
+}
+
+// reaches returns the test whether a shard has taken those of the wanted records that can count in the segment.
+func (x *segment) reaches(w router.Wanted) func(*shard.State) bool {
+	return func(st *shard.State) bool {
+		g := st.Generation(x.generation)
+		if g == nil {
+			return true // the read will fail, and say why
+		}
+		for source, offset := range w {
+			at, ok := g.Point(source)
+			if !ok && !g.Superseded(source) || ok && at.Offset < offset && !isFinal(x.job, x.upTo, at.Watermark) {
+				return false
+			}
+		}
+		return true
+	}
+}
+
+// isFinal reports whether a source with a watermark can add nothing more to the windows of a job that end up to a time. A replaced
+// generation stops reading then.
+func isFinal(j *job.Job, end, watermark int64) bool {
+	return end != crdt.MaxTime && watermark >= j.Window.FinalAt(end, j.Lateness)
+}
+
+// reflects returns what a shard's answer to a query reflects. alone returns that for one generation.
+func (v view) reflects(st *shard.State, alone func(*shard.Generation) *watershedv1.ShardState) *watershedv1.ShardState {
+	sum := alone(st.Generation(v.timeline.Last().Generation))
+	if sum.Timeline = v.id(); len(v.timeline) == 1 {
+		return sum
+	}
+	sum.WatermarkMs, sum.HorizonMs, sum.Expired = crdt.MaxTime, crdt.MinTime, 0
+	counted := map[crdt.GenerationID]bool{}
+	for i, s := range v.timeline {
+		upTo := int64(crdt.MaxTime)
+		if i+1 < len(v.timeline) {
+			upTo = v.timeline[i+1].After
+		}
+		part := &watershedv1.SegmentState{AfterMs: s.After}
+		sum.Segments = append(sum.Segments, part)
+		g := st.Generation(s.Generation)
+		if g == nil {
+			sum.HorizonMs = upTo
+			continue
+		}
+		part.Generation, part.State = generationName(st, g), alone(g)
+		if g.Watermark < upTo {
+			sum.WatermarkMs = min(sum.WatermarkMs, max(g.Watermark, s.After))
+		}
+		if g.Horizon > s.After {
+			sum.HorizonMs = min(g.Horizon, upTo)
+		}
+		if !counted[g.ID] {
+			counted[g.ID], sum.Expired = true, sum.Expired+g.Expired
+		}
+		if upTo != crdt.MaxTime && !mutant.On("points-of-the-last-generation") {
+			lowerPoints(sum.Points, g, upTo)
+		}
+	}
+	return sum
+}
+
+// lowerPoints lowers points to those of a generation that serves the windows up to an end, where what it has not read may count in them.
+func lowerPoints(points []*watershedv1.SourcePoint, g *shard.Generation, end int64) {
+	for i := range points {
+		source := fromSource(points[i])
+		for input, in := range g.Job.Inputs {
+			if in.Topic != source.Topic {
+				continue
+			}
+			own := source
+			own.Input = uint16(input)
+			if at, ok := g.Point(own); ok && at.Offset < points[i].GetOffset() && !isFinal(g.Job, end, at.Watermark) {
+				points[i] = toPoint(source, at)
+			}
+		}
+	}
+}

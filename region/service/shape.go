@@ -1,0 +1,84 @@
+package service
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/decimal"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// shape gives the rows of an earlier generation the columns of the serving one, by name. A nil shape changes nothing.
+type shape struct{ key, values []member }
+
+// member is a column of the answer, and where the earlier generation has it.
+type member struct {
+	job.RowColumn
+	from int // -1 if it has none
+}
+
+func newShape(from, to *job.Job) *shape {
+	if slices.Equal(from.KeyColumns(), to.KeyColumns()) && slices.Equal(from.ValueColumns(), to.ValueColumns()) {
+		return nil
+	}
+	return &shape{membersOf(from.KeyColumns(), to.KeyColumns()), membersOf(from.ValueColumns(), to.ValueColumns())}
+}
+
+func membersOf(from, to []job.RowColumn) []member {
+	return lists.Map(to, func(c job.RowColumn) member {
+		return member{c, slices.IndexFunc(from, func(old job.RowColumn) bool {
+			return old.Name == c.Name && (c.Type != plan.RowTime || old.Type == plan.RowTime) // not every text is a time
+		})}
+	})
+}
+
+// of returns a row in the answer's columns. Its encoded key stays its generation's, and so does its place in the order.
+func (s *shape) of(r *job.Row) *job.Row {
+	if s == nil {
+		return r
+	}
+	out := *r
+	out.KeyValues = lists.Map(s.key, func(m member) crdt.Value { return m.of(r.KeyValues) })
+	out.Values = lists.Map(s.values, func(m member) crdt.Value { return m.of(r.Values) })
+	return &out
+}
+
+// of returns the member's value in its column's type, or null if it can't have that type.
+func (m member) of(values []crdt.Value) crdt.Value {
+	if m.from < 0 || values[m.from].IsNull() {
+		return crdt.Null()
+	}
+	v := values[m.from]
+	kind := v.Kind()
+	number := kind == crdt.KindInt || kind == crdt.KindFloat || kind == crdt.KindDecimal || kind == crdt.KindBig
+	fits := true
+	switch m.Type {
+	case plan.RowText:
+		if kind != crdt.KindText {
+			v = crdt.Text(string(v.AppendJSON(nil)))
+		}
+	case plan.RowBool:
+		fits = kind == crdt.KindBool
+	case plan.RowList:
+		fits = kind == crdt.KindList
+	case plan.RowNumber:
+		fits = number
+	case plan.RowInt:
+		v = v.Canonical()
+		fits = v.Kind() == crdt.KindInt
+	case plan.RowFloat:
+		if fits = number; fits {
+			v = crdt.Float(v.NearestFloat())
+		}
+	case plan.RowDecimal:
+		if fits = number; fits {
+			v, fits = decimal.Round(v, m.Scale)
+		}
+	}
+	if !fits {
+		return crdt.Null()
+	}
+	return v
+}

@@ -1,0 +1,155 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// errOtherTimeline says that a read was planned with a timeline that a shard, or another node, has left behind.
+var errOtherTimeline = status.Error(codes.Aborted, "the job's timeline has changed")
+
+// view is what a name means to a read, as far as this node knows: a job's timeline, or one generation.
+type view struct {
+	lineage  registry.Lineage
+	timeline registry.Timeline // of one segment if the name is a generation's
+	follows  bool              // the name is the job's
+	known    *shard.State      // has the generations of the timeline
+}
+
+func newView(l registry.Lineage, only *registry.Generation, st *shard.State) view {
+	if only != nil {
+		return view{l, registry.Timeline{{After: crdt.MinTime, Generation: only.ID}}, false, st}
+	}
+	return view{l, l.Timeline, true, st}
+}
+
+// serving returns the generation of the last segment. It gives an answer its columns.
+func (v view) serving() *shard.Generation { return v.known.Generation(v.timeline.Last().Generation) }
+
+// id identifies the timeline. Edits that leave it as it is, such as a pause, don't disturb reads.
+func (v view) id() []byte {
+	id := v.timeline[0].Generation
+	if len(v.timeline) > 1 {
+		id = xxh3.Hash128(v.timeline.AppendTo(nil)).Bytes()
+	}
+	return id[:]
+}
+
+// knownTo reports whether a shard has all generations of the timeline.
+func (v view) knownTo(st *shard.State) bool {
+	return !slices.ContainsFunc(v.timeline, func(s registry.Segment) bool {
+		return s.Generation != crdt.GenerationID{} && st.Generation(s.Generation) == nil
+	})
+}
+
+// compare returns 0 if a shard was told of the view's timeline, less if it has an earlier one, and more if it has a later one.
+func (v view) compare(st *shard.State) int {
+	if !v.follows {
+		return 0
+	}
+	told := shard.LastTell[*registry.TellLineages](st).Named(v.lineage.Job)
+	switch {
+	case told == nil && len(v.timeline) == 1, told != nil && slices.Equal(told.Timeline, v.timeline):
+		return 0
+	case told != nil && registry.Earlier(v.lineage.At, told.At):
+		return 1
+	}
+	return -1
+}
+
+// await waits a moment for a replica that is behind the view. Its rows would be right, but the next read, at a node that is behind
+// too, could go back to the earlier timeline.
+func (v view) await(ctx context.Context, r *replica.Replica) (at *shard.State, err error) {
+	err = await(ctx, r, knownWithin, func(st *shard.State) bool {
+		at = st
+		order := v.compare(st)
+		return order > 0 || v.knownTo(st) && (order == 0 || mutant.On("shard-behind-the-timeline"))
+	})
+	if err != nil {
+		return nil, status.Errorf(codes.Unavailable, "shard %d has not been told of the job, or of its last switch, yet", r.Shard())
+	}
+	return at, v.check(at)
+}
+
+// check fails unless a shard that has reached the view can still answer by it.
+func (v view) check(st *shard.State) error {
+	switch {
+	case v.compare(st) > 0 && !mutant.On("node-behind-the-timeline"):
+		return errOtherTimeline
+	case !v.knownTo(st):
+		return status.Error(codes.NotFound, "the job was deleted")
+	}
+	return nil
+}
+
+// view resolves a name. It waits a moment for a job that was just applied and may not have reached this node.
+func (s *Server) view(ctx context.Context, name string) (v view, err error) {
+	if s.o.Router.Replica(0).Damage() != nil { // a damaged replica may know no jobs
+		return s.viewElsewhere(name)
+	}
+	err = s.find(ctx, "job", name, func(st *shard.State) bool {
+		l, only, ok := st.Registry().Resolve(name)
+		v = newView(l, only, st)
+		return ok && v.knownTo(st)
+	})
+	if _, _, there := s.o.Router.State(0).Registry().Resolve(name); there && status.Code(err) == codes.NotFound {
+		return v, status.Errorf(codes.Unavailable, "shard 0 has not been told of job %q yet", name)
+	}
+	if err == nil && !v.serving().Job.Needs().Shards {
+		return v, status.Errorf(codes.NotFound, "%s is a pipe: its rows are in topic %s", name, v.serving().Job.Plan().Forwards())
+	}
+	return v, err
+}
+
+// viewElsewhere resolves a name by what the shards other than 0 were told.
+func (s *Server) viewElsewhere(name string) (view, error) {
+	for i := 1; i < s.o.Router.Shards(); i++ {
+		st := s.o.Router.State(keyspace.ShardID(i))
+		if st == nil {
+			continue // this node has no replica of it
+		}
+		if v, ok := toldView(st, name); ok && v.knownTo(st) {
+			return v, nil
+		}
+	}
+	return view{}, fmt.Errorf("shard 0: %w", replica.ErrDamaged)
+}
+
+// toldView resolves a name in one shard.
+func toldView(st *shard.State, name string) (v view, ok bool) {
+	for _, g := range st.Generations() {
+		l := registry.PlainLineage(g.Name, g.ID)
+		if told := st.Lineage(g); told != nil {
+			l = *told
+		}
+		if l.Job == name {
+			return newView(l, nil, st), true
+		}
+		if only, _ := l.Generation(g.ID); only.Label() == name {
+			v, ok = newView(l, &only, st), true
+		}
+	}
+	return v, ok
+}
+
+// generationName returns the name that a generation's rows have in answers: none while it is its job's first and only one.
+func generationName(st *shard.State, g *shard.Generation) string {
+	l := st.Lineage(g)
+	if l == nil || len(l.Generations) == 1 && l.Generations[0].Number == 1 {
+		return ""
+	}
+	x, _ := l.Generation(g.ID)
+	return x.Label()
+}
