@@ -41,11 +41,12 @@ const (
 	Heal    Verb = "heal"
 	Wait    Verb = "wait"
 	Begin   Verb = "load"
+	Switch  Verb = "switch"
 )
 
 // verbs lists all of them.
 var verbs = []string{string(Flip), string(Force), string(Kill), string(Pause), string(Resume), string(Restart), string(Cut),
-	string(Heal), string(Wait), string(Begin)}
+	string(Heal), string(Wait), string(Begin), string(Switch)}
 
 // handy lists the verbs that act on processes or links.
 var handy = []string{string(Kill), string(Pause), string(Resume), string(Restart), string(Cut), string(Heal)}
@@ -70,13 +71,20 @@ const (
 
 var conditions = []string{string(Written), string(Led), string(Owned), string(Joined), string(Agreed)}
 
+// The kinds of a switch.
+const (
+	AtNext     = "next"     // replay the job of the events with other windows, and switch at the next one
+	AtEarliest = "earliest" // the same, but all windows change hands
+	Undo       = "undo"     // take back the last switch
+)
+
 // Step is one action of a drill.
 type Step struct {
 	Line, Column int
 	At           time.Duration // its earliest start, measured from the start of the drill
 	Verb         Verb
 	// Target is the region that a flip or force is for, the region or node that is killed, paused, resumed or restarted, or one
-	// end of a link.
+	// end of a link. Of a switch it is the kind.
 	Target string
 	Leader bool   // it is the node of the region that leads most shards
 	Other  string // the link's other end

@@ -45,8 +45,9 @@ func Parse(filename string, src []byte) (*Drill, error) {
 // parser fills a Drill from the nodes of a file.
 type parser struct {
 	strict.Reader
-	out  Drill
-	load *Load
+	out      Drill
+	load     *Load
+	switched bool // by an earlier step
 }
 
 func (p *parser) root(root *yaml.Node) {
@@ -219,6 +220,8 @@ func (p *parser) step(n *yaml.Node, m map[string]strict.Pair) (Step, bool) {
 		p.wait(&s, is.Value)
 	case Begin:
 		p.begin(&s, n, is.Value)
+	case Switch:
+		p.change(&s, is.Value)
 	default:
 		p.target(&s, is.Value)
 	}
@@ -238,6 +241,27 @@ func (p *parser) owner(s *Step, n *yaml.Node) {
 		}
 	}
 	s.Target, _ = p.Text(to, what, "the region that is to own, or {to: REGION, shard: N, within: 30s}")
+}
+
+// change reads KIND, or {at: KIND, within: 30s}.
+func (p *parser) change(s *Step, n *yaml.Node) {
+	kind := n
+	if n.Kind == yaml.MappingNode {
+		m := p.Fields(n, "switch", "at", "within")
+		s.Within = p.duration(m["within"].Value, "switch.within", defaultWithin)
+		var ok bool
+		if kind, ok = p.Need(n, m, "switch", "at", AtNext+" | "+AtEarliest+" | "+Undo); !ok {
+			return
+		}
+	}
+	s.Target, _ = p.Choice(kind, "switch", AtNext, AtEarliest, Undo)
+	switch {
+	case p.load == nil || !p.load.Events:
+		p.Fail(n, "a load with events: true before it", "there is no job to switch")
+	case s.Target == Undo && !p.switched:
+		p.Fail(n, "a switch before it", "there is nothing to undo")
+	}
+	p.switched = true
 }
 
 // target reads NODE, REGION or {leader: REGION}.

@@ -25,14 +25,20 @@ sources:
     idle_after: 3s
     key: [writer]
     aggregates: {events: count(), numbers: distinct(number)}
-window: {tumbling: 10s}
+window: {tumbling: %[2]ds}
 allowed_lateness: 1d
 `
 
 // stream is a topic in every region, and the job that reads it.
 type stream struct {
-	name string
-	logs workload.Logs
+	name    string
+	logs    workload.Logs
+	replays int // so far
+}
+
+// file returns the job's file after so many replays. Its windows get another length each time, so a wrong boundary loses or doubles events.
+func (s *stream) file() []byte {
+	return fmt.Appendf(nil, eventsJob, s.name, []int{10, 5, 2}[s.replays%3])
 }
 
 // openStream creates the topics and the job.
@@ -64,7 +70,7 @@ func (s *stream) create(ctx context.Context, p *Player) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.ApplyJob(ctx, p.drill.Name, fmt.Appendf(nil, eventsJob, s.name)); err != nil {
+	if _, err := c.ApplyJob(ctx, p.drill.Name, s.file()); err != nil {
 		return fmt.Errorf("make a job: %w", err)
 	}
 	return nil
