@@ -2,6 +2,8 @@ package region
 
 import (
 	"context"
+	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -11,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // openStalls makes the node's board of stalls, and has the leader of shard 0 watch the region's sources.
@@ -40,7 +43,25 @@ func (n *Node) watchStalls(r *replica.Replica, rows *emission.Emission, folds *f
 	r.Lead(func(ctx context.Context) {
 		n.stalls.WatchShard(ctx, uint32(r.Shard()), func() []stall.Sight {
 			behind := coordinator.Behind(n.env.Router.State(0), r.State(), n.o.Config.RegionID())
-			return slices.Concat(rows.Due(), folds.Due(), peers.Due(), behind)
+			return slices.Concat(rows.Due(), folds.Due(), peers.Due(), behind, holds(r.State(), n.env.Router.State(0)))
 		})
 	})
+}
+
+// holds lists the generations in which a shard closes no window until it hears the outcome of a switch. first is shard 0's state.
+func holds(st, first *shard.State) (list []stall.Sight) {
+	for _, g := range st.Generations() {
+		if !st.Held(g) {
+			continue
+		}
+		l := st.Lineage(g)
+		to, _ := l.Generation(l.Hold.To)
+		s := stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Hold, Subject: to.Label()}, Number: binary.BigEndian.Uint64(l.At[8:])},
+			Due: 1, What: "no window closes until the switch is decided or given up"}
+		if owner, _ := first.Owner(); slices.Contains(first.Unreachable, owner) {
+			s.Cause = fmt.Sprintf("region %s, which owns the registry and decides, can't be reached", owner)
+		}
+		list = append(list, s)
+	}
+	return list
 }

@@ -12,7 +12,7 @@ import (
 
 // stallJSON is work of a job or pipe that is due and does not move.
 type stallJSON struct {
-	Kind    string   `json:"kind"` // rows, fold, source or peer
+	Kind    string   `json:"kind"` // rows, fold, source, peer or hold
 	Region  string   `json:"region"`
 	Subject string   `json:"subject"` // the sink, the fold's function, the topic, or the other region
 	Shards  []uint32 `json:"shards"`  // empty if a source moves in no shard
@@ -35,6 +35,7 @@ var stallTitles = map[string]string{
 	"fold":   "no step is made of the fold",
 	"source": "records are not taken from topic",
 	"peer":   "it does not catch up with region",
+	"hold":   "it is held for a switch to",
 }
 
 // stallLines returns the text output for stalls.
