@@ -61,7 +61,7 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 			out.Expired = append(out.Expired, at.Expired)
 		}
 		if l := st.Lineage(g); l != nil {
-			out.Lineage, out.Extent = l.At[:], workflow.EncodeExtent(extentOf(st, g, out.State))
+			out.Lineage, out.Extent = l.At[:], extentOf(r, st, g)
 		}
 	}
 	return out

@@ -32,9 +32,9 @@ func (s *Server) shareSinks(ctx context.Context, l *registry.Lineage, j *job.Job
 	return s.fit(ctx, files, crdt.GenerationID{}, j, false)
 }
 
-// checkFit refuses a switch to a generation that does not fit the sinks that it shares. correction says that it takes windows
+// CheckFit refuses a switch to a generation that does not fit the sinks that it shares. correction says that it takes windows
 // which were sent.
-func (s *Server) checkFit(ctx context.Context, l registry.Lineage, to crdt.GenerationID, correction bool) (warnings []string, err error) {
+func (s *Server) CheckFit(ctx context.Context, l registry.Lineage, to crdt.GenerationID, correction bool) (warnings []string, err error) {
 	files := sharing.In(s.o.Router.State(0), l)
 	j := files.Of(to)
 	if j == nil {

@@ -16,6 +16,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/switching"
+	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/workflow"
 )
@@ -60,51 +61,64 @@ func (s *Server) survey(ctx context.Context, in *peerv1.SurveyRequest) (*peerv1.
 	out, shards := &peerv1.SurveyResponse{}, keyspace.Shards(s.o.Router.Shards())
 	for _, g := range l.Generations {
 		all := switching.Nowhere()
-		all.WholeFrom = wholeFrom(reg, g.ID)
-		stands, _ := s.atLeaders(ctx, g.ID, shards, !in.GetOffsets())
+		all.WholeFrom = wholeFrom(reg, l, g.ID)
+		stands, _ := s.atLeaders(ctx, g.ID, shards, true)
 		for _, id := range shards {
 			// One state gives both the lineage and the extent. So even a deposed leader tells the truth: under a hold no watermark moves.
 			stand := stands[id]
 			if stand.GetExtent() == nil || !bytes.Equal(stand.GetLineage(), l.At[:]) && !mutant.On("reports-before-it-holds") {
 				return nil, status.Errorf(codes.Unavailable, "shard %d has no leader, or has not heard of the job's last change", id)
 			}
-			one, err := workflow.DecodeExtent(stand.GetExtent())
-			if err != nil {
-				return nil, err
-			}
-			for _, p := range stand.GetState().GetPoints() {
-				one.AddLog(registry.LogOf(fromSource(p)), switching.Offsets{Least: p.GetOffset(), Greatest: p.GetOffset()})
-			}
-			all = all.Merge(one)
+			all = all.Merge(workflow.DecodeExtent(stand.GetExtent()))
 		}
 		out.Extents = append(out.Extents, workflow.EncodeExtent(all))
 	}
 	return out, nil
 }
 
-func wholeFrom(*registry.Registry, crdt.GenerationID) int64 { return crdt.MinTime }
+// wholeFrom returns Extent.WholeFrom for this region. If no generation has a source here, as without the topic, none lacks a record.
+func wholeFrom(reg *registry.Registry, l registry.Lineage, id crdt.GenerationID) int64 {
+	from, decided := reg.WholeFrom(id)
+	if _, reads := reg.WholeFrom(l.Serving().ID); reads && !decided {
+		return switching.NotBegun
+	}
+	return from
+}
 
-// extentOf returns how far a generation is in one copy of a shard, which told describes.
-func extentOf(st *shard.State, g *shard.Generation, told *watershedv1.ShardState) switching.Extent {
+// extentOf returns how far a generation is in a replica's state, or nil if that can't be read.
+func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.Extent {
 	x := switching.Nowhere()
 	x.Closed, x.Watermark, x.Horizon, x.Shown = g.Partial, g.Watermark, g.Horizon, g.Shown()
 	x.Final = g.Settled(g.Watermark, g.Points())
-	switch fold := told.GetFold(); {
-	case g.Job.Fold != nil:
-		x.Folded, x.Sent = crdt.MinTime, crdt.MinTime
-		if fold != nil {
-			x.Folded = fold.GetEndMs()
-		}
-		if fold.GetUnsent() == 0 {
-			x.Sent = x.Folded
-		}
-	case st.Emits(g):
+	if st.Emits(g) {
 		x.Sent = g.Sent()
-	case g.Sends():
-		return x
 	}
-	x.Senders = []uint32{told.GetShard()}
-	return x
+	if st.Emits(g) || !g.Sends() {
+		x.Senders = []uint32{uint32(r.Shard())}
+	}
+	if g.Job.Fold != nil && addFold(&x, r, g, st.Lineage(g).Timeline) != nil {
+		return nil
+	}
+	return workflow.EncodeExtent(x)
+}
+
+// addFold fills in what the owned log says of a fold.
+func addFold(x *switching.Extent, r *replica.Replica, g *shard.Generation, t registry.Timeline) error {
+	snap, err := r.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer snap.Close()
+	if x.Folded, x.Closed, err = snap.FoldTimes(g); err != nil {
+		return err
+	}
+	for _, upTo := range t.Stretches(g.ID) {
+		if sent, err := snap.FoldSent(g, upTo); err != nil || !sent {
+			x.Sent = crdt.MinTime
+			return err
+		}
+	}
+	return nil
 }
 
 // OwnProgress returns how far a generation is behind the serving one in this region.

@@ -118,7 +118,7 @@ func (w *Runner) enterLineage(ctx context.Context, l registry.Lineage) error {
 
 // decide asks every region where it stands under a hold, and returns the Lineage after the switch.
 func (w *Runner) decide(ctx context.Context, l registry.Lineage) (registry.Lineage, error) {
-	v, err := w.survey(ctx, l, l.Hold.Without, false)
+	v, err := w.survey(ctx, l, l.Hold.Without)
 	if err != nil {
 		return l, err
 	}
@@ -137,7 +137,7 @@ func (w *Runner) awaitRetirement(ctx context.Context, l registry.Lineage) (next 
 		return l, false
 	}
 	for backoff := (clock.Backoff{First: retireSoon, Last: retireSeldom}); backoff.Sleep(ctx); {
-		v, err := w.survey(ctx, l, nil, false)
+		v, err := w.survey(ctx, l, nil)
 		if err != nil { // a region that is away may yet get late records
 			continue
 		}

@@ -69,8 +69,8 @@ func refuse(format string, args ...any) error {
 }
 
 // survey asks the regions how far a job is under a Lineage.
-func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.RegionID, offsets bool) (v switching.View, err error) {
-	in := &peerv1.SurveyRequest{Hello: w.hello(), Job: l.Job, Lineage: l.At[:], Offsets: offsets}
+func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.RegionID) (v switching.View, err error) {
+	in := &peerv1.SurveyRequest{Hello: w.hello(), Job: l.Job, Lineage: l.At[:]}
 	regions, answers, err := askRegions(ctx, w, without, func(ctx context.Context, there grpc.ClientConnInterface) (*peerv1.SurveyResponse, error) {
 		if there == nil {
 			return w.Calls.OwnSurvey(ctx, in)
@@ -88,11 +88,7 @@ func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.
 			return v, fmt.Errorf("region %s tells of %d generations, not %d", regions[i].Name, len(answer.GetExtents()), len(v.Generations))
 		}
 		for k, m := range answer.GetExtents() {
-			x, err := DecodeExtent(m)
-			if err != nil {
-				return v, fmt.Errorf("the answer of region %s: %w", regions[i].Name, err)
-			}
-			v.Generations[k].Extent = v.Generations[k].Merge(x)
+			v.Generations[k].Extent = v.Generations[k].Merge(DecodeExtent(m))
 		}
 	}
 	return v, nil
@@ -117,24 +113,12 @@ func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
 
 // EncodeExtent returns an Extent as nodes send it.
 func EncodeExtent(x switching.Extent) *peerv1.Extent {
-	m := &peerv1.Extent{Closed: x.Closed, Watermark: x.Watermark, Final: x.Final, Horizon: x.Horizon, WholeFrom: x.WholeFrom, Folded: x.Folded,
+	return &peerv1.Extent{Closed: x.Closed, Watermark: x.Watermark, Final: x.Final, Horizon: x.Horizon, WholeFrom: x.WholeFrom, Folded: x.Folded,
 		Shown: x.Shown, Sent: x.Sent, Senders: x.Senders}
-	for log, at := range x.Logs {
-		m.Logs = append(m.Logs, &peerv1.LogOffsets{Log: crdt.AppendSource(nil, log), Least: at.Least, Greatest: at.Greatest})
-	}
-	return m
 }
 
 // DecodeExtent reverses EncodeExtent.
-func DecodeExtent(m *peerv1.Extent) (switching.Extent, error) {
-	x := switching.Extent{Closed: m.GetClosed(), Watermark: m.GetWatermark(), Final: m.GetFinal(), Horizon: m.GetHorizon(),
+func DecodeExtent(m *peerv1.Extent) switching.Extent {
+	return switching.Extent{Closed: m.GetClosed(), Watermark: m.GetWatermark(), Final: m.GetFinal(), Horizon: m.GetHorizon(),
 		WholeFrom: m.GetWholeFrom(), Folded: m.GetFolded(), Shown: m.GetShown(), Sent: m.GetSent(), Senders: m.GetSenders()}
-	for _, at := range m.GetLogs() {
-		log, err := crdt.DecodeSource(at.GetLog())
-		if err != nil {
-			return x, err
-		}
-		x.AddLog(log, switching.Offsets{Least: at.GetLeast(), Greatest: at.GetGreatest()})
-	}
-	return x, nil
 }

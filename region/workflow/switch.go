@@ -28,8 +28,8 @@ import (
 const (
 	// defaultKeep is how long a replaced generation runs on, and maxKeep the most that can be asked for.
 	defaultKeep, maxKeep = time.Hour, 10 * 365 * 24 * time.Hour
-	// readyWithin bounds the wait for a global window's offsets, and for a step of a fold.
-	readyWithin = 5 * time.Second
+	// stepWithin is how long a fold that is behind may make no step before it counts as stuck.
+	stepWithin = 5 * time.Second
 	// holdsPerCall is how often a call holds a job before it gives up. A new owner of the registry ends any hold.
 	holdsPerCall = 2
 	// reasonLags is the ErrorDetail.reason of a switch to a generation that has yet to catch up.
@@ -161,52 +161,41 @@ func (w *Runner) forecast(ctx context.Context, l registry.Lineage, h registry.Ho
 			cancel(errEdited)
 		}
 	})()
-	v, stuck, err := w.ready(asking, l, h, force)
+	if d, err = w.check(asking, l, h, force); context.Cause(asking) == errEdited {
+		return d, errEdited
+	}
+	return d, err
+}
+
+// check makes all checks of a switch.
+func (w *Runner) check(ctx context.Context, l registry.Lineage, h registry.Hold, force bool) (d switching.Decision, err error) {
+	v, err := w.survey(ctx, l, h.Without)
 	if err != nil {
-		if context.Cause(asking) == errEdited {
-			return d, errEdited
-		}
+		return d, err
+	}
+	if err := w.checkProgress(ctx, l, h); err != nil {
 		return d, err
 	}
 	if d, err = v.Decide(h, time.Now().UnixMilli()); err != nil {
 		return d, refuse("%v", err)
 	}
-	if stuck != nil {
+	if !d.Changed {
+		return d, nil
+	}
+	began := v
+	for late := time.Now().Add(stepWithin); v.Stuck(h.To, began) != nil && time.Now().Before(late) && clock.Sleep(ctx, askEvery); {
+		if v, err = w.survey(ctx, l, h.Without); err != nil {
+			return d, err
+		}
+	}
+	if stuck := v.Stuck(h.To, began); stuck != nil && !force {
+		return d, refuse("%v; --force switches all the same", stuck)
+	} else if stuck != nil {
 		d.Warnings = append(d.Warnings, stuck.Error())
 	}
-	return d, nil
-}
-
-// ready returns a View in which a generation is far enough to take over. stuck is the refusal that force has overruled.
-func (w *Runner) ready(ctx context.Context, l registry.Lineage, h registry.Hold, force bool) (v switching.View, stuck, err error) {
-	if v, err = w.emptyView(l); err != nil {
-		return v, nil, err
-	}
-	offsets := v.NeedsOffsets(h.To)
-	began, err := w.survey(ctx, l, h.Without, offsets)
-	if err != nil || l.Serving().ID == h.To {
-		return began, nil, err
-	}
-	if err := w.checkProgress(ctx, l, h); err != nil {
-		return v, nil, err
-	}
-	for late := time.Now().Add(readyWithin); ; {
-		if v, err = w.survey(ctx, l, h.Without, offsets); err != nil {
-			return v, nil, err
-		}
-		lacks, stuck := v.Lacks(h.To, began), v.Stuck(h.To, began)
-		switch {
-		case lacks == nil && stuck == nil:
-			return v, nil, nil
-		case time.Now().Before(late) && clock.Sleep(ctx, askEvery):
-		case lacks != nil:
-			return v, nil, w.lags(ctx, l, h, lacks.Error())
-		case force:
-			return v, stuck, nil
-		default:
-			return v, nil, refuse("%v; --force switches all the same", stuck)
-		}
-	}
+	warnings, err := w.Calls.CheckFit(ctx, l, h.To, d.Correction)
+	d.Warnings = append(d.Warnings, warnings...)
+	return d, err
 }
 
 // AskProgress returns the request whose answer has a generation's Progress, and little else.
@@ -214,7 +203,8 @@ func AskProgress(name string) *watershedv1.ShowJobRequest {
 	return &watershedv1.ShowJobRequest{Name: name, OmitPoints: true, FromShard: new(uint32)}
 }
 
-// checkProgress fails unless a generation has caught up with the serving one in every region.
+// checkProgress fails unless a generation has caught up with the serving one in every region: it has reached the offsets that the
+// serving one had when the region was asked.
 func (w *Runner) checkProgress(ctx context.Context, l registry.Lineage, h registry.Hold) error {
 	to, _ := l.Generation(h.To)
 	regions, answers, err := askRegions(ctx, w, h.Without, func(ctx context.Context, there grpc.ClientConnInterface) (*watershedv1.Progress, error) {
@@ -226,7 +216,7 @@ func (w *Runner) checkProgress(ctx context.Context, l registry.Lineage, h regist
 	})
 	for i, p := range answers {
 		leftOut := len(p.GetBehind()) > 0 && lists.All(p.GetBehind(), func(r string) bool { return slices.Contains(h.Without, crdt.RegionID(r)) })
-		if p != nil && !p.GetCaughtUp() && !leftOut && !mutant.On("switch-to-a-generation-that-lags") {
+		if !p.GetCaughtUp() && !leftOut && !mutant.On("switch-to-a-generation-that-lags") {
 			return w.lags(ctx, l, h, fmt.Sprintf("%s is %d records behind %s in region %s", to.Label(), p.GetRecordsLeft(), l.Serving().Label(), regions[i].Name))
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/sharing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -50,7 +52,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	rivals := v.rivals(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(rivals, (*Generation).global)
 	d.Warnings = v.warnings(to, h, after)
-	if err := fits(to, rivals, d.Correction); err != nil {
+	if err := v.fits(to, d.Correction); err != nil {
 		return d, err
 	}
 	if len(rivals) > 0 && !v.undoes(h) {
@@ -94,7 +96,7 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	switch serving := v.serving(); {
 	case (to.Job.Fold == nil) != (serving.Job.Fold == nil):
 		return 0, fmt.Errorf("only one of %s and %s has a fold: apply the new file under another name", to.Label(), serving.Label())
-	case to.WholeFrom == crdt.MaxTime:
+	case to.WholeFrom == NotBegun:
 		return 0, fmt.Errorf("%s has not begun to read in every region: watershed job show %[1]s says why", to.Label())
 	case to.global() || serving.global():
 		return crdt.MinTime, checkGlobal(to, serving, h)
@@ -215,17 +217,14 @@ func checkGlobal(to, serving *Generation, h registry.Hold) error {
 	return nil
 }
 
-// fits refuses a generation whose rows can't follow those of its rivals in a sink that they share.
-func fits(to *Generation, rivals []*Generation, correction bool) error {
-	for _, old := range rivals {
-		if why := misfits(to, old, correction); len(why) > 0 && !mutant.On("misfit-switches") {
-			return fmt.Errorf("%s does not fit a sink that it shares with %s: %s", to.Label(), old.Label(), strings.Join(why, "; "))
-		}
+// fits refuses a generation whose file does not fit a sink that it shares.
+func (v View) fits(to *Generation, correction bool) error {
+	files := sharing.Files{Lineage: v.Lineage, Of: func(id crdt.GenerationID) *job.Job { return v.generation(id).Job }}
+	if why := files.Misfits(to.ID, to.Job, correction); len(why) > 0 && !mutant.On("misfit-switches") {
+		return fmt.Errorf("%s does not fit: %s", to.Label(), strings.Join(why, "; "))
 	}
 	return nil
 }
-
-func misfits(_, _ *Generation, _ bool) []string { return nil }
 
 func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []string) {
 	if len(h.Without) > 0 {

@@ -2209,8 +2209,7 @@ type SurveyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
 	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
-	Lineage       []byte                 `protobuf:"bytes,3,opt,name=lineage,proto3" json:"lineage,omitempty"`  // the id of its entry
-	Offsets       bool                   `protobuf:"varint,4,opt,name=offsets,proto3" json:"offsets,omitempty"` // fill Extent.logs
+	Lineage       []byte                 `protobuf:"bytes,3,opt,name=lineage,proto3" json:"lineage,omitempty"` // the id of its entry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2264,13 +2263,6 @@ func (x *SurveyRequest) GetLineage() []byte {
 		return x.Lineage
 	}
 	return nil
-}
-
-func (x *SurveyRequest) GetOffsets() bool {
-	if x != nil {
-		return x.Offsets
-	}
-	return false
 }
 
 type SurveyResponse struct {
@@ -2329,7 +2321,6 @@ type Extent struct {
 	Shown         int64                  `protobuf:"zigzag64,7,opt,name=shown,proto3" json:"shown,omitempty"`
 	Sent          int64                  `protobuf:"zigzag64,8,opt,name=sent,proto3" json:"sent,omitempty"`
 	Senders       []uint32               `protobuf:"varint,9,rep,packed,name=senders,proto3" json:"senders,omitempty"`
-	Logs          []*LogOffsets          `protobuf:"bytes,10,rep,name=logs,proto3" json:"logs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2425,73 +2416,6 @@ func (x *Extent) GetSenders() []uint32 {
 		return x.Senders
 	}
 	return nil
-}
-
-func (x *Extent) GetLogs() []*LogOffsets {
-	if x != nil {
-		return x.Logs
-	}
-	return nil
-}
-
-type LogOffsets struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Log           []byte                 `protobuf:"bytes,1,opt,name=log,proto3" json:"log,omitempty"` // crdt.AppendSource, of input 0
-	Least         int64                  `protobuf:"varint,2,opt,name=least,proto3" json:"least,omitempty"`
-	Greatest      int64                  `protobuf:"varint,3,opt,name=greatest,proto3" json:"greatest,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LogOffsets) Reset() {
-	*x = LogOffsets{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LogOffsets) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LogOffsets) ProtoMessage() {}
-
-func (x *LogOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LogOffsets.ProtoReflect.Descriptor instead.
-func (*LogOffsets) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
-}
-
-func (x *LogOffsets) GetLog() []byte {
-	if x != nil {
-		return x.Log
-	}
-	return nil
-}
-
-func (x *LogOffsets) GetLeast() int64 {
-	if x != nil {
-		return x.Least
-	}
-	return 0
-}
-
-func (x *LogOffsets) GetGreatest() int64 {
-	if x != nil {
-		return x.Greatest
-	}
-	return 0
 }
 
 var File_watershed_peer_v1_peer_proto protoreflect.FileDescriptor
@@ -2679,14 +2603,13 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"ChangedRow\x12\x1d\n" +
 	"\n" +
 	"window_end\x18\x01 \x01(\x12R\twindowEnd\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\fR\x03key\"\x85\x01\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\"k\n" +
 	"\rSurveyRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x18\n" +
-	"\alineage\x18\x03 \x01(\fR\alineage\x12\x18\n" +
-	"\aoffsets\x18\x04 \x01(\bR\aoffsets\"E\n" +
+	"\alineage\x18\x03 \x01(\fR\alineage\"E\n" +
 	"\x0eSurveyResponse\x123\n" +
-	"\aextents\x18\x01 \x03(\v2\x19.watershed.peer.v1.ExtentR\aextents\"\x9c\x02\n" +
+	"\aextents\x18\x01 \x03(\v2\x19.watershed.peer.v1.ExtentR\aextents\"\xe9\x01\n" +
 	"\x06Extent\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\x12R\x06closed\x12\x1c\n" +
 	"\twatermark\x18\x02 \x01(\x12R\twatermark\x12\x14\n" +
@@ -2697,14 +2620,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06folded\x18\x06 \x01(\x12R\x06folded\x12\x14\n" +
 	"\x05shown\x18\a \x01(\x12R\x05shown\x12\x12\n" +
 	"\x04sent\x18\b \x01(\x12R\x04sent\x12\x18\n" +
-	"\asenders\x18\t \x03(\rR\asenders\x121\n" +
-	"\x04logs\x18\n" +
-	" \x03(\v2\x1d.watershed.peer.v1.LogOffsetsR\x04logs\"P\n" +
-	"\n" +
-	"LogOffsets\x12\x10\n" +
-	"\x03log\x18\x01 \x01(\fR\x03log\x12\x14\n" +
-	"\x05least\x18\x02 \x01(\x03R\x05least\x12\x1a\n" +
-	"\bgreatest\x18\x03 \x01(\x03R\bgreatest2\xbf\a\n" +
+	"\asenders\x18\t \x03(\rR\asenders2\xbf\a\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12I\n" +
 	"\x05State\x12\x1f.watershed.peer.v1.StateRequest\x1a\x1d.watershed.peer.v1.StateChunk0\x01\x12L\n" +
@@ -2731,7 +2647,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
@@ -2769,7 +2685,6 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*SurveyRequest)(nil),    // 33: watershed.peer.v1.SurveyRequest
 	(*SurveyResponse)(nil),   // 34: watershed.peer.v1.SurveyResponse
 	(*Extent)(nil),           // 35: watershed.peer.v1.Extent
-	(*LogOffsets)(nil),       // 36: watershed.peer.v1.LogOffsets
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -2795,36 +2710,35 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	32, // 20: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
 	0,  // 21: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
 	35, // 22: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	36, // 23: watershed.peer.v1.Extent.logs:type_name -> watershed.peer.v1.LogOffsets
-	2,  // 24: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	6,  // 25: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	9,  // 26: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	12, // 27: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	14, // 28: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	16, // 29: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	18, // 30: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	21, // 31: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	24, // 32: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	26, // 33: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	29, // 34: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	33, // 35: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 36: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	7,  // 37: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	10, // 38: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	13, // 39: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	15, // 40: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	17, // 41: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	20, // 42: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	22, // 43: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	25, // 44: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	27, // 45: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	30, // 46: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	34, // 47: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	36, // [36:48] is the sub-list for method output_type
-	24, // [24:36] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	2,  // 23: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	6,  // 24: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	9,  // 25: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	12, // 26: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	14, // 27: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	16, // 28: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	18, // 29: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	21, // 30: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	24, // 31: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	26, // 32: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	29, // 33: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	33, // 34: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 35: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	7,  // 36: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	10, // 37: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	13, // 38: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	15, // 39: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	17, // 40: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	20, // 41: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	22, // 42: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	25, // 43: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	27, // 44: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	30, // 45: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	34, // 46: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	35, // [35:47] is the sub-list for method output_type
+	23, // [23:35] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -2840,7 +2754,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

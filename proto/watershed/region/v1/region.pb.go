@@ -1541,7 +1541,7 @@ type StandResponse struct {
 	Stalls        []*v1.Stall            `protobuf:"bytes,5,rep,name=stalls,proto3" json:"stalls,omitempty"`
 	Overflowed    uint64                 `protobuf:"varint,6,opt,name=overflowed,proto3" json:"overflowed,omitempty"` // rows in which the leader has found an overflowed topk
 	Lineage       []byte                 `protobuf:"bytes,7,opt,name=lineage,proto3" json:"lineage,omitempty"`        // the id of the job's stored lineage, as the shard was told
-	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`          // under that lineage; without logs and whole_from
+	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`          // under that lineage; without whole_from
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
