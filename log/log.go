@@ -138,6 +138,8 @@ type Topic struct {
 	// MaxTimestampAhead is how far ahead of its clock the broker lets a producer stamp a record, in ms; crdt.MaxTime
 	// where there is no bound.
 	MaxTimestampAhead int64
+	// Retention is how long the log keeps a record after its timestamp, in ms; 0 if that has no bound, or is not known.
+	Retention int64
 	// ReadOnly says that this client may not write to it.
 	ReadOnly bool
 	// Refused is why the cluster withheld some of this, for example because this client may not describe the topic.

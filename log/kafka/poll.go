@@ -34,6 +34,12 @@ type fetched struct {
 // (limit > 0). One poll may return several batches of a partition, in order, and one without records for transaction markers.
 // It fails only if ctx has ended or the consumer is closed.
 func (r *Consumer) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
+	if limit != r.limit {
+		r.mu.Lock()
+		r.limit = limit
+		r.sizeFetchesLocked()
+		r.mu.Unlock()
+	}
 	for {
 		r.recycle()
 		if len(r.pending) == 0 {
