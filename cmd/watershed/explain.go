@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math"
@@ -18,8 +19,10 @@ import (
 // openWindowsJSON says which windows of a job are open, and why.
 type openWindowsJSON struct {
 	Job       string               `json:"job"`
-	Watermark *string              `json:"watermark"` // windows that end later are open
-	Idle      int                  `json:"idle"`      // number of sources that time does not wait for
+	Watermark *string              `json:"watermark"`       // windows that end later are open
+	Start     *string              `json:"start,omitempty"` // windows that begin earlier have no rows
+	Rate      *int64               `json:"rate,omitempty"`  // records a second in each region; 0 while it is paused
+	Idle      int                  `json:"idle"`            // number of sources that time does not wait for
 	WaitsFor  []blockingSourceJSON `json:"waits_for"`
 	Stalls    []stallJSON          `json:"stalls,omitempty"`
 	folds     bool                 // the job has a fold, and no windows
@@ -44,6 +47,14 @@ type blockingSourceJSON struct {
 // sources of an unreachable region are idle is not known.
 func newOpenWindows(j *watershedv1.Job, states output.Reflects) openWindowsJSON {
 	out := openWindowsJSON{Job: j.GetName(), Watermark: states.Watermark, WaitsFor: []blockingSourceJSON{}, Stalls: newStallsJSON(j)}
+	for _, g := range j.GetLineage().GetGenerations() {
+		if !bytes.Equal(g.GetId(), j.GetGeneration()) {
+			continue
+		}
+		if out.Rate = g.Rate; g.StartMs != nil {
+			out.Start = output.TimeOrNull(g.GetStartMs())
+		}
+	}
 	var furthest *blockingSourceJSON
 	for _, s := range j.GetSources() {
 		away := slices.Contains(states.Missing, s.GetPoint().GetRegion())
@@ -97,7 +108,22 @@ func newBlockingSource(s *watershedv1.JobSource, away bool) blockingSourceJSON {
 const maxHeld = 5
 
 // lines are the text output.
-func (o openWindowsJSON) lines() []string {
+func (o openWindowsJSON) lines() (out []string) {
+	if o.Start != nil {
+		out = append(out, fmt.Sprintf("it starts at %s: earlier events count as filtered", *o.Start))
+	}
+	switch {
+	case o.Rate == nil:
+	case *o.Rate == 0:
+		return append(out, "it is paused, and its time stands still until it is resumed")
+	default:
+		out = append(out, fmt.Sprintf("it reads at most %d %s a second in each region", *o.Rate, plural(int(*o.Rate), "record")))
+	}
+	return append(out, o.waits()...)
+}
+
+// waits says what time waits for.
+func (o openWindowsJSON) waits() []string {
 	first := "no window has closed yet"
 	switch {
 	case o.folds && o.Watermark != nil:

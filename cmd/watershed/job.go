@@ -23,7 +23,7 @@ func newJob() *cobra.Command {
 		Use:     "job",
 		Short:   "Check, apply, list, show and delete jobs",
 		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
-	}, newJobValidate(), newJobApply(), newJobReplay(), newJobList(), newJobShow(), newJobDiff(), newJobDelete(),
+	}, newJobValidate(), newJobApply(), newJobReplay(), newJobList(), newJobShow(), newJobPause(), newJobResume(), newJobDiff(), newJobDelete(),
 		newJobSwitch(),
 	)
 }

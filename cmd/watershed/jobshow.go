@@ -62,6 +62,7 @@ type sourceJSON struct {
 	Implausible uint64  `json:"implausible"`
 	Invalid     uint64  `json:"invalid"`
 	Expired     uint64  `json:"expired"` // counted records whose windows were gone, of those that the answering region has read
+	paused      bool
 }
 
 func generationText(id []byte) string { return hex.EncodeToString(id) }
@@ -72,7 +73,9 @@ func newJobJSON(j *watershedv1.Job) jobJSON {
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOutJSON), Stalls: newStallsJSON(j),
 	}
 	for _, s := range j.GetSources() {
-		out.Sources = append(out.Sources, newSourceJSON(s))
+		src := newSourceJSON(s)
+		src.paused = out.State == "paused" || out.State == "retired"
+		out.Sources = append(out.Sources, src)
 	}
 	return out
 }
@@ -291,6 +294,8 @@ func (s sourceJSON) state() string {
 		return "stopped: " + s.Stopped
 	case s.Sealed:
 		return "sealed"
+	case s.paused:
+		return "paused"
 	case s.Idle:
 		return "idle"
 	case s.Copied:

@@ -19,7 +19,7 @@ var ofPipes = registered{"pipe", job.ParsePipe, (*client.Client).ValidatePipe, (
 func newPipe() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "pipe",
-		Short: "Check, apply, list, show and delete pipes",
+		Short: "Check, apply, list, show, pause and delete pipes",
 		Long: "A pipe calls a function of yours for each record of one topic, and writes the answers to another topic, once. Its\n" +
 			"function may call a model, a service or a clock.",
 		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7401",
@@ -35,7 +35,7 @@ func newPipe() *cobra.Command {
 		Long: "Apply pipe files. Each region runs the pipe over its own topics. A running pipe takes a changed file, such as one\n" +
 			"with a new version of its function, and goes on where it is; only its topics and format can't change.",
 		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7401",
-	}, "pipe", ofPipes.applyAll), newPipeList(), newPipeShow(), ofPipes.deletes(&cobra.Command{
+	}, "pipe", ofPipes.applyAll), newPipeList(), newPipeShow(), newPipePause(), newPipeResume(), ofPipes.deletes(&cobra.Command{
 		Use:   "delete NAME",
 		Short: "End a pipe in every region",
 		Long: "End a pipe in every region. What it has written stays. A pipe that is applied again after that is a new one: it\n" +
@@ -50,6 +50,7 @@ func newPipe() *cobra.Command {
 type pipeJSON struct {
 	Pipe       string           `json:"pipe"`
 	Generation string           `json:"generation"`
+	State      string           `json:"state"` // running or paused
 	From       string           `json:"from"`
 	To         string           `json:"to"`
 	Function   string           `json:"function"`
@@ -70,13 +71,14 @@ type pipeSourceJSON struct {
 	Filtered uint64 `json:"filtered"`
 	Invalid  uint64 `json:"invalid"`
 	Worker   string `json:"worker"`
-	State    string `json:"state"` // running, idle, waiting, stopped, sealed or elsewhere
+	State    string `json:"state"` // running, idle, paused, waiting, stopped, sealed or elsewhere
 	Why      string `json:"why"`   // it waits or is stopped
 }
 
 func newPipeJSON(j *watershedv1.Job) pipeJSON {
 	as := newJobJSON(j)
-	out := pipeJSON{Pipe: as.Job, Generation: as.Generation, Sources: []pipeSourceJSON{}, Warnings: as.Warnings, LeftOut: as.LeftOut, Stalls: as.Stalls}
+	out := pipeJSON{Pipe: as.Job, Generation: as.Generation, State: as.State,
+		Sources: []pipeSourceJSON{}, Warnings: as.Warnings, LeftOut: as.LeftOut, Stalls: as.Stalls}
 	if p, err := job.ParsePipe(as.Job, j.GetFile()); err == nil { // a newer build may have applied it
 		in := p.Inputs[0]
 		out.From, out.To, out.Function, out.Version = in.Topic, p.Plan().Forwards(), in.Process.Call(), in.Process.Version
@@ -88,7 +90,7 @@ func newPipeJSON(j *watershedv1.Job) pipeJSON {
 		switch {
 		case s.Stopped != "":
 			src.State, src.Why = "stopped", s.Stopped
-		case s.Sealed:
+		case s.Sealed, s.paused:
 		case j.GetSources()[i].GetTroubled():
 			src.State, src.Why = "waiting", s.Waits
 		case s.Worker == "":
@@ -119,11 +121,11 @@ func newPipeList() *cobra.Command {
 		if f != output.Table {
 			return output.Objects(cmd.OutOrStdout(), f, list)
 		}
-		t := output.NewTable(cmd.OutOrStdout(), "PIPE", "FROM", "TO", "FUNCTION", "VERSION", "SOURCES", "HELD", "BEHIND")
+		t := output.NewTable(cmd.OutOrStdout(), "PIPE", "FROM", "TO", "FUNCTION", "VERSION", "SOURCES", "HELD", "BEHIND", "STATE")
 		for i, p := range list {
 			held := lists.Count(p.Sources, func(s pipeSourceJSON) bool { return s.Why != "" })
 
-			t.Add(p.Pipe, p.From, p.To, p.Function, p.Version, len(p.Sources), held, newJobJSON(pipes[i]).behind())
+			t.Add(p.Pipe, p.From, p.To, p.Function, p.Version, len(p.Sources), held, newJobJSON(pipes[i]).behind(), p.State)
 			warn(cmd, p.Pipe, p.Warnings)
 		}
 		return t.Flush()

@@ -49,7 +49,7 @@ var may = map[string][]string{
 	"internal/times":    {"crdt"},
 	"internal/zone":     {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
-	"processor/bounded": {"internal/rows", "internal/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
+	"processor/bounded": {"internal/plan", "internal/rows", "internal/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
 	"processor/worker":  {"internal/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
 	"processor/emit":    {"internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
 
@@ -81,7 +81,7 @@ var may = map[string][]string{
 	"region/probe":                   {"region/group/campaign"},
 	"region/owner":                   {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/internal/state/ownedlog", "region/internal/state/registry", "region/shard", "region/staging"},
 	"region/staging":                 {"region/shard"},
-	"region/internal/state/registry": {"crdt", "crdt/wire", "keyspace", "keyspace/table", "processor/job"},
+	"region/internal/state/registry": {"internal/plan", "crdt", "crdt/wire", "keyspace", "keyspace/table", "processor/job"},
 	"region/shard": {"crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/job",
 		"region/internal/state/foldlog", "region/internal/state/ownedlog", "region/internal/state/outbox", "region/internal/state/registry",
 		"region/internal/state/tables", "region/internal/state/members", "region/internal/state/seals", "region/internal/state/verdict"},

@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	plans "github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
@@ -225,6 +226,9 @@ func (r *Run) Warnings() []string {
 			}
 		}
 		delete(seen, uint16(a.input.Index))
+	}
+	if p := r.cfg.Job.Plan(); p.Start.Kind == plans.Latest && p.Last().Start.Kind == plans.Earliest {
+		out = append(out, "start is latest, which means nothing for files: all events were taken")
 	}
 	if n := r.overflowed.Load(); n > 0 {
 		out = append(out, rows.OverflowWarning(n))

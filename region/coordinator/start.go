@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,16 +20,20 @@ import (
 
 // firstStamp returns the least timestamp of a record that can count for a generation in one of its inputs, crdt.MinTime if any can. An
 // earlier record has an earlier event than the first window, or an implausible one. So it can't make a later record late either.
+//
+// It is not after the time at which the job was applied. A search for a later one finds the log's end, and a region that is restored from
+// an earlier checkpoint would find another end.
 func firstStamp(j *job.Job, g registry.Generation, in *job.Input) int64 {
 	p := j.From(g.Start).Plan()
-	switch first := p.Last().FirstEvent(); {
-	case first == crdt.MinTime, p.Start.Kind == plan.Latest && g.Number == 1, mutant.On("start-does-not-look-back"):
-		return first
+	stamp := p.Last().FirstEvent()
+	switch {
+	case stamp == crdt.MinTime, p.Start.Kind == plan.Latest && g.Applied != 0, mutant.On("start-does-not-look-back"):
 	case in.MaxFuture == job.NoMaxFuture:
 		return crdt.MinTime
 	default:
-		return first - in.MaxFuture
+		stamp -= in.MaxFuture
 	}
+	return min(stamp, cmp.Or(g.Applied, stamp))
 }
 
 // firstOffsets returns where a generation begins to read sources whose logs have the given spans.

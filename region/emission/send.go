@@ -84,7 +84,9 @@ func (r *runner) batch(ctx context.Context) error {
 		if g.Outbox.Open.To > begin(g, g.Outbox.Open.Partial) {
 			r.lastWindow = w.lastWindow
 		}
-		r.reportLost(g, w.lost)
+		if w.lost.sessions > 0 && g.Horizon > snap.Started(g).Plan().Last().FirstHorizon() { // else they began before the job's start
+			r.reportLost(g, w.lost)
+		}
 		if w.sent == 0 { // then there is nothing that could be sent twice
 			r.cursor = w.cursor
 			return nil

@@ -79,9 +79,6 @@ func (w *writer) session(snap *shard.Snapshot, m outbox.DirtyRow, scanned bool, 
 
 // reportLost reports the sessions that a batch has left out.
 func (r *runner) reportLost(g *shard.Generation, l lost) {
-	if l.sessions == 0 {
-		return
-	}
 	r.e.c.Metrics.lost.WithLabelValues(g.Job.Name).Add(float64(l.sessions))
 	key, _ := g.Job.DecodeKey(l.key) // rows were made of such keys
 	r.logger.Warn("sessions are not sent, because retention may have removed their first records: raise max_session", "job", g.Name,

@@ -24,8 +24,9 @@ var (
 		"Rows that changed after they were planned or sent, on shards that this node leads.", "job_name")
 	jobVerdicts = gauge("watershed_job_verdicts",
 		"Records that end their processor, by what the regions have found: open, passed or dismissed.", "job_name", "finding")
+	jobPaused  = gauge("watershed_job_paused", "1 while the job or pipe is paused, else 0.", "job_name")
 	jobSlowest = gauge("watershed_job_slowest_source_timestamp_seconds",
-		"Watermark of the source that the job's windows wait for, 0 before it has one; nothing while no source has anything to wait for.",
+		"Watermark of the source that the job's windows wait for, 0 before it has one; nothing while no source has anything to wait for, or the job is paused.",
 		"job_name", "origin", "topic", "partition")
 )
 
@@ -78,6 +79,7 @@ func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 			if here.Shard() == 0 {
 				slowest(out, here.Config(), st)
 				verdicts(out, st)
+				paused(out, st)
 			}
 		}
 		times.tell(out, jobWatermark, jobHorizon, jobWaiting)
@@ -109,7 +111,7 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	for _, g := range st.Generations() {
 		source, at, ok := st.Slowest(c, g)
 		name := st.NameOf(g)
-		if !ok || !g.Job.Needs().Time || at == crdt.MaxTime || name != g.Job.Name || told[name] { // one of a name is on its way out
+		if !ok || st.Paused(g) || !g.Job.Needs().Time || at == crdt.MaxTime || name != g.Job.Name || told[name] { // one of a name is on its way out
 			continue
 		}
 		told[name] = true
@@ -118,6 +120,23 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 			partition = strconv.Itoa(int(source.Partition))
 		}
 		jobSlowest.tell(out, since1970(at), name, string(source.Region), source.Topic, partition)
+	}
+}
+
+// paused exports which jobs and pipes are paused. A generation that is stopped for good waits for nobody.
+func paused(out chan<- prometheus.Metric, st *shard.State) {
+	byName := map[string]float64{}
+	for _, l := range st.Registry().Lineages() {
+		for _, g := range l.Generations {
+			value := 0.0
+			if g.Rate == 0 && !g.StoppedForGood() {
+				value = 1
+			}
+			byName[l.NameOf(g.ID)] = value
+		}
+	}
+	for name, value := range byName {
+		jobPaused.tell(out, value, name)
 	}
 }
 

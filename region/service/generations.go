@@ -76,12 +76,12 @@ func stateOf(l registry.Lineage, g registry.Generation) string {
 	replays = replays && replay.ID == g.ID
 	replaced := g.ID != l.Serving().ID && !replays
 	switch {
-	case replaced && g.Rate == 0:
+	case replaced && g.StoppedForGood():
 		return "retired"
-	case replaced:
-		return "replaced"
 	case g.Rate == 0:
 		return "paused"
+	case replaced:
+		return "replaced"
 	case replays:
 		return "replaying"
 	}

@@ -115,9 +115,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	if err := s.roomForJob(j.Name); err != nil {
 		return nil, err
 	}
-	result, err := s.Workflows.Submit(ctx, &registry.JobApply{
-		Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins(),
-	})
+	result, err := s.Workflows.Apply(ctx, j)
 	if err != nil {
 		return nil, err
 	}
@@ -138,6 +136,9 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	})
 	out.Job = &watershedv1.Job{
 		Name: j.Name, Generation: result.Generation[:], State: "running", File: j.File, Warnings: warnings, Pipe: s.pipes,
+	}
+	if s.o.Router.State(0).Registry().Paused(result.Generation) {
+		out.Job.State, out.Warnings = "paused", append(out.Warnings, fmt.Sprintf("it stays paused: watershed %s resume %s", s.kind(), j.Name))
 	}
 	return out, nil
 }
@@ -207,6 +208,7 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			out.Jobs = append(out.Jobs, j)
 			size.add(j)
 		}
+		s.addPauses(ctx, out.Jobs...)
 		if stage, _ := states[0].Registry().Region(crdt.RegionID(s.o.Region)); stage > registry.Member {
 			addLogEnds(out.Jobs, s.o.Region, s.o.Coordinator.Reaches(ctx))
 		}
@@ -254,6 +256,7 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			stands, _ = s.remoteStates(ctx, e.Generation)
 			out.Job = s.describe(ref, s.states(), stands)
 			out.Job.Progress = progress
+			s.addPauses(ctx, out.Job)
 			stalls, waits, warnings := s.stalls(ctx, e.Generation)
 			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, warnings, s.conflictWarnings(e.Generation))
 		}

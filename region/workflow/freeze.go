@@ -13,7 +13,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -202,6 +204,8 @@ func (w *Runner) finishHere(ctx context.Context, log crdt.Source) error {
 			why := ""
 			if err != nil {
 				why = ": " + err.Error()
+			} else if g, ok := w.pausedReader(log); ok {
+				why = ": " + g.Name + " is paused"
 			}
 			return status.Errorf(codes.Aborted, "%d records from offset %d on that the copy in %s holds were not taken in time%s", end-least,
 				least, w.Region, why)
@@ -210,7 +214,7 @@ func (w *Runner) finishHere(ctx context.Context, log crdt.Source) error {
 }
 
 // leastOffsetIn returns the least offset at which a shard of this region stands in a log; crdt.MaxTime where no job reads the log. Pipes
-// don't count: they read no copies.
+// don't count: they read no copies. Nor do generations that are stopped for good.
 func (w *Runner) leastOffsetIn(ctx context.Context, log crdt.Source) (least int64, err error) {
 	least = crdt.MaxTime
 	for i := range w.Shards {
@@ -219,12 +223,20 @@ func (w *Runner) leastOffsetIn(ctx context.Context, log crdt.Source) (least int6
 			return 0, err
 		}
 		for _, s := range stands {
-			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Job.Needs().Shards {
+			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Job.Needs().Shards && !w.registry().Generation(g.ID).StoppedForGood() {
 				least = min(least, s.Point.Offset)
 			}
 		}
 	}
 	return least, nil
+}
+
+// pausedReader returns a paused generation that has yet to read a log.
+func (w *Runner) pausedReader(log crdt.Source) (*shard.Generation, bool) {
+	return lists.Find(w.Router.State(0).Generations(), func(g *shard.Generation) bool {
+		part := w.registry().Generation(g.ID)
+		return part.Rate == 0 && !part.StoppedForGood() && slices.ContainsFunc(g.Job.Inputs, func(in job.Input) bool { return in.Topic == log.Topic })
+	})
 }
 
 // askToFinish asks the region's coordinator, by a note, to take the rest of a log from its copy.

@@ -28,7 +28,7 @@ func (v View) Retire(now int64) (next registry.Lineage, name, did string) {
 		switch {
 		case g.Rate != 0 && (g.Final >= last || v.expired(g, last) || mutant.On("paused-before-final")):
 			next = v.Lineage.Clone()
-			next.Generations[i].Rate = 0
+			next.Generations[i].Rate, next.Generations[i].Retired = 0, true
 			return next, g.Label(), "paused"
 		case g.Rate == 0 && v.expired(g, last) && (v.sent(g, last) && v.sent(serving, g.Shown) || mutant.On("deleted-before-sent")):
 			return v.Lineage.Without(g.ID), g.Label(), "deleted"

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -73,6 +74,9 @@ func FormatOf(pins []job.Pinned) uint32 {
 	return format
 }
 
+// ErrNeedsStart refuses a JobApply that would begin a job with a start.
+var ErrNeedsStart = errors.New("a job with a start begins with its lineage")
+
 // JobApply adds a job to the registry.
 type JobApply struct {
 	Epoch   uint64 // of the owner
@@ -124,6 +128,8 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	switch other, taken := r.Job(c.Name); {
 	case !ok && taken:
 		return other, fmt.Errorf("that is the name of a generation of job %s", r.LineageOf(other).Job)
+	case !ok && slices.ContainsFunc(c.Pinned, func(p job.Pinned) bool { return p.Name == plan.StartPin }):
+		return Entry{}, ErrNeedsStart
 	case !ok:
 		return e, nil
 	case live.Meaning != c.Meaning:

@@ -44,6 +44,8 @@ type Generation struct {
 	Start  int64  // windows that begin earlier have no rows; crdt.MinTime if it reads all
 	// KeepUntil is the time, in Unix milliseconds, until which it runs although another generation has replaced it; else 0.
 	KeepUntil int64
+	Retired   bool  // it was replaced, and paused when it had done its work; see StoppedForGood
+	Applied   int64 // when a job with a start was applied, in Unix milliseconds; 0 in other generations
 	// CopyOf is set if it begins with the first points and the cells of another generation, and reads the log only from there.
 	CopyOf crdt.GenerationID
 }
@@ -139,6 +141,7 @@ func (l Lineage) AppendTo(b []byte) []byte {
 	b = wire.AppendList(b, l.Generations, func(g Generation, b []byte) []byte {
 		b = wire.AppendBytes(binary.AppendUvarint(append(b, g.ID[:]...), uint64(g.Number)), g.Name)
 		b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, g.Rate), g.Start), g.KeepUntil)
+		b = binary.AppendVarint(wire.AppendBool(b, g.Retired), g.Applied)
 		return append(b, g.CopyOf[:]...)
 	})
 	if b = wire.AppendBool(l.Timeline.AppendTo(b), l.Hold != nil); l.Hold != nil {
@@ -154,7 +157,7 @@ func (r *Reader) Lineage() (l Lineage) {
 	r.RecordVersion()
 	l.Job, l.At = r.Text(MaxName), r.Take16()
 	l.Generations = wire.List(&r.Reader, MaxGenerations+1, func() Generation { // check refuses the last one, and says why
-		return Generation{r.Take16(), r.Uint32(), r.Text(MaxName), r.Varint(), r.Varint(), r.Varint(), r.Take16()}
+		return Generation{r.Take16(), r.Uint32(), r.Text(MaxName), r.Varint(), r.Varint(), r.Varint(), r.Bool(), r.Varint(), r.Take16()}
 	}, func(a, b Generation) int { return cmp.Compare(a.Number, b.Number) })
 	if l.Timeline = r.Timeline(); r.Bool() {
 		l.Hold = &Hold{r.Take16(), r.Varint(), r.Varint(), r.Regions()}

@@ -31,6 +31,3 @@ func (r *Registry) Generation(id crdt.GenerationID) Generation {
 	}
 	return Generation{ID: id, Number: 1, Rate: Unlimited, Start: crdt.MinTime}
 }
-
-// Paused reports whether a generation reads nothing.
-func (r *Registry) Paused(id crdt.GenerationID) bool { return r.Generation(id).Rate == 0 }
