@@ -233,12 +233,13 @@ func (c *Coordinator) propose(ctx context.Context, id keyspace.ShardID, command 
 // gone, so an older copy of the registry does no harm. It is a pure function.
 func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []shard.Command {
 	untold := state.Untold(reg)
-	todo := lineagesOf(untold)
+	var todo []shard.Command
 	for _, g := range state.Generations() {
 		if reg.Gone(g.ID, g.Name) {
 			todo = append(todo, &shard.DropGeneration{ID: g.ID})
 		}
 	}
+	todo = append(todo, lineagesOf(untold)...)
 	for _, e := range reg.Jobs() {
 		g := state.Generation(e.Generation)
 		decided := reg.Decided(e.Generation)
@@ -255,7 +256,8 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 	return append(todo, slices.DeleteFunc(untold, tellsLineages)...)
 }
 
-// lineagesOf returns the command among tells that goes first: a generation must know its start and its segments when it begins.
+// lineagesOf returns the command among tells that goes after drops and before all else. A generation must know its start and its
+// segments when it begins, and one that outlived its Lineage would send all its windows.
 func lineagesOf(tells []shard.Command) []shard.Command {
 	if c, ok := lists.Find(tells, tellsLineages); ok {
 		return []shard.Command{c}
@@ -272,12 +274,13 @@ func tellsLineages(c shard.Command) bool {
 // function.
 func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
 	tells := shard.TellAll(reg)
-	todo := lineagesOf(tells)
+	var todo []shard.Command
 	for _, e := range reg.After(0) {
 		if e.Op == registry.JobAdded && reg.Gone(e.Generation, e.Name) {
 			todo = append(todo, &shard.DropGeneration{ID: e.Generation})
 		}
 	}
+	todo = append(todo, lineagesOf(tells)...)
 	for _, e := range reg.Jobs() {
 		todo = append(todo, addGeneration(e), &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
 		if decided := reg.Decided(e.Generation); len(decided) > 0 {
