@@ -144,7 +144,7 @@ func resumePoint(st *shard.State, g *shard.Generation, found []string) (c cursor
 	forgotten := last != nil && last.Member == mine && (last.N > o.Last || last.Index > st.Index)
 	next.Behind = forgotten || last != nil && last.Member == mine && last.Behind
 	switch {
-	case last == nil && o.Open != nil && len(found) == 0:
+	case last == nil && o.Open != nil && !o.Void && len(found) == 0:
 		return c, false, ErrCursorLost
 	case last == nil:
 		return next, true, nil

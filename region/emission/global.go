@@ -27,7 +27,7 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 		return w.retract(row)
 	}
 	if from < outbox.GlobalEnd {
-		if err := snap.Rows(w.g, all, send); err != nil {
+		if err := w.scan(snap, all, send); err != nil {
 			return fmt.Errorf("send all rows: %w", err)
 		}
 		return nil

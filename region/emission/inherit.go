@@ -26,6 +26,9 @@ type Others interface {
 	// Account asks a region for what it has sent before the owner of an epoch took over; see shard.Snapshot.Account. It
 	// fails with shard.ErrNoAccount where the region will never know.
 	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
+	// Yielded reports whether all of them have said that they send no more of a generation's rows under epochs below one, and returns
+	// the highest points that they have told.
+	Yielded(id crdt.GenerationID, epoch election.Epoch) (at crdt.Frontier, ok bool)
 }
 
 // noOthers is the Others of a deployment without other regions.
@@ -36,6 +39,8 @@ func (noOthers) Shown(*shard.Generation) int64 { return crdt.MinTime }
 func (noOthers) Account(context.Context, crdt.RegionID, crdt.GenerationID, string, uint64, crdt.Frontier) (*shard.Account, error) {
 	return nil, shard.ErrNoAccount
 }
+
+func (noOthers) Yielded(crdt.GenerationID, election.Epoch) (crdt.Frontier, bool) { return nil, true }
 
 const (
 	// accountWithin bounds how long the former owner may take to tell what it has sent, while it can be reached.
@@ -55,6 +60,9 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generati
 	within, cancel := context.WithTimeout(ctx, accountWithin)
 	defer cancel()
 	err := h.take(within)
+	for errors.Is(err, errOtherTimeline) && h.gone() == nil && clock.Sleep(within, accountPause) {
+		err = h.take(within)
+	}
 	if err == nil || ctx.Err() != nil || !h.waits(r.e.c.Replica.State()) {
 		return err
 	}
@@ -62,6 +70,9 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generati
 	_, err = h.propose(ctx, &outbox.Inherit{Step: outbox.InheritNothing, Shown: r.e.c.Others.Shown(g)})
 	return err
 }
+
+// errOtherTimeline says that this shard or the former owner's has yet to be told of a switch, or was told while it was asked.
+var errOtherTimeline = errors.New("the former owner follows another timeline")
 
 // successor takes over what one region has sent.
 type successor struct {
@@ -84,7 +95,7 @@ func (h *successor) take(ctx context.Context) error {
 		return err
 	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
-		Shown: first.Shown})
+		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
 	if err != nil {
 		return err
 	}
@@ -99,7 +110,7 @@ func (h *successor) take(ctx context.Context) error {
 	if last.Full < first.Full || last.Partial < first.Partial { // it has forgotten dirty rows since
 		return h.take(ctx)
 	}
-	c := &outbox.Inherit{Step: outbox.InheritDirty, Since: begun}
+	c := &outbox.Inherit{Step: outbox.InheritDirty, Since: begun, Timeline: last.Timeline}
 	size := 0
 	for _, m := range last.Dirty {
 		c.Dirty, size = append(c.Dirty, m), size+len(m.Key)+8
@@ -167,11 +178,26 @@ func (h *successor) reach(ctx context.Context, at crdt.Frontier, c *outbox.Inher
 
 func (h *successor) propose(ctx context.Context, c *outbox.Inherit) (uint64, error) {
 	c.Generation, c.Epoch = h.id, h.epoch
-	res, err := h.e.c.Replica.Propose(ctx, h.command(c))
-	if err == nil && res.Code != shard.Applied {
-		err = fmt.Errorf("take over what was sent: %v: %s", res.Code, res.Reason)
+	if h.overtaken(c) {
+		return 0, errOtherTimeline
 	}
-	return res.Index, err
+	res, err := h.e.c.Replica.Propose(ctx, h.command(c))
+	switch {
+	case err != nil || res.Code == shard.Applied:
+		return res.Index, err
+	case h.overtaken(c):
+		return 0, errOtherTimeline
+	}
+	return 0, fmt.Errorf("take over what was sent: %v: %s", res.Code, res.Reason)
+}
+
+// overtaken reports whether a step is of another timeline than the shard's, or an edit has made the region begin again.
+func (h *successor) overtaken(c *outbox.Inherit) bool {
+	g := h.in(h.e.c.Replica.State())
+	if g == nil || c.Step == outbox.InheritNothing {
+		return false
+	}
+	return c.Timeline != g.Outbox.Share.Digest() || c.Since > 0 && g.Outbox.Since == 0
 }
 
 // maxRetractBatch bounds the rows that one command has taken back: with those that may wait already it leaves room for others in the outbox.

@@ -40,6 +40,9 @@ func (r *runner) fence(ctx context.Context, g *shard.Generation, epoch election.
 	if err == nil {
 		r.spec = spec
 	}
+	if fences(err) {
+		r.fencedUnder.Store(spec.Epoch)
+	}
 	return err
 }
 

@@ -19,12 +19,12 @@ func next(g *shard.Generation) (plan *outbox.Plan, open bool) {
 		return nil, true
 	}
 	plan = &outbox.Plan{Generation: g.ID, N: o.Last + 1}
-	switch end := lastEnd(g.Job, g.Watermark); {
-	case end > o.Full:
-		plan.To = end
-	case lastEnd(g.Job, g.Partial) > max(o.Full, o.Partial):
-		plan.To, plan.Partial = lastEnd(g.Job, g.Partial), true
-	case o.Pending > 0:
+	switch full, partial := o.Share.Clip(lastEnd(g.Job, g.Watermark)), o.Share.Clip(lastEnd(g.Job, g.Partial)); {
+	case full > o.Full:
+		plan.To = full
+	case partial > max(o.Full, o.Partial):
+		plan.To, plan.Partial = partial, true
+	case o.Pending > 0 || o.Rescan > 0:
 		plan.To = o.Full
 	default:
 		return nil, false

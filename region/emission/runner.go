@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -55,17 +56,34 @@ type runner struct {
 	lastWindow int               // rows of the last window that was sent
 	cut        bool              // the last plan had no room for all windows
 	seen       *shard.Generation // as it was when a change last woke the runner
+
+	fencedUnder atomic.Uint64 // the epoch under which it last fenced the outlet; rivals' runners read it
+	lost        lostOwners
 }
 
 // lostBatches is logged when a sink's cursor has gone back.
 const lostBatches = "the sink has lost rows that it had committed, and they are not sent again: has it failed over to an old copy?"
 
-// sent is the window end up to which the region has sent everything under an epoch, and where the shard stood then. It is void under a
-// later epoch: another region may have sent rows in between that rank above.
+// sent is the window end up to which the region has sent everything, and where the shard stood then. It is void under other terms:
+// another region or generation may have sent rows in between that rank above.
 type sent struct {
-	epoch election.Epoch
+	terms terms
 	end   int64
 	at    crdt.Frontier
+}
+
+// terms are what rows are sent under.
+type terms struct {
+	epoch       election.Epoch
+	timeline    uint64
+	corrections outbox.Corrections
+}
+
+func termsOf(st *shard.State, g *shard.Generation) terms {
+	if mutant.On("correction-skips-the-settled") {
+		return terms{epoch: st.Epoch()}
+	}
+	return terms{st.Epoch(), g.Outbox.Share.Digest(), g.Outbox.Corrections}
 }
 
 func (e *Emission) start(ctx context.Context, n outletID, job string) *runner {
@@ -121,8 +139,8 @@ func (r *runner) run(ctx context.Context) {
 			r.setWaitReason(nil)
 		}
 		r.ended = false
-		if g.Outbox.Sent() > r.own.end || r.own.epoch != st.Epoch() {
-			r.own = sent{st.Epoch(), g.Outbox.Sent(), g.Points()}
+		if now := termsOf(st, g); g.Outbox.Sent() > r.own.end || r.own.terms != now {
+			r.own = sent{now, g.Outbox.Sent(), g.Points()}
 		}
 		if r.contents.obsolete(g) {
 			r.contents, r.cursor.Behind = nil, false
@@ -135,7 +153,7 @@ func (r *runner) run(ctx context.Context) {
 				plan, look = nil, min(look, left)
 			}
 		}
-		if plan == nil && !open && !r.cursorExpiring() && !r.othersSentMore(g) {
+		if plan == nil && !open && !r.cursorExpiring() && !r.othersSentMore(g) && !r.mustFence(st, g) && !r.returned(st, g) {
 			if !r.idle(ctx, changed, look) {
 				return
 			}
@@ -264,6 +282,10 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 		return r.inherit(ctx, st, g)
 	case !g.Job.Emit.EveryRegion && !st.EpochConfirmed():
 		return r.awaitQuorum(ctx, g)
+	case r.returned(st, g):
+		return r.askRescan(ctx, st, g)
+	case g.Outbox.Open == nil && r.mustFence(st, g):
+		return r.fenceOnly(ctx, st, g)
 	case !r.outlet.IsOpen():
 		return r.claim(ctx, st, g)
 	case r.stale(st, g) && !r.written(g):
@@ -276,6 +298,9 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	case r.written(g):
 		clock.Sleep(ctx, r.doneIn(time.Now()))
 		return r.recordDone(ctx)
+	case !g.Outbox.Void && r.awaitsRival(st, g):
+		clock.Sleep(ctx, accountPause)
+		return nil
 	}
 	if plan == nil {
 		return r.batch(ctx)

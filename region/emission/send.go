@@ -54,10 +54,14 @@ func withBurst(ctx context.Context) context.Context {
 
 // begin returns the window end above which a plan sends whole windows.
 func begin(g *shard.Generation, partial bool) int64 {
+	cursor := g.Outbox.Full
 	if partial {
-		return max(g.Outbox.Full, g.Outbox.Partial)
+		cursor = max(cursor, g.Outbox.Partial)
 	}
-	return g.Outbox.Full
+	if served := g.Outbox.Share.Skip(cursor); served < crdt.MaxTime {
+		return served
+	}
+	return cursor
 }
 
 // batch writes the open plan to the sinks and commits it.
@@ -66,7 +70,12 @@ func (r *runner) batch(ctx context.Context) error {
 		if g.Outbox.Open == nil || !snap.Emits(g) || r.stale(snap.State, g) {
 			return nil // the next step sees it
 		}
-		if !g.Reached(r.own.at) { // a log was sealed below: what it held beyond was sent, and counts no more
+		if g.Outbox.Void { // this runner has fenced all others, and has nothing in flight
+			r.cursor.N, r.cursor.Index = g.Outbox.Last, snap.Index
+			return nil
+		}
+		// If a log was sealed below, what it held beyond was sent, and counts no more.
+		if !g.Reached(r.own.at) || r.own.terms != termsOf(snap.State, g) {
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
 		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, contents: r.contents, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
@@ -226,6 +235,9 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	default:
 		err = w.windows(snap, dirty, from, full)
 	}
+	if err == nil && o.Rescan > 0 {
+		err = w.rescan(snap)
+	}
 	if err != nil {
 		return err
 	}
@@ -239,7 +251,7 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 	if o.Open.To > from {
 		marked := max(o.Full, o.Partial) // above it, rows that `having` no longer passes are not dirty
 		end := from
-		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.contents != nil || w.retractAll}, func(row *job.Row) error {
+		err := w.scan(snap, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.contents != nil || w.retractAll}, func(row *job.Row) error {
 			w.lastWindow++
 			if row.End != end {
 				end, w.lastWindow = row.End, 1
@@ -307,12 +319,16 @@ func idOf(j *job.Job, row *job.Row) rowID {
 	return rowID{start: row.Start, end: row.End, key: hashKey(j.AppendKey(nil, row.KeyValues))}
 }
 
-// put gathers a copy of a row, unless the sink is known to have it.
+// put gathers a copy of a row, unless the sink is known to have it, or is to have another generation's.
 func (w *writer) put(row job.Row, retracted bool) error {
+	if !w.g.Outbox.Share.Serves(row.End) && !mutant.On("sends-beyond-its-stretch") {
+		return nil
+	}
 	row.Hidden = retracted
-	if retracted && w.retracted != nil {
+	if retracted && w.retracted != nil && row.Revision > 0 { // else it is a rival's
 		w.retracted.add(idOf(w.g.Job, &row), rank{revision: row.Revision})
 	}
+	row.Revision += w.g.Outbox.Count * outbox.RevisionStep
 	if w.contents != nil && !w.contents.admit(idOf(w.g.Job, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || retracted), retracted) {
 		return nil
 	}

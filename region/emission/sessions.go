@@ -34,7 +34,7 @@ func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, f
 	}
 	span := job.Span{From: from, To: o.Open.To, Hidden: true, Lost: w.lost.add}
 	began, written := time.Now(), w.writing
-	err := snap.Rows(w.g, span, func(row *job.Row) error {
+	err := w.scan(snap, span, func(row *job.Row) error {
 		switch {
 		case row.Hidden && row.End > o.Partial && row.Start < o.Theirs && !mutant.On("session-hidden-part-stays"):
 			return w.retract(row) // a part of it may have been sent, with bounds that nobody knows any more

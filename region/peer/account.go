@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -29,6 +30,24 @@ func (s *Shard) Shown(g *shard.Generation) int64 {
 		p.mu.Unlock()
 	}
 	return most
+}
+
+// Yielded reports whether every other region has said that it sends no more of a generation's rows under epochs below one, and returns
+// the highest points that any of them has reported.
+func (s *Shard) Yielded(id crdt.GenerationID, epoch election.Epoch) (at crdt.Frontier, ok bool) {
+	at = crdt.Frontier{}
+	for _, p := range s.Peers() {
+		told := p.Told[id]
+		if told == nil || told.Yielded < epoch {
+			return nil, false
+		}
+		for source, point := range told.Frontier {
+			if point.Offset > at[source].Offset {
+				at[source] = point
+			}
+		}
+	}
+	return at, true
 }
 
 // Account asks a region, node by node, for what it has sent before the owner of an epoch took over; see
@@ -79,7 +98,9 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 		}
 		watch.reset()
 		if h := m.GetHead(); h != nil {
-			a.Full, a.Partial, a.Shown = h.Full, h.Partial, h.Shown
+			a.Full, a.Partial, a.Shown, a.Timeline = h.Full, h.Partial, h.Shown, h.Timeline
+			a.Corrections = outbox.Corrections{Count: h.Corrections, Doubt: election.Epoch(h.Doubt),
+				Contested: outbox.Stretch{After: h.ContestedAfter, UpTo: h.ContestedUpTo}}
 			a.Points, err = crdt.DecodeFrontier(h.Points)
 			if err != nil {
 				return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
@@ -124,7 +145,8 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 		return router.Status(err, s.address)
 	}
 	out := &peerv1.AccountResponse{Head: &peerv1.AccountHead{Full: a.Full, Partial: a.Partial, Shown: a.Shown,
-		Points: crdt.AppendFrontier(nil, a.Points)}}
+		Points: crdt.AppendFrontier(nil, a.Points), Timeline: a.Timeline, Corrections: a.Corrections.Count, Doubt: uint64(a.Corrections.Doubt),
+		ContestedAfter: a.Corrections.Contested.After, ContestedUpTo: a.Corrections.Contested.UpTo}}
 	size := 0
 	for _, m := range a.Dirty {
 		out.Changed = append(out.Changed, &peerv1.ChangedRow{WindowEnd: m.End, Key: m.Key})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/lists"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/shard"
@@ -35,6 +36,7 @@ type Summary struct {
 	Floor              int64           // the highest horizon that the region allows
 	Sent               int64           // window end up to which it has sent all rows, as the shard's owner; else crdt.MinTime
 	Shown              int64           // window end up to which any owner that it knows of may have sent rows
+	Yielded            election.Epoch  // see shard.State.Yielded
 	Declared           []crdt.RegionID // regions whose sources it knows; sorted
 	Idle               []crdt.Source   // sources of its own region that are idle at the point in Frontier; in order
 }
@@ -42,7 +44,7 @@ type Summary struct {
 // summaryOf returns a shard's summary; the caller fills in the floor.
 func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID) *Summary {
 	s := &Summary{Generation: g.ID, Frontier: g.Points(), Horizon: g.Horizon, Watermark: g.Watermark, Floor: crdt.MinTime,
-		Sent: crdt.MinTime, Shown: g.Shown()}
+		Sent: crdt.MinTime, Shown: g.Shown(), Yielded: st.Yielded(g)}
 	if st.Owns() && st.Emits(g) {
 		s.Sent = g.Sent()
 	}
@@ -57,7 +59,7 @@ func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID) *Summar
 
 func (s *Summary) sameButFrontier(o *Summary) bool {
 	return s.Horizon == o.Horizon && s.Watermark == o.Watermark && s.Floor == o.Floor && s.Sent == o.Sent &&
-		s.Shown == o.Shown && slices.Equal(s.Declared, o.Declared) && slices.Equal(s.Idle, o.Idle)
+		s.Shown == o.Shown && s.Yielded == o.Yielded && slices.Equal(s.Declared, o.Declared) && slices.Equal(s.Idle, o.Idle)
 }
 
 // appendChanged appends what has changed from last to next, in next's order; last may lack generations.
@@ -83,7 +85,7 @@ func appendChanged(list []*peerv1.Standing, last map[crdt.GenerationID]*Summary,
 
 func (s *Summary) encode(moved crdt.Frontier) *peerv1.Standing {
 	m := &peerv1.Standing{Generation: s.Generation[:], Frontier: crdt.AppendFrontier(nil, moved),
-		Horizon: s.Horizon, Floor: s.Floor, Watermark: s.Watermark}
+		Horizon: s.Horizon, Floor: s.Floor, Watermark: s.Watermark, Yielded: uint64(s.Yielded)}
 	if s.Sent != crdt.MinTime {
 		m.Sent = &s.Sent
 	}
@@ -98,7 +100,8 @@ func (s *Summary) encode(moved crdt.Frontier) *peerv1.Standing {
 // decodeSummary decodes what a peer told of a generation. Frontier holds the sources that have moved. It fails with
 // ErrProtocol.
 func decodeSummary(m *peerv1.Standing) (*Summary, error) {
-	s := &Summary{Horizon: m.GetHorizon(), Floor: m.GetFloor(), Watermark: m.GetWatermark(), Sent: crdt.MinTime, Shown: crdt.MinTime}
+	s := &Summary{Horizon: m.GetHorizon(), Floor: m.GetFloor(), Watermark: m.GetWatermark(), Sent: crdt.MinTime, Shown: crdt.MinTime,
+		Yielded: election.Epoch(m.GetYielded())}
 	if m.Sent != nil {
 		s.Sent = m.GetSent()
 	}

@@ -18,6 +18,8 @@ type Account struct {
 	Shown         int64 // of all its outlets, see maxShown
 	Points        crdt.Frontier
 	Dirty         []outbox.DirtyRow // their Index is not used
+	Timeline      uint64            // the Digest of its Share: the account is of use only under that timeline
+	Corrections   outbox.Corrections
 }
 
 // Check fails if the account contradicts itself or is too big for an Inherit.
@@ -54,7 +56,8 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 	case !g.Reached(at):
 		return nil, fmt.Errorf("%w: the region is behind", ErrAccountLater)
 	}
-	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points()}
+	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
+		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections}
 	var err error
 	if len(at) > 0 {
 		a.Dirty, err = s.DirtyRows(g, outbox.MaxDirty)

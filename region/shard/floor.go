@@ -17,6 +17,8 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 	if base == crdt.MaxTime {
 		return g.Horizon, nil // an infinite watermark fires windows and never moves the horizon
 	}
+	needed := s.neededByOthers(g)
+	base = min(base, needed)
 	unfolded, err := s.oldestUnfolded(g)
 	if err != nil {
 		return 0, err
@@ -29,7 +31,7 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	now := g.Watermark
+	now := min(g.Watermark, needed)
 	if s.Emits(g) && !mutant.On("session-outlasted-by-its-sink") { // a session does not grow longer while it waits for a sink
 		now = min(now, g.Sent())
 	}

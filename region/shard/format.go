@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
@@ -22,6 +23,9 @@ const newest = 9
 func commandFormat(c Command) byte {
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
 		return ExpiryFormat
+	}
+	if outbox.Shared(c) {
+		return registry.LineageFormat
 	}
 	if x, ok := c.(interface{ Drawn() bool }); ok && x.Drawn() {
 		return max(rules[kind(c)].format, tables.DrawnFormat)

@@ -36,6 +36,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 	g.Horizon = a.st.Started(g).Plan().Last().FirstHorizon()
 	a.fitOutlets(g)
 	a.enterGeneration(g)
+	a.followTimelines()
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
 }
@@ -67,6 +68,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	g = a.edit(c.ID)
 	g.Job = j
 	a.fitOutlets(g)
+	a.followTimelines()
 	for box := range a.outboxes(g) {
 		if box.Emits && !emitted[box.Outlet] || triggered {
 			box.Rewind(g.Horizon) // what changed meanwhile was not marked

@@ -77,6 +77,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	for _, g := range st.generations {
 		if g.Job != nil { // else the load has failed
 			g.outboxes.Loaded(g.Job.Emit.Outlets())
+			st.loadShares(g)
 		}
 	}
 	st.registry.Sort()

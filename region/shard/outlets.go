@@ -100,6 +100,7 @@ func (a *applier) onOutlet(name string, c outbox.Command) {
 	}
 	next := g.outboxes[i]
 	s := a.outbox(g, &next)
+	s.AwaitsRival = a.st.awaitsRival(g.ID, &next)
 	a.end(Applied, "")
 	if s.Apply(c); s.Changed {
 		g = a.edit(g.ID)

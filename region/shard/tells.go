@@ -51,6 +51,9 @@ func (a *applier) tell(i int, c registry.Tell) {
 	before := *a.st
 	a.st.tells = slices.Clone(a.st.tells)
 	a.st.tells[i] = c
+	if _, ok := c.(*registry.TellLineages); ok {
+		a.followTimelines()
+	}
 	a.Set(tellKey(registry.Tells[i]), c.AppendBody([]byte{registry.RecordVersion}))
 	a.endHolds(&before)
 	a.end(Applied, "")

@@ -267,6 +267,7 @@ type Standing struct {
 	Idle          [][]byte               `protobuf:"bytes,7,rep,name=idle,proto3" json:"idle,omitempty"`            // sources of its own region that are idle at the point in frontier (crdt.AppendSource)
 	Sent          *int64                 `protobuf:"zigzag64,8,opt,name=sent,proto3,oneof" json:"sent,omitempty"`   // from the shard's owner: window end up to which all rows are with the job's sinks
 	Shown         *int64                 `protobuf:"zigzag64,9,opt,name=shown,proto3,oneof" json:"shown,omitempty"` // window end up to which any owner it knows of may have sent rows, complete or not
+	Yielded       uint64                 `protobuf:"varint,10,opt,name=yielded,proto3" json:"yielded,omitempty"`    // of a job with a lineage: the region sends no more rows under epochs below it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,6 +361,13 @@ func (x *Standing) GetSent() int64 {
 func (x *Standing) GetShown() int64 {
 	if x != nil && x.Shown != nil {
 		return *x.Shown
+	}
+	return 0
+}
+
+func (x *Standing) GetYielded() uint64 {
+	if x != nil {
+		return x.Yielded
 	}
 	return 0
 }
@@ -2086,13 +2094,19 @@ func (x *AccountResponse) GetEnd() bool {
 
 // AccountHead is the rest of a shard.Account.
 type AccountHead struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Full          int64                  `protobuf:"zigzag64,1,opt,name=full,proto3" json:"full,omitempty"`
-	Partial       int64                  `protobuf:"zigzag64,2,opt,name=partial,proto3" json:"partial,omitempty"`
-	Shown         int64                  `protobuf:"zigzag64,3,opt,name=shown,proto3" json:"shown,omitempty"`
-	Points        []byte                 `protobuf:"bytes,4,opt,name=points,proto3" json:"points,omitempty"` // crdt.AppendFrontier
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Full    int64                  `protobuf:"zigzag64,1,opt,name=full,proto3" json:"full,omitempty"`
+	Partial int64                  `protobuf:"zigzag64,2,opt,name=partial,proto3" json:"partial,omitempty"`
+	Shown   int64                  `protobuf:"zigzag64,3,opt,name=shown,proto3" json:"shown,omitempty"`
+	Points  []byte                 `protobuf:"bytes,4,opt,name=points,proto3" json:"points,omitempty"` // crdt.AppendFrontier
+	// The rest is set only for a sink that generations share.
+	Timeline       uint64 `protobuf:"fixed64,5,opt,name=timeline,proto3" json:"timeline,omitempty"`                                    // a digest of the one that the cursors follow
+	Corrections    uint64 `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`                               // how often revisions were raised
+	ContestedAfter int64  `protobuf:"zigzag64,7,opt,name=contested_after,json=contestedAfter,proto3" json:"contested_after,omitempty"` // these two bound the window ends of other generations' rows that are to be retracted
+	ContestedUpTo  int64  `protobuf:"zigzag64,8,opt,name=contested_up_to,json=contestedUpTo,proto3" json:"contested_up_to,omitempty"`
+	Doubt          uint64 `protobuf:"varint,9,opt,name=doubt,proto3" json:"doubt,omitempty"` // the epoch that began without an account, until every lost owner is back
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AccountHead) Reset() {
@@ -2151,6 +2165,41 @@ func (x *AccountHead) GetPoints() []byte {
 		return x.Points
 	}
 	return nil
+}
+
+func (x *AccountHead) GetTimeline() uint64 {
+	if x != nil {
+		return x.Timeline
+	}
+	return 0
+}
+
+func (x *AccountHead) GetCorrections() uint64 {
+	if x != nil {
+		return x.Corrections
+	}
+	return 0
+}
+
+func (x *AccountHead) GetContestedAfter() int64 {
+	if x != nil {
+		return x.ContestedAfter
+	}
+	return 0
+}
+
+func (x *AccountHead) GetContestedUpTo() int64 {
+	if x != nil {
+		return x.ContestedUpTo
+	}
+	return 0
+}
+
+func (x *AccountHead) GetDoubt() uint64 {
+	if x != nil {
+		return x.Doubt
+	}
+	return 0
 }
 
 type ChangedRow struct {
@@ -2443,7 +2492,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x0eregistry_epoch\x18\a \x01(\x04R\rregistryEpoch\x12\x14\n" +
 	"\x05marks\x18\x06 \x01(\fR\x05marks\x12\x1f\n" +
 	"\vtakes_parts\x18\b \x01(\bR\n" +
-	"takesParts\"\x8b\x02\n" +
+	"takesParts\"\xa5\x02\n" +
 	"\bStanding\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -2455,7 +2504,9 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\bdeclared\x18\x06 \x03(\tR\bdeclared\x12\x12\n" +
 	"\x04idle\x18\a \x03(\fR\x04idle\x12\x17\n" +
 	"\x04sent\x18\b \x01(\x12H\x00R\x04sent\x88\x01\x01\x12\x19\n" +
-	"\x05shown\x18\t \x01(\x12H\x01R\x05shown\x88\x01\x01B\a\n" +
+	"\x05shown\x18\t \x01(\x12H\x01R\x05shown\x88\x01\x01\x12\x18\n" +
+	"\ayielded\x18\n" +
+	" \x01(\x04R\ayieldedB\a\n" +
 	"\x05_sentB\b\n" +
 	"\x06_shown\"\x9b\x03\n" +
 	"\fPullResponse\x122\n" +
@@ -2593,12 +2644,17 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x0fAccountResponse\x122\n" +
 	"\x04head\x18\x01 \x01(\v2\x1e.watershed.peer.v1.AccountHeadR\x04head\x127\n" +
 	"\achanged\x18\x02 \x03(\v2\x1d.watershed.peer.v1.ChangedRowR\achanged\x12\x10\n" +
-	"\x03end\x18\x03 \x01(\bR\x03end\"i\n" +
+	"\x03end\x18\x03 \x01(\bR\x03end\"\x8e\x02\n" +
 	"\vAccountHead\x12\x12\n" +
 	"\x04full\x18\x01 \x01(\x12R\x04full\x12\x18\n" +
 	"\apartial\x18\x02 \x01(\x12R\apartial\x12\x14\n" +
 	"\x05shown\x18\x03 \x01(\x12R\x05shown\x12\x16\n" +
-	"\x06points\x18\x04 \x01(\fR\x06points\"=\n" +
+	"\x06points\x18\x04 \x01(\fR\x06points\x12\x1a\n" +
+	"\btimeline\x18\x05 \x01(\x06R\btimeline\x12 \n" +
+	"\vcorrections\x18\x06 \x01(\x04R\vcorrections\x12'\n" +
+	"\x0fcontested_after\x18\a \x01(\x12R\x0econtestedAfter\x12&\n" +
+	"\x0fcontested_up_to\x18\b \x01(\x12R\rcontestedUpTo\x12\x14\n" +
+	"\x05doubt\x18\t \x01(\x04R\x05doubt\"=\n" +
 	"\n" +
 	"ChangedRow\x12\x1d\n" +
 	"\n" +

@@ -3,6 +3,8 @@ package outbox
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -93,10 +95,15 @@ func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)
 
 // Append appends the set without its dirty rows. It must be the end of its record.
 func (s Set) Append(b []byte) []byte {
-	if b = s[0].Append(b); len(s) == 1 {
+	corrected := slices.ContainsFunc(s, func(o State) bool { return o.Corrections != Corrections{} || o.Void || o.Rescan > 0 })
+	if b = s[0].Append(b); len(s) == 1 && !corrected {
 		return b
 	}
-	return wire.AppendList(b, s[1:], func(o State, b []byte) []byte { return o.Append(wire.AppendBytes(b, o.Outlet)) })
+	b = wire.AppendList(b, s[1:], func(o State, b []byte) []byte { return o.Append(wire.AppendBytes(b, o.Outlet)) })
+	for i := 0; i < len(s) && corrected; i++ { // since registry.LineageFormat
+		b = binary.AppendUvarint(wire.AppendBool(s[i].Corrections.append(b), s[i].Void), s[i].Rescan)
+	}
+	return b
 }
 
 // ReadSet decodes what Set.Append wrote.
@@ -105,11 +112,17 @@ func ReadSet(r *registry.Reader) Set {
 	if s[0].Read(r); r.Err != nil || len(r.B) == 0 {
 		return s
 	}
-	return append(s, wire.List(&r.Reader, MaxOutlets, func() State {
+	s = append(s, wire.List(&r.Reader, MaxOutlets, func() State {
 		o := newFor(r.Text(MaxOutletName), 0)
 		o.Read(r)
 		return o
 	}, nil)...)
+	if r.Err == nil && len(r.B) > 0 {
+		for i := range s {
+			s[i].Corrections, s[i].Void, s[i].Rescan = readCorrections(r), r.Bool(), r.Uvarint()
+		}
+	}
+	return s
 }
 
 // Body is what a shard's log can hold.
@@ -130,6 +143,15 @@ func To(outlet string, c Command) Body {
 		return c
 	}
 	return &For{Outlet: outlet, Command: c}
+}
+
+// Shared reports whether an entry of a shard's log is about the outbox of a shared sink in a way that needs registry.LineageFormat.
+func Shared(c Body) bool {
+	if named, ok := c.(*For); ok {
+		c = named.Command
+	}
+	inherit, ok := c.(*Inherit)
+	return ok && inherit.shared()
 }
 
 // For is a Command about the outbox of a named outlet.

@@ -47,9 +47,12 @@ const (
 	InheritNothing
 	// InheritShown notes, of a region that sends, that another one may have sent rows up to Shown.
 	InheritShown
+	// InheritReturned notes, of a region that sends, that it has the keys of all lost owners, and that these may have sent rivals' rows
+	// up to Shown. It belongs to registry.LineageFormat.
+	InheritReturned
 )
 
-// Inherit takes over what was sent by other regions, before an owner sends, or beside it (InheritShown). The shard must be
+// Inherit takes over what was sent by other regions, before an owner sends, or beside it (from InheritShown on). The shard must be
 // at or above At, and have taken the cursors over at index Since, if ever.
 type Inherit struct {
 	Generation           crdt.GenerationID
@@ -59,6 +62,14 @@ type Inherit struct {
 	Full, Partial, Shown int64
 	At                   []crdt.SourcePoint
 	Dirty                []DirtyRow
+	// These two are the former owner's, and zero below registry.LineageFormat. Timeline is the Digest of its Share, which must be the shard's.
+	Timeline    uint64
+	Corrections Corrections
+}
+
+// shared reports whether the command says anything that only a shared sink has.
+func (c *Inherit) shared() bool {
+	return c.Step == InheritReturned || c.Timeline != 0 || c.Corrections != Corrections{}
 }
 
 // Unsent closes plan N, of which no sink holds anything, when the region has stopped sending.
@@ -93,14 +104,21 @@ func (c *Inherit) AppendBody(b []byte) []byte {
 	b = binary.AppendUvarint(append(b, c.Generation[:]...), uint64(c.Epoch))
 	b = binary.AppendUvarint(append(b, byte(c.Step)), c.Since)
 	b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, c.Full), c.Partial), c.Shown)
-	return appendDirty(registry.AppendSourcePoints(b, c.At), c.Dirty)
+	if b = appendDirty(registry.AppendSourcePoints(b, c.At), c.Dirty); c.shared() {
+		b = c.Corrections.append(binary.AppendUvarint(b, c.Timeline))
+	}
+	return b
 }
 
 func (c *Inherit) ReadBody(r *registry.Reader) {
 	c.Generation, c.Epoch, c.Step, c.Since = r.Take16(), election.Epoch(r.Uvarint()), InheritStep(r.Byte()), r.Uvarint()
 	c.Full, c.Partial, c.Shown = r.Varint(), r.Varint(), r.Varint()
 	c.At, c.Dirty = r.SourcePoints(), readDirty(r)
-	if c.Step < InheritCursors || c.Step > InheritShown {
+	extended := r.Err == nil && len(r.B) > 0
+	if extended {
+		c.Timeline, c.Corrections = r.Uvarint(), readCorrections(r)
+	}
+	if c.Step < InheritCursors || c.Step > InheritReturned || extended != c.shared() {
 		r.Fail("step %d", c.Step)
 	}
 	if c.Full == crdt.MaxTime || c.Partial < c.Full {

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -44,6 +45,14 @@ type State struct {
 	Last uint64
 	Open *OpenPlan
 
+	// The next four fields are set only if the sink is shared, or was.
+	Share *Share
+	Corrections
+	// Void says that the open plan is cancelled. It stays open until its transaction has ended, and then moves no cursor.
+	Void bool
+	// Rescan is the index at which a lost owner was found to be back, until a batch has retracted what it left of rivals; else 0.
+	Rescan uint64
+
 	dirty *dirtySet // shared by all versions of the generation: only the applying goroutine may look inside
 	// Pending is the number of dirty rows, Oldest the lowest window end among them.
 	Pending int
@@ -68,11 +77,27 @@ func (o *State) Sent() int64 {
 	if o.From != "" {
 		return crdt.MinTime
 	}
-	if o.Pending > 0 {
-		return min(o.Full, below(o.Oldest))
+	sent := o.Share.Skip(o.Full)
+	if mutant.On("replay-holds-its-horizon") {
+		sent = o.Full
 	}
-	return o.Full
+	if o.Pending > 0 {
+		return min(sent, below(o.Oldest))
+	}
+	return sent
 }
+
+// Planned returns the window end up to which rows were planned or sent, and count as such.
+func (o *State) Planned() int64 {
+	planned := max(o.Full, o.Partial)
+	if o.Open != nil && !o.Void {
+		planned = max(planned, o.Open.To)
+	}
+	return planned
+}
+
+// MayHaveShown returns Shown as it is once the open plan is done.
+func (o *State) MayHaveShown() int64 { return max(o.Shown, o.Planned()) }
 
 // below returns the time before a window end.
 func below(end int64) int64 {

@@ -43,10 +43,14 @@ type Step struct {
 	Horizon                     int64
 	Watermark, PartialWatermark int64          // the next ones
 	Emits                       bool           // the region sends the generation's rows
+	AwaitsRival                 bool           // see shard.State.AwaitsRival
 	Epoch                       election.Epoch // that the region has promised
 }
 
 func (s *Step) markDirty(k window) {
+	if !s.Share.Serves(k.end) {
+		return
+	}
 	if _, ok := s.dirty.index[k]; !ok && len(s.dirty.index) >= MaxDirty {
 		s.Rewind(below(min(s.Oldest, k.end)))
 		return
@@ -65,16 +69,24 @@ func (s *Step) Rewind(t int64) {
 		_, end := keyspace.PrefixRange(s.key(s.Generation))
 		s.Wipe(s.dirtyKey(s.Generation, crdt.MinTime, ""), end)
 	}
+	s.retreat(t)
+	clear(s.dirty.index)
+	clear(s.dirty.ends)
+	s.Note()
+}
+
+// retreat takes the cursors back to t, and cancels the open plan. That of a shared sink stays Void, since rivals wait for its end.
+func (s *Step) retreat(t int64) {
 	if s.Open != nil {
 		s.Shown = max(s.Shown, s.Open.To)
 	}
 	if s.Job.Window.Kind == keyspace.Session { // the bounds of what was sent are unknown from here on, as those of another region's rows
 		s.Theirs = max(s.Theirs, s.Shown)
 	}
-	s.Full, s.Partial, s.Open = min(s.Full, t), min(s.Partial, t), nil
-	clear(s.dirty.index)
-	clear(s.dirty.ends)
-	s.Note()
+	s.Full, s.Partial, s.Void = min(s.Full, t), min(s.Partial, t), s.Open != nil && s.Share != nil
+	if !s.Void {
+		s.Open = nil
+	}
 }
 
 // Forget removes the dirty rows of windows that end at or below the horizon.
@@ -100,6 +112,7 @@ func (s *Step) Plan(c *Plan) {
 	if s.Job.Trigger.Set() || cursor == GlobalEnd { // dirty rows may be inherited from a region that still had the trigger
 		limit = GlobalEnd
 	}
+	limit = min(limit, max(cursor, s.Share.Clip(limit)))
 	switch {
 	case !s.Emits:
 		s.Refuse("this region does not emit the job")
@@ -109,11 +122,13 @@ func (s *Step) Plan(c *Plan) {
 		s.Duplicate("")
 	case s.Open != nil:
 		s.Refuse("plan %d is open", s.Last)
+	case s.AwaitsRival:
+		s.Refuse("another generation may still write to the sink")
 	case c.N != s.Last+1:
 		s.Refuse("the next plan is %d", s.Last+1)
 	case c.To < cursor || c.To > limit:
 		s.Refuse("it must end in [%d, %d]", cursor, limit)
-	case c.To == cursor && s.Pending == 0:
+	case c.To == cursor && s.Pending == 0 && s.Rescan == 0:
 		s.Refuse("nothing is left to send")
 	default:
 		s.Changed, s.Last, s.Open = true, c.N, &OpenPlan{c.Partial, c.To, s.Index}
@@ -133,11 +148,17 @@ func (s *Step) Done(c *Done) {
 	case c.Index < open.Index || c.Index >= s.Index:
 		s.Refuse("its rows must be of an index in [%d, %d)", open.Index, s.Index)
 		return
+	case s.Void && !mutant.On("cancelled-batch-counts"):
+		s.Changed, s.Open, s.Void = true, nil, false
+		return
+	}
+	if s.Rescan > 0 && s.Rescan <= c.Index {
+		s.Rescan, s.Doubt = 0, 0
 	}
 	if !open.Partial {
 		s.Full = max(s.Full, open.To)
 	}
-	s.Changed, s.Partial, s.Open = true, max(s.Partial, open.To), nil
+	s.Changed, s.Partial, s.Open, s.Void = true, max(s.Partial, open.To), nil, false
 	s.Shown = max(s.Shown, s.Partial)
 	for _, m := range c.Dirty {
 		k := window{m.End, string(m.Key)}
@@ -160,7 +181,7 @@ func (s *Step) Unsent(c *Unsent) {
 		if sinks.Exposes(s.Outlet) && !mutant.On("exposed-row-outlives-flip") { // the next owner retracts what `having` hides by then
 			s.Shown = max(s.Shown, s.Open.To)
 		}
-		s.Changed, s.Open = true, nil
+		s.Changed, s.Open, s.Void = true, nil, false
 	}
 }
 
@@ -194,6 +215,7 @@ func (s *Step) alone(shown int64) {
 	s.Rewind(s.Horizon)
 	s.From, s.Since, s.Until = "", 0, 0
 	s.Theirs = max(s.Theirs, shown)
+	s.doubt(shown)
 	if !mutant.On("hidden-rows-stay") {
 		s.Shown = max(s.Shown, shown)
 	}
@@ -208,8 +230,12 @@ func (s *Step) Inherit(c *Inherit) {
 	switch {
 	case !s.Emits || s.Epoch != c.Epoch:
 		s.Refuse("the region does not send under epoch %v", c.Epoch)
-	case waits == (c.Step == InheritShown):
+	case waits == (c.Step >= InheritShown):
 		s.Refuse("the region waits to send: %v", waits)
+	case c.Step <= InheritEnd && c.Timeline != s.Share.Digest() && !mutant.On("heir-of-another-timeline"):
+		s.Refuse("the former owner follows another timeline")
+	case c.Step == InheritReturned && c.Corrections.Doubt != s.Doubt:
+		s.Refuse("the owners before epoch %v are in doubt", s.Doubt)
 	case (c.Step == InheritDirty || c.Step == InheritEnd) && c.Since != s.Since:
 		s.Refuse("cursors were taken over at index %d", s.Since)
 	case !s.Sources.Reached(at) && !mutant.On("inherits-from-behind"):
@@ -226,8 +252,15 @@ func (s *Step) takeOver(c *Inherit) {
 		s.alone(c.Shown)
 		return
 	}
+	if c.Step == InheritReturned {
+		s.returned(c.Shown)
+		return
+	}
 	if c.Step == InheritCursors {
 		s.Rewind(crdt.MinTime)
+		if !mutant.On("heir-forgets-the-correction") {
+			s.Corrections, s.Rescan = Corrections{max(s.Count, c.Corrections.Count), c.Corrections.Contested, c.Corrections.Doubt}, 0
+		}
 		s.Full, s.Partial, s.Since = c.Full, c.Partial, s.Index
 		// The former owner's clock was as far, whatever this region holds against it: what it called complete stays so.
 		if c.Full < GlobalEnd-1 { // the cursor of a global window is not a time

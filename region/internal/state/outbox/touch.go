@@ -41,15 +41,6 @@ func (m DirtyRow) Session() (key []byte, start int64, ok bool) {
 	return m.Key[:n], ^int64(binary.BigEndian.Uint64(m.Key[n:]) ^ 1<<63), true
 }
 
-// planned returns the window end up to which rows were planned or sent.
-func (s *Step) planned() int64 {
-	planned := max(s.Full, s.Partial)
-	if s.Open != nil {
-		planned = max(planned, s.Open.To)
-	}
-	return planned
-}
-
 // Touch marks the rows that deltas change and that were planned or sent already. stored finds the cells before the change; only
 // sessions and global windows ask it, and its errors are the only ones.
 func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
@@ -66,7 +57,7 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 }
 
 func (s *Step) touchWindows(slot crdt.Slot) {
-	w, planned := &s.Job.Window, s.planned()
+	w, planned := &s.Job.Window, s.Planned()
 	for end, last := w.Windows(slot.Time, slot.Class); end <= planned; end = w.NextEnd(end) {
 		if end > s.Horizon {
 			s.markDirty(window{end, string(slot.Key)})
@@ -78,7 +69,7 @@ func (s *Step) touchWindows(slot crdt.Slot) {
 }
 
 func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
-	for i := 0; i < len(deltas) && s.planned() >= GlobalEnd; i++ {
+	for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
 		fires, err := s.Job.Fires(deltas[i].Slot, deltas[i].Cell, stored)
 		if err != nil {
 			return err
@@ -95,7 +86,7 @@ func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
 func (s *Step) touchSessions(deltas []crdt.Delta, stored keyspace.Lookup) error {
 	var keys []string
 	var of map[string][]*crdt.Delta
-	planned := s.planned()
+	planned := s.Planned()
 	for i := range deltas { // by time, so a key's early deltas come first
 		d := &deltas[i]
 		if _, ok := of[string(d.Slot.Key)]; !ok {
@@ -129,7 +120,7 @@ func (s *Step) touchKey(key []byte, deltas []*crdt.Delta, stored keyspace.Lookup
 		if time <= *followed {
 			return
 		}
-		r, ok := trail.Run(time, s.planned())
+		r, ok := trail.Run(time, s.Planned())
 		if *followed = r.Tail; ok && r.End > s.Horizon {
 			s.markDirty(window{r.End, string(sessionKey(key, r.Start))})
 		}

@@ -1,0 +1,158 @@
+package emission
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// scan calls each with the generation's rows in a span. In windows that the cursors have not passed, it first retracts what a rival may
+// have sent and this generation does not send.
+func (w *writer) scan(snap *shard.Snapshot, span job.Span, each func(*job.Row) error) error {
+	return w.merge(snap, span, max(span.From, w.g.Outbox.Partial), each)
+}
+
+// rescan retracts rivals' rows in the windows that the cursors have passed.
+func (w *writer) rescan(snap *shard.Snapshot) error {
+	span := job.Span{From: w.g.Outbox.Share.Skip(crdt.MinTime), To: w.g.Outbox.Partial}
+	if w.g.Job.Window.Kind == keyspace.Global {
+		span.To = crdt.MaxTime
+	}
+	if span.From >= span.To {
+		return nil
+	}
+	if err := w.merge(snap, span, span.From, func(*job.Row) error { return nil }); err != nil {
+		return fmt.Errorf("retract what a lost owner has sent: %w", err)
+	}
+	return nil
+}
+
+// merge walks the generation's rows in a span beside those of its rivals that end after from. Equal keys have the same shard.
+func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each func(*job.Row) error) (err error) {
+	rivals := w.rivalRows(snap, from, span.To)
+	if len(rivals) == 0 {
+		return snap.Rows(w.g, span, each)
+	}
+	defer func() { err = errors.Join(err, rivals.close()) }()
+	span.Hidden = true
+	err = snap.Rows(w.g, span, func(row *job.Row) error {
+		if err := w.retractBefore(rivals, row); err != nil {
+			return err
+		}
+		if rivals.pass(row) && (row.Hidden || row.Revision < w.g.Job.Trigger.Count) {
+			return w.retract(row)
+		}
+		return each(row)
+	})
+	if err != nil {
+		return err
+	}
+	return w.retractBefore(rivals, nil)
+}
+
+// retractBefore retracts the rivals' rows that come before one of this generation, or all for nil. They have no records here.
+func (w *writer) retractBefore(rivals walks, own *job.Row) error {
+	for row := rivals.first(); row != nil && (own == nil || compareRows(row, own) < 0); row = rivals.first() {
+		key := slices.Clone(row.Key)
+		values, err := w.g.Job.DecodeKey(key)
+		if err != nil {
+			return err
+		}
+		gone := job.Row{Start: row.Start, End: row.End, Key: key, KeyValues: values}
+		if err := w.retract(&gone); err != nil {
+			return err
+		}
+		rivals.pass(&gone)
+	}
+	return nil
+}
+
+// rivalRows begins a walk for each rival that may have sent rows that now end in (from, to]. Hidden rows count, since they may have
+// passed `having` then. Below its own horizon the generation can't tell which rows it lacks.
+func (w *writer) rivalRows(snap *shard.Snapshot, from, to int64) (list walks) {
+	contested := w.g.Outbox.Contested
+	if contested.Empty() {
+		return nil
+	}
+	for _, g := range snap.Rivals(w.g) {
+		span := job.Span{From: max(from, contested.After, w.g.Horizon), To: min(to, contested.Reach(g.Job)), Hidden: true}
+		if span.From >= span.To || !retractable(g.Job, w.g.Job) {
+			continue
+		}
+		x := &walk{}
+		x.next, x.stop = iter.Pull(func(yield func(*job.Row) bool) {
+			x.err = snap.Rows(g, span, func(row *job.Row) error {
+				if row.Start < contested.UpTo && !yield(row) {
+					return errStopped
+				}
+				return nil
+			})
+		})
+		x.row, _ = x.next()
+		list = append(list, x)
+	}
+	return list
+}
+
+// retractable reports whether a row of one job can be written as a retraction of another.
+func retractable(of, by *job.Job) bool {
+	return slices.Equal(of.KeyNames, by.KeyNames) && (of.Window.Kind == keyspace.Global) == (by.Window.Kind == keyspace.Global)
+}
+
+// errStopped ends a walk whose rows are not needed any more.
+var errStopped = errors.New("stopped")
+
+// walk is a position in a generation's rows.
+type walk struct {
+	row  *job.Row // nil at the end
+	next func() (*job.Row, bool)
+	stop func()
+	err  error
+}
+
+// walks go through the rows of several generations in one order.
+type walks []*walk
+
+// first returns the least row that is left, nil for none. It is valid until pass.
+func (ws walks) first() (least *job.Row) {
+	for _, x := range ws {
+		if x.row != nil && (least == nil || compareRows(x.row, least) < 0) {
+			least = x.row
+		}
+	}
+	return least
+}
+
+// pass moves the walks on that stand at a row's window and key, and reports whether any did.
+func (ws walks) pass(row *job.Row) (found bool) {
+	for _, x := range ws {
+		if x.row != nil && compareRows(x.row, row) == 0 {
+			x.row, _ = x.next()
+			found = true
+		}
+	}
+	return found
+}
+
+// close ends the walks, and returns their errors.
+func (ws walks) close() (err error) {
+	for _, x := range ws {
+		if x.stop(); !errors.Is(x.err, errStopped) {
+			err = errors.Join(err, x.err)
+		}
+	}
+	return err
+}
+
+// compareRows is the order of a scan.
+func compareRows(a, b *job.Row) int {
+	return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Start, b.Start), bytes.Compare(a.Key, b.Key))
+}

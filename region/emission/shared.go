@@ -1,0 +1,95 @@
+package emission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// mustFence reports whether the outlet has to be opened under the region's epoch, also if it has nothing to send. A sink fences each
+// generation's writers apart, and an earlier writer of this one could else commit rows after a rival has corrected them.
+func (r *runner) mustFence(st *shard.State, g *shard.Generation) bool {
+	return g.Outbox.Share != nil && g.Outbox.Shown > crdt.MinTime && r.fencedUnder.Load() != uint64(st.Epoch()) && len(st.Rivals(g)) > 0 &&
+		!mutant.On("rival-stays-unfenced")
+}
+
+// fenceOnly ends the outlet's earlier writers, and leaves it closed.
+func (r *runner) fenceOnly(ctx context.Context, st *shard.State, g *shard.Generation) error {
+	defer r.outlet.Close()
+	if err := r.fence(ctx, g, st.Epoch()); !fences(err) {
+		return err
+	}
+	return nil
+}
+
+// fences reports whether no earlier writer can commit once an outlet was opened with this result. A replay that does not fit the sink
+// must not stop the running generation.
+func fences(err error) bool {
+	newer := new(emit.EpochError)
+	return err == nil || errors.Is(err, emit.ErrShape) || errors.As(err, &newer)
+}
+
+// awaitsRival reports whether the outlet must not send yet, because of another generation that writes to its sink.
+func (r *runner) awaitsRival(st *shard.State, g *shard.Generation) bool {
+	return st.AwaitsRival(g) || slices.ContainsFunc(st.Rivals(g), func(rival *shard.Generation) bool {
+		other, runs := r.e.runners.Load(outletID{rival.ID, r.sink})
+		return st.Emits(rival) && (!runs || other.(*runner).mustFence(st, rival))
+	})
+}
+
+// lostOwners is what the other regions said when they had all heard of a takeover.
+type lostOwners struct {
+	epoch election.Epoch
+	at    map[crdt.GenerationID]crdt.Frontier // of the rivals
+}
+
+// returned reports whether the shard has every key of which a lost owner may have sent a rival's row. Other regions' points keep
+// moving, so it holds on to the first ones. It tries the latest too, since a seal can take points back.
+func (r *runner) returned(st *shard.State, g *shard.Generation) bool {
+	doubt := g.Outbox.Doubt
+	if doubt == 0 || g.Outbox.Rescan > 0 {
+		return false
+	}
+	now := lostOwners{doubt, map[crdt.GenerationID]crdt.Frontier{}}
+	for _, rival := range st.Rivals(g) {
+		at, ok := r.e.c.Others.Yielded(rival.ID, doubt)
+		if !ok {
+			return false
+		}
+		now.at[rival.ID] = at
+	}
+	if r.lost.epoch != doubt {
+		r.lost = now
+	}
+	return r.lost.reached(st) || now.reached(st)
+}
+
+func (l lostOwners) reached(st *shard.State) bool {
+	for id, at := range l.at {
+		if g := st.Generation(id); g != nil && !g.Reached(at) && !mutant.On("rescan-from-behind") {
+			return false
+		}
+	}
+	return true
+}
+
+// askRescan has the rivals' rows searched again, as far as any region may have sent them.
+func (r *runner) askRescan(ctx context.Context, st *shard.State, g *shard.Generation) error {
+	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritReturned, Shown: crdt.MinTime}
+	c.Corrections.Doubt = g.Outbox.Doubt
+	for _, rival := range st.Rivals(g) {
+		c.Shown = max(c.Shown, rival.Outbox.Shown, r.e.c.Others.Shown(rival))
+	}
+	if err := r.propose(ctx, c); err != nil {
+		return fmt.Errorf("look for what a lost owner has sent: %w", err)
+	}
+	return nil
+}

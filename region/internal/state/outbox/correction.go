@@ -1,0 +1,148 @@
+package outbox
+
+import (
+	"encoding/binary"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// RevisionStep is what each correction adds to the revisions that a sink gets. No row has that many records.
+const RevisionStep = 1_000_000_000_000
+
+// Corrections is what the outbox of a shared sink knows of the rows of its rivals, the other generations that write to the sink. It
+// changes hands with the cursors.
+type Corrections struct {
+	// Count is how often the timeline has changed below what was planned.
+	Count uint64
+	// Contested holds the windows in which the sink may have a rival's rows. The generation retracts those that it lacks.
+	Contested Stretch
+	// Doubt is the epoch that began without an account, as long as a lost owner may have sent rows of keys that only it knows; else 0.
+	Doubt election.Epoch
+}
+
+// Stretch is the windows that end after one time, up to another.
+type Stretch struct{ After, UpTo int64 }
+
+// Empty reports whether it has no windows.
+func (s Stretch) Empty() bool { return s.UpTo <= s.After }
+
+// with returns the least Stretch that holds both.
+func (s Stretch) with(o Stretch) Stretch {
+	switch {
+	case o.Empty():
+		return s
+	case s.Empty():
+		return o
+	}
+	return Stretch{min(s.After, o.After), max(s.UpTo, o.UpTo)}
+}
+
+// Reach returns the greatest end that a row of a job may have now, if it was sent within the Stretch. Sessions grow.
+func (s Stretch) Reach(j *job.Job) int64 {
+	switch j.Window.Kind {
+	case keyspace.Global:
+		return crdt.MaxTime
+	case keyspace.Session:
+		return min(s.UpTo, crdt.MaxTime-j.MaxSession) + j.MaxSession
+	}
+	return s.UpTo
+}
+
+// Retracted returns the window end up to which the outbox needs no rows of a rival with a job any more. The rival's horizon waits for it.
+func (o *State) Retracted(rival *job.Job) int64 {
+	if o.From != "" {
+		return crdt.MinTime
+	}
+	done := o.Contested.After
+	if o.Doubt == 0 {
+		done = max(done, o.Full)
+	}
+	if done = o.Share.Skip(done); o.Contested.Empty() || done >= o.Contested.Reach(rival) {
+		return crdt.MaxTime
+	}
+	return done
+}
+
+// Edit is what a change of a timeline means for one outbox of a sink.
+type Edit struct {
+	After int64 // windows that end after it may have changed hands; crdt.MaxTime for none
+	Count uint64
+	Shown int64 // up to which rivals may have sent rows
+	// From and Doubt are those of any outbox of the sink that has one.
+	From  crdt.RegionID
+	Doubt election.Epoch
+}
+
+// Follow gives the outbox another Share.
+func (s *Step) Follow(share *Share, e Edit) {
+	s.Share = share
+	if !mutant.On("revisions-stay") {
+		s.Count = max(s.Count, e.Count)
+	}
+	if e.After == crdt.MaxTime {
+		return
+	}
+	contested := Stretch{e.After, e.Shown}
+	if mutant.On("retracts-below-the-switch") {
+		contested.After = crdt.MinTime
+	}
+	if !mutant.On("rival-rows-stay") {
+		s.Contested = s.Contested.with(contested)
+	}
+	s.Doubt = max(s.Doubt, e.Doubt)
+	// An outbox that waits for an account does not know its Shown. So all of them ask again: the former owner follows the same edit.
+	if e.From != "" && s.Emits && !mutant.On("edit-passes-the-heir") {
+		s.From, s.Since = e.From, 0
+	}
+	if s.Planned() > e.After || mutant.On("switch-always-rewinds") {
+		s.rewindAbove(e.After)
+	}
+}
+
+// rewindAbove is like Rewind, but keeps the dirty rows that the cursors still cover.
+func (s *Step) rewindAbove(t int64) {
+	s.retreat(t)
+	if s.Pending == 0 {
+		return
+	}
+	_, end := keyspace.PrefixRange(s.key(s.Generation))
+	s.Clear(s.dirtyKey(s.Generation, s.Partial+1, ""), end)
+	for k := range s.dirty.index {
+		if k.end > s.Partial {
+			s.dirty.delete(k)
+		}
+	}
+	s.Note()
+}
+
+// doubt notes that nobody can tell which generations have sent the windows up to shown.
+func (s *Step) doubt(shown int64) {
+	if s.Share != nil && !mutant.On("takeover-trusts-its-timeline") {
+		s.Contested = s.Contested.with(Stretch{crdt.MinTime, shown})
+		s.Doubt, s.Rescan = s.Epoch, 0
+	}
+}
+
+// returned asks for the last search for rivals' rows after a takeover. Windows above the cursors get theirs when they are sent.
+func (s *Step) returned(shown int64) {
+	s.Contested = s.Contested.with(Stretch{crdt.MinTime, shown})
+	if s.Planned() == crdt.MinTime || mutant.On("no-rescan") {
+		s.Doubt = 0
+		return
+	}
+	s.Rescan = s.Index
+}
+
+func (c Corrections) append(b []byte) []byte {
+	b = binary.AppendVarint(binary.AppendVarint(binary.AppendUvarint(b, c.Count), c.Contested.After), c.Contested.UpTo)
+	return binary.AppendUvarint(b, uint64(c.Doubt))
+}
+
+func readCorrections(r *registry.Reader) Corrections {
+	return Corrections{r.Uvarint(), Stretch{r.Varint(), r.Varint()}, election.Epoch(r.Uvarint())}
+}

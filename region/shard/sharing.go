@@ -1,0 +1,157 @@
+package shard
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+)
+
+// Rivals lists the other generations that write to an outlet's sink, each as that outlet sees it. g is from Generation.For.
+func (s *State) Rivals(g *Generation) []*Generation { return s.rivals(g.ID, &g.Outbox) }
+
+func (s *State) rivals(id crdt.GenerationID, box *outbox.State) (list []*Generation) {
+	if box.Share == nil {
+		return nil
+	}
+	for _, g := range s.Generations() {
+		if other := g.outboxes.Find(box.Outlet); g.ID != id && other != nil && other.Share != nil && other.Share.Began == box.Share.Began {
+			list = append(list, g.For(box.Outlet))
+		}
+	}
+	return list
+}
+
+// AwaitsRival reports whether an outlet may plan nothing yet. A rival's cancelled batch could still be committed after its correction,
+// and a rival that has no account yet does not know what the sink holds.
+func (s *State) AwaitsRival(g *Generation) bool { return s.awaitsRival(g.ID, &g.Outbox) }
+
+func (s *State) awaitsRival(id crdt.GenerationID, box *outbox.State) bool {
+	return slices.ContainsFunc(s.rivals(id, box), func(g *Generation) bool {
+		return g.Outbox.Void && !mutant.On("correction-passes-a-cancelled-batch") || g.Outbox.From != "" && s.Emits(g)
+	})
+}
+
+// Yielded returns an epoch below which this region will send no more rows of a generation, so that its Shown and points cover all
+// that it has sent. It is 0 while the region may send, and for a job without a Lineage.
+func (s *State) Yielded(g *Generation) election.Epoch {
+	if s.Owns() || s.Lineage(g) == nil {
+		return 0
+	}
+	for _, box := range g.Outboxes() {
+		if box.Open != nil {
+			return 0
+		}
+	}
+	return s.Epoch()
+}
+
+// neededByOthers returns the event time from which a generation keeps its windows for the sake of its job's other generations. A switch
+// may give it all that the serving one has not closed, and a correction reads it to find the rows to retract.
+func (s *State) neededByOthers(g *Generation) int64 {
+	l, needed := s.Lineage(g), int64(crdt.MaxTime)
+	if l == nil || !g.Job.Needs().Queries {
+		return needed
+	}
+	if s.Held(g) { // the horizons that the switch was told must stand
+		return crdt.MinTime
+	}
+	if serving := s.generations[l.Serving().ID]; serving != nil && serving.ID != g.ID && !mutant.On("replay-outruns-the-switch") {
+		needed = serving.Watermark
+	}
+	for _, box := range g.Outboxes() {
+		for _, rival := range s.rivals(g.ID, box) {
+			if s.Emits(rival) && !mutant.On("horizon-passes-a-correction") {
+				needed = min(needed, rival.Outbox.Retracted(g.Job))
+			}
+		}
+	}
+	return needed
+}
+
+// sharer is an outbox of a shared sink, with the Share that it is to have.
+type sharer struct {
+	id    crdt.GenerationID
+	place int // in the generation's outboxes
+	was   outbox.State
+	share *outbox.Share
+}
+
+// fresh reports whether the outbox joins the sink, and has sent nothing.
+func (x sharer) fresh() bool { return x.was.Share == nil && x.was.MayHaveShown() == crdt.MinTime }
+
+// followTimelines gives each outbox the Share that the shard was told of. It must follow every command that brings a Lineage or an outbox.
+func (a *applier) followTimelines() {
+	type sink struct {
+		began  crdt.GenerationID
+		outlet string
+	}
+	var stale []sink
+	sharers := map[sink][]sharer{}
+	for _, g := range a.st.Generations() {
+		for i, box := range g.outboxes {
+			share := outbox.ShareOf(a.st.Lineage(g), g.ID, box.Outlet)
+			if share == nil && box.Share == nil {
+				continue
+			}
+			k := sink{cmp.Or(share, box.Share).Began, box.Outlet}
+			sharers[k] = append(sharers[k], sharer{g.ID, i, box, share})
+			if !share.Equal(box.Share) && !slices.Contains(stale, k) {
+				stale = append(stale, k)
+			}
+		}
+	}
+	for _, k := range stale {
+		common := editOf(sharers[k])
+		for _, x := range sharers[k] {
+			e := common
+			if x.fresh() { // the shard may have followed the switch to it before it had the generation
+				e.After = min(e.After, x.share.Skip(crdt.MinTime))
+			}
+			for _, rival := range sharers[k] {
+				if rival.id != x.id {
+					e.Shown = max(e.Shown, rival.was.MayHaveShown())
+				}
+			}
+			g := a.edit(x.id)
+			a.outbox(g, &g.outboxes[x.place]).Follow(x.share, e)
+		}
+	}
+}
+
+// editOf returns what new Shares mean for all outboxes of a sink.
+func editOf(sharers []sharer) outbox.Edit {
+	e, corrects := outbox.Edit{After: crdt.MaxTime, Shown: crdt.MinTime}, false
+	for _, x := range sharers {
+		e.Count, e.Doubt = max(e.Count, x.was.Count), max(e.Doubt, x.was.Doubt)
+		if !x.was.Unused {
+			e.From = cmp.Or(e.From, x.was.From)
+		}
+		before := x.was.Share.Timeline(x.id)
+		after, changed := before.FirstChange(x.share.Timeline(x.id))
+		if !changed || x.fresh() {
+			continue
+		}
+		e.After = min(e.After, after)
+		for _, segment := range before {
+			i := slices.IndexFunc(sharers, func(o sharer) bool { return o.id == segment.Generation })
+			for _, upTo := range before.Stretches(segment.Generation) { // nobody knows how far a deleted generation had come
+				corrects = corrects || upTo > after && (i < 0 || sharers[i].was.MayHaveShown() > after)
+			}
+		}
+	}
+	if corrects {
+		e.Count++
+	}
+	return e
+}
+
+// loadShares derives the Shares of a state that was read from the store.
+func (s *State) loadShares(g *Generation) {
+	for i := range g.outboxes {
+		g.outboxes[i].Share = outbox.ShareOf(s.Lineage(g), g.ID, g.outboxes[i].Outlet)
+	}
+}
