@@ -26,7 +26,8 @@ const devHelp = "Run every region on this machine. Each node is a process of its
 	"first region owns all shards. Ctrl-C stops the deployment; started again with the same folder, it has the same\n" +
 	"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`. Missing topics of\n" +
 	"jobs are created, also of those that are applied later. They keep their records for good, also on your own\n" +
-	"brokers: a usual retention would drop the records of old files within minutes."
+	"brokers: a usual retention would drop the records of old files within minutes. An edited job is replayed, and its\n" +
+	"rows are corrected; if a saved file is wrong, the job runs on as it was."
 
 var devOrders = []devAction{
 	{"restart", "Restart a node of a running deployment, or start it again if it has died", "%s runs again"},
@@ -77,9 +78,9 @@ func newDev() *cobra.Command {
 	f.IntVar(&o.Nodes, "nodes", 0, "nodes of each region: 1, 3 or 5 (default 3)")
 	f.IntVar(&o.Shards, "shards", 0, "number of shards that the keys are spread over (default 8)")
 	cmd.PersistentFlags().StringVar(&o.Data, "data", defaultDevData, "the folder for all state")
-	f.StringArrayVar(&o.Jobs, "job", nil, "a job file to apply, in YAML or SQL; missing topics that it names are created")
-	f.StringArrayVar(&o.Pipes, "pipe", nil, "a pipe file to apply; missing topics that it names are created")
-	f.BoolVar(&o.Replace, "replace", false, "delete a running job or pipe whose file now has another meaning, and start it from the beginning")
+	f.StringArrayVar(&o.Jobs, "job", nil, "a job file to apply, in YAML or SQL, now and whenever it is saved; missing topics that it names are created")
+	f.StringArrayVar(&o.Pipes, "pipe", nil, "a pipe file to apply, now and whenever it is saved; missing topics that it names are created")
+	f.BoolVar(&o.Replace, "replace", false, "at the start, delete a job or pipe whose file now has another meaning, and start it from the beginning, instead of a replay")
 	f.StringArrayVar(&processors, "processor", nil, "functions that jobs and pipes call, on every node: FILE.py, FILE.js, or \"COMMAND ARGUMENT...\"")
 	f.StringArrayVar(&targets, "target", nil, "where jobs may send rows: "+config.TargetUsage())
 	f.IntVar(&partitions, "partitions", 4, "number of partitions of created topics")

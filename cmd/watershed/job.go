@@ -21,7 +21,7 @@ import (
 func newJob() *cobra.Command {
 	return group(&cobra.Command{
 		Use:     "job",
-		Short:   "Check, apply, list, show and delete jobs",
+		Short:   "Check, apply, change, list, show and delete jobs",
 		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
 	}, newJobValidate(), newJobApply(), newJobReplay(), newJobList(), newJobShow(), newJobPause(), newJobResume(), newJobDiff(), newJobDelete(),
 		newJobSwitch(),
@@ -244,21 +244,40 @@ type applyResult struct {
 	Regions    []string `json:"regions"` // regions that run it
 	Missing    []string `json:"missing"` // regions that could not be reached and will learn of it
 	Warnings   []string `json:"warnings"`
+
+	Replaced *replacement `json:"replaced,omitempty"`
+}
+
+func (a applyResult) result() string {
+	if a.Replaced == nil {
+		return appliedText[a.Changed]
+	}
+	if s := a.Replaced.Switch; s.After != nil {
+		return fmt.Sprintf("replaced by %s after %s", s.To, *s.After)
+	}
+	return "replaced by " + a.Replaced.Switch.To
 }
 
 // appliedText says whether a file has changed anything.
 var appliedText = map[bool]string{true: "applied", false: "unchanged"}
 
 func newJobApply() *cobra.Command {
-	return appliesFiles(&cobra.Command{
+	var o replaceOptions
+	cmd := &cobra.Command{
 		Use:   "apply FILE...",
-		Short: "Start jobs in every region",
+		Short: "Start jobs in every region, or change them",
 		Long: "Apply job files. When the command returns, each job runs in every region that can be reached. The other regions\n" +
-			"are listed, and learn of it later. Applying the same file again changes nothing. A file that changes what a\n" +
-			"running job means is refused. If any file has a problem, none is applied. A file whose name ends in .sql is a\n" +
-			"job in SQL.",
-		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
-	}, "job", ofJobs.applyAll)
+			"are listed, and learn of it later. Applying the same file again changes nothing. If any file has a problem, none\n" +
+			"is applied. A file whose name ends in .sql is a job in SQL.\n\n" +
+			"A file that changes what a running job means is refused without --replace. With it, the command replays the log\n" +
+			"beside the running job, waits until that has caught up, prints the diff, and switches. It takes the flags of job\n" +
+			"replay and job switch. If it is interrupted, the replay goes on, and the same command continues.",
+		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401\n" +
+			"  watershed job apply surge.yaml --dry-run\n" +
+			"  watershed job apply surge.yaml --replace --at earliest",
+	}
+	o.flags(cmd)
+	return appliesFiles(cmd, "job", o.applyAll)
 }
 
 // appliesFiles makes cmd read the files that its arguments name, and pass them to apply.
@@ -290,27 +309,33 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 	}
 	var done []applyResult
 	for i, name := range files {
-		file, e := k.open(name, texts[i])
-		if e != nil {
-			err = e
-			break
+		file, err := k.open(name, texts[i])
+		var a applyResult
+		if err == nil {
+			a, err = k.applyOne(ctx, cmd, c, f, file)
 		}
-		answer, e := k.apply(c, ctx, name, file.Text)
-		if e != nil {
-			err = fmt.Errorf("apply %s: %w", name, file.RewordError(e))
-			break
-		}
-		a := applyResult{
-			named: k.named(answer.GetJob().GetName()), Generation: generationText(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
-			Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
-			Warnings: reworded(file, answer.GetWarnings()),
-		}
-		if f == output.Table {
-			warn(cmd, a.name(), a.Warnings)
+		if err != nil {
+			return errors.Join(k.printApplications(cmd, f, done), err)
 		}
 		done = append(done, a)
 	}
-	return errors.Join(k.printApplications(cmd, f, done), err)
+	return k.printApplications(cmd, f, done)
+}
+
+func (k registered) applyOne(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, file *sqljob.File) (applyResult, error) {
+	answer, err := k.apply(c, ctx, file.Name, file.Text)
+	if err != nil {
+		return applyResult{}, fmt.Errorf("apply %s: %w", file.Name, file.RewordError(err))
+	}
+	a := applyResult{
+		named: k.named(answer.GetJob().GetName()), Generation: generationText(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
+		Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
+		Warnings: reworded(file, answer.GetWarnings()),
+	}
+	if f == output.Table {
+		warn(cmd, a.name(), a.Warnings)
+	}
+	return a, nil
 }
 
 func (k registered) printApplications(cmd *cobra.Command, f output.Format, done []applyResult) error {
@@ -318,15 +343,16 @@ func (k registered) printApplications(cmd *cobra.Command, f output.Format, done 
 		return nil
 	}
 	return output.List(cmd.OutOrStdout(), f, done, []string{strings.ToUpper(k.noun), "RESULT", "RUNS IN", "NOT YET IN"}, func(a applyResult) []any {
-		return []any{a.name(), appliedText[a.Changed], listed(a.Regions), listed(a.Missing)}
+		return []any{a.name(), a.result(), listed(a.Regions), listed(a.Missing)}
 	})
 }
 
 func newJobDelete() *cobra.Command {
 	return ofJobs.deletes(&cobra.Command{
-		Use:               "delete NAME",
-		Short:             "End a job and drop its state in every region",
-		Long:              "End a job and drop its state in every region. Regions that can't be reached are listed, and follow later.",
+		Use:   "delete NAME",
+		Short: "End a job and drop its state in every region",
+		Long: "End a job and drop its state in every region. Regions that can't be reached are listed, and follow later.\n" +
+			"The name of a generation, such as NAME-v2, deletes only that one, unless it serves the next windows.",
 		Example:           "  watershed job delete surge --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/sqljob"
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -59,12 +59,11 @@ type replayJSON struct {
 }
 
 func newReplayJSON(answer *watershedv1.ReplayResponse, file *sqljob.File) replayJSON {
-	g, _ := lists.Find(answer.GetLineage().GetGenerations(), func(g *watershedv1.Generation) bool { return g.GetName() == answer.GetGeneration() })
 	out := replayJSON{
 		Job: answer.GetLineage().GetJob(), Replay: answer.GetGeneration(), Begun: answer.GetBegun(), Changes: reworded(file, answer.GetChanges()),
 		Missing: append([]string{}, answer.GetMissing()...), Warnings: reworded(file, answer.GetWarnings()),
 	}
-	if g != nil && g.StartMs != nil {
+	if g := replays.Of(answer); g != nil && g.StartMs != nil {
 		out.From = output.TimeOrNull(g.GetStartMs())
 	}
 	return out

@@ -27,6 +27,7 @@ type jobJSON struct {
 	Warnings   []string      `json:"warnings"`
 	LeftOut    []leftOutJSON `json:"left_out,omitempty"`
 	Stalls     []stallJSON   `json:"stalls,omitempty"`
+	lineageJSON
 }
 
 // shownJSON is a job with everything known about it.
@@ -71,6 +72,7 @@ func newJobJSON(j *watershedv1.Job) jobJSON {
 	out := jobJSON{
 		Job: j.GetName(), Generation: generationText(j.GetGeneration()), State: j.GetState(), Sources: []sourceJSON{},
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOutJSON), Stalls: newStallsJSON(j),
+		lineageJSON: newLineageJSON(j.GetLineage()),
 	}
 	for _, s := range j.GetSources() {
 		src := newSourceJSON(s)
@@ -177,7 +179,7 @@ func newJobList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the jobs",
-		Long:    "List the jobs by name, with their progress in the answering region.",
+		Long:    "List the jobs by name, with their progress in the answering region. The state tells of a pause, a rate and a replay.",
 		Example: "  watershed job list --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
@@ -198,7 +200,7 @@ func jobTable(cmd *cobra.Command, list []jobJSON) error {
 	for _, j := range list {
 		stopped := lists.Count(j.Sources, func(s sourceJSON) bool { return s.Stopped != "" })
 
-		t.Add(j.Job, j.State, len(j.Sources), stopped, j.behind(), j.Generation)
+		t.Add(j.Job, j.stateText(), len(j.Sources), stopped, j.behind(), j.Generation)
 		warn(cmd, j.Job, slices.Concat(j.Warnings, j.invalid(), j.in1970()))
 	}
 	return t.Flush()
@@ -209,7 +211,8 @@ func newJobShow() *cobra.Command {
 		Use:   "show NAME",
 		Short: "Show a job: its sources, counts, shards and file",
 		Long: "Show a job as the answering region sees it: its position in each source, what became of the records, and the\n" +
-			"state of each shard. With --output json or jsonl, also its file.",
+			"state of each shard. With --output json or jsonl, also its file. If the job was replayed, also its generations, how\n" +
+			"far each is behind, and which serves which windows. NAME-v2 shows the sources and shards of that generation.",
 		Example:           "  watershed job show surge --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
@@ -228,6 +231,7 @@ func newJobShow() *cobra.Command {
 		for _, s := range answer.GetShards() {
 			j.Expired += s.GetExpired()
 		}
+		j.addProgress(ctx, c, answer.GetJob())
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, j)
 		}
@@ -242,6 +246,9 @@ func shownTables(cmd *cobra.Command, j shownJSON, open openWindowsJSON, states [
 	fmt.Fprintf(w, "job %s is %s, generation %s, watermark %s\n", output.Printable(j.Job), output.Printable(j.State),
 		j.Generation, watermark)
 	if err := output.Text(w, stallLines(j.Stalls)...); err != nil {
+		return err
+	}
+	if err := j.lineageJSON.print(w); err != nil {
 		return err
 	}
 	fmt.Fprintln(w)

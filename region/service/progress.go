@@ -15,9 +15,9 @@ import (
 )
 
 // Under load two generations are never at the same offsets. So one has caught up if it reaches, within catchUpWithin, what the serving
-// one had read when the question came.
+// one had read when the question came. That is less than the second for which a client with several endpoints waits at each.
 const (
-	catchUpWithin = time.Second
+	catchUpWithin = 700 * time.Millisecond
 	catchUpLooks  = 10
 )
 

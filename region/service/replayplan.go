@@ -38,6 +38,9 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Window.Kind == keyspace.Global && a.job.Fold == nil {
 		return p, fmt.Errorf("job %s has a global window, whose rows would lack the earlier records: give its file a start instead of --from", l.Job)
 	}
+	if (a.job.Fold == nil) != (a.serving.Job.Fold == nil) {
+		return p, fmt.Errorf("only one of job %s and the file has a fold, so no switch could follow: apply the file under another name", l.Job)
+	}
 	if running, ok := l.Replay(); ok && !mutant.On("two-replays-at-once") {
 		why := a.differs(running)
 		if why == "" {
@@ -115,7 +118,7 @@ func (a replayAsk) start(l registry.Lineage) int64 {
 // retained returns the start of the first window that either the serving generation or the replay would hold now.
 func (a replayAsk) retained() int64 {
 	w := a.job.Window
-	if a.job.Fold != nil || w.Kind == keyspace.Global || a.serving.Job.Fold != nil {
+	if a.job.Fold != nil || w.Kind == keyspace.Global {
 		return crdt.MinTime
 	}
 	horizon := min(a.serving.Horizon, w.HorizonAt(a.serving.Watermark, a.job.Retention))

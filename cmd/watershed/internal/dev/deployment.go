@@ -106,7 +106,7 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 		}
 	}
 	for _, f := range d.jobs {
-		if err := d.applyJob(ctx, f); err != nil {
+		if _, err := d.applyJob(ctx, f, d.options.Replace); err != nil {
 			return err
 		}
 	}
@@ -123,6 +123,9 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	following.Go(func() { d.followJobs(ctx) })
 	following.Go(func() { d.tellDoubts(ctx) })
+	for _, f := range d.jobs {
+		following.Go(func() { d.followFile(ctx, f) })
+	}
 	d.stopFollowing = func() { cancel(); following.Wait() }
 	d.mu.Lock()
 	d.mu.complete = true

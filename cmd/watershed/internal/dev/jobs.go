@@ -33,28 +33,33 @@ type jobFile struct {
 func readJobs(pipes, jobs []string) ([]jobFile, error) {
 	var out []jobFile
 	for i, name := range slices.Concat(pipes, jobs) {
-		what, parse := "job", job.Parse
-		if i < len(pipes) {
-			what, parse = "pipe", job.ParsePipe
-		}
-		text, err := os.ReadFile(name)
-		if err != nil {
-			return nil, fmt.Errorf("%s file: %w", what, err)
-		}
-		f, err := sqljob.Open(name, text, dump.SchemaFilesBeside(name))
+		f, _, err := readJob(name, i < len(pipes))
 		if err != nil {
 			return nil, err
 		}
-		j, err := parse(name, f.Text)
-		if err == nil {
-			err = j.RequireTopics(name)
-		}
-		if err != nil {
-			return nil, f.RewordError(err)
-		}
-		out = append(out, jobFile{f, j, i < len(pipes)})
+		out = append(out, f)
 	}
 	return out, nil
+}
+
+// readJob reads and checks one file. text is as much as it could make of the file, also if that is wrong.
+func readJob(name string, pipe bool) (_ jobFile, text []byte, err error) {
+	what, parse := "job", job.Parse
+	if pipe {
+		what, parse = "pipe", job.ParsePipe
+	}
+	if text, err = os.ReadFile(name); err != nil {
+		return jobFile{}, nil, fmt.Errorf("%s file: %w", what, err)
+	}
+	f, err := sqljob.Open(name, text, dump.SchemaFilesBeside(name))
+	if err != nil {
+		return jobFile{}, text, err
+	}
+	j, err := parse(name, f.Text)
+	if err == nil {
+		err = j.RequireTopics(name)
+	}
+	return jobFile{f, j, pipe}, f.Text, f.RewordError(err)
 }
 
 // topics lists what jobs read and write, sorted.
@@ -116,8 +121,25 @@ func (d *Deployment) makeTopic(ctx context.Context, client *kafka.Client, name s
 // retryPause is the pause between two tries to create a topic or apply a job.
 const retryPause = 200 * time.Millisecond
 
-// applyJob applies a job in the owner region, on any node that answers.
-func (d *Deployment) applyJob(ctx context.Context, f jobFile) error {
+// applyJob applies a file, and reports whether it has replaced a running job or pipe. If the file has another meaning, a job is replayed.
+// With anew it is deleted instead, and so is a pipe.
+func (d *Deployment) applyJob(ctx context.Context, f jobFile, anew bool) (replaced bool, err error) {
+	err = d.tryApply(ctx, f, anew)
+	if replaced = needsReplay(err); replaced && !f.pipe {
+		err = d.replayJob(ctx, f)
+	}
+	if err == nil {
+		return replaced, nil
+	}
+	hint := ""
+	if replaced {
+		hint = "; `dev --replace` deletes the running one, and starts this one from the beginning"
+	}
+	return false, fmt.Errorf("apply %s: %s%s", f.Name, f.Reword(status.Convert(err).Message()), hint)
+}
+
+// tryApply applies a file in the owner region, on any node that answers.
+func (d *Deployment) tryApply(ctx context.Context, f jobFile, anew bool) error {
 	ctx, cancel := context.WithTimeout(ctx, d.options.ReadyWithin)
 	defer cancel()
 	addresses := d.Endpoints().Regions[d.layout.Regions[0].Name].GRPC
@@ -129,22 +151,18 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile) error {
 			}
 			return nil
 		}
-		if strings.Contains(status.Convert(err).Message(), "runs with another meaning") {
-			if !d.options.Replace {
-				return fmt.Errorf("apply %s: %s; `dev --replace` deletes the running one, and starts this one from the beginning", f.Name, f.Reword(status.Convert(err).Message()))
-			}
-			err = d.deleteAt(ctx, addresses[try%len(addresses)], f)
-			if err == nil {
+		if anew && needsReplay(err) {
+			if err = d.deleteAt(ctx, addresses[try%len(addresses)], f); err == nil {
 				d.event("%s has changed: the %s %s is replaced", f.Name, f.job.Kind(), f.job.Name)
 				continue
 			}
 		}
 		starts := strings.Contains(status.Convert(err).Message(), "it is still starting") // a processor that loads a model; no code says so
 		if c := status.Code(err); c != codes.Unavailable && c != codes.DeadlineExceeded && !starts {
-			return fmt.Errorf("apply %s: %s", f.Name, f.Reword(status.Convert(err).Message()))
+			return err
 		}
 		if !clock.Sleep(ctx, retryPause) {
-			return fmt.Errorf("apply %s: %w (%s)", f.Name, ctx.Err(), status.Convert(err).Message())
+			return fmt.Errorf("%w (%s)", ctx.Err(), status.Convert(err).Message())
 		}
 	}
 }

@@ -34,7 +34,7 @@ type Options struct {
 	// Jobs are job files to apply when everything runs. Missing topics that they name are created.
 	Jobs  []string
 	Pipes []string // the same for pipes
-	// Replace deletes a running job or pipe whose file has another meaning now, and starts the new one.
+	// Replace deletes, at the start, a running job or pipe whose file has another meaning now. Otherwise a job is replayed.
 	Replace    bool
 	Partitions int32 // of created topics. Default: 4
 	// Kafka lists the brokers of regions that have their own Kafka. All others get an embedded one.

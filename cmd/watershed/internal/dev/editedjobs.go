@@ -1,0 +1,126 @@
+package dev
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// savedEvery is how often a deployment reads the files that it was started with.
+const savedEvery = 250 * time.Millisecond
+
+// saves finds the saves of a file in what it holds at one look after another.
+type saves struct{ taken, last []byte }
+
+// see reports whether a text is a new save. It must be the same twice, since an editor may be half way through writing it.
+func (s *saves) see(text []byte) bool {
+	settled := bytes.Equal(text, s.last)
+	if s.last = text; !settled || bytes.Equal(text, s.taken) {
+		return false
+	}
+	s.taken = text
+	return true
+}
+
+// followFile applies a file whenever it is saved, until ctx ends. A save ends the work on the one before it.
+func (d *Deployment) followFile(ctx context.Context, first jobFile) {
+	seen, stop := saves{taken: first.Text}, func() {}
+	defer func() { stop() }()
+	for clock.Sleep(ctx, savedEvery) {
+		f, text, err := readJob(first.Name, first.pipe)
+		if !seen.see(text) {
+			continue
+		}
+		stop()
+		stop = clock.Beside(ctx, func(ctx context.Context) {
+			if err == nil {
+				err = d.applySaved(ctx, f)
+			}
+			if err != nil && ctx.Err() == nil {
+				d.event("%s is not applied, and what ran before runs on: %v", first.Name, err)
+			}
+		})
+	}
+}
+
+func (d *Deployment) applySaved(ctx context.Context, f jobFile) error {
+	for i := range d.layout.Regions {
+		if r := &d.layout.Regions[i]; !r.Witness {
+			if err := d.makeTopics(ctx, r, []jobFile{f}); err != nil {
+				return err
+			}
+		}
+	}
+	replaced, err := d.applyJob(ctx, f, false)
+	if err == nil && !replaced {
+		d.event("%s has changed: it is applied", f.Name)
+	}
+	return err
+}
+
+// needsReplay reports whether a node has refused a file because its job runs with another one.
+func needsReplay(err error) bool {
+	message := status.Convert(err).Message()
+	return strings.Contains(message, "runs with another meaning") || strings.Contains(message, "runs with older versions")
+}
+
+// replayJob replays a job with an edited file, and switches to that: for all windows if it can, and else for the next ones.
+func (d *Deployment) replayJob(ctx context.Context, f jobFile) error {
+	access := ""
+	if d.options.TLS {
+		access = d.Access()
+	}
+	c, err := client.New(d.Endpoints().Regions[d.layout.Regions[0].Name].GRPC, client.WithAccess(access), client.WithPatience(d.options.ReadyWithin))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	answer, err := c.ReplayJob(ctx, &watershedv1.ReplayRequest{FileName: f.Name, File: f.Text, Abandon: true, RepeatCalls: true})
+	if err != nil {
+		return err
+	}
+	d.event("%s has changed (%s): %s replays the log", f.Name, f.Reword(strings.Join(answer.GetChanges(), ", ")), answer.GetGeneration())
+	follower := replays.Follower{Show: c.ShowJobBriefly, Tell: func(line string) { d.event("%s", line) }, GiveUpAfter: d.options.ReadyWithin}
+	if err := follower.Await(ctx, replays.Of(answer)); err != nil {
+		return err
+	}
+	in := &watershedv1.SwitchRequest{Name: f.job.Name, To: answer.GetGeneration(), AfterMs: new(int64(crdt.MinTime)), KeepMs: new(int64)}
+	how := "its rows are corrected"
+	switched, err := d.switchJob(ctx, c, in)
+	if status.Code(err) == codes.FailedPrecondition {
+		in.AfterMs, how = nil, fmt.Sprintf("earlier rows stay as they are (%s)", status.Convert(err).Message())
+		switched, err = d.switchJob(ctx, c, in)
+	}
+	if err != nil {
+		return err
+	}
+	for _, w := range switched.GetWarnings() {
+		d.event("%s: warning: %s", f.Name, w)
+	}
+	d.event("%s: job %s is replaced, and %s", f.Name, f.job.Name, how)
+	return nil
+}
+
+// switchJob switches a job once its replay has caught up in every region.
+func (d *Deployment) switchJob(ctx context.Context, c *client.Client, in *watershedv1.SwitchRequest) (*watershedv1.SwitchResponse, error) {
+	for late := time.Now().Add(d.options.ReadyWithin); ; {
+		answer, err := c.SwitchJob(ctx, in)
+		if client.Detail(err).GetReason() != "lags" {
+			return answer, err
+		}
+		if time.Now().After(late) || !clock.Sleep(ctx, retryPause) {
+			return nil, status.Error(codes.DeadlineExceeded, status.Convert(err).Message())
+		}
+	}
+}

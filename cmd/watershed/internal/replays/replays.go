@@ -1,0 +1,129 @@
+// Package replays follows a job's replay until it has caught up, and says in words how far it is.
+package replays
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+const (
+	askEvery  = 250 * time.Millisecond
+	tellEvery = 5 * time.Second
+	// losingAfter is how long a replay may gain nothing before it is said not to catch up.
+	losingAfter = 30 * time.Second
+)
+
+// Of returns the replay that an answer names, or nil.
+func Of(answer *watershedv1.ReplayResponse) *watershedv1.Generation {
+	g, _ := lists.Find(answer.GetLineage().GetGenerations(), func(g *watershedv1.Generation) bool { return g.GetName() == answer.GetGeneration() })
+	return g
+}
+
+// Describe says how far a generation is behind.
+func Describe(p *watershedv1.Progress) string {
+	switch {
+	case p.GetCaughtUp():
+		return "caught up"
+	case p.GetRecordsLeft() == 0:
+		return "waits for the logs of " + strings.Join(p.GetBehind(), ", ")
+	case p.TimeLeftMs == nil:
+		return fmt.Sprintf("%d records left, %d a second, not catching up", p.GetRecordsLeft(), p.GetRate())
+	}
+	left := max((time.Duration(p.GetTimeLeftMs()) * time.Millisecond).Round(time.Second), time.Second)
+	return fmt.Sprintf("%d records left, %d a second, about %v", p.GetRecordsLeft(), p.GetRate(), left)
+}
+
+// Follower waits for a replay.
+type Follower struct {
+	Show        func(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error)
+	Tell        func(line string)
+	GiveUpAfter time.Duration // if the replay has gained nothing for so long
+}
+
+// Await returns when a replay has caught up in the answering region, or serves. It changes nothing, so the replay goes on if it fails.
+func (f Follower) Await(ctx context.Context, replay *watershedv1.Generation) error {
+	for w := newWatch(replay, f.GiveUpAfter, time.Now()); ; {
+		shown, err := f.Show(ctx, replay.GetName())
+		if err != nil {
+			return err
+		}
+		lines, done, err := w.see(shown.GetJob(), time.Now())
+		for _, line := range lines {
+			f.Tell(line)
+		}
+		if done || err != nil {
+			return err
+		}
+		if !clock.Sleep(ctx, askEvery) {
+			return ctx.Err()
+		}
+	}
+}
+
+// watch is what a Follower remembers of a replay. Its methods are pure.
+type watch struct {
+	replay      *watershedv1.Generation
+	giveUpAfter time.Duration
+
+	least        int64     // records left; 0 while that is not known
+	gained, told time.Time // when least last fell, and when progress was last told
+	warned       []string
+}
+
+func newWatch(replay *watershedv1.Generation, giveUpAfter time.Duration, now time.Time) *watch {
+	return &watch{replay: replay, giveUpAfter: giveUpAfter, gained: now, told: now.Add(time.Second - tellEvery)}
+}
+
+// see takes the latest answer about the replay, and returns what to tell.
+func (w *watch) see(j *watershedv1.Job, now time.Time) (lines []string, done bool, err error) {
+	name, p := w.replay.GetName(), j.GetProgress()
+	switch {
+	case !bytes.Equal(j.GetGeneration(), w.replay.GetId()):
+		return nil, false, fmt.Errorf("%s was deleted, and another replay has its name", name)
+	case j.GetState() == "replaced" || j.GetState() == "retired":
+		return nil, false, fmt.Errorf("%s has served meanwhile, and was replaced", name)
+	case p.GetCaughtUp():
+		return nil, true, nil
+	case j.GetState() == "paused":
+		return nil, false, fmt.Errorf("%s is paused: watershed job resume %[1]s", name)
+	}
+	if left := p.GetRecordsLeft(); left > 0 && (w.least == 0 || left < w.least) {
+		w.least, w.gained = left, now
+	}
+	losing := now.Sub(w.gained)
+	if losing >= w.giveUpAfter {
+		return nil, false, fmt.Errorf("%s has gained nothing for %v: %s; it goes on, and watershed job delete %[1]s ends it", name, w.giveUpAfter, why(j))
+	}
+	if now.Sub(w.told) >= tellEvery {
+		w.told, lines = now, []string{name + ": " + Describe(p)}
+	}
+	if losing >= losingAfter && !slices.Contains(w.warned, why(j)) {
+		w.warned, lines = append(w.warned, why(j)), append(lines, fmt.Sprintf("warning: %s does not catch up: %s", name, why(j)))
+	}
+	return lines, false, nil
+}
+
+// why returns the likeliest reason for which a replay gains nothing.
+func why(j *watershedv1.Job) string {
+	for _, s := range j.GetSources() {
+		if p := s.GetPoint(); s.GetStopped() != "" {
+			return fmt.Sprintf("its source %s/%s/%d is stopped: %s", p.GetRegion(), p.GetTopic(), p.GetPartition(), s.GetStopped())
+		}
+	}
+	own, _ := lists.Find(j.GetLineage().GetGenerations(), func(g *watershedv1.Generation) bool { return g.GetName() == j.GetName() })
+	switch p := j.GetProgress(); {
+	case len(j.GetStalls()) > 0 || p.GetRecordsLeft() == 0:
+		return fmt.Sprintf("it reads nothing of %s; watershed job show %s says why", strings.Join(p.GetBehind(), ", "), j.GetName())
+	case own.GetRate() > 0:
+		return fmt.Sprintf("the log grows faster than its rate of %d records a second; watershed job resume %s lifts that", own.GetRate(), j.GetName())
+	}
+	return "the log grows faster than it is read; add nodes, or wait for a quieter time"
+}

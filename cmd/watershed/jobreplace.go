@@ -1,0 +1,246 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/sqljob"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// replaceOptions holds the flags of `job apply` for files that change a running job.
+type replaceOptions struct {
+	replace, dryRun bool
+	giveUpAfter     time.Duration
+
+	replay   *watershedv1.ReplayRequest // without its file
+	switchTo *watershedv1.SwitchRequest // without its names
+}
+
+// flags adds them to a command, which checks them before it connects.
+func (o *replaceOptions) flags(cmd *cobra.Command) {
+	var replaying replayFlags
+	others := &cobra.Command{} // holds the flags that mean nothing without these two
+	replaying.flags(others)
+	switching := switchFlags(others)
+	others.Flags().DurationVar(&o.giveUpAfter, "give-up-after", 10*time.Minute, "stop waiting for a replay that has gained nothing for this long")
+	cmd.Flags().AddFlagSet(others.Flags())
+	cmd.Flags().BoolVar(&o.replace, "replace", false, "if a file changes what a running job means: replay the log with it, print the diff, and switch")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "say what would change and what it would take, and change nothing")
+	cmd.PreRunE = func(cmd *cobra.Command, files []string) (err error) {
+		others.Flags().VisitAll(func(f *pflag.Flag) {
+			if f.Changed && !o.replace && !o.dryRun {
+				err = usagef("--%s needs --replace", f.Name)
+			}
+		})
+		switch {
+		case err != nil:
+			return err
+		case replaying.as != "" && len(files) > 1:
+			return usagef("--as names one generation, so it takes one file")
+		case o.giveUpAfter <= 0:
+			return usagef("--give-up-after %s: want more than 0", o.giveUpAfter)
+		}
+		if o.replay, err = replaying.request(cmd); err == nil {
+			o.switchTo, err = switching.request("", "")
+		}
+		return err
+	}
+}
+
+// applyAll is what `job apply` does.
+func (o *replaceOptions) applyAll(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, files []string, texts [][]byte) error {
+	if !o.replace && !o.dryRun {
+		return ofJobs.applyAll(ctx, cmd, c, f, files, texts)
+	}
+	var changes []change
+	var problems []error
+	for i, name := range files {
+		x, err := o.foresee(ctx, c, name, texts[i])
+		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
+			return err
+		}
+		if err == nil && slices.ContainsFunc(changes, func(y change) bool { return y.Job == x.Job }) {
+			err = fmt.Errorf("%s: an earlier file is job %s too", name, x.Job)
+		}
+		changes, problems = append(changes, x), append(problems, err)
+	}
+	switch err := errors.Join(problems...); {
+	case err != nil:
+		return fmt.Errorf("nothing was applied: %w", err)
+	case o.dryRun:
+		return printChanges(cmd, f, changes)
+	}
+	var done []applyResult
+	for _, x := range changes {
+		a, err := o.apply(ctx, cmd, c, f, x.file)
+		if err != nil {
+			return errors.Join(ofJobs.printApplications(cmd, f, done), err)
+		}
+		done = append(done, a)
+	}
+	return ofJobs.printApplications(cmd, f, done)
+}
+
+// change is what applying a file would do.
+type change struct {
+	File     string   `json:"file"`
+	Job      string   `json:"job"`
+	Action   string   `json:"action"`  // start, none, update or replace
+	Changes  []string `json:"changes"` // of the job's meaning
+	Updates  []string `json:"updates"` // what else changes
+	Replay   string   `json:"replay,omitempty"`
+	Running  bool     `json:"replay_runs,omitempty"`
+	From     *string  `json:"from,omitempty"`    // absent if it reads the whole log
+	Records  *int64   `json:"records,omitempty"` // that it would read in the answering region
+	Warnings []string `json:"warnings"`
+
+	file *sqljob.File
+}
+
+// ask asks for the replay that a file needs. The answer is nil if no such job runs, and names no generation if it needs none.
+func (o *replaceOptions) ask(ctx context.Context, c *client.Client, file *sqljob.File, dryRun bool) (*watershedv1.ReplayResponse, error) {
+	in := proto.CloneOf(o.replay)
+	in.FileName, in.File, in.IfChanged, in.DryRun = file.Name, file.Text, true, dryRun
+	answer, err := c.ReplayJob(ctx, in)
+	switch status.Code(err) {
+	case codes.OK, codes.NotFound:
+		return answer, nil
+	case codes.InvalidArgument: // it names the file
+		return nil, file.RewordError(err)
+	}
+	return nil, fmt.Errorf("replay %s: %w", file.Name, file.RewordError(err))
+}
+
+// foresee returns what applying a file would do, or why it would be refused.
+func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, name string, text []byte) (x change, err error) {
+	if x.file, err = ofJobs.open(name, text); err != nil {
+		return x, err
+	}
+	answer, err := o.ask(ctx, c, x.file, true)
+	if err != nil {
+		return x, err
+	}
+	r := newReplayJSON(answer, x.file)
+	x.File, x.Job, x.Changes, x.Updates, x.Warnings = name, r.Job, r.Changes, reworded(x.file, answer.GetUpdates()), r.Warnings
+	switch {
+	case r.Replay != "":
+		x.Action, x.Replay, x.Running, x.From, x.Records = "replace", r.Replay, !r.Begun, r.From, answer.Records
+		return x, nil
+	case answer == nil:
+		x.Action = "start"
+	case len(x.Updates) == 0:
+		x.Action = "none"
+	default:
+		x.Action = "update"
+	}
+	found, err := ofJobs.validateThere(ctx, c, []string{name}, [][]byte{text})
+	if err != nil {
+		return x, err
+	}
+	x.Job, x.Warnings = found[0].Job, append(x.Warnings, found[0].Warnings...)
+	return x, errInvalid(found)
+}
+
+func printChanges(cmd *cobra.Command, f output.Format, list []change) error {
+	if f != output.Table {
+		return output.Objects(cmd.OutOrStdout(), f, list)
+	}
+	for _, x := range list {
+		warn(cmd, x.Job, x.Warnings)
+	}
+	return output.Text(cmd.OutOrStdout(), slices.Concat(lists.Map(list, change.lines)...)...)
+}
+
+func (x change) lines() []string {
+	head := fmt.Sprintf("%s: job %s ", x.File, x.Job)
+	switch x.Action {
+	case "start":
+		return []string{head + "is new, and would start"}
+	case "none":
+		return []string{head + "would run on as it is"}
+	case "update":
+		return []string{head + "would change in place: " + strings.Join(x.Updates, ", ")}
+	}
+	takes := fmt.Sprintf("a replay from %s, as %s", replayJSON{From: x.From}.from(), x.Replay)
+	if x.Running {
+		takes += ", which runs already"
+	} else if x.Records != nil {
+		takes += fmt.Sprintf(": about %d records in this region", *x.Records)
+	}
+	return []string{head + "would get another meaning, which needs --replace", "  changes: " + listed(slices.Concat(x.Changes, x.Updates)), "  takes:   " + takes}
+}
+
+// replacement is what --replace has done to a job.
+type replacement struct {
+	Replay replayJSON   `json:"replay"`
+	Diff   *diffJSON    `json:"diff"` // null if the rows could not be compared
+	Switch switchResult `json:"switch"`
+}
+
+// apply replaces a job if its file needs that, and then applies the file, which confirms that it serves.
+func (o *replaceOptions) apply(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, file *sqljob.File) (a applyResult, err error) {
+	answer, err := o.ask(ctx, c, file, false)
+	if err != nil {
+		return a, err
+	}
+	r := replacement{Replay: newReplayJSON(answer, file)}
+	if r.Replay.Replay == "" {
+		warn(cmd, r.Replay.Job, r.Replay.Warnings)
+		return ofJobs.applyOne(ctx, cmd, c, f, file)
+	}
+	if err := o.takeOver(ctx, cmd, c, f, &r, replays.Of(answer)); err != nil {
+		if ctx.Err() != nil {
+			tell(cmd, r.Replay.Replay+" goes on: run the command again to continue, or end it with watershed job delete "+r.Replay.Replay)
+		}
+		return a, err
+	}
+	a, err = ofJobs.applyOne(ctx, cmd, c, f, file)
+	a.Changed, a.Replaced = true, &r
+	return a, err
+}
+
+// takeOver waits for a replay, compares its rows with the job's, and switches to it.
+func (o *replaceOptions) takeOver(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, r *replacement, g *watershedv1.Generation) (err error) {
+	name := r.Replay.Job
+	tell(cmd, fmt.Sprintf("%s: %s changed; %s %s from %s", name, listed(r.Replay.Changes), g.GetName(),
+		map[bool]string{true: "replays", false: "is replaying already,"}[r.Replay.Begun], r.Replay.from()))
+	follower := replays.Follower{Show: c.ShowJobBriefly, Tell: func(line string) { tell(cmd, line) }, GiveUpAfter: o.giveUpAfter}
+	if err := follower.Await(ctx, g); err != nil {
+		return fmt.Errorf("replace %s: %w", name, err)
+	}
+	// DIFF
+	if err := follower.Await(ctx, g); err != nil { // a switch goes by the name, which another replay may have taken since
+		return fmt.Errorf("replace %s: %w", name, err)
+	}
+	in := proto.CloneOf(o.switchTo)
+	in.Name, in.To = name, g.GetName()
+	patient, cancel := context.WithTimeoutCause(ctx, o.giveUpAfter, errors.New("not every region has caught up"))
+	defer cancel()
+	if r.Switch, err = switchJob(patient, cmd, c, in, true); err != nil {
+		return fmt.Errorf("%w; the replay goes on, and the same command continues", err)
+	}
+	if f == output.Table {
+		warn(cmd, name, r.Switch.Warnings)
+	}
+	return nil
+}
+
+// tell prints a line of progress to standard error.
+func tell(cmd *cobra.Command, line string) {
+	fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %s\n", output.Printable(line))
+}
