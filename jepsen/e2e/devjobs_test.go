@@ -13,7 +13,7 @@ sources: [{topic: %s, format: json, time: {field: ts, unit: ms}, key: [who], agg
 window: {global: true}
 `
 
-// The loop of somebody who tries things: a further job while dev runs, then an edited one at its next start.
+// The loop of somebody who tries things: a further job while dev runs, an edited one at its next start, and edits while it runs.
 func TestDevMakesLaterTopicsAndReplacesAnEditedJob(t *testing.T) {
 	t.Parallel()
 	dir, input := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "in.jsonl")
@@ -38,7 +38,21 @@ func TestDevMakesLaterTopicsAndReplacesAnEditedJob(t *testing.T) {
 	d.stop()
 
 	edited := writeJob(t, fmt.Sprintf(editedJob, "first", "one", "events"))
-	watershed(t, nil, "dev", "--data", dir, "--job", edited).refused(t, 1, "another meaning", "dev --replace")
-	d.start("--job", edited, "--replace")
+	d.start("--job", edited)
 	counts("first", `"events":1`)
+
+	noError(t, os.WriteFile(edited, fmt.Appendf(nil, editedJob, "first", "one", "revision"), 0o600))
+	await(t, settleWithin, "a message about the wrong file", func() (bool, string) {
+		return strings.Contains(d.output.String(), "is not applied, and what ran before runs on"), d.output.String()
+	})
+	counts("first", `"events":1`)
+	noError(t, os.WriteFile(edited, fmt.Appendf(nil, editedJob, "first", "one", "saved"), 0o600))
+	counts("first", `"saved":1`)
+	d.stop()
+
+	d.start("--job", writeJob(t, fmt.Sprintf(editedJob, "first", "one", "anew")), "--replace")
+	counts("first", `"anew":1`)
+	if shown := must(t, append([]string{"job", "show", "first"}, d.endpoint(east)...)...); strings.Contains(string(shown), "generations") {
+		t.Errorf("--replace has kept the job: %s", shown)
+	}
 }
