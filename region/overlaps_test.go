@@ -27,7 +27,7 @@ func TestASecondJobForTheRowsOfATableIsRefused(t *testing.T) {
 		_, err := jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(file("first", "in", "n: count()", "t"))})
 		return err
 	})
-	refused(file("first", "in", "n: sum(x)", "t"), "under another name to run both, and give its sinks other tables")
+	refused(file("first", "in", "n: sum(x)", "t"), "job apply FILE --replace")
 	refused(file("second", "in", "n: sum(x)", "t"), "and job first both write to table t")
 	refused(file("second", "in", "xmin: min(x)", "u"), `can't have a column "xmin"`)
 	c.apply(0, file("second", "in", "n: sum(x)", "u"))

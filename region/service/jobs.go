@@ -155,12 +155,8 @@ func (s *Server) refused(j *job.Job, result shard.Result) error {
 		return status.Errorf(codes.FailedPrecondition, "job %s runs with another meaning: %s changed; watershed job apply FILE --replace "+
 			"replays the log with the new file, and switches to it", j.Name, strings.Join(meaning, ", "))
 	}
-	also := ""
-	if len(j.Overlaps(old, s.place)) > 0 {
-		also = ", and give its sinks other tables, paths and topics"
-	}
 	return status.Errorf(codes.FailedPrecondition,
-		"%s %s runs with another meaning: %s changed; apply it under another name to run both%s", j.Kind(), j.Name, strings.Join(meaning, ", "), also)
+		"pipe %s runs with another meaning: %s changed; apply it under another name to run both", j.Name, strings.Join(meaning, ", "))
 }
 
 // Delete implements the service.

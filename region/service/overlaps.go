@@ -24,7 +24,7 @@ func (s *Server) liveJobs(name string) (same *job.Job, others []*job.Job) {
 		case g == nil:
 		case e.Generation == serving.Generation:
 			same = g.Job
-		case g.Job.Name != name || mutant.On("generations-overlap"):
+		case g.Job.Name != name:
 			others = append(others, g.Job)
 		}
 	}

@@ -23,6 +23,7 @@ const (
 
 // reading is how far a generation has read, in all shards of this region.
 type reading struct {
+	self    string // this region
 	sources []*watershedv1.JobSource
 	unknown []string // regions whose sources some shard does not have yet
 }
@@ -69,6 +70,7 @@ func measured(before, left, read int64, took time.Duration, behind []string) *wa
 
 // reading asks the shards how far a generation has read.
 func (s *Server) reading(ctx context.Context, g registry.Generation) (r reading) {
+	r.self = s.o.Region
 	states := s.states()
 	stands, _ := s.remoteStates(ctx, g.ID)
 	e, _ := states[0].Registry().Job(g.Name)
@@ -114,7 +116,7 @@ func (r reading) lacks(goal map[crdt.Source]int64, serving reading) (records int
 	for _, src := range r.sources {
 		to, known := goal[logOf(src)]
 		// Only the region that reads a log knows its end. A source without a goal has come since the goal was set.
-		unsure := !known || to < 0 && src.GetWorker() != ""
+		unsure := !known || to < 0 && src.GetPoint().GetRegion() == r.self
 		if short := max(to-src.GetRead(), 0); (short > 0 || unsure) && !src.GetSealed() {
 			records, regions = records+short, append(regions, src.GetPoint().GetRegion())
 		}

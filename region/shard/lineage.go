@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -13,7 +12,7 @@ func (s *State) Lineage(g *Generation) *registry.Lineage {
 
 // NameOf returns what metrics and messages call a generation: its job's name if it serves the next windows.
 func (s *State) NameOf(g *Generation) string {
-	if l := s.Lineage(g); l != nil && !mutant.On("metrics-stay-with-the-old-generation") {
+	if l := s.Lineage(g); l != nil {
 		return l.NameOf(g.ID)
 	}
 	return g.Name

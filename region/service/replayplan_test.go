@@ -1,0 +1,161 @@
+package service
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+const hourMs = 3_600_000
+
+// replayWorld is a registry in which replays are planned.
+type replayWorld struct {
+	t       *testing.T
+	reg     *registry.Registry
+	serving *shard.Generation
+}
+
+func faresJob(t *testing.T, name, aggregate, rest string) *job.Job {
+	t.Helper()
+	j, err := job.Parse("job.yaml", fmt.Appendf(nil, "{name: %s, sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: %s}}], %s}", name, aggregate, rest))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j
+}
+
+const hourly = "window: {tumbling: 1h}, retention: 2h"
+
+func newReplayWorld(t *testing.T, first *job.Job, others ...string) *replayWorld {
+	w := &replayWorld{t: t, reg: registry.New()}
+	id := w.enter(&registry.JobApply{Name: first.Name, File: first.File, Meaning: first.Meaning()})
+	w.serving = &shard.Generation{ID: id, Job: first, Horizon: crdt.MinTime, Watermark: crdt.MinTime}
+	for _, name := range others {
+		w.enter(&registry.JobApply{Name: name, File: []byte(name)})
+	}
+	return w
+}
+
+func (w *replayWorld) enter(c registry.Command) crdt.GenerationID {
+	w.t.Helper()
+	c.Raise(1)
+	e, err := c.Entry(w.reg, registry.Deployment{})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.reg.Enter(e)
+	return e.Generation
+}
+
+func (w *replayWorld) plan(j *job.Job, in *watershedv1.ReplayRequest) (replayPlan, error) {
+	l, _ := w.reg.Lineage(j.Name)
+	return replayAsk{in: in, job: j, serving: w.serving, reg: w.reg, now: 1000 * hourMs}.plan(l)
+}
+
+// begin plans a replay and enters it.
+func (w *replayWorld) begin(j *job.Job, in *watershedv1.ReplayRequest) registry.Generation {
+	w.t.Helper()
+	p, err := w.plan(j, in)
+	if err != nil || !p.begins() || p.abandons() {
+		w.t.Fatalf("%+v, %v", p, err)
+	}
+	c := &registry.JobBegin{}
+	c.Lineage, _ = w.reg.Lineage(j.Name)
+	c.Lineage.Generations = append(c.Lineage.Clone().Generations, p.replay)
+	c.Name, c.File = p.replay.Name, j.File
+	p.replay.ID = w.enter(c)
+	return p.replay
+}
+
+func (w *replayWorld) refuses(j *job.Job, in *watershedv1.ReplayRequest, want string) {
+	w.t.Helper()
+	if p, err := w.plan(j, in); err == nil || !strings.Contains(err.Error(), want) {
+		w.t.Errorf("%v: %+v, %v; want %q", in, p, err, want)
+	}
+}
+
+func TestAJobHasOneReplayAtATime(t *testing.T) {
+	w := newReplayWorld(t, faresJob(t, "fares", "count()", hourly))
+	second, third := faresJob(t, "fares", "sum(x)", hourly), faresJob(t, "fares", "max(x)", hourly)
+	running := w.begin(second, &watershedv1.ReplayRequest{FromMs: new(int64(5 * hourMs)), Rate: new(int64(10))})
+	for _, same := range []*watershedv1.ReplayRequest{{}, {As: "fares-v2"}, {FromMs: new(int64(6 * hourMs))}, {Abandon: true}} {
+		if p, err := w.plan(second, same); err != nil || p != (replayPlan{replay: running}) {
+			t.Errorf("%v again: %+v, %v", same, p, err)
+		}
+	}
+	if p, err := w.plan(second, &watershedv1.ReplayRequest{Rate: new(int64(20))}); err != nil || p.begins() || p.replay.Rate != 20 {
+		t.Errorf("another rate: %+v, %v", p, err)
+	}
+	w.refuses(third, &watershedv1.ReplayRequest{}, "fares-v2, with another file")
+	w.refuses(second, &watershedv1.ReplayRequest{As: "trial"}, "with another name")
+	w.refuses(second, &watershedv1.ReplayRequest{FromMs: new(int64(4 * hourMs))}, "with another start")
+	if p, err := w.plan(third, &watershedv1.ReplayRequest{Abandon: true}); err != nil || p.abandon != running.ID || !p.begins() || p.replay.Name != "fares-v2" {
+		t.Errorf("another file, asked to abandon: %+v, %v", p, err)
+	}
+}
+
+func TestAReplayTakesTheNextNameThatIsFree(t *testing.T) {
+	j := faresJob(t, "fares", "count()", hourly)
+	w := newReplayWorld(t, j, "fares-v2", "fares-v3", "tips")
+	for _, taken := range []string{"fares", "fares-v1", "fares-v2", "tips", "tips-v1"} {
+		w.refuses(j, &watershedv1.ReplayRequest{As: taken}, "is taken")
+	}
+	if p, err := w.plan(j, &watershedv1.ReplayRequest{As: "trial"}); err != nil || p.replay.Name != "trial" || p.replay.Number != 2 {
+		t.Errorf("%+v, %v", p, err)
+	}
+	for number := uint32(4); number < registry.MaxGenerations+3; number++ {
+		g := w.begin(j, &watershedv1.ReplayRequest{})
+		if g.Number != number || g.Name != fmt.Sprintf("fares-v%d", number) {
+			t.Fatalf("%+v, want number %d", g, number)
+		}
+		l, _ := w.reg.Lineage("fares")
+		l.Timeline = l.Timeline.Switched(int64(number)*hourMs, g.ID)
+		w.enter(&registry.SetLineage{Lineage: l})
+	}
+	w.refuses(j, &watershedv1.ReplayRequest{}, "which is the limit: watershed job delete fares-v1")
+}
+
+func TestAReplayBeginsOneRetentionBackAndNotBeforeItsFile(t *testing.T) {
+	const none = crdt.MaxTime
+	for _, c := range []struct {
+		name, old, file     string
+		horizon, from, want int64
+	}{
+		{"nothing has expired", hourly, hourly, crdt.MinTime, none, crdt.MinTime},
+		{"the first window that the job holds", hourly, hourly, 98*hourMs + 5, none, 98 * hourMs},
+		{"a horizon that sinks hold back", hourly, hourly, 90 * hourMs, none, 90 * hourMs},
+		{"a longer retention", hourly, "window: {tumbling: 1h}, retention: 10h", 98 * hourMs, none, 90 * hourMs},
+		{"hopping", hourly, "window: {hopping: 3h, every: 1h}, retention: 2h", 98 * hourMs, none, 96 * hourMs},
+		{"global", hourly, "window: {global: true}", 98 * hourMs, none, crdt.MinTime},
+		{"earliest", hourly, hourly, 98 * hourMs, crdt.MinTime, crdt.MinTime},
+		{"a time", hourly, hourly, 98 * hourMs, 7*hourMs + 1, 8 * hourMs},
+		{"the file's start", hourly, hourly + ", start: '1970-01-02T00:00:00Z'", 98 * hourMs, crdt.MinTime, 24 * hourMs},
+		{"latest, newly", hourly, hourly + ", start: latest", 98 * hourMs, none, 1000 * hourMs},
+		{"latest, as before", hourly + ", start: latest", hourly + ", start: latest", 98 * hourMs, none, 98 * hourMs},
+	} {
+		w, in := newReplayWorld(t, faresJob(t, "fares", "count()", c.old)), &watershedv1.ReplayRequest{}
+		if w.serving.Horizon, w.serving.Watermark = c.horizon, 100*hourMs+5; c.from != none {
+			in.FromMs = &c.from
+		}
+		if p, err := w.plan(faresJob(t, "fares", "sum(x)", c.file), in); err != nil || p.replay.Start != c.want {
+			t.Errorf("%s: %d, %v; want %d", c.name, p.replay.Start, err, c.want)
+		}
+	}
+}
+
+func TestAReplayThatWouldMisleadOrCallAgainIsRefused(t *testing.T) {
+	global := faresJob(t, "fares", "count()", "window: {global: true}")
+	newReplayWorld(t, global).refuses(global, &watershedv1.ReplayRequest{FromMs: new(int64)}, "give its file a start")
+
+	fold := *faresJob(t, "fares", "count()", hourly)
+	fold.Fold = &job.Fold{}
+	w := newReplayWorld(t, &fold)
+	w.refuses(global, &watershedv1.ReplayRequest{RepeatCalls: true}, "only one of job fares and the file has a fold")
+	w.refuses(&fold, &watershedv1.ReplayRequest{}, "give --yes")
+}
