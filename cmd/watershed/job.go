@@ -312,30 +312,29 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 		file, err := k.open(name, texts[i])
 		var a applyResult
 		if err == nil {
-			a, err = k.applyOne(ctx, cmd, c, f, file)
+			a, err = k.applyOne(ctx, c, file)
 		}
 		if err != nil {
 			return errors.Join(k.printApplications(cmd, f, done), err)
+		}
+		if f == output.Table {
+			warn(cmd, a.name(), a.Warnings)
 		}
 		done = append(done, a)
 	}
 	return k.printApplications(cmd, f, done)
 }
 
-func (k registered) applyOne(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, file *sqljob.File) (applyResult, error) {
+func (k registered) applyOne(ctx context.Context, c *client.Client, file *sqljob.File) (applyResult, error) {
 	answer, err := k.apply(c, ctx, file.Name, file.Text)
 	if err != nil {
 		return applyResult{}, fmt.Errorf("apply %s: %w", file.Name, file.RewordError(err))
 	}
-	a := applyResult{
+	return applyResult{
 		named: k.named(answer.GetJob().GetName()), Generation: generationText(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
 		Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
 		Warnings: reworded(file, answer.GetWarnings()),
-	}
-	if f == output.Table {
-		warn(cmd, a.name(), a.Warnings)
-	}
-	return a, nil
+	}, nil
 }
 
 func (k registered) printApplications(cmd *cobra.Command, f output.Format, done []applyResult) error {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/rowdiff"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/sqljob"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/proto/client"
@@ -200,8 +201,11 @@ func (o *replaceOptions) apply(ctx context.Context, cmd *cobra.Command, c *clien
 	}
 	r := replacement{Replay: newReplayJSON(answer, file)}
 	if r.Replay.Replay == "" {
-		warn(cmd, r.Replay.Job, r.Replay.Warnings)
-		return ofJobs.applyOne(ctx, cmd, c, f, file)
+		a, err = ofJobs.applyOne(ctx, c, file)
+		if a.Warnings = append(a.Warnings, r.Replay.Warnings...); f == output.Table {
+			warn(cmd, a.name(), a.Warnings)
+		}
+		return a, err
 	}
 	if err := o.takeOver(ctx, cmd, c, f, &r, replays.Of(answer)); err != nil {
 		if ctx.Err() != nil {
@@ -209,7 +213,7 @@ func (o *replaceOptions) apply(ctx context.Context, cmd *cobra.Command, c *clien
 		}
 		return a, err
 	}
-	a, err = ofJobs.applyOne(ctx, cmd, c, f, file)
+	a, err = ofJobs.applyOne(ctx, c, file) // its warnings are those of the replay, which were printed
 	a.Changed, a.Replaced = true, &r
 	return a, err
 }
@@ -219,17 +223,27 @@ func (o *replaceOptions) takeOver(ctx context.Context, cmd *cobra.Command, c *cl
 	name := r.Replay.Job
 	tell(cmd, fmt.Sprintf("%s: %s changed; %s %s from %s", name, listed(r.Replay.Changes), g.GetName(),
 		map[bool]string{true: "replays", false: "is replaying already,"}[r.Replay.Begun], r.Replay.from()))
+	if f == output.Table {
+		warn(cmd, g.GetName(), r.Replay.Warnings)
+	}
 	follower := replays.Follower{Show: c.ShowJobBriefly, Tell: func(line string) { tell(cmd, line) }, GiveUpAfter: o.giveUpAfter}
 	if err := follower.Await(ctx, g); err != nil {
 		return fmt.Errorf("replace %s: %w", name, err)
 	}
-	// DIFF
+	// The diff informs, and decides nothing: the rows of a changed job are meant to differ.
+	if r.Diff, err = diffGenerations(ctx, c, rowdiff.Request{Old: name, New: g.GetName(), Samples: diffSamples}); err != nil && ctx.Err() == nil {
+		warn(cmd, name, []string{err.Error()})
+	} else if err == nil && f == output.Table {
+		if err := errors.Join(r.Diff.print(cmd.OutOrStdout(), f), output.Text(cmd.OutOrStdout(), "")); err != nil {
+			return err
+		}
+	}
 	if err := follower.Await(ctx, g); err != nil { // a switch goes by the name, which another replay may have taken since
 		return fmt.Errorf("replace %s: %w", name, err)
 	}
 	in := proto.CloneOf(o.switchTo)
 	in.Name, in.To = name, g.GetName()
-	patient, cancel := context.WithTimeoutCause(ctx, o.giveUpAfter, errors.New("not every region has caught up"))
+	patient, cancel := context.WithTimeout(ctx, o.giveUpAfter)
 	defer cancel()
 	if r.Switch, err = switchJob(patient, cmd, c, in, true); err != nil {
 		return fmt.Errorf("%w; the replay goes on, and the same command continues", err)

@@ -86,7 +86,11 @@ func newJobSwitch() *cobra.Command {
 		return err
 	}
 	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
-		return runSwitch(ctx, cmd, c, f, in, in.GetUndo())
+		r, err := switchJob(ctx, cmd, c, in, in.GetUndo())
+		if err != nil {
+			return err
+		}
+		return r.print(cmd, f)
 	})
 }
 
@@ -101,8 +105,8 @@ type switchResult struct {
 	Warnings   []string `json:"warnings"`
 }
 
-// runSwitch switches a job, and prints the result. If patient, it waits for a generation that lags.
-func runSwitch(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, in *watershedv1.SwitchRequest, patient bool) error {
+// switchJob switches a job. If patient, it waits for a generation that lags.
+func switchJob(ctx context.Context, cmd *cobra.Command, c *client.Client, in *watershedv1.SwitchRequest, patient bool) (switchResult, error) {
 	answer, err := c.SwitchJob(ctx, in)
 	for told := (time.Time{}); patient && client.Detail(err).GetReason() == "lags" && clock.Sleep(ctx, time.Second); {
 		if time.Since(told) >= 10*time.Second {
@@ -113,13 +117,17 @@ func runSwitch(ctx context.Context, cmd *cobra.Command, c *client.Client, f outp
 		answer, err = c.SwitchJob(ctx, in)
 	}
 	if err != nil {
-		return fmt.Errorf("switch %s: %w", in.GetName(), err)
+		return switchResult{}, fmt.Errorf("switch %s: %w", in.GetName(), err)
 	}
 	r := switchResult{Job: in.GetName(), After: output.TimeOrNull(answer.GetAfterMs()), Changed: answer.GetChanged(), Correction: answer.GetCorrection(),
 		Missing: append([]string{}, answer.GetMissing()...), Warnings: append([]string{}, answer.GetWarnings()...)}
 	if timeline := answer.GetLineage().GetTimeline(); len(timeline) > 0 {
 		r.To = timeline[len(timeline)-1].GetGeneration()
 	}
+	return r, nil
+}
+
+func (r switchResult) print(cmd *cobra.Command, f output.Format) error {
 	if f != output.Table {
 		return output.Object(cmd.OutOrStdout(), f, r)
 	}
