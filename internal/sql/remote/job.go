@@ -122,11 +122,14 @@ func (j *job) scan(ctx context.Context, s query.Scan) error {
 	if len(r.missing) > 0 {
 		s.Notice(fmt.Sprintf("this region is cut off from %s: the rows may lack records from there", strings.Join(r.missing, ", ")))
 	}
-	if status.Code(err) == codes.InvalidArgument || status.Code(err) == codes.FailedPrecondition {
+	if code := status.Code(err); code == codes.InvalidArgument || code == codes.FailedPrecondition || code == codes.Aborted {
 		// The job may have another key now, or a fold.
 		if now, failed := j.askColumns(ctx); failed == nil && j.check(now) != nil {
 			return query.ErrChanged
 		}
+	}
+	if status.Code(err) == codes.Aborted {
+		return status.Errorf(codes.Aborted, "job %s has switched to another generation during the query: run it again", j.name)
 	}
 	return scanError(err)
 }
@@ -139,6 +142,7 @@ type reading struct {
 	start, end *int64   // of the window that row has
 	heard      bool     // a shard has told its state
 	missing    []string // regions that can't be reached
+	timeline   []byte   // of the first answer: all keys are read from it
 }
 
 func (r *reading) run(ctx context.Context) error {
@@ -147,7 +151,11 @@ func (r *reading) run(ctx context.Context) error {
 		return r.stream(ctx, r.selection(r.Bounds, r.filters(r.Bounds)))
 	}
 	for _, key := range keys {
-		if err := r.get(ctx, r.selection(r.Bounds, key)); err != nil {
+		sel := r.selection(r.Bounds, key)
+		if !mutant.On("sql-keys-of-two-timelines") {
+			sel.Timeline = r.timeline
+		}
+		if err := r.get(ctx, sel); err != nil {
 			return err
 		}
 	}
@@ -226,6 +234,7 @@ func (r *reading) note(states ...*watershedv1.ShardState) {
 	r.heard = true
 	for _, state := range states {
 		r.missing = append(r.missing, state.GetMissing()...)
+		r.timeline = state.GetTimeline()
 	}
 	slices.Sort(r.missing)
 	r.missing = slices.Compact(r.missing)

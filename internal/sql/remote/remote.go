@@ -35,7 +35,7 @@ type source struct {
 // Relations implements query.Source. A table that has the name of a job is listed as NAME_table, which no job or table can be called.
 func (s source) Relations(ctx context.Context) ([]query.Relation, error) {
 	jobs, err := lists.Paged((*watershedv1.Job).GetName, func(after string) ([]*watershedv1.Job, bool, error) {
-		page, err := s.jobs.List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, FilesOnly: true, After: &after}, largeAnswers)
+		page, err := s.jobs.List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, FilesOnly: true, Generations: true, After: &after}, largeAnswers)
 		return page.GetJobs(), page.GetMore(), err
 	})
 	if err != nil {
@@ -47,7 +47,7 @@ func (s source) Relations(ctx context.Context) ([]query.Relation, error) {
 	}
 	var all []query.Relation
 	taken := map[string]bool{}
-	for _, j := range jobs {
+	for _, j := range withServing(jobs) {
 		r, err := s.job(ctx, j)
 		if status.Code(err) == codes.NotFound { // deleted since it was listed
 			continue
@@ -66,6 +66,22 @@ func (s source) Relations(ctx context.Context) ([]query.Relation, error) {
 	}
 	slices.SortFunc(all, func(a, b query.Relation) int { return strings.Compare(a.Name, b.Name) })
 	return all, nil
+}
+
+// withServing adds the serving generation of each job that has had several, under its own name. The list has it only under the job's.
+func withServing(jobs []*watershedv1.Job) []*watershedv1.Job {
+	for _, j := range jobs {
+		l := j.GetLineage()
+		if j.GetName() != l.GetJob() || len(l.GetTimeline()) == 0 {
+			continue
+		}
+		name := l.GetTimeline()[len(l.GetTimeline())-1].GetGeneration()
+		first := len(l.GetGenerations()) == 1 && name == j.GetName()+"-v1"
+		if !first && !slices.ContainsFunc(jobs, func(other *watershedv1.Job) bool { return other.GetName() == name }) {
+			jobs = append(jobs, &watershedv1.Job{Name: name, Columns: j.GetColumns()})
+		}
+	}
+	return jobs
 }
 
 // scanError returns the error of a read as a query.Relation's Scan does.

@@ -28,6 +28,8 @@ type node struct {
 	cut     bool  // its streams lack their last message
 	refusal error // of Get
 	missing []string
+	lineage *watershedv1.Lineage
+	edits   byte     // of its timeline: one more after each Get, unless it is 0
 	asked   []string // its reads so far
 	scan    context.Context
 }
@@ -67,7 +69,7 @@ func (n *node) note(call string, s *watershedv1.Selection) {
 func (n *node) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.CallOption) error {
 	switch out := out.(type) {
 	case *watershedv1.ListJobsResponse:
-		out.Jobs = []*watershedv1.Job{{Name: "clean", Pipe: true}, {Name: "folding"}, {Name: "rides"}}
+		out.Jobs = []*watershedv1.Job{{Name: "clean", Pipe: true}, {Name: "folding"}, {Name: "rides", Lineage: n.lineage}}
 		if !n.older {
 			out.Jobs[2].Columns = proto.CloneOf(n.columns)
 		}
@@ -77,7 +79,13 @@ func (n *node) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.CallOp
 		out.Value = &watershedv1.TableValue{Key: in.(*watershedv1.GetValueRequest).GetKey(), Kind: &watershedv1.TableValue_Count{Count: apivalue.Of(crdt.Int(0))}}
 	case *watershedv1.GetResponse:
 		n.note("get", in.(*watershedv1.GetRequest).GetSelection())
-		out.Columns, out.Rows, out.Shard = n.columns, n.rows, &watershedv1.ShardState{Missing: n.missing}
+		out.Columns, out.Rows, out.Shard = n.columns, n.rows, &watershedv1.ShardState{Missing: n.missing, Timeline: []byte{n.edits}}
+		if want := in.(*watershedv1.GetRequest).GetSelection().GetTimeline(); want != nil && want[0] != n.edits {
+			return status.Error(codes.Aborted, "another timeline")
+		}
+		if n.edits > 0 {
+			n.edits++
+		}
 		return n.refusal
 	}
 	return nil
@@ -166,6 +174,23 @@ func TestAJobHasTheColumnsOfThePostgreSQLSink(t *testing.T) {
 		`["1970-01-01T00:00:01.000Z","1970-01-01T00:00:02.000Z","Bern",null,18446744073709551616,null,0,true]`)
 	expect(t, run(prepare(n, `SELECT fares + 0.2, mean / 2 FROM rides`)), `[0.3,1.5] [18446744073709551616.2,null]`)
 	expect(t, run(prepare(n, `SELECT sum(fares) FROM rides`)), `[18446744073709551616.1]`)
+}
+
+func TestTheKeysOfAQueryAreReadFromOneTimeline(t *testing.T) {
+	n := newNode()
+	n.edits = 1
+	expect(t, run(prepare(n, `SELECT count(*) FROM rides WHERE city IN ('Basel', 'Bern') AND zone = 'x'`)), "has switched to another generation")
+}
+
+func TestTheServingGenerationIsARelationOnceTheJobHasHadAnother(t *testing.T) {
+	n := newNode()
+	first := []*watershedv1.Generation{{Name: "rides-v1"}}
+	n.lineage = &watershedv1.Lineage{Job: "rides", Generations: first, Timeline: []*watershedv1.Segment{{Generation: "rides-v1"}}}
+	if _, err := prepare(n, `SELECT count(*) FROM rides_v1`); err == nil {
+		t.Error("a job that was never replayed has two relations")
+	}
+	n.lineage.Generations = append(first, &watershedv1.Generation{Name: "rides-v2"})
+	expect(t, run(prepare(n, `SELECT count(*) FROM rides_v1`)), "[2]")
 }
 
 func TestWhatHasNoRowsSaysSo(t *testing.T) {
