@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -28,6 +29,8 @@ type queryOptions struct {
 	by          string
 	rank        bool
 	limit       uint32
+	completeTo  string
+	regions     []string
 }
 
 func newQuery() *cobra.Command {
@@ -39,10 +42,14 @@ func newQuery() *cobra.Command {
 			"included unless --closed is given. If the answer breaks off, the command says so, and the exit status is 1. With\n" +
 			"--output json, the output also says what the rows reflect: offsets and watermark by shard.\n" +
 			"On a terminal and in CSV, the rows of --top are in the order of their ranks. In CSV, null is an empty field, and a text\n" +
-			"that a spreadsheet would take for a formula begins with an apostrophe.",
+			"that a spreadsheet would take for a formula begins with an apostrophe.\n" +
+			"JOB follows the job's timeline, in the columns of the generation that serves it now. JOB-v2 reads one generation.\n" +
+			"With --complete-to, the query first waits until it has every record before that time that the regions' logs had when\n" +
+			"it began, and each partition has passed that time or is idle. After --timeout it says what it has waited for.",
 		Example: "  watershed query surge --endpoint 127.0.0.1:7401 --closed\n" +
 			"  watershed query surge --key cell=dr5reg --from 2026-01-01T00:00:00Z --to 2026-01-02T00:00:00Z\n" +
 			"  watershed query surge --top 3 --by requests --from 1h\n" +
+			"  watershed query surge --complete-to 2026-01-02T00:00:00Z --regions us-east --timeout 1m\n" +
 			"  watershed query surge --limit 1000 --output csv",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
@@ -74,6 +81,8 @@ func newQuery() *cobra.Command {
 	f.BoolVar(&o.rank, "rank", false,
 		"print the rows of --top with the greatest first, and their ranks; equal values share one (default on a terminal and in CSV)")
 	f.Uint32Var(&o.limit, "limit", 0, "print only the first N rows")
+	f.StringVar(&o.completeTo, "complete-to", "", "wait until the answer holds all records before this event time: as for --to")
+	f.StringSliceVar(&o.regions, "regions", nil, "the regions whose records --complete-to waits for (default all)")
 	o.csv = true
 	o.flags(cmd, 10*time.Second, "how long to wait for the answer to begin")
 	return cmd
@@ -94,6 +103,10 @@ func (o *queryOptions) request(job string) (*watershedv1.ScanRequest, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.Complete, err = o.completeness(now)
+	if err != nil {
+		return nil, err
+	}
 	switch o.consistency {
 	case "linearizable":
 		s.Consistency = watershedv1.Consistency_CONSISTENCY_LINEARIZABLE
@@ -109,6 +122,22 @@ func (o *queryOptions) request(job string) (*watershedv1.ScanRequest, error) {
 		return nil, usagef("--rank needs --top N and --by NAME")
 	}
 	return &watershedv1.ScanRequest{Selection: s, Top: o.top, By: o.by}, nil
+}
+
+// completeness returns what --complete-to and --regions ask for, or nil.
+func (o *queryOptions) completeness(now time.Time) (*watershedv1.Completeness, error) {
+	to, err := timeFlag("--complete-to", o.completeTo, now)
+	switch {
+	case err != nil:
+		return nil, err
+	case to == nil && o.regions != nil:
+		return nil, usagef("--regions needs --complete-to TIME")
+	case to == nil:
+		return nil, nil
+	case o.consistency == "local":
+		return nil, usagef("--complete-to can't be given with --consistency local")
+	}
+	return &watershedv1.Completeness{ToMs: *to, Regions: o.regions}, nil
 }
 
 // selection builds the part of a request that query and watch share.
@@ -219,4 +248,7 @@ func footer(stderr io.Writer, rows int, shards []*watershedv1.ShardState) {
 		fmt.Fprintf(stderr, ", cut off from %s", strings.Join(r.Missing, ", "))
 	}
 	fmt.Fprintln(stderr)
+	if len(r.Timeline) > 0 {
+		fmt.Fprintln(stderr, "from "+strings.Join(lists.Map(r.Timeline, output.SegmentReflects.String), ", then "))
+	}
 }

@@ -131,6 +131,9 @@ func (s *search) failed(err error, address string, endpoints int) (rest bool) {
 // again reports whether another try can help, given that the caller's context has not ended. DEADLINE_EXCEEDED then means
 // that one endpoint's share of the time ran out, and CANCELLED that a node is stopping.
 func again(err error) bool {
+	if errors.Is(err, ErrIncomplete) { // the node has waited for all the time that there was
+		return false
+	}
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
 		return true

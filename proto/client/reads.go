@@ -10,15 +10,20 @@ import (
 )
 
 // Get returns the rows of one key. The selection must give every part of the key. With a session the answer reflects at
-// least what was seen of that shard before.
+// least what was seen of that shard before. With the selection's Complete it waits for as long as the Client's patience, and then fails
+// with ErrIncomplete.
 func (c *Client) Get(ctx context.Context, selection *watershedv1.Selection) (out *watershedv1.GetResponse, err error) {
-	err = c.call(ctx, quick, func(ctx context.Context, cc *grpc.ClientConn) error {
+	complete := selection.GetComplete() != nil
+	err = c.call(ctx, complete, func(ctx context.Context, cc *grpc.ClientConn) error {
 		in := &watershedv1.GetRequest{Selection: c.remembering(selection)}
 		answer, err := watershedv1.NewStateServiceClient(cc).Get(ctx, in)
 		if err != nil {
-			return err
+			return markIncomplete(err)
 		}
-		if err := c.o.session.see(selection.GetJob(), answer.GetShard()); err != nil {
+		if complete && !answer.GetComplete() {
+			return errCantWait
+		}
+		if err := c.o.session.see(selection.GetJob(), append(answer.GetOtherShards(), answer.GetShard())...); err != nil {
 			return err
 		}
 		out = answer

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/internal/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -32,15 +33,17 @@ type Scan struct {
 
 // Scan asks for rows in the order (window end, window start, key) over all shards. It retries where that can help, and
 // returns once the answer has begun. An answer that breaks off later is not retried, since the caller has already seen
-// rows. ctx ends the scan.
+// rows. ctx ends the scan. With the selection's Complete it waits for as long as the Client's patience, and then fails with
+// ErrIncomplete.
 func (c *Client) Scan(ctx context.Context, request *watershedv1.ScanRequest) (*Scan, error) {
 	in := proto.CloneOf(request)
-	in.Selection, in.StreamStates = c.remembering(request.GetSelection()), true
+	in.Selection, in.StreamStates = c.remembering(in.GetSelection()), true
 	out := &Scan{session: c.o.session, job: request.GetSelection().GetJob()}
 	opening, cancel := context.WithTimeout(ctx, c.o.patience)
 	defer cancel()
 	err := c.each(opening, func(_ context.Context, part time.Duration, cc *grpc.ClientConn) error {
-		return out.open(ctx, opening, part, in, cc)
+		limitWait(opening, in.GetSelection().GetComplete())
+		return markIncomplete(out.open(ctx, opening, part, in, cc))
 	})
 	if err != nil {
 		return nil, err
@@ -80,6 +83,9 @@ func (s *Scan) begin(ctx context.Context, in *watershedv1.ScanRequest, cc *grpc.
 	s.columns = first.GetColumns()
 	if s.columns == nil {
 		return status.Error(codes.Internal, "the node's answer does not begin with its columns")
+	}
+	if in.GetSelection().GetComplete() != nil && !first.GetComplete() && !mutant.On("older-node-taken-for-complete") {
+		return errCantWait
 	}
 	return nil
 }

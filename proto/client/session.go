@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -56,17 +57,34 @@ func (s *Session) see(job string, states ...*watershedv1.ShardState) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, state := range states {
-		if j := s.jobs[job]; j != nil && bytes.Equal(j.generation, state.GetGeneration()) {
+	for name, state := range byName(job, states) {
+		if j := s.jobs[name]; j != nil && bytes.Equal(j.generation, state.GetGeneration()) {
 			if err := j.behind(state); err != nil {
 				return err
 			}
 		}
 	}
-	for _, state := range states {
-		s.jobLocked(job, state.GetGeneration()).note(state)
+	for name, state := range byName(job, states) {
+		s.jobLocked(name, state.GetGeneration()).note(state)
 	}
 	return nil
+}
+
+// byName yields the states of a job, and those of their segments under the names of their generations: the job's own points are only
+// the least of these.
+func byName(job string, states []*watershedv1.ShardState) iter.Seq2[string, *watershedv1.ShardState] {
+	return func(yield func(string, *watershedv1.ShardState) bool) {
+		for _, state := range states {
+			if !yield(job, state) {
+				return
+			}
+			for _, segment := range state.GetSegments() {
+				if segment.GetState() != nil && !yield(segment.GetGeneration(), segment.GetState()) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // jobLocked returns what was seen of a job's generation; what was seen of another one is forgotten.

@@ -81,7 +81,7 @@ func (w *Watch) receive() error {
 	return nil
 }
 
-// Columns returns the names of the rows' members.
+// Columns returns the names of the rows' members. After a cut they may be others, if the job has switched to another generation.
 func (w *Watch) Columns() *watershedv1.Columns { return w.columns }
 
 // Next waits for a change and moves to it. It returns false when the context has ended or asking again is of no use, as

@@ -178,7 +178,7 @@ func (s clusterService) Sources(ctx context.Context, in *watershedv1.SourcesRequ
 	}
 	regions := slices.DeleteFunc(s.Workflows.Holders(), func(r config.Region) bool { return in.GetRegion() != "" && in.GetRegion() != r.Name })
 	answers := workflow.Each(regions, workflow.All, func(r config.Region) (*watershedv1.SourcesResponse, error) {
-		ask := &watershedv1.SourcesRequest{Region: r.Name, After: in.After}
+		ask := &watershedv1.SourcesRequest{Region: r.Name, After: in.After, EndsOf: in.GetEndsOf()}
 		return workflow.AtRegion(ctx, s.Workflows, r.Name, ask, watershedv1.ClusterServiceClient.Sources, s.ownSources)
 	})
 	out := &watershedv1.SourcesResponse{}
@@ -198,6 +198,9 @@ func (s clusterService) Sources(ctx context.Context, in *watershedv1.SourcesRequ
 
 // ownSources returns what this region's coordinator knows about its sources.
 func (s clusterService) ownSources(ctx context.Context, in *watershedv1.SourcesRequest) (*watershedv1.SourcesResponse, error) {
+	if len(in.GetEndsOf()) > 0 {
+		return s.ownEnds(ctx, in)
+	}
 	jobs, err := jobService{Server: s.Server}.List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, Generations: true, After: in.After})
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/router"
@@ -25,7 +26,10 @@ func segmentsOf(v view, sel *selection) (list []*segment) {
 	last := len(v.timeline) - 1
 	for i, s := range v.timeline[:last] {
 		g, upTo := v.known.Generation(s.Generation), v.timeline[i+1].After
-		if g == nil || readable(g) != nil || upTo <= sel.from || sel.endsAfter != nil && upTo <= *sel.endsAfter {
+		if g == nil || readable(g) != nil || g.Job.Window.Kind == keyspace.Global {
+			continue
+		}
+		if upTo <= sel.from || sel.endsAfter != nil && upTo <= *sel.endsAfter {
 			continue
 		}
 		x := &segment{*sel, g.ID, s.After, upTo, newShape(g.Job, sel.job)}

@@ -30,19 +30,23 @@ type stateService struct {
 
 // Get implements the service.
 func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (out *watershedv1.GetResponse, err error) {
+	by := completeBy(ctx, in.GetSelection().GetComplete())
 	err = s.withQuery(ctx, &watershedv1.ScanRequest{Selection: in.GetSelection()}, func(q *query) (err error) {
-		out, err = s.get(ctx, q)
+		out, err = s.get(ctx, q, by)
 		return err
 	})
 	return out, err
 }
 
-func (s stateService) get(ctx context.Context, q *query) (*watershedv1.GetResponse, error) {
+func (s stateService) get(ctx context.Context, q *query, by time.Time) (*watershedv1.GetResponse, error) {
 	if q.sel.keys == nil {
 		return nil, status.Errorf(codes.InvalidArgument, "Get needs every part of the key of job %s: %q", q.sel.job.Name,
 			q.sel.job.KeyNames)
 	}
-	out := &watershedv1.GetResponse{Columns: toColumns(q.sel.job)}
+	if err := s.awaitComplete(ctx, q, by); err != nil {
+		return nil, err
+	}
+	out := &watershedv1.GetResponse{Columns: toColumns(q.sel.job), Complete: q.scan.GetSelection().GetComplete() != nil}
 	var size page
 	states, err := s.merge(ctx, q, func(e sortedRow) error {
 		if len(out.Rows) == MaxGet {
@@ -73,16 +77,22 @@ func (s stateService) get(ctx context.Context, q *query) (*watershedv1.GetRespon
 func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.StateService_ScanServer) error {
 	ctx, cancel := context.WithTimeout(stream.Context(), scanWithin)
 	defer cancel()
+	complete := in.GetSelection().GetComplete()
+	by := completeBy(ctx, complete)
 	var sent *watershedv1.Columns // before any shard is asked, so that the client knows that this node answers
 	return s.withQuery(ctx, in, func(q *query) error {
 		switch columns := toColumns(q.sel.job); {
 		case sent == nil:
 			sent = columns
-			if err := stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Columns{Columns: columns}}); err != nil {
+			first := &watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Columns{Columns: columns}, Complete: complete != nil}
+			if err := stream.Send(first); err != nil {
 				return err
 			}
 		case !proto.Equal(columns, sent) && !mutant.On("rows-under-earlier-columns"):
 			return errBeginAgain
+		}
+		if err := s.awaitComplete(ctx, q, by); err != nil {
+			return err
 		}
 		return s.scan(ctx, q, stream)
 	})

@@ -27,6 +27,38 @@ type Reflects struct {
 	Frontiers Frontiers                `json:"frontiers"`
 	Watermark *string                  `json:"watermark"`
 	Missing   []string                 `json:"missing"` // regions that can't be reached, sorted
+	// Timeline is left out unless the answer is from several generations.
+	Timeline []SegmentReflects `json:"timeline,omitempty"`
+}
+
+// SegmentReflects is what the windows reflect that end after a time, up to that of the next segment.
+type SegmentReflects struct {
+	After      *string `json:"after"`      // null in the first segment
+	Generation string  `json:"generation"` // "" if it was deleted
+	Reflects
+}
+
+// String names the generation and its first windows.
+func (s SegmentReflects) String() string {
+	name := cmp.Or(s.Generation, "a deleted generation")
+	if s.After == nil {
+		return name
+	}
+	return name + " for the windows that end after " + *s.After
+}
+
+// timelineOf combines the segments of shards, which have the same ones.
+func timelineOf(shards []*watershedv1.ShardState) (timeline []SegmentReflects) {
+	for i, segment := range shards[0].GetSegments() {
+		var states []*watershedv1.ShardState
+		for _, s := range shards {
+			if segments := s.GetSegments(); i < len(segments) && segments[i].GetState() != nil {
+				states = append(states, segments[i].GetState())
+			}
+		}
+		timeline = append(timeline, SegmentReflects{TimeOrNull(segment.GetAfterMs()), segment.GetGeneration(), NewReflects(states)})
+	}
+	return timeline
 }
 
 // NewReflects combines the states of shards.
@@ -48,7 +80,7 @@ func NewReflects(shards []*watershedv1.ShardState) Reflects {
 		}
 	}
 	if len(shards) > 0 {
-		r.Watermark = TimeOrNull(LeastWatermark(shards))
+		r.Watermark, r.Timeline = TimeOrNull(LeastWatermark(shards)), timelineOf(shards)
 	}
 	r.Missing = append([]string{}, slices.Sorted(maps.Keys(missing))...)
 	return r

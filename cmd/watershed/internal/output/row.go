@@ -33,7 +33,7 @@ func (r *Rows) check(row *watershedv1.Row) error {
 }
 
 // AppendJSON appends a row as one JSON object: window, key, values, revision, whether it is complete, and optionally the
-// shard. A retracted row has no values. It fails with ErrRow.
+// shard and generation. A retracted row has no values. It fails with ErrRow.
 func (r *Rows) AppendJSON(b []byte, row *watershedv1.Row, shard bool) ([]byte, error) {
 	if err := r.check(row); err != nil {
 		return b, err
@@ -54,6 +54,9 @@ func (r *Rows) AppendJSON(b []byte, row *watershedv1.Row, shard bool) ([]byte, e
 	if shard {
 		b = append(b, `,"shard":`...)
 		b = strconv.AppendUint(b, uint64(row.GetShard()), 10)
+		if row.GetGeneration() != "" && !slices.Contains(r.columns.GetValues(), "generation") {
+			b = crdt.AppendQuoted(append(b, `,"generation":`...), row.GetGeneration())
+		}
 	}
 	return append(b, '}'), err
 }

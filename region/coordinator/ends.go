@@ -1,0 +1,41 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Ends asks where the region's logs in some topics end now. A source has all records of its log once its point has reached that
+// offset. A topic that does not exist has no logs, and a log that does not match its points is left out. Any node can ask.
+func (c *Coordinator) Ends(ctx context.Context, topics []string) (map[crdt.Source]int64, error) {
+	reg, empty := c.registry(), emptyRanges(c.o.Shards.State(0))
+	ends := map[crdt.Source]int64{}
+	for _, topic := range topics {
+		spans, err := c.o.Logs.Spans(ctx, topic)
+		if err != nil && !errors.Is(err, log.ErrUnknownTopic) {
+			return nil, fmt.Errorf("the ends of topic %s: %w", topic, err)
+		}
+		for p, span := range spans {
+			own := crdt.Source{Region: c.o.Region, Topic: topic, Partition: p.Index}
+			for reg.Seal(own) != nil {
+				own.Incarnation++
+			}
+			ends[own] = span.End
+			if i, ok := slices.BinarySearchFunc(empty, own, compareEmptyRange); ok && empty[i].to >= span.End {
+				ends[own] = min(span.End, empty[i].from) // no point goes past the markers after the last record
+			}
+		}
+	}
+	for _, e := range reg.Jobs() {
+		for _, x := range reg.Stopped(e.Generation) {
+			delete(ends, registry.LogOf(x.Source))
+		}
+	}
+	return ends, nil
+}

@@ -1,0 +1,95 @@
+package service
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/router"
+)
+
+func parseRides(t *testing.T, top, source string) *job.Job {
+	t.Helper()
+	j, err := job.Parse("rides.yaml", fmt.Appendf(nil, `{name: rides, %s, sources: [{topic: rides, format: json, time: ts, %s}]}`, top, source))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j
+}
+
+func TestAnEarlierRowGetsTheServingColumnsByName(t *testing.T) {
+	old := parseRides(t, "window: {tumbling: 1m}", `key: [zone, city, kind], aggregates: {n: count(), fare: sum(f), tip: sum(t), at: last(x), gone: count()}`)
+	next := parseRides(t, "window: {tumbling: 1m}", `columns: {zone: text}, key: [city, zone, car],
+  aggregates: {fare: "sum(decimal(f, 2))", n: count(), tip: count(), at: "max(timestamp(x))", added: count()}`)
+	r := newShape(old, next).of(&job.Row{
+		KeyValues: []crdt.Value{crdt.Int(7), crdt.Text("Basel"), crdt.Text("van")},
+		Values:    []crdt.Value{crdt.Int(3), crdt.Float(1.5), crdt.Float(0.5), crdt.Text("noon"), crdt.Int(3)},
+	})
+	got := string(crdt.ListOf(append(r.KeyValues, r.Values...)...).AppendJSON(nil))
+	if want := `["Basel","7",null,1.50,3,null,null,null]`; got != want || newShape(old, old) != nil {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The answer is to be complete up to minute 2. Its windows take records for another minute.
+func TestASourceIsCompleteIfItIsFinalOrReadToItsEndAndPastTheTimeOrIdle(t *testing.T) {
+	const minute = 60_000
+	j := parseRides(t, "window: {tumbling: 1m}, allowed_lateness: 1m", "key: [city], aggregates: {n: count()}")
+	source := crdt.Source{Region: "b", Topic: "rides"}
+	other, sealed := source, source
+	other.Partition, sealed.Incarnation = 1, 1
+	for _, c := range []struct {
+		watermark, upTo int64
+		idle            bool
+		ends            map[crdt.Source]int64
+		says            string
+	}{
+		{watermark: 3 * minute},
+		{watermark: 2 * minute, upTo: minute},
+		{watermark: 2 * minute, says: "is silent"},
+		{watermark: minute, idle: true, says: "is silent"},
+		{watermark: 2 * minute, ends: map[crdt.Source]int64{source: 10}},
+		{watermark: 2 * minute, ends: map[crdt.Source]int64{source: 11}, says: "at offset 10 of 11"},
+		{watermark: minute, ends: map[crdt.Source]int64{source: 10}, says: "is not idle"},
+		{watermark: minute, idle: true, ends: map[crdt.Source]int64{source: 10}},
+		{watermark: minute, idle: true, ends: map[crdt.Source]int64{source: 11}, says: "at offset 10 of 11"},
+		{watermark: 2 * minute, ends: map[crdt.Source]int64{sealed: 0}, says: "has stopped"},
+		{watermark: 2 * minute, ends: map[crdt.Source]int64{source: 10, other: 1}, says: "b/rides/1 is not being read yet"},
+	} {
+		x := &segment{selection: selection{job: j}, upTo: crdt.MaxTime}
+		if c.upTo != 0 {
+			x.upTo = c.upTo
+		}
+		at := router.Progress{Points: crdt.Frontier{source: {Offset: 10, Watermark: c.watermark}, {Region: "a", Topic: "rides"}: {}}}
+		if c.idle {
+			at.Idle = []crdt.Source{source}
+		}
+		if got := x.lacks(2*minute, &regionEnds{region: "b", ends: c.ends, silent: "is silent"}, at); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestARegionOfAnOlderBuildHasNotToldItsEnds(t *testing.T) {
+	r := &regionEnds{region: "b"}
+	r.hear(&watershedv1.SourcesResponse{Regions: []*watershedv1.RegionSources{{Region: "b"}}}, nil)
+	if got := (&segment{}).lacks(0, r, router.Progress{}); !strings.Contains(got, "runs a build") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestTheLeastEndThatARegionHasToldCounts(t *testing.T) {
+	r := &regionEnds{}
+	got := lists.Map([]int64{10, 12, 9}, func(end int64) int64 {
+		ends := &watershedv1.LogEnds{Logs: []*watershedv1.SourcePoint{{Offset: end}}}
+		r.hear(&watershedv1.SourcesResponse{Regions: []*watershedv1.RegionSources{{Ends: ends}}}, nil)
+		return r.ends[crdt.Source{}]
+	})
+	if fmt.Sprint(got) != "[10 10 9]" {
+		t.Errorf("got %v", got)
+	}
+}
