@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 	"github.com/watershed-db/watershed/proto/client"
@@ -20,7 +21,8 @@ func newWatch() *cobra.Command {
 		Short: "Print a row for each change, until interrupted",
 		Long: "Print the rows of a job as they change, until interrupted. If a row changes quickly, not every change is\n" +
 			"printed. If the node goes away, another endpoint takes over; changes in between are not printed, and a line on\n" +
-			"standard error says so. A printed row is retracted when `having` hides it, or when its session grows or merges.",
+			"standard error says so. A printed row is retracted when `having` hides it, or when its session grows or merges.\n" +
+			"When the job switches to another generation, the watch begins again in the same way, with that generation's columns.",
 		Example: "  watershed watch surge --endpoint 127.0.0.1:7401\n" +
 			"  watershed watch surge --key cell=dr5reg --output jsonl",
 		Args:              exactArgs(1),
@@ -59,7 +61,10 @@ func watch(ctx context.Context, cmd *cobra.Command, c *client.Client, s *watersh
 	if err := p.flush(); err != nil {
 		return err
 	}
-	for watched.Next() {
+	for columns := watched.Columns(); watched.Next(); columns = watched.Columns() {
+		if now := watched.Columns(); now != columns && !proto.Equal(now, columns) { // the job has switched
+			p = newRowPrinter(cmd.OutOrStdout(), f, now, false)
+		}
 		if err := p.add(watched.Row(), 0); err != nil {
 			return err
 		}

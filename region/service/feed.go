@@ -341,7 +341,7 @@ func (f *feed) endOutdated(st *shard.State, g *shard.Generation) {
 		f.lineage = st.Lineage(g)
 	}
 	f.each(func(w *watch) {
-		if w.view.compare(st) > 0 && !mutant.On("watch-outlives-its-timeline") {
+		if w.view.outdated(st) && !mutant.On("watch-outlives-its-timeline") {
 			w.fail(errOtherTimeline)
 		}
 	})

@@ -83,10 +83,15 @@ func (v view) await(ctx context.Context, r *replica.Replica) (at *shard.State, e
 	return at, v.check(at)
 }
 
+// outdated reports whether a shard that has reached the view has gone on to another timeline. It may drop a generation before it is told.
+func (v view) outdated(st *shard.State) bool {
+	return v.compare(st) > 0 || len(v.timeline) > 1 && !v.knownTo(st)
+}
+
 // check fails unless a shard that has reached the view can still answer by it.
 func (v view) check(st *shard.State) error {
 	switch {
-	case v.compare(st) > 0 && !mutant.On("node-behind-the-timeline"):
+	case v.outdated(st) && !mutant.On("node-behind-the-timeline"):
 		return errOtherTimeline
 	case !v.knownTo(st):
 		return status.Error(codes.NotFound, "the job was deleted")

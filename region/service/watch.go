@@ -163,7 +163,7 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 	w.since = at.Index
 	defer w.server.feeds.join(w.server, w)()
 	defer w.forget()
-	if w.view.compare(w.replica.State()) > 0 { // the feed has seen that before this watch joined it
+	if w.view.outdated(w.replica.State()) { // the feed has seen that before this watch joined it
 		return errOtherTimeline
 	}
 	begun <- struct{}{}
@@ -275,7 +275,7 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 	if g == nil { // the feed knows whether the job was deleted or the replica is being rebuilt
 		return nil
 	}
-	if w.view.compare(snap.State) > 0 {
+	if w.view.outdated(snap.State) {
 		return errOtherTimeline
 	}
 	w.expire(g)
