@@ -95,6 +95,7 @@ var limitConstants = [][2]string{
 	{"the rows of one `Get`", "MaxGet"},
 	{"`top` of a scan", "MaxTop"},
 	{"points in `seen`", "region/service/maxSeen"},
+	{"topics in `ends_of`", "region/service/maxEndsOf"},
 	{"rows that a watch remembers, to retract them", "maxSent region/service/maxRemembered"},
 	{"rows that wait for a slow watcher, for each shard", "region/service/maxQueued"},
 	{"conflicts in one list", "region/service/maxConflicts"},
