@@ -8,6 +8,9 @@ type Sink interface {
 	Target() string
 }
 
+// Correction is what a correction adds to revisions, so that its rows rank above those that they replace. It never changes.
+const Correction = 1_000_000_000_000
+
 // described is what the type of each kind implements. Sink itself can't gain methods, since it is public as job.Sink.
 type described interface {
 	Sink

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -154,11 +155,7 @@ func (c *Catalog) Register(ctx context.Context, subject string, s *schema.Schema
 	if known != 0 { // so rows go on while the registry is down
 		return known, nil
 	}
-	text := sr.Schema{Schema: s.Files[0].Text, Type: sr.TypeAvro}
-	if s.Format == schema.Protobuf {
-		text.Type = sr.TypeProtobuf
-	}
-	id, err := c.client.RegisterSchema(ctx, subject, text, -1, -1)
+	id, err := c.client.RegisterSchema(ctx, subject, textOf(s), -1, -1)
 	if answer := new(sr.ResponseError); errors.As(err, &answer) && answer.StatusCode == http.StatusConflict {
 		return 0, fmt.Errorf("subject %s: %w: %w", subject, ErrIncompatible, c.failed(err))
 	}
@@ -172,6 +169,28 @@ func (c *Catalog) Register(ctx context.Context, subject string, s *schema.Schema
 	defer c.mu.Unlock()
 	c.mu.ids[key] = int32(id)
 	return int32(id), nil
+}
+
+// CheckCompatible fails with ErrIncompatible if Register would. It changes nothing.
+func (c *Catalog) CheckCompatible(ctx context.Context, subject string, s *schema.Schema) error {
+	const allVersions = -2 // as many as the subject's level of compatibility asks for
+	result, err := c.client.CheckCompatibility(sr.WithParams(ctx, sr.Verbose), subject, allVersions, textOf(s))
+	switch answer := new(sr.ResponseError); {
+	case errors.As(err, &answer) && answer.StatusCode == http.StatusNotFound && answer.ErrorCode/100 == http.StatusNotFound: // a new subject
+		return nil
+	case err != nil:
+		return fmt.Errorf("check a schema in subject %s: %w", subject, c.failed(err))
+	case !result.Is:
+		return fmt.Errorf("subject %s: %w: %s says %.300q", subject, ErrIncompatible, c.name, strings.Join(result.Messages, "; "))
+	}
+	return nil
+}
+
+func textOf(s *schema.Schema) sr.Schema {
+	if s.Format == schema.Protobuf {
+		return sr.Schema{Schema: s.Files[0].Text, Type: sr.TypeProtobuf}
+	}
+	return sr.Schema{Schema: s.Files[0].Text, Type: sr.TypeAvro}
 }
 
 // ErrIncompatible is wrapped by the error for a schema that is incompatible with the subject's earlier ones.

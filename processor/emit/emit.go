@@ -71,6 +71,9 @@ type Opener interface {
 //
 // Rows of one identity (window and key) rank by generation, epoch, revision, and whether they are complete or retracted. A row may
 // come again with a rank that the sink has, or a lower one, when the region has forgotten what it sent: see Reader.
+//
+// The generations of a job that share a sink write side by side, each through its own outlet. Their rows name one generation, and so rank
+// among each other. A retraction may be of a row that another one has sent, even if the job has no having.
 type Outlet interface {
 	// Cursors returns what the last transactions have left: nothing before the first one, "" for a cursor that an operator has set
 	// back. A sink that can't keep a cursor always returns one "", and gets the open batch again after each failure.
@@ -99,7 +102,7 @@ type CursorPrefetcher interface {
 // Reader is an Outlet that can read its rows back. A region that was started from an old copy of its disks asks it, and leaves out
 // what the sink has. Any other outlet gets those rows again, and skips them or repeats them.
 type Reader interface {
-	// Sent calls see with each version of a row of the generation that the sink holds, those of other shards too.
+	// Sent calls see with each version of a row that names the generation (see Spec.Named), those of other shards too.
 	Sent(ctx context.Context, see func(Sent)) error
 }
 

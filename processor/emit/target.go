@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -29,7 +30,7 @@ type Fitter interface {
 }
 
 // Correction is what a correction adds to revisions, so that its rows rank above those that they replace.
-const Correction = 1_000_000_000_000
+const Correction = sinks.Correction
 
 // Shared reports whether the sink follows the job's timeline, so that it may hold rows of other generations.
 func (s Spec) Shared() bool { return s.Began != crdt.GenerationID{} || len(s.Others()) > 0 }

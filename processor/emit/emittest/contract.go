@@ -24,6 +24,8 @@ var tests = []struct {
 	{"shards and deployments do not meet", neighbours},
 	{"a large batch catches up", catchUp},
 	{"versions that come again", repeats},
+	{"generations write side by side", sideBySide},
+	{"a correction and its undo rank above what they replace", correction},
 	{"a target of the wrong shape is refused", shape},
 }
 

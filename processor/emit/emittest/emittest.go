@@ -64,6 +64,7 @@ type Row struct {
 	Note                string
 	Epoch, Revision     uint64
 	Complete, Retracted bool
+	Generation          string
 }
 
 // FromJSON reads a row that job.Job.AppendSent has written.
@@ -76,11 +77,12 @@ func FromJSON(t testing.TB, value []byte, epoch uint64) Row {
 		Note                string
 		Revision            uint64
 		Complete, Retracted bool
+		Generation          string
 	}
 	if err := json.Unmarshal(value, &r); err != nil {
 		t.Fatalf("row %q: %v", value, err)
 	}
-	return Row{r.End.UnixMilli(), r.Key.K, r.N, r.Note, epoch, r.Revision, r.Complete, r.Retracted}
+	return Row{r.End.UnixMilli(), r.Key.K, r.N, r.Note, epoch, r.Revision, r.Complete, r.Retracted, r.Generation}
 }
 
 // Run runs the contract for the kind of a name. TestEveryKindRunsTheContract looks for such a call for each of sinks.Kinds.
@@ -220,6 +222,9 @@ func byRank(a, b Row) int {
 func (c *contract) want(committed ...Row) {
 	c.Helper()
 	want, got := slices.Clone(committed), c.Read()
+	for i := range got {
+		got[i].Generation = "" // see wantOneGeneration
+	}
 	slices.SortFunc(want, byRank)
 	if c.Current {
 		var last []Row

@@ -123,19 +123,20 @@ func (l *lake) decode(body []byte, format string) (rows []emittest.Row) {
 		return rows
 	}
 	found, err := parquet.Read[struct {
-		End       time.Time `parquet:"window_end,optional,timestamp(microsecond)"`
-		K         string    `parquet:"k,optional"`
-		N         int64     `parquet:"n,optional"`
-		Note      string    `parquet:"note,optional"`
-		Epoch     int64     `parquet:"epoch"`
-		Revision  int64     `parquet:"revision"`
-		Complete  bool      `parquet:"complete"`
-		Retracted bool      `parquet:"retracted"`
+		End        time.Time `parquet:"window_end,optional,timestamp(microsecond)"`
+		K          string    `parquet:"k,optional"`
+		N          int64     `parquet:"n,optional"`
+		Note       string    `parquet:"note,optional"`
+		Epoch      int64     `parquet:"epoch"`
+		Revision   int64     `parquet:"revision"`
+		Complete   bool      `parquet:"complete"`
+		Retracted  bool      `parquet:"retracted"`
+		Generation string    `parquet:"generation"`
 	}](bytes.NewReader(body), int64(len(body)))
 	l.must(err)
 	for _, r := range found {
 		rows = append(rows, emittest.Row{End: r.End.UnixMilli(), K: r.K, N: r.N, Note: r.Note, Epoch: uint64(r.Epoch), Revision: uint64(r.Revision),
-			Complete: r.Complete, Retracted: r.Retracted})
+			Complete: r.Complete, Retracted: r.Retracted, Generation: r.Generation})
 	}
 	return rows
 }

@@ -18,7 +18,7 @@ import (
 type schema struct {
 	Version int      `json:"version"`
 	Format  string   `json:"format"`  // also the files' extension
-	Columns []column `json:"columns"` // of the key, then of the values
+	Columns []column `json:"columns"` // of the key, then of the values; in JSON Lines those of the first generation
 }
 
 type column struct {
@@ -97,8 +97,14 @@ func (l *layout) ensureSchema(ctx context.Context, s store, key string) error {
 	if there.Version != headVersion {
 		return fmt.Errorf("%s has version %d, and this build knows %d", key, there.Version, headVersion)
 	}
-	if there.Format != l.Format || !slices.Equal(there.Columns, l.Columns) {
-		return fmt.Errorf("%w: %s says %s, and the job writes %s; give the sink another path", emit.ErrShape, key, there, l.schema)
+	return l.fits(there, key+" says")
+}
+
+// fits fails with emit.ErrShape unless the files can lie beside those of a schema. A line of JSON names its members, so the generations of
+// a job may have different ones. Readers take the columns of a Parquet table from its first file.
+func (l *layout) fits(there schema, whose string) error {
+	if there.Format != l.Format || !slices.Equal(there.Columns, l.Columns) && (l.Format == "parquet" || !l.spec.Shared()) {
+		return fmt.Errorf("%w: %s %s, and the job writes %s; give the sink another path", emit.ErrShape, whose, there, l.schema)
 	}
 	return nil
 }

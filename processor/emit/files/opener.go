@@ -93,6 +93,18 @@ func (o *Opener) Place(sink job.Sink) string {
 	return at.Endpoint + " " + at.String()
 }
 
+// Fit implements emit.Fitter. It compares the files of the generations, and so holds for every region.
+func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
+	sink := spec.Sinks[0].(job.FilesSink)
+	for _, other := range spec.Others() {
+		theirs := newLayout(emit.Spec{Job: other}, other.Emit.SinksOf(job.OutletOf(sink))[0].(job.FilesSink))
+		if err := newLayout(spec, sink).fits(theirs.schema, "the path has"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Open implements emit.Opener.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	sink := spec.Sinks[0].(job.FilesSink)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -21,7 +22,8 @@ import (
 // "007" and "7" in an integer, and the row itself does not tell whose it is. The keys may be in different shards, so only the database
 // can compare them. It does so by a unique index over columns of the same types.
 //
-// A session replaces those that it overlaps, so a key claims all its sessions at once.
+// A session replaces those that it overlaps, so a key claims all its sessions at once. A claim names the generation that sends, and yields to
+// any other: that one may spell the key differently.
 type claims struct {
 	name   string // without the schema
 	create string // the columns
@@ -141,13 +143,20 @@ func (o *outlet) queueClaims(b *pgx.Batch, rows []*job.Row) {
 		if o.table.sessions {
 			id = identity{key: id.key}
 		}
-		if !seen[id] && o.table.ambiguous(row) {
+		if !seen[id] && o.table.ambiguous(row) && !retractsAnothers(row) {
 			seen[id] = true
 			a.addIdentity(o.table, row)
 			a.add(text(string(o.spec.Job.AppendKey(nil, row.KeyValues))))
 		}
 	}
-	o.queueWith(b, o.claims.claim, &a)
+	sender := emit.Spec{Generation: o.spec.Generation, Tag: o.spec.Tag}
+	o.queueWith(b, o.claims.claim, sender.GenerationName(), &a)
+}
+
+// retractsAnothers reports whether a row takes back one that only another generation has. It needs no claim, since it ranks below every
+// row of its correction, and it must not keep one of those out.
+func retractsAnothers(row *job.Row) bool {
+	return row.Hidden && row.Revision >= emit.Correction && row.Revision%emit.Correction == 0 && !mutant.On("old-key-keeps-its-claim")
 }
 
 // claimConflict returns a reason for people if the server says that another key has claimed a row's place; otherwise nil.

@@ -28,16 +28,23 @@ var (
 	subseconds = regexp.MustCompile(`:\d\d\.(\d*[1-9])`)
 )
 
+// sizeOf returns the length or precision in the name of a type, or -1, and the scale.
+func sizeOf(sized string) (size, scale int) {
+	m := typeSize.FindStringSubmatch(sized)
+	if m == nil {
+		return -1, 0
+	}
+	size, _ = strconv.Atoi(m[1])
+	scale, _ = strconv.Atoi(m[2])
+	return size, scale
+}
+
 // narrowingOf returns nil for a column that keeps or refuses every value.
 func narrowingOf(c column) narrowing {
 	changes := func(code, verb, text string) *pgconn.PgError {
 		return &pgconn.PgError{Code: code, Message: fmt.Sprintf("column %s is %s, which would %s %.60q", quote(c.name), c.Sized, verb, text)}
 	}
-	size, scale := -1, 0
-	if m := typeSize.FindStringSubmatch(c.Sized); m != nil {
-		size, _ = strconv.Atoi(m[1])
-		scale, _ = strconv.Atoi(m[2])
-	}
+	size, scale := sizeOf(c.Sized)
 	rounding := func(keeps keeping) narrowing {
 		return func(text string, decimal bool) *pgconn.PgError {
 			if f, exact := number(text); exact != nil && !keeps(text, f, exact, decimal && !mutant.On("decimals-rounded-like-floats")) {

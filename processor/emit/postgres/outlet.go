@@ -34,7 +34,7 @@ type outlet struct {
 	sink   job.PostgresSink
 	table  *table
 	claims *claims // nil until a row needs one
-	insert string  // the statement
+	insert string  // the statement, for the open transaction
 	token  string
 	cursor *string // nil: none was written
 
@@ -53,10 +53,9 @@ func (o *outlet) open(ctx context.Context) error {
 			if there, err := exists(ctx, tx, o.table.siblingName(cursorsTable)); !there {
 				return err
 			}
-		} else if err := o.table.prepare(ctx, tx); err != nil {
+		} else if err := o.table.prepare(ctx, tx, o.spec.Shared()); err != nil {
 			return err
 		}
-		o.insert = o.table.insert()
 		return o.fence(ctx, tx)
 	})
 }
@@ -80,7 +79,12 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	return o.checkFence(ctx, o.tx, "FOR UPDATE")
+	if err := o.checkFence(ctx, o.tx, "FOR UPDATE"); err != nil {
+		return err
+	}
+	reset, err := o.othersColumns(ctx)
+	o.insert = o.table.insert(reset)
+	return err
 }
 
 // Write implements emit.Outlet.

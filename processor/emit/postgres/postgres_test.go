@@ -99,7 +99,7 @@ func (d *database) read(mode string) []emittest.Row {
 	d.must(err)
 	defer conn.Close(d.Context())
 	rows, _ := conn.Query(d.Context(), fmt.Sprintf(`SELECT (extract(epoch FROM window_end) * 1000)::bigint, k, coalesce(n, 0), coalesce(note, ''),
-		epoch, revision, complete AND NOT %s, %[1]s FROM out`, retracted))
+		epoch, revision, complete AND NOT %s, %[1]s, generation FROM out`, retracted))
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[emittest.Row])
 	d.must(err)
 	return list

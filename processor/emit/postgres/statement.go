@@ -29,9 +29,12 @@ func selectFromArrays(columns []column) string {
 }
 
 // insert returns the statement that adds rows. In a table of current rows they replace those that rank lower, and those of
-// another generation.
-func (t *table) insert() string {
+// another generation, and reset some columns that they have no values for.
+func (t *table) insert(reset []string) string {
 	var names, set []string
+	for _, name := range reset {
+		set = append(set, quote(name)+" = DEFAULT")
+	}
 	for _, c := range t.columns {
 		if names = append(names, c.name); !c.unique {
 			set = append(set, quote(c.name)+" = excluded."+quote(c.name))
@@ -165,18 +168,18 @@ func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
 		removed[nulls].add(text(strconv.FormatUint(row.Revision, 10)))
 		removed[nulls].add(text(strconv.FormatBool(row.Hidden)))
 	}
-	o.queueWith(b, o.insert, &added)
+	o.queueWith(b, o.insert, o.spec.GenerationName(), &added)
 	for nulls, a := range removed {
-		o.queueWith(b, o.table.remove(nulls), a)
+		o.queueWith(b, o.table.remove(nulls), o.spec.GenerationName(), a)
 	}
 }
 
 // queueWith adds a statement to a batch, unless it has no rows.
-func (o *outlet) queueWith(b *pgx.Batch, sql string, a *arrays) {
+func (o *outlet) queueWith(b *pgx.Batch, sql, generation string, a *arrays) {
 	if a.columns == nil {
 		return
 	}
-	args := []any{o.spec.Epoch, o.spec.GenerationName()}
+	args := []any{o.spec.Epoch, generation}
 	for _, c := range a.columns {
 		args = append(args, pgtype.FlatArray[pgtype.Text](c))
 	}

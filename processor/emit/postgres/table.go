@@ -186,14 +186,19 @@ func createIfMissing(ctx context.Context, tx pgx.Tx, name, columns string) error
 	return err
 }
 
-// prepare creates what is missing, and checks the table.
-func (t *table) prepare(ctx context.Context, tx pgx.Tx) error {
+// prepare creates what is missing, and checks the table. Only one that the job's generations share gains columns.
+func (t *table) prepare(ctx context.Context, tx pgx.Tx, shared bool) error {
 	var columns strings.Builder
 	for _, c := range t.columns {
 		fmt.Fprintf(&columns, "%s %s, ", quote(c.name), c.create)
 	}
 	if err := createIfMissing(ctx, tx, t.String(), columns.String()+"UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")"); err != nil {
 		return err
+	}
+	if shared {
+		if err := t.extend(ctx, tx); err != nil {
+			return err
+		}
 	}
 	if err := t.inspect(ctx, tx); err != nil {
 		return err
@@ -208,6 +213,7 @@ func (t *table) prepare(ctx context.Context, tx pgx.Tx) error {
 type databaseColumn struct {
 	Name string
 	storedType
+	NotNull  bool
 	Required bool // has to be given
 	Computed bool // can't be given
 }
@@ -216,7 +222,7 @@ type databaseColumn struct {
 func (t *table) describe(ctx context.Context, tx pgx.Tx) ([]databaseColumn, error) {
 	rows, _ := tx.Query(ctx, `SELECT attname, format_type(atttypid, atttypmod), format_type(base, CASE typtype WHEN 'd' THEN typtypmod ELSE atttypmod END),
 		format_type(base, -1), coalesce((SELECT ' COLLATE ' || oid::regcollation FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic), ''),
-		typtype = 'e', attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '' OR attidentity = 'a'
+		typtype = 'e', attnotnull, attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '' OR attidentity = 'a'
 		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid, coalesce(nullif(typbasetype, 0), atttypid) AS base
 		WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, t.String())
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[databaseColumn])
@@ -235,13 +241,13 @@ func (t *table) checkUnaltered(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// inspect learns the type of each of the outlet's columns. It returns everything wrong with the table, as emit.ErrShape.
-func (t *table) inspect(ctx context.Context, tx pgx.Tx) error {
+// inspect learns the type of each of the outlet's columns. It returns everything wrong with the table, after what the caller has
+// found, as emit.ErrShape.
+func (t *table) inspect(ctx context.Context, tx pgx.Tx, wrong ...string) error {
 	has, err := t.describe(ctx, tx)
 	if err != nil {
 		return err
 	}
-	var wrong []string
 	for at, c := range t.columns {
 		i := slices.IndexFunc(has, func(f databaseColumn) bool { return f.Name == c.name })
 		if i < 0 {

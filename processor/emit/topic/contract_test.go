@@ -51,7 +51,9 @@ func committed(t *testing.T, k *Opener) (rows []emittest.Row) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			rows = append(rows, emittest.FromJSON(t, r.Value, epoch))
+			row := emittest.FromJSON(t, r.Value, epoch)
+			row.Generation = string(r.Headers[1].Value)
+			rows = append(rows, row)
 		}
 		if next <= at {
 			break

@@ -24,6 +24,7 @@ type formats struct {
 	rows    map[int]*encode.Rows // by the number of the sink
 	headers map[int][]byte       // of Confluent's wire format
 	readers map[schema.Format]*decode.Binary
+	shared  bool  // readers ask the registry
 	err     error // why a row could not be written
 }
 
@@ -35,23 +36,34 @@ func (o *outlet) register(ctx context.Context) error {
 		if !s.HasSchema() {
 			continue
 		}
-		if o.opener.Registry == nil {
-			return fmt.Errorf("topic %s gets %s, and this node has no schema registry (schema_registries in its configuration)", s.Topic, s.Format)
-		}
-		rows, err := encode.NewRows(o.spec.Job, formatNamed(s.Format.String()))
+		rows, err := o.opener.rowsOf(o.spec.Job, s)
 		if err != nil {
 			return err
 		}
-		id, err := o.opener.Registry.Register(ctx, s.Topic+"-value", rows.Schema)
-		if errors.Is(err, catalog.ErrIncompatible) {
-			return fmt.Errorf("%w: %w: name another topic", emit.ErrShape, err)
-		}
+		id, err := o.opener.Registry.Register(ctx, subjectOf(s), rows.Schema)
 		if err != nil {
-			return err
+			return misfitIfIncompatible(err)
 		}
 		f.rows[i], f.headers[i] = rows, schema.AppendHeader(nil, rows.Schema.Format, id, []int{0})
 	}
 	return nil
+}
+
+// rowsOf returns the writer of a job's rows to a topic with a schema.
+func (k *Opener) rowsOf(j *job.Job, s job.KafkaSink) (*encode.Rows, error) {
+	if k.Registry == nil {
+		return nil, fmt.Errorf("topic %s gets %s, and this node has no schema registry (schema_registries in its configuration)", s.Topic, s.Format)
+	}
+	return encode.NewRows(j, formatNamed(s.Format.String()))
+}
+
+func subjectOf(s job.KafkaSink) string { return s.Topic + "-value" }
+
+func misfitIfIncompatible(err error) error {
+	if errors.Is(err, catalog.ErrIncompatible) {
+		return fmt.Errorf("%w: %w: name another topic", emit.ErrShape, err)
+	}
+	return err
 }
 
 // message makes the record of a row for sink number i. If that fails, err says why.
@@ -85,15 +97,25 @@ func formatOf(r *log.Record) schema.Format {
 
 var sentFields = [][]string{{"window_start"}, {"window_end"}, {"revision"}, {"complete"}, {"retracted"}}
 
-// completeSent completes what was read back of a row of this generation. Its schema follows from the job, so no registry is asked.
-func (o *outlet) completeSent(format schema.Format, r *log.Record, row emit.Sent) (emit.Sent, error) {
+// completeSent completes what was read back of a row. Its schema follows from the job, so no registry is asked, unless another generation
+// may have written it.
+func (o *outlet) completeSent(ctx context.Context, format schema.Format, r *log.Record, row emit.Sent) (emit.Sent, error) {
 	f := &o.formats
+	if id, framed := schema.IDOf(r.Value); framed && f.shared {
+		if err := o.opener.Registry.LookUp(ctx, id); err != nil {
+			return row, fmt.Errorf("the schema of a row of the sink: %w", err)
+		}
+	}
 	if f.readers[format] == nil {
 		rows, err := encode.NewRows(o.spec.Job, format)
 		if err != nil {
 			return row, err
 		}
-		d, err := decode.NewBinary(decode.Schemas{Format: format, Writers: singleSchema{rows.Schema}}, sentFields)
+		var writers schema.Writers = singleSchema{rows.Schema}
+		if f.shared {
+			writers = o.opener.Registry
+		}
+		d, err := decode.NewBinary(decode.Schemas{Format: format, Writers: writers}, sentFields)
 		if err != nil {
 			return row, err
 		}

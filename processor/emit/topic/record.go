@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"context"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -54,8 +55,8 @@ func (o *outlet) generation() string {
 	return hex.EncodeToString(id[:])
 }
 
-// parseSent reads a record back. It is not ours if it is not a row, or belongs to another generation.
-func (o *outlet) parseSent(r *log.Record) (row emit.Sent, ours bool, err error) {
+// parseSent reads a record back. It is not ours if it is not a row, or names another generation.
+func (o *outlet) parseSent(ctx context.Context, r *log.Record) (row emit.Sent, ours bool, err error) {
 	for _, h := range r.Headers {
 		switch h.Key {
 		case "generation":
@@ -71,7 +72,7 @@ func (o *outlet) parseSent(r *log.Record) (row emit.Sent, ours bool, err error) 
 		return row, false, nil
 	}
 	if format := formatOf(r); format != 0 {
-		row, err = o.completeSent(format, r, row)
+		row, err = o.completeSent(ctx, format, r, row)
 		return row, err == nil, err
 	}
 	var value struct {

@@ -116,6 +116,14 @@ func (k *cluster) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error)
 	return k.outlets.Open(ctx, spec)
 }
 
+// Fit implements emit.Fitter.
+func (k *cluster) Fit(ctx context.Context, spec emit.Spec) error {
+	if _, err := k.now(); err != nil {
+		return err
+	}
+	return k.outlets.Fit(ctx, spec)
+}
+
 func (k *cluster) close() {
 	k.mu.Lock()
 	defer k.mu.Unlock()

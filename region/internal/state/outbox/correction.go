@@ -6,13 +6,14 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // RevisionStep is what each correction adds to the revisions that a sink gets. No row has that many records.
-const RevisionStep = 1_000_000_000_000
+const RevisionStep = sinks.Correction
 
 // Corrections is what the outbox of a shared sink knows of the rows of its rivals, the other generations that write to the sink. It
 // changes hands with the cursors.
