@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"encoding/hex"
 	"strings"
 	"testing"
 
@@ -63,6 +64,25 @@ func TestARisingHorizonCountsAtOnce(t *testing.T) {
 	}
 }
 
+func TestAMutedSideOutputGetsOnlyWhatIsReadAfterwards(t *testing.T) {
+	b := newBench(t, 2)
+	b.file = strings.NewReplacer("side_outputs: {invalid:", "side_outputs: {filtered: {topic: broken}, invalid:", "    key:", "    where: ts < 0\n    key:").Replace(jobFile)
+	b.sides = Sides{NameGeneration: true, Muted: []string{"broken"}}
+	b.start()
+	defer func() { b.stop() }()
+	b.produce(20, event)
+	b.await("the first records are taken", func() bool { return b.everywhereAt(10) })
+	b.sides.Muted = nil
+	for range 3 { // the worker takes the last when it has followed the first
+		b.region.take <- []Assigned{{Generation: generation, Origin: b.sources[0].ID.Region, File: []byte(b.file), Sources: b.sources, Sides: b.sides}}
+	}
+	b.produce(6, event)
+	b.await("all is taken", func() bool { return b.everywhereAt(13) })
+	if n := b.aside("filtered: where is not true"); n != 6 {
+		t.Errorf("%d records are aside, want 6", n)
+	}
+}
+
 func TestFilteredRecordsGoAside(t *testing.T) {
 	b := newBench(t, 2)
 	b.file = strings.NewReplacer("side_outputs: {invalid:", "side_outputs: {filtered: {topic: broken}, invalid:", "    key:", "    where: ts < 0\n    key:").Replace(jobFile)
@@ -92,10 +112,15 @@ func (b *bench) aside(reason string) (n int) {
 		at = next
 		for _, rec := range records {
 			n++
+			named := false
 			for _, h := range rec.Headers {
+				named = named || h.Key == "generation" && string(h.Value) == hex.EncodeToString(generation[:])
 				if h.Key == "reason" && string(h.Value) != reason {
 					b.t.Errorf("one is aside with the reason %q", h.Value)
 				}
+			}
+			if named != b.sides.NameGeneration {
+				b.t.Errorf("one is aside with the headers %q", rec.Headers)
 			}
 		}
 	}

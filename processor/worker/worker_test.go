@@ -197,6 +197,7 @@ func (r *fakeRegion) Awake(_ context.Context, shard int, _ crdt.GenerationID, at
 }
 
 type bench struct {
+	sides   Sides
 	t       *testing.T
 	region  *fakeRegion
 	broker  *kfake.Cluster
@@ -297,7 +298,7 @@ func (b *bench) start() {
 	if b.pinned || b.functions != nil || b.catalogs != nil {
 		pins = job.Announced()
 	}
-	b.region.take <- []Assigned{{Generation: generation, Origin: b.sources[0].ID.Region, File: []byte(b.file), Pinned: pins, Sources: b.sources}}
+	b.region.take <- []Assigned{{Generation: generation, Origin: b.sources[0].ID.Region, File: []byte(b.file), Pinned: pins, Sources: b.sources, Sides: b.sides}}
 }
 
 func (b *bench) produce(n int, value func(i int) string) {

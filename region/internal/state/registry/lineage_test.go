@@ -102,3 +102,12 @@ func TestAnEditOfAnEarlierLineageIsRefused(t *testing.T) {
 		t.Errorf("the second edit: %v", err)
 	}
 }
+
+// A fold's table names its job, and is removed when its generation is gone.
+func TestAReplayIsNotGoneUnderTheNameOfItsJob(t *testing.T) {
+	r, l := replayed(t)
+	second := l.Generations[1].ID
+	if r.Gone(second, "fares") || !enterAll(t, r, &SetLineage{1, l.Without(second)}).Gone(second, "fares") {
+		t.Error("the replay is gone while it lives, or not when it is deleted")
+	}
+}
