@@ -31,6 +31,7 @@ import (
 	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/admission"
+	"github.com/watershed-db/watershed/region/internal/audit"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/peering"
@@ -76,6 +77,8 @@ type Parts struct {
 	// Prove confirms other regions' points by reading the logs; see peer.Options. Without it, regions may need an operator
 	// to converge after one has read another's sources.
 	Prove peer.Prover
+	// Reread reads the region's logs again; without it the node recounts nothing.
+	Reread Rereader
 	// Functions returns why the parts can't call a job's function, or nil; without it no job has one.
 	Functions func(context.Context, *job.Process) error
 	// Folds calls the folds of jobs; without it no job has one.
@@ -88,6 +91,9 @@ type Parts struct {
 	// Sinks sends rows; nil for a node that sends none.
 	Sinks emit.Opener
 }
+
+// Rereader reads a region's logs for a recount.
+type Rereader = audit.Logs
 
 // Listeners are ports that are open already, for tests; a nil one is opened as configured. The node owns them.
 type Listeners struct{ Raft, GRPC, HTTP net.Listener }
@@ -105,6 +111,8 @@ type Options struct {
 	// CheckEvery is the interval between comparisons of a shard's replicas, ScrubEvery between passes over all tables, and
 	// LearnEvery between requests for other regions' addresses. 0 means 10 s, an hour and 5 s.
 	CheckEvery, ScrubEvery, LearnEvery time.Duration
+	// AuditEvery is the interval between comparisons of the same cells with another region's, for tests; 0 means 20 s.
+	AuditEvery time.Duration
 	// StallAfter is how long due work may stand still before it counts as stalled, for tests; 0 means 25 s.
 	StallAfter time.Duration
 	// StatFS reports the free space of a folder's disk, for tests; nil asks the system.
@@ -285,6 +293,8 @@ func (n *Node) wire() (err error) {
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
 		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
 	}
+	o.Audit = audit.Options{Logs: n.o.Parts.Reread, Dir: filepath.Join(c.Data, datadir.RecountFolder), Room: n.disk.Room, Fatal: n.o.Fatal,
+		Every: n.o.AuditEvery}
 	o.Checkpoints, err = n.openCheckpoints()
 	if err != nil {
 		return err
@@ -310,7 +320,7 @@ func (n *Node) wire() (err error) {
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepVerdicts(ctx, leads) })
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepLineages(ctx, first.Changed) })
 	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.blocked, n.env.Guard, n.o.Logger)
-	return nil
+	return n.server.Auditor.Clean()
 }
 
 // GRPC returns the address that gRPC is served at.
@@ -331,6 +341,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.peers.Discover(ctx, n.o.LearnEvery)
 		return nil
 	})
+	stopSampling := clock.Beside(ctx, n.server.Auditor.Sample)
 	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.Run(ctx, n.local, n.o.Logger) })
 	running.Go(func() error { return n.pages.Serve(n.http) })
 	running.Go(func() error { return n.serveSQL(ctx) })
@@ -375,6 +386,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.server.Drain()
 	n.replicas.StepDown(&parts)
 	stopScrubbing()
+	stopSampling()
 	closed := n.Close()
 	err := errors.Join(running.Wait(), closed)
 	n.o.Logger.Info("stopped", "took", time.Since(stopping).Round(time.Millisecond).String())

@@ -61,7 +61,7 @@ func newRoot() *cobra.Command {
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%s: %w", cmd.CommandPath(), err)}
 	})
-	root.AddCommand(newRun(), newJob(), newPipe(), newExplain(), newTable(), newProcessor(), newQuery(), newSQL(), newWatch(), newSource(), newTopology(), newOwner(), newRegion(), newConflicts(), newDrill(), newShard(), newCheckpoint(), newSavepoint(), newUpgrade(),
+	root.AddCommand(newRun(), newJob(), newPipe(), newExplain(), newAudit(), newTable(), newProcessor(), newQuery(), newSQL(), newWatch(), newSource(), newTopology(), newOwner(), newRegion(), newConflicts(), newDrill(), newShard(), newCheckpoint(), newSavepoint(), newUpgrade(),
 		newVersion(), newCompletion(), newMan())
 	root.AddCommand(newNode(), newMirror(), newDev(), newDemo(), newProduce(), newEmbeddedKafka())
 	root.AddCommand(newCert(), newToken())

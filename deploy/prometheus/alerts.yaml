@@ -18,6 +18,13 @@ groups:
           summary: The copy of shard {{ $labels.shard }} on {{ $labels.instance }} is damaged and out.
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-replica-is-damaged
 
+      - alert: WatershedRegionsDiffer
+        expr: max by (job, region, job_name, shard) (watershed_audit_differing) == 1
+        labels: {severity: page}
+        annotations:
+          summary: Cells of {{ $labels.job_name }} in shard {{ $labels.shard }} of {{ $labels.region }} differ from another region's.
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#regions-differ
+
       - alert: WatershedRegionsApart
         expr: time() - min by (job, region, peer) (watershed_peer_heard_timestamp_seconds) > 30
         for: 30s

@@ -44,6 +44,22 @@ tests:
               summary: "Work of surge in a is due and has not moved for 55s: peer."
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#work-stalls
 
+  - name: cells that differ are named at once, and once for a region, until they are mended
+    interval: 15s
+    input_series:
+      - {series: 'watershed_audit_differing{job="w", region="a", instance="a-1", job_name="surge", shard="3"}', values: "_ _ 1 1 stale"}
+      - {series: 'watershed_audit_differing{job="w", region="a", instance="a-2", job_name="surge", shard="3"}', values: "_ _ 1 stale"}
+    alert_rule_test:
+      - {eval_time: 15s, alertname: WatershedRegionsDiffer}
+      - eval_time: 30s
+        alertname: WatershedRegionsDiffer
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, region: a, job_name: surge, shard: "3"}
+            exp_annotations:
+              summary: Cells of surge in shard 3 of a differ from another region's.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#regions-differ
+      - {eval_time: 1m, alertname: WatershedRegionsDiffer}
+
   - name: a damaged replica is named at once
     interval: 15s
     input_series:

@@ -107,7 +107,7 @@ var may = map[string][]string{
 	"region/workflow": {"region/internal/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"internal/decimal", "region/internal/switching", "processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
+	"region/service": {"region/internal/audit", "internal/decimal", "region/internal/switching", "processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
@@ -118,6 +118,9 @@ var may = map[string][]string{
 		"region/router", "region/shard"},
 	"region/backup": {"crdt", "internal/objects", "keyspace", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config",
 		"region/internal/datadir", "region/internal/peering", "region/router", "region/workflow"},
+	"region/internal/digest": {"crdt"},
+	"region/internal/audit": {"crdt", "internal/plan", "keyspace", "processor/job", "proto", "region/internal/digest", "region/internal/state/registry",
+		"region/peer", "region/replica", "region/router", "region/shard", "region/workflow"},
 	"region/internal/integrity": {"crdt", "keyspace", "proto", "region/group", "region/replica", "region/router", "region/shard", "region/upkeep"},
 	"region/internal/admission": {"crdt", "failover/election", "internal/objects", "keyspace", "proto", "region/carrier", "region/checkpoint",
 		"region/config", "region/group", "region/internal/datadir", "region/internal/peering", "region/placement", "region/replica",
@@ -327,7 +330,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "cmd/watershed/internal/sqljob", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"internal/times", "region/internal/digest", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "cmd/watershed/internal/sqljob", "internal/decimal", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {

@@ -31,6 +31,7 @@ const (
 	job         = "/watershed.v1.JobService/"
 	pipe        = "/watershed.v1.PipeService/"
 	lifecycle   = "/watershed.v1.LifecycleService/"
+	audit       = "/watershed.v1.AuditService/"
 	table       = "/watershed.v1.TableService/"
 	cluster     = "/watershed.v1.ClusterService/"
 	shard       = "/watershed.region.v1.ShardService/"
@@ -74,6 +75,9 @@ var Methods = map[string]Row{
 	lifecycle + "SetRate": {Least: secure.Editor},
 	lifecycle + "Replay":  {Least: secure.Editor},
 	lifecycle + "Switch":  {Least: secure.Editor},
+
+	audit + "Compare": {Least: secure.Reader},
+	audit + "Recount": {Least: secure.Editor, From: Holder},
 
 	table + "Validate": {Least: secure.Reader},
 	table + "List":     {Least: secure.Reader},
@@ -132,6 +136,7 @@ var Methods = map[string]Row{
 	peer + "HoldLog":  {Least: secure.Node, From: Holder | Removed},
 	peer + "Account":  {Least: secure.Node, From: Holder | Removed},
 	peer + "Survey":   {Least: secure.Node, From: Holder},
+	peer + "Digest":   {Least: secure.Node, From: Holder | Removed},
 	peer + "Summary":  {Least: secure.Node, From: members | Removed},
 	peer + "Nodes":    {Least: secure.Node, From: members | Removed},
 	peer + "Own":      {Least: secure.Node, From: members | Removed},

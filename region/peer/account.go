@@ -86,7 +86,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 	defer cancel()
 	watch := conn.watch(s.o.Timing.Silence, cancel)
 	defer watch.stop()
-	stream, err := peerv1.NewPeerServiceClient(conn).Account(withForwarding(ctx, s.o.Replica.Config().Shard), in)
+	stream, err := peerv1.NewPeerServiceClient(conn).Account(WithForwarding(ctx, s.o.Replica.Config().Shard), in)
 	if err != nil {
 		return nil, err
 	}

@@ -14,8 +14,8 @@ import (
 // directly: a call that is forwarded crosses the region's network twice.
 const forwardHeader = "watershed-send-on"
 
-// withForwarding returns a context whose calls ask to be forwarded.
-func withForwarding(ctx context.Context, id keyspace.ShardID) context.Context {
+// WithForwarding returns a context whose calls ask to be forwarded.
+func WithForwarding(ctx context.Context, id keyspace.ShardID) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, forwardHeader, strconv.Itoa(int(id)))
 }
 

@@ -245,7 +245,7 @@ var errAgain = errors.New("to be pulled again")
 
 func (p *puller) try(ctx context.Context, address string, forwarded bool) (worked bool, err error) {
 	if forwarded {
-		ctx = withForwarding(ctx, p.replica.Config().Shard)
+		ctx = WithForwarding(ctx, p.replica.Config().Shard)
 	}
 	conn, err := p.shard.o.Links.to(p.peer.Region, address)
 	if err != nil {

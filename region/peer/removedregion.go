@@ -66,7 +66,7 @@ func (p *puller) importRemoved(ctx context.Context) {
 func (p *puller) importFrom(ctx context.Context, conn *link) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := peerv1.NewPeerServiceClient(conn).Pull(withForwarding(ctx, p.replica.Config().Shard))
+	stream, err := peerv1.NewPeerServiceClient(conn).Pull(WithForwarding(ctx, p.replica.Config().Shard))
 	if err != nil {
 		return err
 	}

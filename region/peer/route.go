@@ -9,7 +9,7 @@ import (
 // route is how a puller looks for the leader of its shard in another region.
 type route struct {
 	next      int    // which address is tried next
-	forwarded bool   // the node there is to send the calls on to the leader, see withForwarding
+	forwarded bool   // the node there is to send the calls on to the leader, see WithForwarding
 	silent    string // the last address that nobody answered at
 }
 

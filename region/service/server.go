@@ -34,6 +34,7 @@ import (
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/internal/audit"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/router"
@@ -73,6 +74,7 @@ type Options struct {
 	ProbeKey    []byte // the key with which this node signs its probes
 	Coordinator *coordinator.Coordinator
 	Stalls      *stall.Board
+	Audit       audit.Options
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
 	Functions func(context.Context, *job.Process) error
 	// Folds is the same for folds.
@@ -106,9 +108,10 @@ type Options struct {
 type Server struct {
 	o         Options
 	Workflows *workflow.Runner // for workflows that begin in this region
-	grpc      *grpc.Server     // for nodes, and for plain text while that may do everything
-	clients   *grpc.Server     // for all others, with the public services alone; nil without TLS
-	inProcess *pipes           // of Connect
+	Auditor   *audit.Auditor
+	grpc      *grpc.Server // for nodes, and for plain text while that may do everything
+	clients   *grpc.Server // for all others, with the public services alone; nil without TLS
+	inProcess *pipes       // of Connect
 	health    healthService
 	stopping  atomic.Bool
 	metrics   *callMetrics
@@ -141,6 +144,7 @@ func New(o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), wholes: make(chan struct{}, maxWholes), stopped: make(chan struct{})}
 	s.Workflows = &workflow.Runner{Config: o.Config, Router: o.Router, Coordinator: o.Coordinator, Calls: s, Logger: o.Logger}
+	s.Auditor = audit.New(o.Audit, s.Workflows, o.Router, o.Registerer)
 	s.health = healthService{health.NewServer(), func() bool { return s.NotReady() == "" }}
 	s.inProcess = newPipes()
 	s.bounds = newBounds(o.Limits, o.Bounds)
@@ -171,6 +175,7 @@ func (s *Server) newPublic(maxMessage int) *grpc.Server {
 	watershedv1.RegisterJobServiceServer(g, jobService{Server: s})
 	watershedv1.RegisterPipeServiceServer(g, jobService{Server: s, pipes: true})
 	watershedv1.RegisterLifecycleServiceServer(g, lifecycleService{Server: s})
+	watershedv1.RegisterAuditServiceServer(g, auditService{Server: s})
 	watershedv1.RegisterTableServiceServer(g, tableService{Server: s})
 	watershedv1.RegisterClusterServiceServer(g, clusterService{Server: s, Runner: s.Workflows})
 	healthv1.RegisterHealthServer(g, s.health)

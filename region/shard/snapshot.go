@@ -39,7 +39,7 @@ func (s *Snapshot) Tables() tables.View { return s.State.tables.At(s.view) }
 // returns false. Its arguments are valid during the call.
 func (s *Snapshot) Slots(g *Generation, origin crdt.RegionID, from, to int64,
 	each func(slot crdt.Slot, cell []byte) bool) (err error) {
-	it, err := s.view.Iter(g.current(origin), from, to)
+	it, err := s.Iter(g, origin, from, to)
 	if err != nil {
 		return fmt.Errorf("scan slots: %w", err)
 	}
@@ -50,6 +50,11 @@ func (s *Snapshot) Slots(g *Generation, origin crdt.RegionID, from, to int64,
 		}
 	}
 	return nil
+}
+
+// Iter returns an iterator over the slots of an origin whose times are in [from, to]. Close it before the snapshot.
+func (s *Snapshot) Iter(g *Generation, origin crdt.RegionID, from, to int64) (*keyspace.Iter, error) {
+	return s.view.Iter(g.current(origin), from, to)
 }
 
 // DirtyRows lists the dirty rows of a generation's Outbox in order of window end and key, at most limit.

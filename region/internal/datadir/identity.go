@@ -36,11 +36,12 @@ var (
 
 // Names in a data folder.
 const (
-	identityFile = "identity.json"
-	identityTemp = "identity.json.new"
-	LockFile     = "LOCK"
-	RaftFolder   = "raft"
-	ShardsFolder = "shards"
+	identityFile  = "identity.json"
+	identityTemp  = "identity.json.new"
+	LockFile      = "LOCK"
+	RaftFolder    = "raft"
+	ShardsFolder  = "shards"
+	RecountFolder = "recount" // only while a recount runs
 )
 
 // Version is the version of everything in a data folder.

@@ -941,6 +941,339 @@ func (x *TablesHead) GetAppliedIndex() uint64 {
 	return 0
 }
 
+// DigestRequest opens a stream, or has either meet or page.
+type DigestRequest struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Hello      *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`           // in the first message
+	Generation []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"` // in the first message
+	Origin     string                 `protobuf:"bytes,3,opt,name=origin,proto3" json:"origin,omitempty"`         // in the first message
+	// crdt.AppendFrontier: the other copy's points. A copy that is behind them moves its snapshot there, if it gets there soon.
+	Meet          []byte      `protobuf:"bytes,4,opt,name=meet,proto3" json:"meet,omitempty"`
+	Page          *DigestPage `protobuf:"bytes,5,opt,name=page,proto3" json:"page,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DigestRequest) Reset() {
+	*x = DigestRequest{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DigestRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DigestRequest) ProtoMessage() {}
+
+func (x *DigestRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
+func (*DigestRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *DigestRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *DigestRequest) GetGeneration() []byte {
+	if x != nil {
+		return x.Generation
+	}
+	return nil
+}
+
+func (x *DigestRequest) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *DigestRequest) GetMeet() []byte {
+	if x != nil {
+		return x.Meet
+	}
+	return nil
+}
+
+func (x *DigestRequest) GetPage() *DigestPage {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+// DigestPage asks for the first cells of a range.
+type DigestPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Above         int64                  `protobuf:"zigzag64,1,opt,name=above,proto3" json:"above,omitempty"` // slot times
+	Through       int64                  `protobuf:"zigzag64,2,opt,name=through,proto3" json:"through,omitempty"`
+	After         *DigestSlot            `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	Cells         uint32                 `protobuf:"varint,4,opt,name=cells,proto3" json:"cells,omitempty"` // at most
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DigestPage) Reset() {
+	*x = DigestPage{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DigestPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DigestPage) ProtoMessage() {}
+
+func (x *DigestPage) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DigestPage.ProtoReflect.Descriptor instead.
+func (*DigestPage) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *DigestPage) GetAbove() int64 {
+	if x != nil {
+		return x.Above
+	}
+	return 0
+}
+
+func (x *DigestPage) GetThrough() int64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
+func (x *DigestPage) GetAfter() *DigestSlot {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *DigestPage) GetCells() uint32 {
+	if x != nil {
+		return x.Cells
+	}
+	return 0
+}
+
+type DigestSlot struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Time          int64                  `protobuf:"zigzag64,1,opt,name=time,proto3" json:"time,omitempty"`
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Class         uint32                 `protobuf:"varint,3,opt,name=class,proto3" json:"class,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DigestSlot) Reset() {
+	*x = DigestSlot{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DigestSlot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DigestSlot) ProtoMessage() {}
+
+func (x *DigestSlot) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DigestSlot.ProtoReflect.Descriptor instead.
+func (*DigestSlot) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *DigestSlot) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *DigestSlot) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *DigestSlot) GetClass() uint32 {
+	if x != nil {
+		return x.Class
+	}
+	return 0
+}
+
+type DigestResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Unless a page was asked for:
+	Node    string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Meaning []byte `protobuf:"bytes,2,opt,name=meaning,proto3" json:"meaning,omitempty"`
+	Horizon int64  `protobuf:"zigzag64,3,opt,name=horizon,proto3" json:"horizon,omitempty"`
+	Points  []byte `protobuf:"bytes,4,opt,name=points,proto3" json:"points,omitempty"` // crdt.AppendFrontier
+	Passed  []byte `protobuf:"bytes,5,opt,name=passed,proto3" json:"passed,omitempty"` // crdt.AppendFrontier: those of meet that the copy has passed through
+	// Of a page:
+	Sum           []byte      `protobuf:"bytes,6,opt,name=sum,proto3" json:"sum,omitempty"`
+	Cells         uint32      `protobuf:"varint,7,opt,name=cells,proto3" json:"cells,omitempty"`
+	Bytes         uint64      `protobuf:"varint,8,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	More          bool        `protobuf:"varint,9,opt,name=more,proto3" json:"more,omitempty"`
+	Last          *DigestSlot `protobuf:"bytes,10,opt,name=last,proto3" json:"last,omitempty"`
+	Value         string      `protobuf:"bytes,11,opt,name=value,proto3" json:"value,omitempty"` // of its cell, if only one was asked for
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DigestResponse) Reset() {
+	*x = DigestResponse{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DigestResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DigestResponse) ProtoMessage() {}
+
+func (x *DigestResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
+func (*DigestResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *DigestResponse) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *DigestResponse) GetMeaning() []byte {
+	if x != nil {
+		return x.Meaning
+	}
+	return nil
+}
+
+func (x *DigestResponse) GetHorizon() int64 {
+	if x != nil {
+		return x.Horizon
+	}
+	return 0
+}
+
+func (x *DigestResponse) GetPoints() []byte {
+	if x != nil {
+		return x.Points
+	}
+	return nil
+}
+
+func (x *DigestResponse) GetPassed() []byte {
+	if x != nil {
+		return x.Passed
+	}
+	return nil
+}
+
+func (x *DigestResponse) GetSum() []byte {
+	if x != nil {
+		return x.Sum
+	}
+	return nil
+}
+
+func (x *DigestResponse) GetCells() uint32 {
+	if x != nil {
+		return x.Cells
+	}
+	return 0
+}
+
+func (x *DigestResponse) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *DigestResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *DigestResponse) GetLast() *DigestSlot {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+func (x *DigestResponse) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
 type SummaryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -950,7 +1283,7 @@ type SummaryRequest struct {
 
 func (x *SummaryRequest) Reset() {
 	*x = SummaryRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1295,7 @@ func (x *SummaryRequest) String() string {
 func (*SummaryRequest) ProtoMessage() {}
 
 func (x *SummaryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1308,7 @@ func (x *SummaryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryRequest.ProtoReflect.Descriptor instead.
 func (*SummaryRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SummaryRequest) GetHello() *Hello {
@@ -997,7 +1330,7 @@ type SummaryResponse struct {
 
 func (x *SummaryResponse) Reset() {
 	*x = SummaryResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1009,7 +1342,7 @@ func (x *SummaryResponse) String() string {
 func (*SummaryResponse) ProtoMessage() {}
 
 func (x *SummaryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1022,7 +1355,7 @@ func (x *SummaryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryResponse.ProtoReflect.Descriptor instead.
 func (*SummaryResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SummaryResponse) GetRegion() []byte {
@@ -1063,7 +1396,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1075,7 +1408,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1088,7 +1421,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SubmitRequest) GetHello() *Hello {
@@ -1114,7 +1447,7 @@ type SubmitResponse struct {
 
 func (x *SubmitResponse) Reset() {
 	*x = SubmitResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1126,7 +1459,7 @@ func (x *SubmitResponse) String() string {
 func (*SubmitResponse) ProtoMessage() {}
 
 func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1139,7 +1472,7 @@ func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitResponse.ProtoReflect.Descriptor instead.
 func (*SubmitResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SubmitResponse) GetResult() []byte {
@@ -1158,7 +1491,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1170,7 +1503,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1183,7 +1516,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *NodesRequest) GetHello() *Hello {
@@ -1206,7 +1539,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1551,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1231,7 +1564,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *NodesResponse) GetRegion() string {
@@ -1281,7 +1614,7 @@ type OwnRequest struct {
 
 func (x *OwnRequest) Reset() {
 	*x = OwnRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1626,7 @@ func (x *OwnRequest) String() string {
 func (*OwnRequest) ProtoMessage() {}
 
 func (x *OwnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1639,7 @@ func (x *OwnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnRequest.ProtoReflect.Descriptor instead.
 func (*OwnRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *OwnRequest) GetHello() *Hello {
@@ -1348,7 +1681,7 @@ type OwnMessage struct {
 
 func (x *OwnMessage) Reset() {
 	*x = OwnMessage{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1360,7 +1693,7 @@ func (x *OwnMessage) String() string {
 func (*OwnMessage) ProtoMessage() {}
 
 func (x *OwnMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1373,7 +1706,7 @@ func (x *OwnMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMessage.ProtoReflect.Descriptor instead.
 func (*OwnMessage) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *OwnMessage) GetShard() uint32 {
@@ -1406,7 +1739,7 @@ type OwnResponse struct {
 
 func (x *OwnResponse) Reset() {
 	*x = OwnResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1418,7 +1751,7 @@ func (x *OwnResponse) String() string {
 func (*OwnResponse) ProtoMessage() {}
 
 func (x *OwnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1431,7 +1764,7 @@ func (x *OwnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnResponse.ProtoReflect.Descriptor instead.
 func (*OwnResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *OwnResponse) GetTimeMs() int64 {
@@ -1452,7 +1785,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1464,7 +1797,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1477,7 +1810,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JoinRequest) GetHello() *Hello {
@@ -1511,7 +1844,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1856,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1869,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *JoinResponse) GetMember() uint32 {
@@ -1563,7 +1896,7 @@ type OwnMark struct {
 
 func (x *OwnMark) Reset() {
 	*x = OwnMark{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1575,7 +1908,7 @@ func (x *OwnMark) String() string {
 func (*OwnMark) ProtoMessage() {}
 
 func (x *OwnMark) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1588,7 +1921,7 @@ func (x *OwnMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMark.ProtoReflect.Descriptor instead.
 func (*OwnMark) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *OwnMark) GetEpoch() uint64 {
@@ -1616,7 +1949,7 @@ type OwnStateRequest struct {
 
 func (x *OwnStateRequest) Reset() {
 	*x = OwnStateRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +1961,7 @@ func (x *OwnStateRequest) String() string {
 func (*OwnStateRequest) ProtoMessage() {}
 
 func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +1974,7 @@ func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateRequest.ProtoReflect.Descriptor instead.
 func (*OwnStateRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *OwnStateRequest) GetHello() *Hello {
@@ -1675,7 +2008,7 @@ type OwnStateResponse struct {
 
 func (x *OwnStateResponse) Reset() {
 	*x = OwnStateResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1687,7 +2020,7 @@ func (x *OwnStateResponse) String() string {
 func (*OwnStateResponse) ProtoMessage() {}
 
 func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1700,7 +2033,7 @@ func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateResponse.ProtoReflect.Descriptor instead.
 func (*OwnStateResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *OwnStateResponse) GetDigest() []byte {
@@ -1733,7 +2066,7 @@ type HoldLogRequest struct {
 
 func (x *HoldLogRequest) Reset() {
 	*x = HoldLogRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +2078,7 @@ func (x *HoldLogRequest) String() string {
 func (*HoldLogRequest) ProtoMessage() {}
 
 func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +2091,7 @@ func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogRequest.ProtoReflect.Descriptor instead.
 func (*HoldLogRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *HoldLogRequest) GetHello() *Hello {
@@ -1818,7 +2151,7 @@ type HoldLogResponse struct {
 
 func (x *HoldLogResponse) Reset() {
 	*x = HoldLogResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1830,7 +2163,7 @@ func (x *HoldLogResponse) String() string {
 func (*HoldLogResponse) ProtoMessage() {}
 
 func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1843,7 +2176,7 @@ func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogResponse.ProtoReflect.Descriptor instead.
 func (*HoldLogResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HoldLogResponse) GetEnds() []*SealedAt {
@@ -1900,7 +2233,7 @@ type SealedAt struct {
 
 func (x *SealedAt) Reset() {
 	*x = SealedAt{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1912,7 +2245,7 @@ func (x *SealedAt) String() string {
 func (*SealedAt) ProtoMessage() {}
 
 func (x *SealedAt) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1925,7 +2258,7 @@ func (x *SealedAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedAt.ProtoReflect.Descriptor instead.
 func (*SealedAt) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SealedAt) GetGeneration() []byte {
@@ -1969,7 +2302,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1981,7 +2314,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1994,7 +2327,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AccountRequest) GetHello() *Hello {
@@ -2043,7 +2376,7 @@ type AccountResponse struct {
 
 func (x *AccountResponse) Reset() {
 	*x = AccountResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2055,7 +2388,7 @@ func (x *AccountResponse) String() string {
 func (*AccountResponse) ProtoMessage() {}
 
 func (x *AccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2068,7 +2401,7 @@ func (x *AccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountResponse.ProtoReflect.Descriptor instead.
 func (*AccountResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AccountResponse) GetHead() *AccountHead {
@@ -2111,7 +2444,7 @@ type AccountHead struct {
 
 func (x *AccountHead) Reset() {
 	*x = AccountHead{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2456,7 @@ func (x *AccountHead) String() string {
 func (*AccountHead) ProtoMessage() {}
 
 func (x *AccountHead) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2469,7 @@ func (x *AccountHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountHead.ProtoReflect.Descriptor instead.
 func (*AccountHead) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AccountHead) GetFull() int64 {
@@ -2212,7 +2545,7 @@ type ChangedRow struct {
 
 func (x *ChangedRow) Reset() {
 	*x = ChangedRow{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2224,7 +2557,7 @@ func (x *ChangedRow) String() string {
 func (*ChangedRow) ProtoMessage() {}
 
 func (x *ChangedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2237,7 +2570,7 @@ func (x *ChangedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedRow.ProtoReflect.Descriptor instead.
 func (*ChangedRow) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ChangedRow) GetWindowEnd() int64 {
@@ -2265,7 +2598,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2277,7 +2610,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2290,7 +2623,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -2323,7 +2656,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2335,7 +2668,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2348,7 +2681,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -2376,7 +2709,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2721,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2734,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -2558,7 +2891,39 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"TablesHead\x12\x14\n" +
 	"\x05marks\x18\x01 \x01(\fR\x05marks\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x03R\x05floor\x12#\n" +
-	"\rapplied_index\x18\x03 \x01(\x04R\fappliedIndex\"@\n" +
+	"\rapplied_index\x18\x03 \x01(\x04R\fappliedIndex\"\xbe\x01\n" +
+	"\rDigestRequest\x12.\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\fR\n" +
+	"generation\x12\x16\n" +
+	"\x06origin\x18\x03 \x01(\tR\x06origin\x12\x12\n" +
+	"\x04meet\x18\x04 \x01(\fR\x04meet\x121\n" +
+	"\x04page\x18\x05 \x01(\v2\x1d.watershed.peer.v1.DigestPageR\x04page\"\x87\x01\n" +
+	"\n" +
+	"DigestPage\x12\x14\n" +
+	"\x05above\x18\x01 \x01(\x12R\x05above\x12\x18\n" +
+	"\athrough\x18\x02 \x01(\x12R\athrough\x123\n" +
+	"\x05after\x18\x03 \x01(\v2\x1d.watershed.peer.v1.DigestSlotR\x05after\x12\x14\n" +
+	"\x05cells\x18\x04 \x01(\rR\x05cells\"H\n" +
+	"\n" +
+	"DigestSlot\x12\x12\n" +
+	"\x04time\x18\x01 \x01(\x12R\x04time\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
+	"\x05class\x18\x03 \x01(\rR\x05class\"\xa3\x02\n" +
+	"\x0eDigestResponse\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
+	"\ameaning\x18\x02 \x01(\fR\ameaning\x12\x18\n" +
+	"\ahorizon\x18\x03 \x01(\x12R\ahorizon\x12\x16\n" +
+	"\x06points\x18\x04 \x01(\fR\x06points\x12\x16\n" +
+	"\x06passed\x18\x05 \x01(\fR\x06passed\x12\x10\n" +
+	"\x03sum\x18\x06 \x01(\fR\x03sum\x12\x14\n" +
+	"\x05cells\x18\a \x01(\rR\x05cells\x12\x14\n" +
+	"\x05bytes\x18\b \x01(\x04R\x05bytes\x12\x12\n" +
+	"\x04more\x18\t \x01(\bR\x04more\x121\n" +
+	"\x04last\x18\n" +
+	" \x01(\v2\x1d.watershed.peer.v1.DigestSlotR\x04last\x12\x14\n" +
+	"\x05value\x18\v \x01(\tR\x05value\"@\n" +
 	"\x0eSummaryRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\"\x80\x01\n" +
 	"\x0fSummaryResponse\x12\x16\n" +
@@ -2676,11 +3041,12 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06folded\x18\x06 \x01(\x12R\x06folded\x12\x14\n" +
 	"\x05shown\x18\a \x01(\x12R\x05shown\x12\x12\n" +
 	"\x04sent\x18\b \x01(\x12R\x04sent\x12\x18\n" +
-	"\asenders\x18\t \x03(\rR\asenders2\xbf\a\n" +
+	"\asenders\x18\t \x03(\rR\asenders2\x92\b\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12I\n" +
 	"\x05State\x12\x1f.watershed.peer.v1.StateRequest\x1a\x1d.watershed.peer.v1.StateChunk0\x01\x12L\n" +
-	"\x06Tables\x12 .watershed.peer.v1.TablesRequest\x1a\x1e.watershed.peer.v1.TablesChunk0\x01\x12P\n" +
+	"\x06Tables\x12 .watershed.peer.v1.TablesRequest\x1a\x1e.watershed.peer.v1.TablesChunk0\x01\x12Q\n" +
+	"\x06Digest\x12 .watershed.peer.v1.DigestRequest\x1a!.watershed.peer.v1.DigestResponse(\x010\x01\x12P\n" +
 	"\aSummary\x12!.watershed.peer.v1.SummaryRequest\x1a\".watershed.peer.v1.SummaryResponse\x12M\n" +
 	"\x06Submit\x12 .watershed.peer.v1.SubmitRequest\x1a!.watershed.peer.v1.SubmitResponse\x12J\n" +
 	"\x05Nodes\x12\x1f.watershed.peer.v1.NodesRequest\x1a .watershed.peer.v1.NodesResponse\x12H\n" +
@@ -2703,7 +3069,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
@@ -2717,30 +3083,34 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*TablesRequest)(nil),    // 9: watershed.peer.v1.TablesRequest
 	(*TablesChunk)(nil),      // 10: watershed.peer.v1.TablesChunk
 	(*TablesHead)(nil),       // 11: watershed.peer.v1.TablesHead
-	(*SummaryRequest)(nil),   // 12: watershed.peer.v1.SummaryRequest
-	(*SummaryResponse)(nil),  // 13: watershed.peer.v1.SummaryResponse
-	(*SubmitRequest)(nil),    // 14: watershed.peer.v1.SubmitRequest
-	(*SubmitResponse)(nil),   // 15: watershed.peer.v1.SubmitResponse
-	(*NodesRequest)(nil),     // 16: watershed.peer.v1.NodesRequest
-	(*NodesResponse)(nil),    // 17: watershed.peer.v1.NodesResponse
-	(*OwnRequest)(nil),       // 18: watershed.peer.v1.OwnRequest
-	(*OwnMessage)(nil),       // 19: watershed.peer.v1.OwnMessage
-	(*OwnResponse)(nil),      // 20: watershed.peer.v1.OwnResponse
-	(*JoinRequest)(nil),      // 21: watershed.peer.v1.JoinRequest
-	(*JoinResponse)(nil),     // 22: watershed.peer.v1.JoinResponse
-	(*OwnMark)(nil),          // 23: watershed.peer.v1.OwnMark
-	(*OwnStateRequest)(nil),  // 24: watershed.peer.v1.OwnStateRequest
-	(*OwnStateResponse)(nil), // 25: watershed.peer.v1.OwnStateResponse
-	(*HoldLogRequest)(nil),   // 26: watershed.peer.v1.HoldLogRequest
-	(*HoldLogResponse)(nil),  // 27: watershed.peer.v1.HoldLogResponse
-	(*SealedAt)(nil),         // 28: watershed.peer.v1.SealedAt
-	(*AccountRequest)(nil),   // 29: watershed.peer.v1.AccountRequest
-	(*AccountResponse)(nil),  // 30: watershed.peer.v1.AccountResponse
-	(*AccountHead)(nil),      // 31: watershed.peer.v1.AccountHead
-	(*ChangedRow)(nil),       // 32: watershed.peer.v1.ChangedRow
-	(*SurveyRequest)(nil),    // 33: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),   // 34: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),           // 35: watershed.peer.v1.Extent
+	(*DigestRequest)(nil),    // 12: watershed.peer.v1.DigestRequest
+	(*DigestPage)(nil),       // 13: watershed.peer.v1.DigestPage
+	(*DigestSlot)(nil),       // 14: watershed.peer.v1.DigestSlot
+	(*DigestResponse)(nil),   // 15: watershed.peer.v1.DigestResponse
+	(*SummaryRequest)(nil),   // 16: watershed.peer.v1.SummaryRequest
+	(*SummaryResponse)(nil),  // 17: watershed.peer.v1.SummaryResponse
+	(*SubmitRequest)(nil),    // 18: watershed.peer.v1.SubmitRequest
+	(*SubmitResponse)(nil),   // 19: watershed.peer.v1.SubmitResponse
+	(*NodesRequest)(nil),     // 20: watershed.peer.v1.NodesRequest
+	(*NodesResponse)(nil),    // 21: watershed.peer.v1.NodesResponse
+	(*OwnRequest)(nil),       // 22: watershed.peer.v1.OwnRequest
+	(*OwnMessage)(nil),       // 23: watershed.peer.v1.OwnMessage
+	(*OwnResponse)(nil),      // 24: watershed.peer.v1.OwnResponse
+	(*JoinRequest)(nil),      // 25: watershed.peer.v1.JoinRequest
+	(*JoinResponse)(nil),     // 26: watershed.peer.v1.JoinResponse
+	(*OwnMark)(nil),          // 27: watershed.peer.v1.OwnMark
+	(*OwnStateRequest)(nil),  // 28: watershed.peer.v1.OwnStateRequest
+	(*OwnStateResponse)(nil), // 29: watershed.peer.v1.OwnStateResponse
+	(*HoldLogRequest)(nil),   // 30: watershed.peer.v1.HoldLogRequest
+	(*HoldLogResponse)(nil),  // 31: watershed.peer.v1.HoldLogResponse
+	(*SealedAt)(nil),         // 32: watershed.peer.v1.SealedAt
+	(*AccountRequest)(nil),   // 33: watershed.peer.v1.AccountRequest
+	(*AccountResponse)(nil),  // 34: watershed.peer.v1.AccountResponse
+	(*AccountHead)(nil),      // 35: watershed.peer.v1.AccountHead
+	(*ChangedRow)(nil),       // 36: watershed.peer.v1.ChangedRow
+	(*SurveyRequest)(nil),    // 37: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),   // 38: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),           // 39: watershed.peer.v1.Extent
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -2751,50 +3121,56 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	8,  // 5: watershed.peer.v1.StateChunk.head:type_name -> watershed.peer.v1.StateHead
 	0,  // 6: watershed.peer.v1.TablesRequest.hello:type_name -> watershed.peer.v1.Hello
 	11, // 7: watershed.peer.v1.TablesChunk.head:type_name -> watershed.peer.v1.TablesHead
-	0,  // 8: watershed.peer.v1.SummaryRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 9: watershed.peer.v1.SubmitRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 10: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 11: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
-	19, // 12: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
-	0,  // 13: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
-	23, // 14: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
-	0,  // 15: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 16: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
-	28, // 17: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
-	0,  // 18: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
-	31, // 19: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
-	32, // 20: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
-	0,  // 21: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	35, // 22: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	2,  // 23: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	6,  // 24: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	9,  // 25: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	12, // 26: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	14, // 27: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	16, // 28: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	18, // 29: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	21, // 30: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	24, // 31: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	26, // 32: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	29, // 33: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	33, // 34: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 35: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	7,  // 36: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	10, // 37: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	13, // 38: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	15, // 39: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	17, // 40: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	20, // 41: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	22, // 42: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	25, // 43: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	27, // 44: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	30, // 45: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	34, // 46: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	35, // [35:47] is the sub-list for method output_type
-	23, // [23:35] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	0,  // 8: watershed.peer.v1.DigestRequest.hello:type_name -> watershed.peer.v1.Hello
+	13, // 9: watershed.peer.v1.DigestRequest.page:type_name -> watershed.peer.v1.DigestPage
+	14, // 10: watershed.peer.v1.DigestPage.after:type_name -> watershed.peer.v1.DigestSlot
+	14, // 11: watershed.peer.v1.DigestResponse.last:type_name -> watershed.peer.v1.DigestSlot
+	0,  // 12: watershed.peer.v1.SummaryRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 13: watershed.peer.v1.SubmitRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 14: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 15: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
+	23, // 16: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
+	0,  // 17: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
+	27, // 18: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
+	0,  // 19: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 20: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
+	32, // 21: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
+	0,  // 22: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
+	35, // 23: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
+	36, // 24: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
+	0,  // 25: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	39, // 26: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	2,  // 27: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	6,  // 28: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	9,  // 29: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	12, // 30: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	16, // 31: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	18, // 32: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	20, // 33: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	22, // 34: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	25, // 35: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	28, // 36: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	30, // 37: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	33, // 38: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	37, // 39: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 40: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	7,  // 41: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	10, // 42: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	15, // 43: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	17, // 44: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	19, // 45: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	21, // 46: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	24, // 47: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	26, // 48: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	29, // 49: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	31, // 50: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	34, // 51: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	38, // 52: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	40, // [40:53] is the sub-list for method output_type
+	27, // [27:40] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -2803,14 +3179,14 @@ func file_watershed_peer_v1_peer_proto_init() {
 		return
 	}
 	file_watershed_peer_v1_peer_proto_msgTypes[3].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[26].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[30].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   36,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,7 @@ const (
 	PeerService_Pull_FullMethodName     = "/watershed.peer.v1.PeerService/Pull"
 	PeerService_State_FullMethodName    = "/watershed.peer.v1.PeerService/State"
 	PeerService_Tables_FullMethodName   = "/watershed.peer.v1.PeerService/Tables"
+	PeerService_Digest_FullMethodName   = "/watershed.peer.v1.PeerService/Digest"
 	PeerService_Summary_FullMethodName  = "/watershed.peer.v1.PeerService/Summary"
 	PeerService_Submit_FullMethodName   = "/watershed.peer.v1.PeerService/Submit"
 	PeerService_Nodes_FullMethodName    = "/watershed.peer.v1.PeerService/Nodes"
@@ -49,6 +50,9 @@ type PeerServiceClient interface {
 	State(ctx context.Context, in *StateRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[StateChunk], error)
 	// Tables streams a shard's values of the tables that every region writes, from one snapshot.
 	Tables(ctx context.Context, in *TablesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[TablesChunk], error)
+	// Digest keeps a snapshot of a shard's cells of one origin for as long as the stream lasts, and answers each request with one
+	// response. Any replica answers, also a node of its own region.
+	Digest(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[DigestRequest, DigestResponse], error)
 	// Summary returns this region's view of itself, for topology and job calls made in another region.
 	Summary(ctx context.Context, in *SummaryRequest, opts ...grpc.CallOption) (*SummaryResponse, error)
 	// Submit hands a registry command to the region that owns the registry.
@@ -131,6 +135,19 @@ func (c *peerServiceClient) Tables(ctx context.Context, in *TablesRequest, opts 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PeerService_TablesClient = grpc.ServerStreamingClient[TablesChunk]
 
+func (c *peerServiceClient) Digest(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[DigestRequest, DigestResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[3], PeerService_Digest_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[DigestRequest, DigestResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type PeerService_DigestClient = grpc.BidiStreamingClient[DigestRequest, DigestResponse]
+
 func (c *peerServiceClient) Summary(ctx context.Context, in *SummaryRequest, opts ...grpc.CallOption) (*SummaryResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SummaryResponse)
@@ -163,7 +180,7 @@ func (c *peerServiceClient) Nodes(ctx context.Context, in *NodesRequest, opts ..
 
 func (c *peerServiceClient) Own(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OwnRequest, OwnResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[3], PeerService_Own_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[4], PeerService_Own_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +203,7 @@ func (c *peerServiceClient) Join(ctx context.Context, in *JoinRequest, opts ...g
 
 func (c *peerServiceClient) OwnState(ctx context.Context, in *OwnStateRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[OwnStateResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[4], PeerService_OwnState_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[5], PeerService_OwnState_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -215,7 +232,7 @@ func (c *peerServiceClient) HoldLog(ctx context.Context, in *HoldLogRequest, opt
 
 func (c *peerServiceClient) Account(ctx context.Context, in *AccountRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[AccountResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[5], PeerService_Account_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[6], PeerService_Account_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -256,6 +273,9 @@ type PeerServiceServer interface {
 	State(*StateRequest, grpc.ServerStreamingServer[StateChunk]) error
 	// Tables streams a shard's values of the tables that every region writes, from one snapshot.
 	Tables(*TablesRequest, grpc.ServerStreamingServer[TablesChunk]) error
+	// Digest keeps a snapshot of a shard's cells of one origin for as long as the stream lasts, and answers each request with one
+	// response. Any replica answers, also a node of its own region.
+	Digest(grpc.BidiStreamingServer[DigestRequest, DigestResponse]) error
 	// Summary returns this region's view of itself, for topology and job calls made in another region.
 	Summary(context.Context, *SummaryRequest) (*SummaryResponse, error)
 	// Submit hands a registry command to the region that owns the registry.
@@ -295,6 +315,9 @@ func (UnimplementedPeerServiceServer) State(*StateRequest, grpc.ServerStreamingS
 }
 func (UnimplementedPeerServiceServer) Tables(*TablesRequest, grpc.ServerStreamingServer[TablesChunk]) error {
 	return status.Error(codes.Unimplemented, "method Tables not implemented")
+}
+func (UnimplementedPeerServiceServer) Digest(grpc.BidiStreamingServer[DigestRequest, DigestResponse]) error {
+	return status.Error(codes.Unimplemented, "method Digest not implemented")
 }
 func (UnimplementedPeerServiceServer) Summary(context.Context, *SummaryRequest) (*SummaryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Summary not implemented")
@@ -372,6 +395,13 @@ func _PeerService_Tables_Handler(srv interface{}, stream grpc.ServerStream) erro
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PeerService_TablesServer = grpc.ServerStreamingServer[TablesChunk]
+
+func _PeerService_Digest_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(PeerServiceServer).Digest(&grpc.GenericServerStream[DigestRequest, DigestResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type PeerService_DigestServer = grpc.BidiStreamingServer[DigestRequest, DigestResponse]
 
 func _PeerService_Summary_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SummaryRequest)
@@ -558,6 +588,12 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 			StreamName:    "Tables",
 			Handler:       _PeerService_Tables_Handler,
 			ServerStreams: true,
+		},
+		{
+			StreamName:    "Digest",
+			Handler:       _PeerService_Digest_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
 		},
 		{
 			StreamName:    "Own",

@@ -1,0 +1,138 @@
+// Package audit checks a job's cells while it runs. It compares them with those of other regions, when asked and all the time, and
+// with a recount from the log. Package digest decides what must be equal; this one keeps the snapshots and asks the nodes.
+package audit
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/digest"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/workflow"
+)
+
+// Options says what an Auditor works with, beside its node's region.
+type Options struct {
+	Logs Logs // nil: this node recounts nothing
+	// Dir is the folder of a recount's store. The Auditor creates and deletes it.
+	Dir   string
+	Room  func() error  // refuses while the disk is nearly full
+	Fatal func(error)   // as for any store on that disk
+	Every time.Duration // between the beginnings of Sample's passes over the same cells (default 20 s)
+}
+
+// Auditor is a node's part in audits. It is safe for concurrent use.
+type Auditor struct {
+	o          Options
+	region     *workflow.Runner
+	router     *router.Router
+	logger     hclog.Logger
+	metrics    *metrics
+	recounting chan struct{} // held by the one recount that runs
+}
+
+// New returns the Auditor of a node.
+func New(o Options, region *workflow.Runner, r *router.Router, registerer prometheus.Registerer) *Auditor {
+	return &Auditor{o: o, region: region, router: r, logger: region.Logger.Named("audit"), metrics: newMetrics(registerer),
+		recounting: make(chan struct{}, 1)}
+}
+
+// subject is a generation that is audited.
+type subject struct {
+	id      crdt.GenerationID
+	name    string
+	job     *job.Job
+	cells   plan.Cells
+	origins []crdt.RegionID
+	asked   digest.Range
+}
+
+// subjectOf returns a generation of a job as a subject; false if it has no cells, or has not arrived yet.
+func (a *Auditor) subjectOf(l registry.Lineage, of registry.Generation) (*subject, bool) {
+	g := a.router.State(0).Generation(of.ID)
+	if g == nil || !g.Job.Needs().Shards {
+		return nil, false
+	}
+	s := &subject{id: g.ID, name: of.Name, job: g.Job, cells: g.Job.Plan().Last().Cells(), origins: g.Origins(), asked: digest.Everything()}
+	if len(l.Generations) > 1 {
+		s.name = of.Label()
+	}
+	for _, r := range a.region.Holders() {
+		if origin := crdt.RegionID(r.Name); !slices.Contains(s.origins, origin) {
+			s.origins = append(s.origins, origin)
+		}
+	}
+	return s, true
+}
+
+// subjects returns what a request means.
+func (a *Auditor) subjects(ctx context.Context, in *watershedv1.AuditRequest) (out []*subject, err error) {
+	if in.FromMs != nil && in.ToMs != nil && in.GetFromMs() >= in.GetToMs() {
+		return nil, status.Error(codes.InvalidArgument, "no window starts in that time: from must lie before to")
+	}
+	if err := a.region.Calls.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	l, only, ok := a.router.State(0).Registry().Resolve(in.GetName())
+	if !ok {
+		return nil, status.Errorf(codes.NotFound, "there is no job %.64q; `watershed job list` lists the jobs", in.GetName())
+	}
+	for _, g := range l.Generations {
+		s, ok := a.subjectOf(l, g)
+		if !ok || only != nil && only.ID != g.ID {
+			continue
+		}
+		if origin := crdt.RegionID(in.GetOrigin()); origin != "" {
+			if !slices.Contains(s.origins, origin) {
+				return nil, status.Errorf(codes.NotFound, "no region %.64q holds data; `watershed region list` lists the regions", origin)
+			}
+			s.origins = []crdt.RegionID{origin}
+		}
+		if in.FromMs != nil && in.GetFromMs() > crdt.MinTime && s.cells.Window.Kind != keyspace.Global {
+			s.asked.Above = s.slotOf(in.GetFromMs() - 1)
+		}
+		if in.ToMs != nil && s.cells.Window.Kind != keyspace.Global {
+			s.asked.Through = s.slotOf(max(in.GetToMs(), crdt.MinTime+1) - 1)
+		}
+		out = append(out, s)
+	}
+	if len(out) == 0 {
+		return nil, status.Errorf(codes.FailedPrecondition, "%s has no cells: it is a pipe, or has not begun yet", in.GetName())
+	}
+	return out, nil
+}
+
+// slotOf returns the time of the slot that counts an event time. No earlier event is in a later slot.
+func (s *subject) slotOf(eventTime int64) int64 {
+	time, _, _ := s.cells.Window.Place(eventTime, crdt.MinTime, 0)
+	return time
+}
+
+// others lists the other regions that hold data.
+func (a *Auditor) others() (list []crdt.RegionID) {
+	for _, r := range a.region.Holders() {
+		if r.Name != a.region.Region {
+			list = append(list, crdt.RegionID(r.Name))
+		}
+	}
+	return list
+}
+
+// part is one origin's cells of a generation in one shard. Every region holds a copy of it.
+type part struct {
+	*subject
+	shard  keyspace.ShardID
+	origin crdt.RegionID
+}

@@ -1,0 +1,252 @@
+package audit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/keyspace"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/digest"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Logs reads the logs of this region again.
+type Logs interface {
+	// Remaining returns the first offset that a source's log still holds, and the timestamp of its first record. It fails unless
+	// the log holds the record before a point.
+	Remaining(ctx context.Context, s crdt.Source, at crdt.Point) (offset, timestamp int64, err error)
+	// Reread judges a source's records from a point up to the last of some rising offsets. It calls take at each of these, and now
+	// and then between them, with its point and the cells of the records since the last call.
+	Reread(ctx context.Context, id crdt.GenerationID, s crdt.Source, from crdt.Point, stops []int64,
+		take func(crdt.Point, []crdt.Delta) error) error
+}
+
+// tableBytes is the size of the memtables of a recount's store.
+const tableBytes = 8 << 20
+
+// recount compares this region's own origin of a generation with its logs, in some shards. It adds the records up in a store of its
+// own, so its memory does not grow with the state.
+type recount struct {
+	*Auditor
+	*subject
+	out    *report
+	copies map[keyspace.ShardID]*partCopy
+	store  *keyspace.Store
+	writes uint64
+	above  int64 // slots up to this time may lack records that can't be read any more
+}
+
+// reading is what is read of a source.
+type reading struct {
+	source crdt.Source
+	from   crdt.Point
+	whole  bool // from is its first point
+	stops  []int64
+}
+
+func (c *recount) run(ctx context.Context, shards []keyspace.ShardID) (err error) {
+	c.copies = map[keyspace.ShardID]*partCopy{}
+	for _, id := range shards {
+		x, err := c.openLeader(ctx, c.region.RegionID(), c.part(id))
+		if err == nil {
+			defer x.close()
+			err = x.meet(ctx, x.head.Points) // it stays where it is
+		}
+		if err != nil {
+			c.out.gap(c.part(id).gap(theLog, reason(err)))
+			continue
+		}
+		c.copies[id] = x
+	}
+	readings := c.plan(ctx)
+	c.store, err = keyspace.Open(keyspace.Options{Dir: c.o.Dir, Fatal: c.o.Fatal, TableBytes: tableBytes})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.store.Close()) }()
+	for _, r := range readings {
+		if err := c.read(ctx, r); err != nil {
+			return fmt.Errorf("%v: %w", r.source, err)
+		}
+	}
+	return c.compare(ctx)
+}
+
+func (c *recount) part(id keyspace.ShardID) part { return part{c.subject, id, c.region.RegionID()} }
+
+func (c *recount) gap(reason string) *watershedv1.AuditGap {
+	return &watershedv1.AuditGap{Generation: c.name, Origin: c.region.Region, Against: theLog, Reason: reason}
+}
+
+// plan says what is read of each source, and leaves out the slots in which records are missing.
+func (c *recount) plan(ctx context.Context) (list []reading) {
+	furthest, stops := crdt.Frontier{}, map[crdt.Source][]int64{}
+	for _, x := range c.copies {
+		for source, p := range x.head.Points {
+			if digest.Unread(p) {
+				continue
+			}
+			if stops[source] = append(stops[source], p.Offset); p.Offset > furthest[source].Offset {
+				furthest[source] = p
+			}
+		}
+	}
+	reg := c.router.State(0).Registry()
+	for _, source := range furthest.Sources() {
+		// No record before a point is later than its watermark and the bound.
+		in, at := &c.job.Inputs[source.Input], furthest[source]
+		latest := after(at.Watermark, in.Bound)
+		first, decided := lists.Find(reg.Decided(c.id), func(d registry.Decided) bool { return d.Source == source })
+		if !decided || reg.Seal(registry.LogOf(source)) != nil {
+			c.lacks(latest, "a log is sealed, or its first point is not known")
+			continue
+		}
+		start, timestamp, err := c.o.Logs.Remaining(ctx, source, at)
+		if err != nil {
+			c.lacks(latest, fmt.Sprintf("%v can't be read: %s", source, reason(err)))
+			continue
+		}
+		r := reading{source, first.Point, start <= first.Point.Offset, slices.Compact(slices.Sorted(slices.Values(stops[source])))}
+		if !r.whole {
+			if in.MaxFuture != plan.NoMaxFuture { // as for a replay: no record that is gone was stamped after the first that is left
+				latest = min(latest, after(timestamp, in.MaxFuture))
+			}
+			c.lacks(latest, "logs have lost their first records")
+			r.from = crdt.Point{Offset: start, Watermark: crdt.MinTime}
+			r.stops = lists.Filter(r.stops, func(offset int64) bool { return offset > start })
+		}
+		list = append(list, r)
+	}
+	list = lists.Filter(list, func(r reading) bool { return r.whole || len(r.stops) > 0 && c.above < c.asked.Through })
+	for _, r := range list {
+		c.out.total.Add(r.stops[len(r.stops)-1] - r.from.Offset)
+	}
+	return list
+}
+
+// after returns t + d for d >= 0, held within the range of times.
+func after(t, d int64) int64 { return min(t, crdt.MaxTime-d) + d }
+
+// lacks notes that records up to an event time can't be read, and reports that if a window which is still held needs them.
+func (c *recount) lacks(eventTime int64, why string) {
+	slot := c.slotOf(eventTime)
+	if !mutant.On("recount-of-fragments") {
+		c.above = max(c.above, slot)
+	}
+	for id, x := range c.copies {
+		if slot > max(x.head.Horizon, c.asked.Above) {
+			gap := c.part(id).gap(theLog, why)
+			if slot < crdt.MaxTime {
+				gap.EndsByMs = &slot
+			}
+			c.out.gap(gap)
+		}
+	}
+}
+
+// read adds up a source's records, for each shard up to its point, and compares the points.
+func (c *recount) read(ctx context.Context, r reading) error {
+	done, differs := r.from.Offset, false
+	err := c.o.Logs.Reread(ctx, c.id, r.source, r.from, r.stops, func(at crdt.Point, deltas []crdt.Delta) error {
+		c.out.done.Add(at.Offset - done)
+		done = at.Offset
+		for _, id := range slices.Sorted(maps.Keys(c.copies)) {
+			held := c.copies[id].head.Points[r.source]
+			if !r.whole || held.Offset != at.Offset || held == at || held == at.End() {
+				continue
+			}
+			if held.Chain == at.Chain && held.Answers != at.Answers {
+				return errors.New("its function or its schema registry answers otherwise than when the records were counted")
+			}
+			if !differs {
+				differs = true
+				c.out.merge(&watershedv1.AuditReport{Differences: []*watershedv1.AuditDifference{c.pointDifference(id, r.source, at)}})
+			}
+			if held.Chain != at.Chain {
+				return errors.New("the log does not hold the records that were counted")
+			}
+		}
+		return c.keep(r.source, at, deltas)
+	})
+	if err == nil && r.whole {
+		c.out.merge(&watershedv1.AuditReport{Sources: 1})
+	}
+	return err
+}
+
+func (c *recount) pointDifference(id keyspace.ShardID, source crdt.Source, recounted crdt.Point) *watershedv1.AuditDifference {
+	describe := func(p crdt.Point) string {
+		text := ""
+		for outcome, n := range p.Counts {
+			text += fmt.Sprintf("%v=%d ", crdt.Outcome(outcome), n)
+		}
+		return fmt.Sprintf("%s(offset %d, watermark %d, chain %x)", text, p.Offset, p.Watermark, p.Chain[:4])
+	}
+	held := c.copies[id]
+	return &watershedv1.AuditDifference{Generation: c.name, Shard: uint32(id), Origin: c.region.Region, Source: source.String(),
+		Values: []*watershedv1.AuditValue{{Holder: held.holder, Value: describe(held.head.Points[source])}, {Holder: theLog, Value: describe(recounted)}}}
+}
+
+// keep stores the cells of the records before a point, for the shards that had got so far.
+func (c *recount) keep(source crdt.Source, at crdt.Point, deltas []crdt.Delta) error {
+	if err := c.o.Room(); err != nil {
+		return err
+	}
+	byShard := map[keyspace.ShardID][]crdt.Delta{}
+	for _, d := range deltas {
+		id := keyspace.ShardOf(d.Slot.Key, c.router.Shards())
+		x := c.copies[id]
+		if x == nil || at.Offset > x.head.Points[source].Offset && !mutant.On("recount-beyond-the-point") {
+			continue
+		}
+		if r := c.rangeOf(x); r.Above < d.Slot.Time && d.Slot.Time <= r.Through {
+			byShard[id] = append(byShard[id], d)
+		}
+	}
+	c.writes++
+	w := keyspace.Writes{Index: c.writes}
+	for id, deltas := range byShard {
+		w.Add(c.stored(id), deltas)
+	}
+	return c.store.Apply(&w)
+}
+
+// stored names a shard's cells in the recount's store.
+func (c *recount) stored(id keyspace.ShardID) keyspace.Copy {
+	return keyspace.Copy{Generation: c.id, Origin: c.region.RegionID(), Number: uint32(id)}
+}
+
+// rangeOf returns the slots in which a copy must equal the recount.
+func (c *recount) rangeOf(x *partCopy) digest.Range {
+	return c.asked.Within(digest.Range{Above: max(x.head.Horizon, c.above), Through: crdt.MaxTime})
+}
+
+func (c *recount) compare(ctx context.Context) (err error) {
+	view, err := c.store.View()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, view.Close()) }()
+	for _, id := range slices.Sorted(maps.Keys(c.copies)) {
+		x := c.copies[id]
+		found, err := digest.Compare(x.pages(ctx), func(r digest.Range, limit int) (digest.Page, error) {
+			cells, err := view.Iter(c.stored(id), r.Above, r.Through)
+			if err != nil {
+				return digest.Page{}, err
+			}
+			p, err := digest.Read(cells, r, limit, describer(c.job))
+			return p, errors.Join(err, cells.Close())
+		}, c.rangeOf(x), whole)
+		if c.out.add(c.part(id), found, x.holder, theLog); err != nil {
+			c.out.gap(c.part(id).gap(theLog, reason(err)))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,145 @@
+package audit
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/digest"
+)
+
+// What Sample costs, however many jobs and cells there are. docs/operations/audit.md derives its times from these.
+const (
+	visitEvery  = 50 * time.Millisecond
+	sampleRate  = 4 << 20 // bytes a second
+	samplePause = 20 * time.Second
+)
+
+// visit is the budget of one visit to a part. A larger part takes several, so it does not hold up the others.
+var visit = digest.Budget{Bytes: 4 << 20, Differences: 1}
+
+// pass is Sample's walk over one part.
+type pass struct {
+	part
+	rest    digest.Range // empty between passes
+	due     time.Time    // of the next pass
+	number  int
+	differs bool // as far as is known
+}
+
+type passKey struct {
+	id     crdt.GenerationID
+	shard  keyspace.ShardID
+	origin crdt.RegionID
+}
+
+// Sample compares this node's replicas with other regions, part by part, until ctx ends. It counts and logs each difference.
+func (a *Auditor) Sample(ctx context.Context) {
+	every := cmp.Or(a.o.Every, samplePause)
+	pause := min(visitEvery, every/20)
+	var passes map[passKey]*pass
+	var owed atomic.Int64 // bytes that were read, and not waited for yet
+	for rest := every; clock.Sleep(ctx, rest); {
+		rest, passes = every/20, a.passes(passes)
+		var visits errgroup.Group
+		visits.SetLimit(atOnce)
+		for _, p := range passes {
+			if p.rest.Empty() && time.Now().Before(p.due) {
+				continue
+			}
+			if rest = 0; !clock.Sleep(ctx, pause+time.Duration(owed.Swap(0))*time.Second/sampleRate) {
+				break
+			}
+			if p.rest.Empty() {
+				p.rest, p.due, p.number = digest.Everything(), time.Now().Add(every), p.number+1
+			}
+			visits.Go(func() error {
+				owed.Add(a.visit(ctx, p))
+				return nil
+			})
+		}
+		_ = visits.Wait() // each has logged its failure
+	}
+}
+
+// passes returns those of the parts that this node holds now, and updates the metric of those that differ.
+func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
+	now, st := map[passKey]*pass{}, a.router.State(0)
+	if len(a.others()) == 0 || st.Removed() || a.region.Witness() {
+		a.metrics.show(nil)
+		return nil
+	}
+	held := lists.Filter(keyspace.Shards(a.router.Shards()), func(id keyspace.ShardID) bool { return a.router.Replica(id) != nil })
+	for _, l := range st.Registry().Lineages() {
+		for _, g := range l.Generations {
+			s, ok := a.subjectOf(l, g)
+			if !ok {
+				continue
+			}
+			for _, id := range held {
+				for _, origin := range s.origins {
+					key := passKey{s.id, id, origin}
+					now[key] = cmp.Or(known[key], &pass{})
+					now[key].part = part{s, id, origin}
+				}
+			}
+		}
+	}
+	a.metrics.show(now)
+	return now
+}
+
+// visit continues a pass, and returns how many bytes it has read. A pass ends at its first difference, and the next one asks
+// another region. So where there are several, only a copy that differs from them all is shown as differing all the time.
+func (a *Auditor) visit(ctx context.Context, p *pass) (read int64) {
+	rest, r := p.rest, a.router.Replica(p.shard)
+	if p.rest = (digest.Range{}); r == nil {
+		return 0
+	}
+	away := r.State().Unreachable
+	regions := lists.Filter(a.others(), func(region crdt.RegionID) bool { return !slices.Contains(away, region) })
+	if len(regions) == 0 {
+		return 0
+	}
+	x, err := a.openPair(ctx, p.part, regions[p.number%len(regions)], func() (*partCopy, error) { return a.openHere(ctx, r, p.part) })
+	var found digest.Result
+	if err == nil {
+		defer x.close()
+		found, err = x.compare(ctx, rest, visit)
+	}
+	a.metrics.cells.Add(float64(found.Cells))
+	switch {
+	case err != nil:
+		a.logger.Debug("copies were not compared", "job", p.name, "shard", p.shard, "origin", p.origin, "error", err)
+	case len(found.Differences) > 0:
+		p.differs = true
+		a.metrics.differences.Inc()
+		a.logDifference(p.difference(found.Differences[0], x.own.holder, x.other.holder))
+	case !found.Rest.Empty() && !mutant.On("sample-begins-anew"):
+		p.rest = digest.Range{Above: found.Rest.Above, Through: crdt.MaxTime, After: found.Rest.After}
+	case x.overlap.Through == crdt.MaxTime: // else the difference may be in a window that is still open
+		p.differs = false
+	}
+	return found.Bytes
+}
+
+func (a *Auditor) logDifference(d *watershedv1.AuditDifference) {
+	window := "global"
+	if d.WindowEndMs != nil {
+		format := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
+		window = format(d.GetWindowStartMs()) + "/" + format(d.GetWindowEndMs())
+	}
+	here, there := d.Values[0], d.Values[1]
+	a.logger.Error("regions differ", "job", d.Generation, "window", window, "shard", d.Shard, "origin", d.Origin, "key", d.Key,
+		"here", cmp.Or(here.Value, "no cell"), "other", there.Holder, "there", cmp.Or(there.Value, "no cell"))
+}
