@@ -11,4 +11,4 @@ steps:
   - wait: 2s
   - switch: next
   - switch: earliest
-expect: {lost: 0, doubled: 0, complete: 30s}
+expect: {recover: 5s, lost: 0, doubled: 0, complete: 30s}

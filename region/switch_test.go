@@ -1,0 +1,313 @@
+package region
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/log"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/router"
+)
+
+// untrimmedLogs have lost no record.
+type untrimmedLogs struct{ coordinator.Logs }
+
+func (l untrimmedLogs) Spans(ctx context.Context, topics ...string) (map[log.Partition]log.Span, error) {
+	spans, err := l.Logs.Spans(ctx, topics...)
+	for p := range spans {
+		spans[p] = log.Span{}
+	}
+	return spans, err
+}
+
+// gate is a node's gRPC port, which nobody reaches while it is shut. A region pulls the registry, so it hears nothing of one whose gate is shut.
+type gate struct {
+	net.Listener
+	mu    sync.Mutex
+	shut  bool
+	conns []net.Conn
+}
+
+func (g *gate) Accept() (net.Conn, error) {
+	for {
+		conn, err := g.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		g.mu.Lock()
+		shut := g.shut
+		g.conns = append(g.conns, conn)
+		if g.mu.Unlock(); !shut {
+			return conn, nil
+		}
+		conn.Close()
+	}
+}
+
+func (g *gate) set(shut bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.shut = shut; shut {
+		for _, conn := range g.conns {
+			conn.Close()
+		}
+	}
+}
+
+// switchRig is the toy job with a replay, in the regions a and b. Its first generation counts each record under the key "old", and
+// its second under "new".
+type switchRig struct {
+	t     *testing.T
+	a, b  *cluster
+	gates map[string]*gate
+	feeds [2][]*feed // by generation, then by region
+}
+
+func newSwitchRig(t *testing.T) *switchRig {
+	t.Helper()
+	r := &switchRig{t: t, gates: map[string]*gate{}}
+	regions := newClustersWith(t, 1, 2, func(o *Options) {
+		o.Parts.Logs.(*fakeLogs).partitions.Store(1)
+		o.Parts.Logs, o.StallAfter = untrimmedLogs{o.Parts.Logs}, 250*time.Millisecond
+		if o.Listeners.GRPC != nil {
+			r.gates[o.Config.Region] = &gate{Listener: o.Listeners.GRPC}
+			o.Listeners.GRPC = r.gates[o.Config.Region]
+		}
+	}, "a", "b")
+	r.a, r.b = regions[0], regions[1]
+	owns(t, r.a, 0, "a", "a", "b")
+	for _, c := range regions {
+		c.raise(registry.LineageFormat)
+	}
+	r.a.apply(0, toyJob+"retention: 1m\n")
+	until(t, "replay", func(ctx context.Context) error {
+		_, err := watershedv1.NewLifecycleServiceClient(r.a.conn(0)).Replay(ctx, &watershedv1.ReplayRequest{Name: "toy", FromMs: new(int64(crdt.MinTime)),
+			Rate: new(int64(1000))})
+		return err
+	})
+	for i, g := range r.lineage(r.a).Generations {
+		for _, c := range regions {
+			f := c.feed(g.ID[:], 0)
+			f.next = crdt.FirstPoint(f.source, 0)
+			for id := range f.at {
+				f.at[id] = f.next
+			}
+			r.feeds[i] = append(r.feeds[i], f)
+		}
+	}
+	return r
+}
+
+func (r *switchRig) lineage(c *cluster) registry.Lineage {
+	l, _ := c.nodes[0].node.env.Router.State(0).Registry().Lineage("toy")
+	return l
+}
+
+// read lets a generation read one more record of each region at each of some times.
+func (r *switchRig) read(generation int, times ...int64) {
+	r.t.Helper()
+	for _, time := range times {
+		for _, f := range r.feeds[generation-1] {
+			f.send(0, time, []string{"old", "new"}[generation-1])
+		}
+	}
+}
+
+func (r *switchRig) readBoth(times ...int64) {
+	r.t.Helper()
+	r.read(1, times...)
+	r.read(2, times...)
+}
+
+// closed waits until the job's closed windows, from the first on, have one row each with these keys.
+func (r *switchRig) closed(c *cluster, keys ...string) {
+	r.t.Helper()
+	var want []string
+	for i, key := range keys {
+		want = append(want, fmt.Sprintf("%d %s n=2 s=4 r=2 true", (i+1)*1000, key))
+	}
+	c.expect(0, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{Job: "toy", Closed: true}}, want)
+}
+
+func (r *switchRig) try(ctx context.Context, c *cluster, in *watershedv1.SwitchRequest) (*watershedv1.SwitchResponse, error) {
+	in.Name = "toy"
+	return watershedv1.NewLifecycleServiceClient(c.conn(0)).Switch(ctx, in)
+}
+
+func (r *switchRig) must(c *cluster, in *watershedv1.SwitchRequest) (out *watershedv1.SwitchResponse) {
+	r.t.Helper()
+	until(r.t, "switch", func(ctx context.Context) (err error) {
+		out, err = r.try(ctx, c, in)
+		return err
+	})
+	return out
+}
+
+// await waits until a region's registry and all its shards have a Lineage that is as wanted.
+func (r *switchRig) await(c *cluster, what string, wanted func(registry.Lineage) bool) {
+	r.t.Helper()
+	until(r.t, what+" in "+c.config.Region, func(context.Context) error {
+		l := r.lineage(c)
+		for _, replica := range c.nodes[0].node.local.All() {
+			st := replica.State()
+			if g := st.Generation(l.Serving().ID); g == nil || st.Lineage(g).At != l.At || !wanted(l) {
+				return fmt.Errorf("the job is %+v, or shard %d has another", l, replica.Shard())
+			}
+		}
+		return nil
+	})
+}
+
+// hold enters the hold of a switch to the replay, as a call does that then dies.
+func (r *switchRig) hold(ctx context.Context) (registry.Lineage, error) {
+	return r.a.nodes[0].node.server.Workflows.EditLineage(ctx, "toy", func(l *registry.Lineage, _ *registry.Generation) error {
+		l.Hold = &registry.Hold{To: l.Generations[1].ID, After: registry.NextWindow, Keep: time.Hour.Milliseconds()}
+		return nil
+	})
+}
+
+// cutWhileHolding has a decide a switch, of which b hears only the hold. On a slow machine a may give up first; then it begins again.
+func (r *switchRig) cutWhileHolding() {
+	r.t.Helper()
+	until(r.t, "a cut during the hold", func(ctx context.Context) error {
+		r.gates["a"].set(false)
+		r.gates["b"].set(true)
+		held, err := r.hold(ctx)
+		if err != nil {
+			return err
+		}
+		r.await(r.b, "the hold", func(l registry.Lineage) bool { return !registry.Earlier(l.At, held.At) })
+		r.gates["a"].set(true)
+		r.gates["b"].set(false)
+		r.await(r.a, "the end of the hold", func(l registry.Lineage) bool { return l.Hold == nil })
+		if len(r.lineage(r.a).Timeline) == 1 {
+			return errors.New("the switch was given up")
+		}
+		return nil
+	})
+}
+
+func TestAJobSwitchesAtTheNextWindowBackAndInThePast(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRig(t)
+	r.read(1, 500, 1500, 2500)
+	r.closed(r.b, "old", "old")
+	_, err := r.try(t.Context(), r.b, &watershedv1.SwitchRequest{To: "toy-v2"})
+	if router.Detail(err).GetReason() != "lags" || !strings.Contains(err.Error(), "toy-v2 is 6 records behind toy-v1") {
+		t.Errorf("a switch to a replay that has read nothing: %v", err)
+	}
+
+	r.read(2, 500, 1500, 2500)
+	for _, out := range lists.Concurrently([]*cluster{r.a, r.b}, func(c *cluster) *watershedv1.SwitchResponse {
+		return r.must(c, &watershedv1.SwitchRequest{To: "toy-v2", KeepMs: new(int64(0))})
+	}) {
+		if l := out.GetLineage(); out.GetAfterMs() != 2000 || out.GetCorrection() || len(l.GetTimeline()) != 2 || l.GetGenerations()[1].Rate != nil {
+			t.Errorf("one of two switches at once: %v", out)
+		}
+	}
+	r.await(r.b, "the pause of the old generation", func(l registry.Lineage) bool { return l.Generations[0].Rate == 0 })
+	r.read(2, 3500)
+	r.closed(r.a, "old", "old", "new")
+	r.closed(r.b, "old", "old", "new")
+
+	_, err = r.try(t.Context(), r.a, &watershedv1.SwitchRequest{Undo: true})
+	if router.Detail(err).GetReason() != "lags" || r.lineage(r.a).Generations[0].Rate == 0 {
+		t.Errorf("an undo to a paused generation: %v, and it is %+v", err, r.lineage(r.a).Generations[0])
+	}
+	r.read(1, 3500)
+	if out := r.must(r.a, &watershedv1.SwitchRequest{Undo: true}); out.GetAfterMs() != 2000 || !out.GetCorrection() {
+		t.Errorf("the undo: %v", out)
+	}
+	r.closed(r.b, "old", "old", "old")
+
+	if out := r.must(r.b, &watershedv1.SwitchRequest{To: "toy-v2", AfterMs: new(int64(1000)), KeepMs: new(int64(0))}); !out.GetCorrection() {
+		t.Errorf("a switch in the past: %v", out)
+	}
+	r.closed(r.a, "old", "new", "new")
+	r.read(2, 61_000)
+	r.await(r.b, "the end of the old generation", func(l registry.Lineage) bool { return len(l.Generations) == 1 })
+	if _, err := r.try(t.Context(), r.b, &watershedv1.SwitchRequest{Undo: true}); status.Code(err) != codes.FailedPrecondition {
+		t.Errorf("an undo to a deleted generation: %v", err)
+	}
+}
+
+func TestARegionThatIsCutOffWhileItHoldsClosesNoWindowAndSaysSo(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRig(t)
+	r.readBoth(500, 1500)
+	r.closed(r.a, "old")
+	r.closed(r.b, "old")
+	r.cutWhileHolding()
+	until(t, "the stall", func(ctx context.Context) error {
+		out, err := watershedv1.NewJobServiceClient(r.b.conn(0)).Show(ctx, &watershedv1.ShowJobRequest{Name: "toy"})
+		if j := out.GetJob(); err == nil && !(j.GetLineage().GetHeld() && slices.ContainsFunc(j.GetStalls(), func(s *watershedv1.Stall) bool {
+			return s.GetKind() == "hold" && s.GetRegion() == "b" && s.GetSubject() == "toy-v2"
+		})) {
+			return fmt.Errorf("b shows %v", j)
+		}
+		return err
+	})
+	r.b.awaitStalled("hold", true)
+	r.gates["a"].set(false)
+	r.readBoth(2500)
+	r.closed(r.a, "old", "new")
+	r.closed(r.b, "old", "new")
+}
+
+func TestARegionThatTakesOverTheRegistryEndsAHoldAndUndoesTheSwitchThatWasLost(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRig(t)
+	r.readBoth(500, 1500)
+	r.closed(r.a, "old")
+	r.closed(r.b, "old")
+	r.cutWhileHolding()
+	r.a.stop(0)
+	r.b.force(0)
+	undone := func(l registry.Lineage) bool { return l.Hold == nil && len(l.Timeline) == 1 }
+	r.await(r.b, "the end of the hold", undone)
+	r.a.start(0, Listeners{})
+	r.await(r.a, "the timeline of b", undone)
+	r.readBoth(2500)
+	r.closed(r.a, "old", "old")
+
+	// Now the successor has not even heard of the hold.
+	r.a.stop(0)
+	if out := r.must(r.b, &watershedv1.SwitchRequest{To: "toy-v2", Without: []string{"a"}}); out.GetAfterMs() != 2000 || !slices.Equal(out.GetMissing(), []string{"a"}) {
+		t.Errorf("a switch without a: %v", out)
+	}
+	r.b.stop(0)
+	r.a.start(0, Listeners{})
+	before := r.lineage(r.a).At
+	r.a.force(0)
+	r.await(r.a, "the timeline, entered again", func(l registry.Lineage) bool { return l.At != before })
+	r.b.start(0, Listeners{})
+	r.await(r.b, "the timeline of a", undone)
+}
+
+func TestAHoldEndsWithoutASwitchIfARegionDoesNotAnswer(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRig(t)
+	r.gates["b"].set(true)
+	until(t, "hold", func(ctx context.Context) error {
+		_, err := r.hold(ctx)
+		return err
+	})
+	r.await(r.a, "the end of the hold", func(l registry.Lineage) bool { return l.Hold == nil })
+	if l := r.lineage(r.a); len(l.Timeline) != 1 || l.Serving().Number != 1 {
+		t.Errorf("the job is %+v", l)
+	}
+}
