@@ -103,7 +103,7 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case to.Job.Fold != nil && h.After != registry.NextWindow:
 		return 0, errors.New("a fold's rows can't be retracted: it switches only with --at next")
 	}
-	whole, kept := wholeAfter(to, rivals), keptAfter(to, rivals)
+	whole, kept := wholeAfter(to, rivals), v.keptAfter(to, rivals)
 	after, err := v.wanted(to, h, whole, kept)
 	switch {
 	case err != nil:
@@ -188,17 +188,17 @@ func wholeAfter(to *Generation, rivals []*Generation) int64 {
 	return w.EndOfLast(from - 1)
 }
 
-// keptAfter returns the end of the last window that may have expired before the shards hear of the switch. A horizon still rises
-// during a hold, as far as the watermark allows.
-func keptAfter(to *Generation, rivals []*Generation) int64 {
+// keptAfter returns the end of the last window that may have expired before the shards hear of the switch. A horizon that is under
+// way may reach as far as the watermarks allow: its generation's own, and that of the serving one.
+func (v View) keptAfter(to *Generation, rivals []*Generation) int64 {
 	kept := int64(crdt.MinTime)
 	if to.Job.Fold != nil { // its rows are not made from cells that expire
 		return kept
 	}
 	for _, g := range append([]*Generation{to}, rivals...) {
 		horizon := g.Horizon
-		if g.Closed != crdt.MaxTime {
-			horizon = max(horizon, g.Job.Window.HorizonAt(g.Closed, g.Job.Retention))
+		if time := min(g.Closed, v.serving().Closed); time != crdt.MaxTime {
+			horizon = max(horizon, g.Job.Window.HorizonAt(time, g.Job.Retention))
 		}
 		kept = max(kept, g.floor(horizon))
 	}
@@ -226,25 +226,25 @@ func (v View) fits(to *Generation, correction bool) error {
 	return nil
 }
 
+// warnings names no time: a call tells those of its forecast, whose boundary may be an earlier one.
 func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []string) {
 	if len(h.Without) > 0 {
 		list = append(list, fmt.Sprintf("%s may serve %s until it is back; rows that it sends of later windows are corrected then",
 			strings.Join(lists.Strings(h.Without), ", "), v.serving().Label()))
 	}
 	if v.undoes(h) && h.After != registry.NextWindow && after > h.After {
-		list = append(list, fmt.Sprintf("retention has passed the windows that end up to %s: sinks keep the rows that they have of them", timeText(after)))
+		list = append(list, "retention has passed the boundary of the last switch: sinks keep the rows that they have of the windows in between")
 	}
 	old := v.before(to, after)
 	switch {
 	case old == to || after == crdt.MinTime || to.Job.Fold != nil:
 	case old.gridless() || to.gridless():
-		list = append(list, fmt.Sprintf("sessions go by their end: if the gap or a filter has changed, those around %s can overlap, or be missed",
-			timeText(after)))
+		list = append(list, "sessions go by their end: if the gap or a filter has changed, those around the boundary can overlap, or be missed")
 	case to.floor(after) != after:
-		list = append(list, fmt.Sprintf("the windows of %s and %s share no boundary: those around %s overlap", old.Label(), to.Label(), timeText(after)))
+		list = append(list, fmt.Sprintf("the windows of %s and %s share no boundary: those around the switch overlap", old.Label(), to.Label()))
 	case old.floor(old.Closed) < after && to.Closed >= after:
-		list = append(list, fmt.Sprintf("%s serves the windows that end up to %s, and has not closed them all: if it is stuck, switch again "+
-			"with an earlier --at", old.Label(), timeText(after)))
+		list = append(list, fmt.Sprintf("%s has not closed all its windows up to the boundary: if it is stuck, switch again with an earlier --at",
+			old.Label()))
 	}
 	return list
 }
