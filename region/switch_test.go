@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -172,6 +173,10 @@ func (r *switchRig) await(c *cluster, what string, wanted func(registry.Lineage)
 	})
 }
 
+func unswitched(l registry.Lineage) bool {
+	return l.Hold == nil && len(l.Timeline) == 1 && l.Serving().Number == 1
+}
+
 // hold enters the hold of a switch to the replay, as a call does that then dies.
 func (r *switchRig) hold(ctx context.Context) (registry.Lineage, error) {
 	return r.a.nodes[0].node.server.Workflows.EditLineage(ctx, "toy", func(l *registry.Lineage, _ *registry.Generation) error {
@@ -245,7 +250,7 @@ func TestAJobSwitchesAtTheNextWindowBackAndInThePast(t *testing.T) {
 	}
 }
 
-func TestARegionThatIsCutOffWhileItHoldsClosesNoWindowAndSaysSo(t *testing.T) {
+func TestARegionThatIsCutOffWhileItHoldsSaysSoAndSwitchesWhenItIsBack(t *testing.T) {
 	t.Parallel()
 	r := newSwitchRig(t)
 	r.readBoth(500, 1500)
@@ -268,7 +273,7 @@ func TestARegionThatIsCutOffWhileItHoldsClosesNoWindowAndSaysSo(t *testing.T) {
 	r.closed(r.b, "old", "new")
 }
 
-func TestARegionThatTakesOverTheRegistryEndsAHoldAndUndoesTheSwitchThatWasLost(t *testing.T) {
+func TestARegionThatTakesOverTheRegistryEndsAHold(t *testing.T) {
 	t.Parallel()
 	r := newSwitchRig(t)
 	r.readBoth(500, 1500)
@@ -277,25 +282,31 @@ func TestARegionThatTakesOverTheRegistryEndsAHoldAndUndoesTheSwitchThatWasLost(t
 	r.cutWhileHolding()
 	r.a.stop(0)
 	r.b.force(0)
-	undone := func(l registry.Lineage) bool { return l.Hold == nil && len(l.Timeline) == 1 }
-	r.await(r.b, "the end of the hold", undone)
+	r.await(r.b, "the end of the hold", unswitched)
 	r.a.start(0, Listeners{})
-	r.await(r.a, "the timeline of b", undone)
+	r.await(r.a, "the timeline of b", unswitched)
 	r.readBoth(2500)
 	r.closed(r.a, "old", "old")
+}
 
-	// Now the successor has not even heard of the hold.
-	r.a.stop(0)
-	if out := r.must(r.b, &watershedv1.SwitchRequest{To: "toy-v2", Without: []string{"a"}}); out.GetAfterMs() != 2000 || !slices.Equal(out.GetMissing(), []string{"a"}) {
-		t.Errorf("a switch without a: %v", out)
-	}
+func TestASwitchThatASuccessorNeverHeardOfIsUndone(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRig(t)
+	r.readBoth(500, 1500)
+	r.closed(r.a, "old")
+	r.closed(r.b, "old")
+	before := r.lineage(r.b).At
 	r.b.stop(0)
-	r.a.start(0, Listeners{})
-	before := r.lineage(r.a).At
-	r.a.force(0)
-	r.await(r.a, "the timeline, entered again", func(l registry.Lineage) bool { return l.At != before })
+	out := r.must(r.a, &watershedv1.SwitchRequest{To: "toy-v2", Without: []string{"b"}})
+	if out.GetAfterMs() != 1000 || !slices.Equal(out.GetMissing(), []string{"b"}) {
+		t.Errorf("a switch without b: %v", out)
+	}
+	r.a.stop(0)
 	r.b.start(0, Listeners{})
-	r.await(r.b, "the timeline of a", undone)
+	r.b.force(0)
+	r.await(r.b, "the timeline, entered again", func(l registry.Lineage) bool { return registry.Earlier(before, l.At) })
+	r.a.start(0, Listeners{})
+	r.await(r.a, "the timeline of b", unswitched)
 }
 
 func TestAHoldEndsWithoutASwitchIfARegionDoesNotAnswer(t *testing.T) {
@@ -307,7 +318,29 @@ func TestAHoldEndsWithoutASwitchIfARegionDoesNotAnswer(t *testing.T) {
 		return err
 	})
 	r.await(r.a, "the end of the hold", func(l registry.Lineage) bool { return l.Hold == nil })
-	if l := r.lineage(r.a); len(l.Timeline) != 1 || l.Serving().Number != 1 {
+	if l := r.lineage(r.a); !unswitched(l) {
 		t.Errorf("the job is %+v", l)
+	}
+}
+
+func TestARegionReportsOnlyWhenEveryShardHasTheVeryEntry(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRig(t)
+	r.readBoth(500)
+	l, node := r.lineage(r.a), r.a.nodes[0].node
+	in := &peerv1.SurveyRequest{Job: "toy", Lineage: l.At[:]}
+	if out, err := node.server.OwnSurvey(t.Context(), in); err != nil || len(out.GetExtents()) != 2 {
+		t.Fatalf("%v, %v", out, err)
+	}
+	other := l.Clone()
+	other.At = registry.GenerationOf(1<<40, 1)
+	until(t, "tell one shard of another entry", func(ctx context.Context) error {
+		_, err := node.env.Router.Propose(ctx, 1, &registry.TellLineages{At: other.At, Lineages: []registry.Lineage{other}})
+		return err
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if out, err := node.server.OwnSurvey(ctx, in); err == nil {
+		t.Errorf("it reports %v", out)
 	}
 }

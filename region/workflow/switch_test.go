@@ -2,11 +2,19 @@ package workflow
 
 import (
 	"context"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // surveyed is what region a says of its own jobs.
@@ -16,10 +24,61 @@ func (surveyed) OwnSurvey(context.Context, *peerv1.SurveyRequest) (*peerv1.Surve
 	return &peerv1.SurveyResponse{}, nil
 }
 
+func (surveyed) OwnProgress(context.Context, string) (*watershedv1.Progress, error) {
+	return &watershedv1.Progress{CaughtUp: true}, nil
+}
+
 func (surveyed) CheckFit(context.Context, registry.Lineage, crdt.GenerationID, bool) ([]string, error) {
 	return nil, nil
 }
 
-func (surveyed) OwnProgress(context.Context, string) (*watershedv1.Progress, error) {
-	return &watershedv1.Progress{CaughtUp: true}, nil
+func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
+	w := newWorld(t, "b")
+	enter := func(c shard.Command) {
+		t.Helper()
+		if result, err := w.Enter(t.Context(), c); err != nil || result.Code != shard.Applied {
+			t.Fatalf("%T: %v, %v", c, result, err)
+		}
+	}
+	application := func(name string, parse func(string, []byte) (*job.Job, error), file string) registry.JobApply {
+		t.Helper()
+		j, err := parse(name, []byte(file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return registry.JobApply{Name: name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
+	}
+	if err := w.raise(t.Context(), registry.LineageFormat); err != nil {
+		t.Fatal(err)
+	}
+	const file = "name: j\nsources: [{topic: in, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}]\nwindow: {tumbling: 1s}\n"
+	enter(new(application("j", job.Parse, file)))
+	enter(new(application("p", job.ParsePipe, "name: p\nfrom: {topic: in, format: json}\nprocess: {call: p.f, version: 1, takes: {k: text}, gives: {n: int}}\nto: {topic: out}\n")))
+	l, _ := w.registry().Lineage("j")
+	l.Generations = append(l.Generations, registry.Generation{Number: 2, Name: "j-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
+	enter(&registry.JobBegin{JobApplyTagged: registry.JobApplyTagged{JobApply: application("j-v2", job.Parse, file)}, Lineage: l})
+	w.play = func(string, proto.Message) (proto.Message, error) {
+		return nil, status.Error(codes.Unimplemented, "unknown method")
+	}
+	entries := w.registry().Position()
+	for want, in := range map[string]*watershedv1.SwitchRequest{
+		"there is no job x":                        {Name: "x", To: "x-v2"},
+		"watershed job switch j --to j-v2":         {Name: "j-v2", To: "j-v2"},
+		"p is a pipe":                              {Name: "p", To: "p-v2"},
+		`no generation "j-v3", only [j-v1 j-v2]`:   {Name: "j", To: "j-v3"},
+		"a switch names a generation":              {Name: "j"},
+		"neither a generation nor a time":          {Name: "j", Undo: true, AfterMs: new(int64(5))},
+		"nothing to undo":                          {Name: "j", Undo: true},
+		"is negative":                              {Name: "j", To: "j-v2", KeepMs: new(int64(-1))},
+		`"a" is not another region`:                {Name: "j", To: "j-v2", Without: []string{"a"}},
+		`"c" is not another region`:                {Name: "j", To: "j-v2", Without: []string{"b", "c"}},
+		"region b runs a build that can't switch ": {Name: "j", To: "j-v2"},
+	} {
+		if _, err := w.Switch(t.Context(), in); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v: %v\nwant %s", in, err, want)
+		}
+	}
+	if got := w.registry().Position(); got != entries {
+		t.Errorf("the registry has %d more entries", got-entries)
+	}
 }
