@@ -126,7 +126,7 @@ func TestAReplayBeginsOnceAndOnlyIfEveryRegionCanRunIt(t *testing.T) {
 	}, "a", "b")
 	b := regions[1] // it does not own the registry
 	calls := func(version int) []byte {
-		return []byte(strings.Replace(toyJob, "max_future: none", fmt.Sprintf("process: {call: p.f, version: %d, takes: {x: v}, gives: {w: int}}", version), 1))
+		return []byte(strings.Replace(toyJob, "max_future: none", fmt.Sprintf("process: {call: p.f, version: %d, takes: {v: int}, gives: {w: int}}", version), 1))
 	}
 	b.apply(0, toyJob)
 	lifecycle := watershedv1.NewLifecycleServiceClient(b.conn(0))
