@@ -46,7 +46,7 @@ func newCompletion() *cobra.Command {
 }
 
 // completeTables and completeJobs complete the first argument with the name of a table or a job.
-var completeTables, completeJobs = completeNames((*client.Client).ListTables), completeNames((*client.Client).ListJobs)
+var completeTables, completeJobs = completeNames((*client.Client).ListTables), completeNames((*client.Client).ListGenerations)
 
 func completeNames[T interface{ GetName() string }](list func(*client.Client, context.Context) ([]T, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
