@@ -50,6 +50,9 @@ func (s lifecycleService) Replay(ctx context.Context, in *watershedv1.ReplayRequ
 		case err != nil:
 			return nil, err
 		default:
+			if c.out.GetBegun() && !again {
+				l.Generations[len(l.Generations)-1].ID = l.At // a generation's id is that of the entry that began it
+			}
 			c.out.Lineage = toLineage(l)
 		}
 		if !in.GetDryRun() {
