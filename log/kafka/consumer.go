@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka/bypass"
 )
@@ -73,8 +72,6 @@ type Consumer struct {
 	cl     *kgo.Client
 	config ConsumerConfig
 	logger hclog.Logger
-
-	limit int // of the last Poll, or 0; changed under mu
 
 	mu    sync.Mutex // guards parts; what an assigned points to belongs to the consumer's goroutine
 	parts map[log.Partition]*assigned
@@ -185,22 +182,9 @@ func (r *Consumer) Assign(ctx context.Context, positions ...log.Position) []erro
 		}
 		add[pos.Topic][pos.Index] = kgo.NoResetOffset().At(begin[i])
 	}
-	r.sizeFetchesLocked()
+	r.cl.UpdateFetchMaxBytes(r.config.MaxBytes, r.config.partitionBytes(len(r.parts)))
 	r.cl.AddConsumePartitions(add)
 	return errs
-}
-
-// bytesPerPolled is a partition's greatest share of a fetch, for each record that a poll may return.
-const bytesPerPolled = 4 << 10
-
-// sizeFetchesLocked sets each partition's share of a fetch. Polls return one share after the other. So the shares of a slow reader, whose
-// polls are small, must be small too: else it would stay with one partition for minutes, and its watermark would stand still.
-func (r *Consumer) sizeFetchesLocked() {
-	share := r.config.partitionBytes(len(r.parts))
-	if r.limit > 0 && r.limit < int(share/bytesPerPolled) && !mutant.On("slow-reader-takes-whole-fetches") {
-		share = int32(r.limit) * bytesPerPolled
-	}
-	r.cl.UpdateFetchMaxBytes(r.config.MaxBytes, share)
 }
 
 // Remove stops reading partitions and drops what was fetched ahead of them. It ignores unknown partitions.

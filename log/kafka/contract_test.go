@@ -101,6 +101,8 @@ var kafkaOnly = []struct {
 	{"records that go while reading stop the partition", testRecordsGoWhileReading},
 	{"large batches are read as the library reads them", testLargeBatches},
 	{"polls and buffers are bounded", testBounds},
+	{"a search finds the first record at or after a time", testSeek},
+	{"small polls take turns among partitions", testSmallPollsTakeTurns},
 	{"compaction is told, and lag is shown", testAdmin},
 	{"a refused message leaves the producer working", testProduceRefused},
 	{"a cancelled call leaves the producer working", testProduceCancelled},

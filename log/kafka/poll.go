@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,6 +16,11 @@ import (
 
 // maxPollBytes is how many bytes a poll decompresses before it ends.
 const maxPollBytes = 8 << 20
+
+// smallPoll is the limit below which polls take turns among partitions. Else a slow reader would stay with one partition's share of a
+// fetch for minutes, and its watermark would stand still. Smaller shares are no remedy: a broker may starve a partition whose batches
+// exceed them.
+const smallPoll = 256
 
 // fetched is what the client has returned for one partition. Poll takes its records from the front.
 type fetched struct {
@@ -34,12 +40,6 @@ type fetched struct {
 // (limit > 0). One poll may return several batches of a partition, in order, and one without records for transaction markers.
 // It fails only if ctx has ended or the consumer is closed.
 func (r *Consumer) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
-	if limit != r.limit {
-		r.mu.Lock()
-		r.limit = limit
-		r.sizeFetchesLocked()
-		r.mu.Unlock()
-	}
 	for {
 		r.recycle()
 		if len(r.pending) == 0 {
@@ -51,6 +51,9 @@ func (r *Consumer) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 			r.pending[0] = fetched{}
 			r.pending = r.pending[1:]
 		}
+		if limit < smallPoll {
+			r.takeTurns()
+		}
 		if len(r.batches) > 0 {
 			return r.batches, nil
 		}
@@ -60,8 +63,23 @@ func (r *Consumer) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 	}
 }
 
+// takeTurns moves the first pending partition behind the others, unless later records of it are among them.
+func (r *Consumer) takeTurns() {
+	if len(r.pending) < 2 {
+		return
+	}
+	first := r.pending[0]
+	if !slices.ContainsFunc(r.pending[1:], func(f fetched) bool { return f.partition == first.partition }) {
+		copy(r.pending, r.pending[1:])
+		r.pending[len(r.pending)-1] = first
+	}
+}
+
 // fetch waits for the client.
 func (r *Consumer) fetch(ctx context.Context, limit int) error {
+	if limit < smallPoll {
+		limit = 0 // all that it holds, so that every partition gets its turn
+	}
 	fetches := r.cl.PollRecords(ctx, limit)
 	if fetches.IsClientClosed() {
 		return fmt.Errorf("poll: %w", kgo.ErrClientClosed)
