@@ -30,6 +30,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"watchers":   measureWatchers,
 	"reads":      measureReads,
 	"restart":    measureRestart,
+	"replay":     measureReplay,
 	"way":        measureWay,
 	"processor":  measureProcessors,
 	"tls":        measureTLS,

@@ -2,7 +2,7 @@
 # Measures Watershed on this machine and prints Markdown tables: `watershed run` beside a hand-written scan of the same
 # files, then one region of three nodes fed from an embedded Kafka, and what the
 # loss of a node costs it. bench/RESULTS.md says what they mean.
-# Usage: bench/run.sh [run|region|loss|stop|shards|reads|restart|checkpoint|soak|watchers|emit|flip|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
+# Usage: bench/run.sh [run|region|loss|stop|shards|reads|replay|restart|checkpoint|soak|watchers|emit|flip|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
 # CHECKPOINT_EVENTS, CHECKPOINT_KEYS, CHECKPOINT_PAD and RESTART from the environment.
 # Exit status 75 says that a measurement was left out for want of its data.
 set -euo pipefail
@@ -52,6 +52,10 @@ reads() {
   "$dir/bench" reads --watershed "$dir/watershed"
 }
 
+replay() {
+  "$dir/bench" replay --watershed "$dir/watershed"
+}
+
 restart() { # RESTART="--events 8000 --keys 8000 --pad 6000 --bulk 5 --rounds 2" for 5 GB on each of three nodes
   # shellcheck disable=SC2086 # flags
   "$dir/bench" restart --watershed "$dir/watershed" ${RESTART:-}
@@ -92,6 +96,7 @@ loss) loss ;;
 stop) stop ;;
 shards) shards ;;
 reads) reads ;;
+replay) replay ;;
 restart) restart ;;
 watchers) watchers ;;
 run) run ;;
