@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -94,7 +95,7 @@ type Assigned struct {
 }
 
 func (a Assigned) start() int64 {
-	if a.Start == nil {
+	if a.Start == nil || mutant.On("worker-ignores-the-start") {
 		return crdt.MinTime
 	}
 	return *a.Start

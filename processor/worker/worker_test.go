@@ -273,7 +273,7 @@ func newBench(t *testing.T, shards int) *bench {
 	return b
 }
 
-func (b *bench) start() {
+func (b *bench) start(changes ...func(*Assigned)) {
 	b.t.Helper()
 	w, err := New(Config{Region: RegionConfig{"here", b.region}, Cluster: b.client, Shards: len(b.region.shards),
 		Copies: func(crdt.RegionID) log.Readable { return b.copies }, Group: "lag", ParkAfter: 200 * time.Millisecond, FlushInterval: b.flush,
@@ -298,7 +298,11 @@ func (b *bench) start() {
 	if b.pinned || b.functions != nil || b.catalogs != nil {
 		pins = job.Announced()
 	}
-	b.region.take <- []Assigned{{Generation: generation, Origin: b.sources[0].ID.Region, File: []byte(b.file), Pinned: pins, Sources: b.sources, Sides: b.sides}}
+	a := Assigned{Generation: generation, Origin: b.sources[0].ID.Region, File: []byte(b.file), Pinned: pins, Sources: b.sources, Sides: b.sides}
+	for _, change := range changes {
+		change(&a)
+	}
+	b.region.take <- []Assigned{a}
 }
 
 func (b *bench) produce(n int, value func(i int) string) {

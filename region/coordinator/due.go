@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -21,7 +20,7 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
 	reaches := c.Reaches(ctx)
 	state := c.o.Shards.State(0)
 	for _, g := range state.Generations() {
-		if state.Registry().Paused(g.ID) && !mutant.On("pause-is-a-stall") {
+		if state.Registry().Paused(g.ID) {
 			continue
 		}
 		if len(state.Registry().Decided(g.ID)) == 0 {
