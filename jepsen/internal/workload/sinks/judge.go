@@ -15,7 +15,7 @@ import (
 type judge struct {
 	*model
 	sink  outlet.Outlet
-	costs costs
+	costs outlet.Costs
 }
 
 // breach is a rule that a sink has broken.
@@ -70,7 +70,7 @@ func (j judge) breaches(view []outlet.Version) map[breach][]string {
 		alike := sent{v.ID, versions.Rank{Revision: v.Rank.Revision, Complete: v.Rank.Complete}, v.Retracted}
 		if before, ok := inEpoch[same]; ok && !j.mayRepeat(v.Region) {
 			found[twice] = append(found[twice], fmt.Sprintf("%s AND %s", before, v))
-		} else if before, ok := ever[alike]; ok && !j.mayRepeat("") && !j.costs.takeover {
+		} else if before, ok := ever[alike]; ok && !j.mayRepeat("") && !j.costs.Takeover {
 			found[sentAgain] = append(found[sentAgain], fmt.Sprintf("%s AND %s", before, v))
 		}
 		if before, ok := last[logged{v.Region, v.ID}]; ok && v.Ordered && v.Rank.Compare(before.Rank) < 0 && !j.startsOver() {
@@ -83,14 +83,14 @@ func (j judge) breaches(view []outlet.Version) map[breach][]string {
 
 // mayRepeat reports whether a region may send a version twice in one epoch. "" stands for any region.
 func (j judge) mayRepeat(region string) bool {
-	copied := slices.ContainsFunc(j.costs.copied, func(r string) bool { return region == "" || region == r })
+	copied := slices.ContainsFunc(j.costs.Copied, func(r string) bool { return region == "" || region == r })
 	return j.sink.AtLeastOnce || copied || j.startsOver()
 }
 
 // startsOver reports whether a region may send again in an epoch what it has forgotten: one with every-region that is restored
 // (docs/guides/sinks.md, "Rarer cases"), or one from old disks that a force had left alone (docs/operations/restore.md).
 func (j judge) startsOver() bool {
-	return j.everyRegion && j.costs.restored || j.costs.oldDisks && j.costs.forced
+	return j.everyRegion && j.costs.Restored || j.costs.OldDisks && j.costs.Forced
 }
 
 // contents judges a version by itself.
@@ -117,7 +117,7 @@ func (j judge) ending(view []outlet.Version) error {
 		return fmt.Sprintf("%s from %d to %d: n %d, s %d, complete %t", r.id.Key, r.id.Start, r.id.End, r.count, r.sum, complete)
 	}
 	// Retractions are exact until versions repeat. Only then a consumer needs the two rules for sessions, which upsert follows itself.
-	twoRules := j.window == session && !j.sink.InPlace && (j.costs.takeover || j.mayRepeat(""))
+	twoRules := j.window == session && !j.sink.InPlace && (j.costs.Takeover || j.mayRepeat(""))
 	var got []string
 	for _, v := range versions.Current(lists.Map(view, func(v outlet.Version) versions.Version { return v.Version }), twoRules) {
 		if r, _ := rowOf(v); !j.mayStay(r) { // values that can't be read match no row
@@ -133,7 +133,7 @@ func (j judge) ending(view []outlet.Version) error {
 // mayStay reports whether `having` hides a row in the end, and the manual lets a version of it stay in a sink: one that a region has
 // forgotten (docs/operations/restore.md), or a lost owner's of a global window (docs/guides/sinks.md).
 func (j judge) mayStay(r row) bool {
-	if !j.having || !j.costs.oldDisks && !j.costs.restored && (j.window != global || !j.costs.takeover) {
+	if !j.having || !j.costs.OldDisks && !j.costs.Restored && (j.window != global || !j.costs.Takeover) {
 		return false
 	}
 	return !slices.ContainsFunc(j.rows, func(shown row) bool {

@@ -3,12 +3,10 @@ package sinks
 import (
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/oracle"
@@ -66,26 +64,26 @@ func TestEachWrongVersionBreaksItsRuleUnlessTheManualAllowsIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		job   job
 		sink  outlet.Outlet
-		costs costs
+		costs outlet.Costs
 		got   history
 		want  []breach
 	}{
 		"partial, complete, corrected":      {job: partial, got: history{sent(2, 5, incomplete), sent(3, 7, incomplete), sent(3, 7), sent(4, 15)}},
 		"retracted, and shown again":        {job: hiding, got: history{sent(2, 0, retracted), sent(3, 7)}},
 		"twice":                             {got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
-		"twice after a takeover":            {costs: costs{takeover: true}, got: history{sent(3, 7), sent(3, 7, inWest)}, want: []breach{twice}},
+		"twice after a takeover":            {costs: outlet.Costs{Takeover: true}, got: history{sent(3, 7), sent(3, 7, inWest)}, want: []breach{twice}},
 		"retracted twice":                   {job: hiding, got: history{sent(4, 0, retracted), sent(4, 0, retracted)}, want: []breach{twice}},
-		"twice from old disks":              {costs: costs{oldDisks: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
-		"twice from old disks, alone":       {costs: costs{oldDisks: true, forced: true}, got: history{sent(3, 7), sent(3, 7)}},
-		"twice after a copy":                {costs: costs{copied: []string{"east"}}, got: history{sent(3, 7), sent(3, 7)}},
-		"twice after another region's copy": {costs: costs{copied: []string{"west"}}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
+		"twice from old disks":              {costs: outlet.Costs{OldDisks: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
+		"twice from old disks, alone":       {costs: outlet.Costs{OldDisks: true, Forced: true}, got: history{sent(3, 7), sent(3, 7)}},
+		"twice after a copy":                {costs: outlet.Costs{Copied: []string{"east"}}, got: history{sent(3, 7), sent(3, 7)}},
+		"twice after another region's copy": {costs: outlet.Costs{Copied: []string{"west"}}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
 		"twice at a webhook":                {sink: outlet.Outlet{AtLeastOnce: true}, got: history{sent(3, 7), sent(3, 7)}},
-		"twice after a restore":             {costs: costs{restored: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
-		"every region, after a restore":     {job: everywhere, costs: costs{restored: true}, got: history{sent(3, 7), sent(4, 15), sent(3, 7)}},
+		"twice after a restore":             {costs: outlet.Costs{Restored: true}, got: history{sent(3, 7), sent(3, 7)}, want: []breach{twice}},
+		"every region, after a restore":     {job: everywhere, costs: outlet.Costs{Restored: true}, got: history{sent(3, 7), sent(4, 15), sent(3, 7)}},
 		"again after a flip":                {got: history{sent(3, 7), sent(3, 7, nextEpoch, inWest)}, want: []breach{sentAgain}},
-		"again after a takeover":            {costs: costs{takeover: true}, got: history{sent(4, 15), sent(3, 7, nextEpoch), sent(4, 15, nextEpoch)}},
+		"again after a takeover":            {costs: outlet.Costs{Takeover: true}, got: history{sent(4, 15), sent(3, 7, nextEpoch), sent(4, 15, nextEpoch)}},
 		"back":                              {got: history{sent(4, 15), sent(3, 7)}, want: []breach{goesBack}},
-		"back after a copy":                 {costs: costs{copied: []string{"east"}}, got: history{sent(4, 15), sent(3, 7)}, want: []breach{goesBack}},
+		"back after a copy":                 {costs: outlet.Costs{Copied: []string{"east"}}, got: history{sent(4, 15), sent(3, 7)}, want: []breach{goesBack}},
 		"back in a sink without order":      {got: history{sent(4, 15, unordered), sent(3, 7, unordered)}},
 		"a record counted twice":            {got: history{sent(5, 16)}, want: []breach{impossible}},
 		"a record skipped":                  {job: partial, got: history{sent(2, 9, incomplete)}, want: []breach{impossible}},
@@ -111,7 +109,7 @@ func TestASinkMustEndWithTheOraclesRows(t *testing.T) {
 	for name, c := range map[string]struct {
 		job   job
 		logs  []oracle.Partition
-		costs costs
+		costs outlet.Costs
 		got   history
 		right bool
 	}{
@@ -121,36 +119,17 @@ func TestASinkMustEndWithTheOraclesRows(t *testing.T) {
 		"a row stays partial":             {logs: windowLogs, got: history{sent(4, 15, incomplete), next}},
 		"a stale row ranks higher":        {logs: windowLogs, got: history{sent(3, 7, nextEpoch), sent(4, 15), next}},
 		"a hidden row is retracted":       {job: job{having: true}, logs: hides, got: history{sent(1, 1), sent(2, 0, retracted)}, right: true},
-		"a hidden row stays":              {job: job{having: true}, logs: hides, costs: costs{takeover: true}, got: history{sent(1, 1)}},
-		"it stays after old disks":        {job: job{having: true}, logs: hides, costs: costs{oldDisks: true}, got: history{sent(1, 1)}, right: true},
-		"a stale row after old disks":     {job: job{having: true}, logs: shows, costs: costs{oldDisks: true}, got: history{sent(1, 1)}},
+		"a hidden row stays":              {job: job{having: true}, logs: hides, costs: outlet.Costs{Takeover: true}, got: history{sent(1, 1)}},
+		"it stays after old disks":        {job: job{having: true}, logs: hides, costs: outlet.Costs{OldDisks: true}, got: history{sent(1, 1)}, right: true},
+		"a stale row after old disks":     {job: job{having: true}, logs: shows, costs: outlet.Costs{OldDisks: true}, got: history{sent(1, 1)}},
 		"a hidden total stays":            {job: job{window: global, having: true}, logs: hides, got: history{total}},
-		"it stays after a takeover":       {job: job{window: global, having: true}, logs: hides, costs: costs{takeover: true}, got: history{total}, right: true},
+		"it stays after a takeover":       {job: job{window: global, having: true}, logs: hides, costs: outlet.Costs{Takeover: true}, got: history{total}, right: true},
 		"a bridged session is retracted":  {job: sessions, logs: sessionLogs, got: history{part, sent(4, 0, bounds(100, 300), retracted), bridged, alone}, right: true},
 		"a bridged session stays":         {job: sessions, logs: sessionLogs, got: history{part, bridged, alone}},
-		"it is replaced after a takeover": {job: sessions, logs: sessionLogs, costs: costs{takeover: true}, got: history{part, bridged, alone}, right: true},
+		"it is replaced after a takeover": {job: sessions, logs: sessionLogs, costs: outlet.Costs{Takeover: true}, got: history{part, bridged, alone}, right: true},
 	} {
 		if err := (judge{model: modelOf(t, c.job, c.logs), costs: c.costs}).ending(c.got); (err == nil) != c.right {
 			t.Errorf("%s: got %v", name, err)
-		}
-	}
-}
-
-func TestNeitherFlipsNorCrashesAloneCostAnything(t *testing.T) {
-	flip, crash := journal.Fault{Planned: true}, journal.Fault{}
-	for _, c := range []struct {
-		faults []journal.Fault
-		want   costs
-	}{
-		{[]journal.Fault{flip, flip}, costs{}},
-		{[]journal.Fault{crash, crash}, costs{}},
-		{[]journal.Fault{flip, crash}, costs{takeover: true}},
-		{[]journal.Fault{{Forced: true}}, costs{takeover: true, forced: true}},
-		{[]journal.Fault{{Forgot: &journal.Amnesia{}}}, costs{takeover: true, oldDisks: true}},
-		{[]journal.Fault{{Forgot: &journal.Amnesia{Restored: true}}}, costs{takeover: true, restored: true}},
-	} {
-		if got := costsOfFaults(c.faults); !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%+v cost %+v, want %+v", c.faults, got, c.want)
 		}
 	}
 }

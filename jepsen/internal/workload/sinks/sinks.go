@@ -104,7 +104,7 @@ func (w *workload) checkJob(ctx context.Context, j *job, logs []oracle.Partition
 // checkSink waits for the last rows, and then judges every version. It judges those of a job that is stuck too.
 func (w *workload) checkSink(ctx context.Context, m *model, o outlet.Outlet, drained bool) {
 	what, book, regions := m.Name+" in "+o.Kind, w.stage.Verdicts, w.stage.Schedule.Topology.Regions()
-	judge := judge{m, o, costsOf(w.stage)}
+	judge := judge{m, o, outlet.CostsOf(w.stage)}
 	var contents outlet.Contents
 	stream.Settle(ctx, w.stage, verdict.Output, what, func(ctx context.Context) (int, error) {
 		read, err := o.Read(ctx)
@@ -123,7 +123,7 @@ func (w *workload) checkSink(ctx context.Context, m *model, o outlet.Outlet, dra
 	if len(contents.Flaws) > 0 {
 		book.Violated(verdict.Output, what+": "+contents.Flaws[0], contents.Flaws...)
 	}
-	judge.costs = costsOf(w.stage) // a region may have taken a copy meanwhile
+	judge.costs = outlet.CostsOf(w.stage) // a region may have taken a copy meanwhile
 	for _, view := range m.views(contents.Versions, regions) {
 		judge.versions(view, what, book)
 	}
