@@ -15,6 +15,7 @@ var (
 	Monotonic    = Promise{"monotonic", "points, rows and watermarks never go back for a session, whichever node answers"}
 	Convergence  = Promise{"convergence", "all replicas and regions hold the same at the same points"}
 	Output       = Promise{"output", "a sink gets each version of a row once and in order, and ends with the right rows"}
+	Switches     = Promise{"switches", "each window has the rows of one generation, at the same boundary in all regions and sinks"}
 	Functions    = Promise{"functions", "each record takes effect once in a function, a fold or a pipe"}
 	Durable      = Promise{"durable", "no acknowledged write, job or table is lost"}
 	Linearizable = Promise{"linearizable", "owned tables behave like one copy"}
@@ -29,5 +30,5 @@ var (
 )
 
 // Promises lists all promises, in the order of reports.
-var Promises = []Promise{Answers, Complete, Accounts, Monotonic, Convergence, Output, Functions, Durable, Linearizable, OneOwner, Ledger,
+var Promises = []Promise{Answers, Complete, Accounts, Monotonic, Convergence, Output, Switches, Functions, Durable, Linearizable, OneOwner, Ledger,
 	Retries, CRDTs, Processes, Service, Drain, Upgrade}
