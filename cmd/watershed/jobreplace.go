@@ -107,6 +107,7 @@ type change struct {
 	Replay   string   `json:"replay,omitempty"`
 	Running  bool     `json:"replay_runs,omitempty"`
 	From     *string  `json:"from,omitempty"`    // absent if it reads the whole log
+	Copies   bool     `json:"copies,omitempty"`  // it needs no log
 	Records  *int64   `json:"records,omitempty"` // that it would read in the answering region
 	Warnings []string `json:"warnings"`
 
@@ -140,7 +141,7 @@ func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, name str
 	x.File, x.Job, x.Changes, x.Updates, x.Warnings = name, r.Job, r.Changes, reworded(x.file, answer.GetUpdates()), r.Warnings
 	switch {
 	case r.Replay != "":
-		x.Action, x.Replay, x.Running, x.From, x.Records = "replace", r.Replay, !r.Begun, r.From, answer.Records
+		x.Action, x.Replay, x.Running, x.From, x.Copies, x.Records = "replace", r.Replay, !r.Begun, r.From, r.Copies, answer.Records
 		return x, nil
 	case answer == nil:
 		x.Action = "start"
@@ -177,7 +178,7 @@ func (x change) lines() []string {
 	case "update":
 		return []string{head + "would change in place: " + strings.Join(x.Updates, ", ")}
 	}
-	takes := fmt.Sprintf("a replay from %s, as %s", replayJSON{From: x.From}.from(), x.Replay)
+	takes := fmt.Sprintf("a replay from %s, as %s", replayJSON{From: x.From, Copies: x.Copies}.from(), x.Replay)
 	if x.Running {
 		takes += ", which runs already"
 	} else if x.Records != nil {

@@ -52,15 +52,17 @@ type replayJSON struct {
 	Job      string   `json:"job"`
 	Replay   string   `json:"replay"`
 	Begun    bool     `json:"begun"`
-	From     *string  `json:"from"`    // null if it reads the whole log
-	Changes  []string `json:"changes"` // of the job's meaning
-	Missing  []string `json:"missing"` // regions that could not be reached and will learn of it
+	From     *string  `json:"from"`             // null if it reads the whole log
+	Copies   bool     `json:"copies,omitempty"` // it begins with the running generation's state
+	Changes  []string `json:"changes"`          // of the job's meaning
+	Missing  []string `json:"missing"`          // regions that could not be reached and will learn of it
 	Warnings []string `json:"warnings"`
 }
 
 func newReplayJSON(answer *watershedv1.ReplayResponse, file *sqljob.File) replayJSON {
 	out := replayJSON{
-		Job: answer.GetLineage().GetJob(), Replay: answer.GetGeneration(), Begun: answer.GetBegun(), Changes: reworded(file, answer.GetChanges()),
+		Job: answer.GetLineage().GetJob(), Replay: answer.GetGeneration(), Begun: answer.GetBegun(), Copies: answer.GetCopies(),
+		Changes: reworded(file, answer.GetChanges()),
 		Missing: append([]string{}, answer.GetMissing()...), Warnings: reworded(file, answer.GetWarnings()),
 	}
 	if g := replays.Of(answer); g != nil && g.StartMs != nil {
@@ -71,7 +73,10 @@ func newReplayJSON(answer *watershedv1.ReplayResponse, file *sqljob.File) replay
 
 // from says where the replay begins.
 func (r replayJSON) from() string {
-	if r.From == nil {
+	switch {
+	case r.Copies:
+		return "a copy of the running state"
+	case r.From == nil:
 		return "the start of the log"
 	}
 	return *r.From

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -106,6 +107,11 @@ func (p *Plan) Meaning() [32]byte {
 		}
 	}
 	return [32]byte(h.Sum(nil))
+}
+
+// KeepsCells reports whether a change of meaning, as Diff names it, changes only what is made of a window's cells.
+func KeepsCells(change string) bool {
+	return strings.HasPrefix(change, "derive.") || slices.Contains([]string{"the order of derive", "having", "show"}, change)
 }
 
 // Diff names what differs between two plans, in the order of the file: what changes the meaning and needs a new

@@ -169,8 +169,9 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 		}
 	}
 	missing = slices.DeleteFunc(missing, func(s crdt.Source) bool { return !whole && sealBefore(reg, id, s) == nil })
+	missing, err := c.decideCopy(ctx, reg, g, missing)
 	if len(missing) == 0 {
-		return nil
+		return err
 	}
 	ask, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -153,7 +154,8 @@ func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.C
 		after.Generations[len(after.Generations)-1] = plan.replay
 		commands = append(commands, &registry.SetLineage{Lineage: after})
 	}
-	if c.in.GetDryRun() && c.out.GetBegun() {
+	c.out.Copies = plan.replay.CopyOf != crdt.GenerationID{}
+	if c.in.GetDryRun() && c.out.GetBegun() && !c.out.Copies {
 		if n, err := c.o.Coordinator.Backlog(ctx, j, plan.replay); err == nil { // check has warned of a log that does not answer
 			c.out.Records = &n
 		}

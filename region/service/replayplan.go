@@ -3,8 +3,11 @@ package service
 import (
 	"bytes"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/keyspace"
@@ -58,8 +61,29 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 		return p, fmt.Errorf("job %s has a fold: a replay calls its function again for every event, side effects included; give --yes to allow that", l.Job)
 	}
 	p.replay = a.withRate(registry.Generation{Rate: registry.Unlimited, Start: a.start(l)})
+	if serving := l.Serving(); a.copies() {
+		p.replay.CopyOf, p.replay.Start = serving.ID, serving.Start
+	}
 	p.replay.Number, p.replay.Name, err = a.name(l, p.abandon)
 	return p, err
+}
+
+// copies reports whether the replay can begin with the serving generation's cells, instead of reading the log again: the file changes
+// only what is made of cells. Verdicts, seals and removed regions are not copied, so they rule it out.
+func (a replayAsk) copies() bool {
+	old := a.serving
+	changes, _ := old.Job.Diff(a.job)
+	if a.in.FromMs != nil || len(changes) == 0 || !lists.All(changes, plan.KeepsCells) && !mutant.On("any-change-copies-cells") {
+		return false
+	}
+	// With the replay's versions, the old file must mean what it does now.
+	if anew, err := job.Parse(old.Name, old.Job.File); err != nil || !slices.Equal(anew.Builtins(), old.Job.Builtins()) {
+		return false
+	}
+	return len(a.reg.VerdictsOf(old.ID)) == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(old.Points())), func(s crdt.Source) bool {
+		stage, _ := a.reg.Region(s.Region)
+		return stage > registry.Member || a.reg.Seal(registry.LogOf(s)) != nil
+	})
 }
 
 // differs names what sets a running replay apart from the one that is asked for, or returns "".

@@ -159,3 +159,30 @@ func TestAReplayThatWouldMisleadOrCallAgainIsRefused(t *testing.T) {
 	w.refuses(global, &watershedv1.ReplayRequest{RepeatCalls: true}, "only one of job fares and the file has a fold")
 	w.refuses(&fold, &watershedv1.ReplayRequest{}, "give --yes")
 }
+
+func TestOnlyAChangeThatKeepsTheCellsCopiesThem(t *testing.T) {
+	w := newReplayWorld(t, faresJob(t, "fares", "count()", hourly))
+	derived := faresJob(t, "fares", "count()", hourly+", derive: {twice: 2 * n}, having: n > 1")
+	for name, c := range map[string]struct {
+		job    *job.Job
+		from   *int64
+		copies bool
+	}{
+		"derive and having": {derived, nil, true},
+		"with --from":       {derived, new(int64(hourMs)), false},
+		"the same file":     {w.serving.Job, nil, false},
+		"an aggregate too":  {faresJob(t, "fares", "sum(x)", hourly+", having: n > 1"), nil, false},
+		"the lateness":      {faresJob(t, "fares", "count()", hourly+", allowed_lateness: 1m"), nil, false},
+	} {
+		if p, err := w.plan(c.job, &watershedv1.ReplayRequest{FromMs: c.from}); err != nil || (p.replay.CopyOf == w.serving.ID) != c.copies {
+			t.Errorf("%s: %+v, %v", name, p, err)
+		}
+	}
+	var err error
+	if w.serving.Job, err = job.ParsePinned("fares", w.serving.Job.File, job.BuiltinsAt(1)); err != nil {
+		t.Fatal(err)
+	}
+	if p, err := w.plan(derived, &watershedv1.ReplayRequest{}); err != nil || p.replay.CopyOf == w.serving.ID {
+		t.Errorf("a job that reads its records by older versions: %+v, %v", p, err)
+	}
+}

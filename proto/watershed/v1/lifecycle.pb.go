@@ -268,6 +268,7 @@ type ReplayResponse struct {
 	Changes       []string               `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`        // what the file changes of the job's meaning
 	Updates       []string               `protobuf:"bytes,7,rep,name=updates,proto3" json:"updates,omitempty"`        // what else it changes
 	Records       *int64                 `protobuf:"varint,8,opt,name=records,proto3,oneof" json:"records,omitempty"` // with dry_run: about how many it would read in the answering region; unset if that is not known
+	Copies        bool                   `protobuf:"varint,9,opt,name=copies,proto3" json:"copies,omitempty"`         // it begins with the running generation's state, and does not read the log again
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -356,6 +357,13 @@ func (x *ReplayResponse) GetRecords() int64 {
 		return *x.Records
 	}
 	return 0
+}
+
+func (x *ReplayResponse) GetCopies() bool {
+	if x != nil {
+		return x.Copies
+	}
+	return false
 }
 
 type SwitchRequest struct {
@@ -565,7 +573,7 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	" \x01(\bR\vrepeatCallsB\n" +
 	"\n" +
 	"\b_from_msB\a\n" +
-	"\x05_rate\"\x8c\x02\n" +
+	"\x05_rate\"\xa4\x02\n" +
 	"\x0eReplayResponse\x12/\n" +
 	"\alineage\x18\x01 \x01(\v2\x15.watershed.v1.LineageR\alineage\x12\x1e\n" +
 	"\n" +
@@ -576,7 +584,8 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12\x18\n" +
 	"\achanges\x18\x06 \x03(\tR\achanges\x12\x18\n" +
 	"\aupdates\x18\a \x03(\tR\aupdates\x12\x1d\n" +
-	"\arecords\x18\b \x01(\x03H\x00R\arecords\x88\x01\x01B\n" +
+	"\arecords\x18\b \x01(\x03H\x00R\arecords\x88\x01\x01\x12\x16\n" +
+	"\x06copies\x18\t \x01(\bR\x06copiesB\n" +
 	"\n" +
 	"\b_records\"\xce\x01\n" +
 	"\rSwitchRequest\x12\x12\n" +
