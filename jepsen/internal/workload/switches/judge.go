@@ -39,7 +39,7 @@ func (t timeline) at(end int64) version {
 // rows returns the job's rows, given those of each version.
 func (t timeline) rows(of func(version) ([]oracle.Row, error)) (all []oracle.Row, err error) {
 	for i, s := range t {
-		if slices.ContainsFunc(t[:i], func(earlier segment) bool { return earlier.version == s.version }) {
+		if s.number == 0 || slices.ContainsFunc(t[:i], func(earlier segment) bool { return earlier.version == s.version }) {
 			continue
 		}
 		rows, err := of(s.version)

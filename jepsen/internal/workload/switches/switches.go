@@ -168,6 +168,10 @@ func (w *workload) timeline(ctx context.Context, c *client.Client) (map[string]t
 	}
 	var t timeline
 	for _, s := range shown.GetJob().GetLineage().GetTimeline() {
+		if s.GetGeneration() == "" { // it was deleted, which retention allows only for windows without events
+			t = append(t, segment{after: s.GetAfterMs()})
+			continue
+		}
 		generation, err := c.ShowJobBriefly(ctx, s.GetGeneration())
 		if err != nil {
 			return nil, err
