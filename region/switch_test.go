@@ -52,7 +52,8 @@ func (g *gate) Accept() (net.Conn, error) {
 		g.mu.Lock()
 		shut := g.shut
 		g.conns = append(g.conns, conn)
-		if g.mu.Unlock(); !shut {
+		g.mu.Unlock()
+		if !shut {
 			return conn, nil
 		}
 		conn.Close()
@@ -62,7 +63,8 @@ func (g *gate) Accept() (net.Conn, error) {
 func (g *gate) set(shut bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.shut = shut; shut {
+	g.shut = shut
+	if shut {
 		for _, conn := range g.conns {
 			conn.Close()
 		}
@@ -236,6 +238,9 @@ func TestAJobSwitchesAtTheNextWindowBackAndInThePast(t *testing.T) {
 	r.read(1, 3500)
 	if out := r.must(r.a, &watershedv1.SwitchRequest{Undo: true}); out.GetAfterMs() != 2000 || !out.GetCorrection() {
 		t.Errorf("the undo: %v", out)
+	}
+	if out := r.must(r.b, &watershedv1.SwitchRequest{Undo: true}); out.GetAfterMs() != 2000 || out.GetChanged() {
+		t.Errorf("the same undo again: %v", out)
 	}
 	r.closed(r.b, "old", "old", "old")
 

@@ -46,7 +46,8 @@ func (o *switchOptions) request(name, to string) (in *watershedv1.SwitchRequest,
 	case "earliest":
 		in.AfterMs = new(int64(math.MinInt64))
 	default:
-		if in.AfterMs, err = timeFlag("at", o.at, time.Now()); in.AfterMs == nil {
+		in.AfterMs, err = timeFlag("at", o.at, time.Now())
+		if in.AfterMs == nil {
 			return nil, usagef("--at %q: want next, earliest, a time such as 2026-01-31T12:00:00Z, or how long ago, such as 2h", o.at)
 		}
 	}

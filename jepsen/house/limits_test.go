@@ -23,6 +23,7 @@ var limitConstants = [][2]string{
 	{"nodes that a file lists", "region/config/MaxNodes"},
 	{"nodes that a region ever had, with removed ones", "region/placement/MaxNodes"},
 	{"a node's weight", "region/config/MaxWeight"},
+	{"segments of a job's timeline", "region/internal/state/registry/MaxSegments"},
 	{"tables", "MaxTables"},
 	{"partitions that one job reads, in all regions", "region/peer/maxSources"},
 	{"all seals", "maxSealBytes"},

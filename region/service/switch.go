@@ -109,7 +109,8 @@ func addFold(x *switching.Extent, r *replica.Replica, g *shard.Generation, t reg
 		return err
 	}
 	defer snap.Close()
-	if x.Folded, x.Closed, err = snap.FoldTimes(g); err != nil {
+	x.Folded, x.Closed, err = snap.FoldTimes(g)
+	if err != nil {
 		return err
 	}
 	for _, upTo := range t.Stretches(g.ID) {

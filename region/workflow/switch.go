@@ -61,7 +61,7 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 		case errors.Is(err, errEdited):
 			continue
 		case err != nil || !forecast.Changed:
-			return Switched{Decision: forecast, After: l.Timeline.Last().After}, err
+			return Switched{Decision: forecast, After: standingBoundary(l, h)}, err
 		case holds == holdsPerCall:
 			return Switched{}, status.Errorf(codes.Aborted, "not every region has held job %s within %v, so nothing has changed: switch again", l.Job, surveyWithin)
 		}
@@ -77,6 +77,15 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 		}
 		holds++ // the next forecast says why, if the cause lasts
 	}
+}
+
+// standingBoundary returns the boundary of a switch that was made already. An undo has left none in the timeline.
+func standingBoundary(l registry.Lineage, h registry.Hold) int64 {
+	after := l.Timeline.Last().After
+	if l.Undo == (registry.Segment{After: h.After, Generation: h.To}) && h.After != registry.NextWindow {
+		return max(after, h.After)
+	}
+	return after
 }
 
 // unheld returns a job's Lineage once no switch of it is being decided.

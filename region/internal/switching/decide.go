@@ -35,7 +35,8 @@ func Done(t registry.Timeline, h registry.Hold) bool {
 // milliseconds. The result may be entered only if every shard has reported under that hold; otherwise it is a forecast.
 func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	d, to := Decision{Lineage: v.Lineage.Clone()}, v.generation(h.To)
-	if d.Lineage.Hold = nil; Done(v.Lineage.Timeline, h) {
+	d.Lineage.Hold = nil
+	if Done(v.Lineage.Timeline, h) {
 		return d, nil
 	}
 	after, err := v.boundary(to, h)
@@ -43,7 +44,8 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 		return d, err
 	}
 	d.Lineage.Timeline = v.Lineage.Timeline.Switched(after, to.ID)
-	if d.Changed = !slices.Equal(d.Lineage.Timeline, v.Lineage.Timeline); !d.Changed {
+	d.Changed = !slices.Equal(d.Lineage.Timeline, v.Lineage.Timeline)
+	if !d.Changed {
 		return d, nil
 	}
 	if len(d.Lineage.Timeline) > registry.MaxSegments {

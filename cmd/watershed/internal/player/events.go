@@ -36,7 +36,7 @@ type stream struct {
 	replays int // so far
 }
 
-// file returns the job's file after so many replays. Its windows get another length each time, so a wrong boundary loses or doubles events.
+// file returns the job's current file. Its windows get another length each time, so a wrong boundary loses or doubles events.
 func (s *stream) file() []byte {
 	return fmt.Appendf(nil, eventsJob, s.name, []int{10, 5, 2}[s.replays%3])
 }

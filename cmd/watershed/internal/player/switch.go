@@ -2,7 +2,6 @@ package player
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"time"
 
@@ -51,5 +50,5 @@ func (p *Player) change(ctx context.Context, s drill.Step) (note string, err err
 	if out.GetAfterMs() == math.MinInt64 {
 		return "all windows", nil
 	}
-	return fmt.Sprintf("windows after %s", time.UnixMilli(out.GetAfterMs()).UTC().Format(time.TimeOnly)), nil
+	return "windows after " + time.UnixMilli(out.GetAfterMs()).UTC().Format(time.RFC3339), nil
 }
