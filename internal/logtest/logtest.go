@@ -39,9 +39,14 @@ type contractTest struct {
 
 // Run checks the whole contract, in parallel subtests. Each calls connect once, and uses topics that are named after it.
 func Run(t *testing.T, connect func(*testing.T) Fixture) {
+	RunReaders(t, connect)
+	RunTransactors(t, connect)
+}
+
+// RunReaders is Run for the part of the contract that is about reading.
+func RunReaders(t *testing.T, connect func(*testing.T) Fixture) {
 	run(t, connect, consumerTests)
 	run(t, connect, checkTests)
-	RunTransactors(t, connect)
 }
 
 // RunTransactors is Run for the part of the contract that is about Transactors.

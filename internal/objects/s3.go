@@ -100,6 +100,30 @@ func (s *S3) Get(ctx context.Context, key string, max int) ([]byte, Tag, error) 
 	return body, Tag(aws.ToString(out.ETag)), nil
 }
 
+// GetEnd returns the last n bytes of an object, or all of a shorter one.
+func (s *S3) GetEnd(ctx context.Context, key string, n int) ([]byte, error) {
+	ctx, cancel := s.within(ctx)
+	defer cancel()
+	bucket, whole := s.bucketKey(key)
+	out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: bucket, Key: whole, Range: aws.String(fmt.Sprintf("bytes=-%d", n))},
+		func(c *s3.Options) { c.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired }) // a checksum is the whole object's
+	if api, ok := errors.AsType[smithy.APIError](err); ok && api.ErrorCode() == "InvalidRange" { // it is empty
+		return nil, nil
+	}
+	if err != nil {
+		return nil, s.fail("read", key, err)
+	}
+	defer out.Body.Close()
+	end, err := io.ReadAll(io.LimitReader(out.Body, int64(n)+1))
+	if err != nil {
+		return nil, s.fail("read", key, err)
+	}
+	if len(end) > n {
+		return nil, fmt.Errorf("read %s in %s: the store must support ranges", key, s.o.Location)
+	}
+	return end, nil
+}
+
 // Create implements Store.
 func (s *S3) Create(ctx context.Context, key string, body []byte) (Tag, error) {
 	tag, err := s.put(ctx, key, body, func(in *s3.PutObjectInput) { in.IfNoneMatch = aws.String("*") })
@@ -212,7 +236,17 @@ func (s *S3) Stat(ctx context.Context, key string) (Info, error) {
 // List implements Store.
 func (s *S3) List(ctx context.Context, prefix string, each func(Info) bool) error {
 	bucket, whole := s.bucketKey(prefix)
-	pages := s3.NewListObjectsV2Paginator(s.client, &s3.ListObjectsV2Input{Bucket: bucket, Prefix: whole})
+	return s.list(ctx, prefix, &s3.ListObjectsV2Input{Bucket: bucket, Prefix: whole}, each)
+}
+
+// ListAfter is List for the keys that sort after a given one. It asks for them in pages of a given size.
+func (s *S3) ListAfter(ctx context.Context, prefix, after string, page int32, each func(Info) bool) error {
+	bucket, whole := s.bucketKey(prefix)
+	return s.list(ctx, prefix, &s3.ListObjectsV2Input{Bucket: bucket, Prefix: whole, StartAfter: aws.String(s.o.key(after)), MaxKeys: &page}, each)
+}
+
+func (s *S3) list(ctx context.Context, prefix string, in *s3.ListObjectsV2Input, each func(Info) bool) error {
+	pages := s3.NewListObjectsV2Paginator(s.client, in)
 	for pages.HasMorePages() {
 		page, err := s.page(ctx, pages)
 		if err != nil {
