@@ -1,0 +1,77 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/log"
+)
+
+// cursor follows a chain from a position to where the cluster begins.
+type cursor struct {
+	chain
+	at   log.Position
+	from int64    // of the next file
+	span log.Span // of the cluster, when the cursor was made
+}
+
+// done reports whether the cluster held everything that is left.
+func (c *cursor) done() bool { return c.at.Covers(c.span.Start) }
+
+// next reads the next file into f, and returns its records from the position on.
+func (c *cursor) next(ctx context.Context, f *file) ([]log.Record, error) {
+	if err := c.load(ctx, c.from, f); err != nil {
+		return nil, err
+	}
+	read := max(c.at.Offset, c.at.Read)
+	if f.Lost && read < f.Next && !mutant.On("archive-skips-a-loss") {
+		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, as %s says", log.ErrRecordsGone, f.From, f.Next-1, c.path(f.From))
+	}
+	if read <= f.Next && !c.follows(f.lastBelow(read)) && !mutant.On("archive-last-not-compared") {
+		return nil, fmt.Errorf("%w: the archive's file %s has another record at %d", log.ErrRewritten, c.path(f.From), c.at.Offset-1)
+	}
+	records := f.records[f.search(read):]
+	if len(records) > 0 {
+		c.at.Offset, c.at.Last = f.Last.After, crdt.Hash(f.Last.Hash)
+	}
+	c.from = f.Next
+	if !mutant.On("archive-gap-is-a-hole") {
+		c.at.Read = max(c.at.Read, f.Next)
+	}
+	return records, nil
+}
+
+// follows reports whether the position is right after a record, or one of the two is unknown.
+func (c *cursor) follows(last link) bool {
+	return c.at.Last == crdt.Hash{} || last == link{} || last == link{c.at.Offset, hexHash(c.at.Last)}
+}
+
+// seek returns a cursor at a position, if the chain holds the records that come next. span is the cluster's.
+func (c chain) seek(ctx context.Context, pos log.Position, span log.Span) (*cursor, error) {
+	offset := max(pos.Offset, pos.Read)
+	if pos.TopicID == (log.TopicID{}) && pos.Last != (crdt.Hash{}) { // only the record before the position can tell whose log this is
+		offset = pos.Offset - 1
+	}
+	list, err := c.store.index(ctx, c.prefix)
+	if err != nil {
+		return nil, err
+	}
+	from, err := list.floor(ctx, offset)
+	if err != nil {
+		return nil, err
+	}
+	if from < 0 {
+		return nil, fmt.Errorf("%w: it begins at %d, and the archive has no file for offset %d in %s/%s", log.ErrRecordsGone, span.Start, offset, c.place, c.prefix)
+	}
+	found := &cursor{chain: c, at: pos, from: from, span: span}
+	f := spareFiles.Get().(*file)
+	defer spareFiles.Put(f)
+	for try := *found; !try.done(); {
+		if records, err := try.next(ctx, f); err != nil || len(records) > 0 {
+			return found, err
+		}
+	}
+	return found, nil
+}
