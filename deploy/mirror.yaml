@@ -2,6 +2,7 @@
 # region's Kafka. If one of these regions is lost, its sources continue from the copies: run a mirror in each region.
 # Topic rides of us-east becomes us-east.rides. Each committed record is copied once, in order. You can kill a mirror at any
 # moment and start it again anywhere. A second mirror for the same copies stands by.
+# A mirror can also archive its own region's topics, beside the copies or instead of them: see `archives`.
 # Write durations as 15ms, 3s or 1m30s.
 
 # The deployment's name, as in the nodes' files.
@@ -20,7 +21,7 @@ kafka:
     server_name: kafka.example.org
   sasl: {mechanism: scram-sha-512, user: mirror, password: "env:EU_KAFKA_PASSWORD"}
 
-# The regions to copy from.
+# The regions to copy from. A mirror with `archives` may have none.
 origins:
   - region: us-east
     kafka:
@@ -53,6 +54,13 @@ relays:
         key: /etc/watershed/mirror.key
         server_name: kafka.example.org
       sasl: {mechanism: scram-sha-512, user: mirror, password: "env:AP_KAFKA_PASSWORD"}
+
+# Where the topics of this region are kept as Parquet files, so that jobs reach back beyond Kafka's retention: docs/operations/archive.md.
+# Name the same place under `archive` in the nodes' files. Default: none
+archives:
+  - url: "s3://rides-lake/raw"  # s3://BUCKET/PREFIX, with ?endpoint= and ?region= as in node.yaml, or the absolute path of a folder that exists
+    topics: [ride-requests]     # Default: those that `topics` and `endpoints` give
+    interval: 5m                # how long new records wait in Kafka. Keep it far below the retention. Default: 5m
 
 # The topics to copy. `topics` lists them by name. With `endpoints`, gRPC addresses of nodes, the mirror copies all topics that the
 # deployment's jobs read, including later jobs. Give at least one of the two. Compacted topics and copies are refused.

@@ -235,6 +235,11 @@ kafka:
                               # begin empty. A restored region needs a new member number in every region's files, see above
 #  alone: false                # true only if every region is lost, for the first one to be restored: docs/operations/restore.md. Default: false
 
+# The archive that `watershed mirror` writes of this region's topics: docs/operations/archive.md. The node reads it wherever Kafka has deleted
+# records. All nodes of a region need the same. Default: none
+#archive:
+#  url: "s3://rides-lake/raw"  # as checkpoints.url, or the absolute path of a folder that all nodes share
+
 # Traces of single records, from Kafka to the sinks: docs/operations/traces.md. Without this section there are none.
 #traces:
 #  endpoint: "http://collector.example.org:4318"  # an OTLP/HTTP collector. Without a path: /v1/traces

@@ -87,6 +87,7 @@ func newDev() *cobra.Command {
 	f.StringArrayVar(&kafka, "kafka", nil, "a region's brokers, instead of an embedded Kafka: REGION=HOST:PORT,...")
 	f.BoolVar(&o.TLS, "tls", false, "require TLS and roles as in production; makes an authority and an operator's token in the folder")
 	f.BoolVar(&o.Mirror, "mirror", false, "copy the topics that jobs read between all regions, in both directions")
+	f.StringVar(&o.Archive, "archive", "", "where the topics that jobs read are archived as Parquet: FOLDER or s3://BUCKET/PREFIX (default nowhere)")
 	f.StringVar(&o.Checkpoints, "checkpoints", "",
 		"where checkpoints are kept: s3://BUCKET/PREFIX?endpoint=http://HOST:PORT (default nowhere)")
 	f.DurationVar(&o.FlushInterval, "flush-interval", 0, "how long records gather before they go to the shards (default 40ms, or 200ms while nothing reads them)")

@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/job"
@@ -41,11 +42,13 @@ func newMirror() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "mirror --config FILE",
-		Short: "Copy topics of other regions to a region's Kafka",
+		Short: "Copy topics of other regions to a region's Kafka, or archive its own",
 		Long: "Copy topics of other regions to one region's Kafka, each committed record exactly once, until SIGTERM or Ctrl-C.\n" +
 			"With the copies, the region can continue the sources of a region that is lost. Topic rides of us-east becomes\n" +
 			"us-east.rides. While an origin does not answer, its records come from another region's copy, if one goes\n" +
 			"further.\n" +
+			"With `archives`, it also writes the region's own topics as Parquet files to a folder or an object store. Jobs read\n" +
+			"them wherever Kafka has deleted records.\n" +
 			"deploy/mirror.yaml describes every field of the configuration file.",
 		Example: "  watershed mirror --config /etc/watershed/mirror.yaml",
 		Args:    exactArgs(0),
@@ -102,7 +105,12 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 			Logger: logger,
 		}))
 	}
-	stop, err := serveMirrors(c.HTTP, mirrors, guard, logger)
+	writers, closeArchives, err := openArchives(ctx, c, topics, logger)
+	if err != nil {
+		return err
+	}
+	defer closeArchives()
+	stop, err := serveMirrors(c.HTTP, mirrors, writers, guard, logger)
 	if err != nil {
 		return err
 	}
@@ -127,8 +135,33 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 	for _, m := range mirrors {
 		running.Go(func() { m.Run(ctx, to) })
 	}
+	for _, w := range writers {
+		running.Go(func() { w.Run(ctx, to) })
+	}
 	running.Wait()
 	return nil
+}
+
+// openArchives returns a writer for each archive, and a function that closes their connections.
+func openArchives(ctx context.Context, c config.Mirror, topics *topicList, logger hclog.Logger) (writers archive.Writers, closeAll func(), err error) {
+	var opened []*archive.Archive
+	for _, a := range c.Archives {
+		place, err := archive.Open(ctx, a.URL, crdt.RegionID(c.Region))
+		if err != nil {
+			return nil, nil, err
+		}
+		own := topics
+		if len(a.Topics) > 0 {
+			own = &topicList{named: a.Topics}
+		}
+		opened = append(opened, place)
+		writers = append(writers, archive.NewWriter(place, archive.Config{Topics: own.list, Interval: a.Interval.D(), Logger: logger}))
+	}
+	return writers, func() {
+		for _, a := range opened {
+			a.Close()
+		}
+	}, nil
 }
 
 // ended returns nil if the process was told to end, even before it was ready.
@@ -158,15 +191,18 @@ func dial(ctx context.Context, c *mirror.Cluster, k config.Kafka, logger hclog.L
 }
 
 // serveMirrors serves metrics and health until stop is called.
-func serveMirrors(address string, mirrors mirror.Mirrors, guard *access.Guard, logger hclog.Logger) (stop func(), err error) {
+func serveMirrors(address string, mirrors mirror.Mirrors, writers archive.Writers, guard *access.Guard, logger hclog.Logger) (stop func(), err error) {
 	if address == "" {
 		return func() {}, nil
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(mirrors, guard)
+	registry.MustRegister(mirrors, writers, guard)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
-	mux.Handle("GET /healthz", mirrors)
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, r *http.Request) {
+		mirrors.ServeHTTP(w, r)
+		writers.ServeHTTP(w, r)
+	})
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("serve HTTP: %w", err)

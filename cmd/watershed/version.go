@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
+	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -72,7 +73,7 @@ func version() versionJSON {
 		Formats: region.Formats(), Builtins: map[string]uint16{},
 	}
 	maps.Copy(v.Formats, dev.Formats())
-	v.Formats["copied log"] = mirror.FormatVersion
+	v.Formats["copied log"], v.Formats["archive"] = mirror.FormatVersion, archive.FormatVersion
 	maps.Copy(v.Formats, parts.Formats())
 	for _, p := range job.Announced() {
 		v.Builtins[p.Name] = p.Version

@@ -121,6 +121,32 @@ groups:
           summary: "{{ $labels.instance }} can't use its new {{ $labels.file }} files, and would not start again."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#new-tls-files-or-tokens-are-not-used
 
+  # These need the mirrors that write an archive to be scraped.
+  - name: watershed-archive
+    rules:
+      - alert: WatershedArchiveBehind
+        expr: max by (job, region, archive, topic) (watershed_archive_behind_seconds) > 900
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The archive of {{ $labels.topic }} in {{ $labels.region }} is {{ $value | humanizeDuration }} behind.
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-archive-is-behind
+
+      - alert: WatershedArchiveUnanswered
+        expr: watershed_archive_unanswered == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} can't learn which topics to archive."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-archive-is-behind
+
+      - alert: WatershedArchiveHasAHole
+        expr: sum by (job, region, archive, topic) (watershed_archive_lost_offsets_total) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Kafka in {{ $labels.region }} deleted {{ $value }} offsets of {{ $labels.topic }} before they were archived.
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-archive-has-a-hole
+
   # These compare regions. Leave the group out if a Prometheus scrapes only some of them.
   - name: watershed-across-regions
     rules:

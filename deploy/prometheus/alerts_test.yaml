@@ -254,3 +254,36 @@ tests:
             exp_annotations:
               summary: a-1 can't use its new tls files, and would not start again.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#new-tls-files-or-tokens-are-not-used
+
+  - name: an archive that is behind, cut off or overtaken is told of
+    interval: 1m
+    input_series:
+      - {series: 'watershed_archive_behind_seconds{job="m", region="a", archive="/lake", topic="rides", partition="0"}', values: "0+60x40"}
+      - {series: 'watershed_archive_behind_seconds{job="m", region="a", archive="/lake", topic="pings", partition="0"}', values: "5x40"}
+      - {series: 'watershed_archive_unanswered{job="m", instance="m-1", archive="/lake"}', values: "1 0 1x38"}
+      - {series: 'watershed_archive_lost_offsets_total{job="m", region="a", archive="/lake", topic="rides", partition="0"}', values: "0x20 7x19"}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: WatershedArchiveBehind}
+      - {eval_time: 15m, alertname: WatershedArchiveUnanswered}
+      - {eval_time: 15m, alertname: WatershedArchiveHasAHole}
+      - eval_time: 30m
+        alertname: WatershedArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: m, region: a, archive: /lake, topic: rides}
+            exp_annotations:
+              summary: The archive of rides in a is 30m 0s behind.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-archive-is-behind
+      - eval_time: 30m
+        alertname: WatershedArchiveUnanswered
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: m, instance: m-1, archive: /lake}
+            exp_annotations:
+              summary: m-1 can't learn which topics to archive.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-archive-is-behind
+      - eval_time: 30m
+        alertname: WatershedArchiveHasAHole
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: m, region: a, archive: /lake, topic: rides}
+            exp_annotations:
+              summary: Kafka in a deleted 7 offsets of rides before they were archived.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-archive-has-a-hole

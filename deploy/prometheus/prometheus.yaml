@@ -16,4 +16,9 @@ scrape_configs:
         labels: {region: us-east}
       - targets: ["eu-west-1:7402", "eu-west-2:7402", "eu-west-3:7402"]
         labels: {region: eu-west}
+  # Mirrors (the http port of mirror.yaml). Leave this out if you run none. TLS is as above.
+  - job_name: watershed-mirrors
+    static_configs:
+      - targets: ["us-east-mirror:7404"]
+        labels: {region: us-east}
 rule_files: [alerts.yaml]

@@ -97,7 +97,9 @@ func TestEveryAlertAndDashboardQueryFindsSeries(t *testing.T) {
 	}
 	d := startDev(t, filepath.Join(dir, "dev"), "--tls", "--nodes", "3", "--shards", "2", "--partitions", "1", "--job", job, "--checkpoints", proxy.Place("watched"))
 	w := &monitoring{t, freeAddress(t)}
-	w.start(program, d, dir)
+	mirror := freeAddress(t)
+	newArchiver(t, d.Regions[east].Kafka[0], "events", t.TempDir(), "http: "+mirror).start(binary(t))
+	w.start(program, d, mirror, dir)
 	events := filepath.Join(dir, "events.jsonl")
 	var lines strings.Builder
 	for i := range 50 {
@@ -114,8 +116,8 @@ func TestEveryAlertAndDashboardQueryFindsSeries(t *testing.T) {
 	w.dashboard()
 }
 
-// start runs Prometheus as deploy/prometheus says, on the nodes of a deployment.
-func (w *monitoring) start(program string, d *dev, dir string) {
+// start runs Prometheus as deploy/prometheus says, on the nodes of a deployment and on a mirror.
+func (w *monitoring) start(program string, d *dev, mirror, dir string) {
 	w.t.Helper()
 	text, err := os.ReadFile("../../deploy/prometheus/prometheus.yaml")
 	if err != nil {
@@ -133,6 +135,7 @@ func (w *monitoring) start(program string, d *dev, dir string) {
 	scrape["static_configs"], scrape["scheme"] = targets, "https"
 	scrape["tls_config"] = map[string]string{"ca_file": filepath.Join(d.dir, "access", "ca.crt")}
 	scrape["authorization"] = map[string]string{"credentials_file": filepath.Join(d.dir, "access", "token")}
+	config["scrape_configs"].([]any)[1].(map[string]any)["static_configs"] = []map[string]any{{"targets": []string{mirror}, "labels": map[string]string{"region": east}}}
 	config["global"] = map[string]string{"scrape_interval": "1s", "evaluation_interval": "1s"}
 	rules, err := filepath.Abs("../../deploy/prometheus/alerts.yaml")
 	if err != nil {

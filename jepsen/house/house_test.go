@@ -38,6 +38,8 @@ var may = map[string][]string{
 	"internal/long":     {},
 	"internal/redial":   {},
 
+	"log/archive": {"crdt", "log", "internal/objects"},
+
 	"internal/logtest":     {"crdt", "log"},
 	"internal/transaction": {},
 
@@ -133,7 +135,7 @@ var may = map[string][]string{
 	"failover/drill":      {"internal/strict"},
 	"failover/workload":   {"failover/drill", "log", "proto", "proto/client"},
 
-	"cmd/watershed": {"processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
+	"cmd/watershed": {"log/archive", "processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
 		"cmd/watershed/...", "internal/sql/query", "internal/sql/remote", "region/backup", "region/access", "internal/secure"},
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"cmd/watershed/internal/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
@@ -146,7 +148,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/player":   {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
 	"cmd/watershed/internal/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
-	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
+	"cmd/watershed/internal/parts": {"log/archive", "processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
 		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link", "internal/secure"},
 
 	"internal/aggregate": {},

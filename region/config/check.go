@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 // Bounds of a configuration.
@@ -66,6 +67,9 @@ func (c Config) problems() []problem {
 	k.tuning(c)
 	k.memory(c)
 	k.checkpoints(c.Checkpoints)
+	if c.Archive.URL != "" {
+		k.setting("archive.url", sinks.Location, c.Archive.URL)
+	}
 	k.traces(c.Traces)
 	k.limits(c.Limits, c.Store.MinFree)
 	return k.list

@@ -51,9 +51,11 @@ type Config struct {
 	Ownership Ownership `yaml:"ownership,omitempty"`
 	// Checkpoints says where the region's checkpoints are stored. There are none if URL is empty.
 	Checkpoints Checkpoints `yaml:"checkpoints,omitempty"`
-	Limits      Limits      `yaml:"limits,omitempty"`
-	Traces      Traces      `yaml:"traces,omitempty"`
-	Log         Log         `yaml:"log,omitempty"`
+	// Archive is where a mirror archives the region's topics. There is none if URL is empty.
+	Archive Archive `yaml:"archive,omitempty"`
+	Limits  Limits  `yaml:"limits,omitempty"`
+	Traces  Traces  `yaml:"traces,omitempty"`
+	Log     Log     `yaml:"log,omitempty"`
 }
 
 // Region is a member region of the deployment.
@@ -202,6 +204,11 @@ type Checkpoints struct {
 	Restore string `yaml:"restore,omitempty"`
 	// Alone is the operator's declaration that no other region is left, so the restored region owns its shards at once.
 	Alone bool `yaml:"alone,omitempty"`
+}
+
+// Archive is the place of the region's topics as files, which is read wherever Kafka has deleted records.
+type Archive struct {
+	URL string `yaml:"url,omitempty"` // an absolute path, or as Checkpoints.URL
 }
 
 // Log says what is logged, and how.

@@ -3,21 +3,27 @@ package config
 import (
 	"encoding/hex"
 	"fmt"
+	"path"
+	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
-// Mirror is the configuration of a process that copies topics to one region. ParseMirror fills in the defaults that
-// deploy/mirror.yaml names.
+// Mirror is the configuration of a process that copies topics to one region, or archives its own. ParseMirror fills in the
+// defaults that deploy/mirror.yaml names.
 type Mirror struct {
 	Deployment string   `yaml:"deployment"`
 	Region     string   `yaml:"region"` // that the copies are for
 	Kafka      Kafka    `yaml:"kafka"`  // of that region
-	Origins    []Origin `yaml:"origins"`
+	Origins    []Origin `yaml:"origins,omitempty"`
 	// Relays are regions, besides the origins, whose copies serve while an origin does not answer.
 	Relays []Relay `yaml:"relays,omitempty"`
-	// Topics lists the topics to copy, and Endpoints the nodes to ask which topics jobs read. One of the two is required.
+	// Archives are the places where the region's own topics are kept as files.
+	Archives []MirrorArchive `yaml:"archives,omitempty"`
+	// Topics lists the topics to copy, and Endpoints the nodes to ask which topics jobs read. One of the two is required, unless
+	// there are only archives with topics of their own.
 	Topics    []string `yaml:"topics,omitempty"`
 	Endpoints []string `yaml:"endpoints,omitempty"`
 	// Replication of created topics; 0 is the cluster's default.
@@ -38,6 +44,15 @@ type Origin struct {
 	Kafka  Kafka  `yaml:"kafka"`
 	// Renewed lists topics that were deleted and recreated there, and whose copies are to continue with the new ones.
 	Renewed []RecreatedTopic `yaml:"renewed,omitempty"`
+}
+
+// MirrorArchive is an archive that a mirror writes.
+type MirrorArchive struct {
+	URL string `yaml:"url"` // as Archive.URL
+	// Topics replaces the mirror's topics and endpoints.
+	Topics []string `yaml:"topics,omitempty"`
+	// Interval is how long new records wait before they are archived.
+	Interval Duration `yaml:"interval,omitempty"`
 }
 
 // Relay is a region that holds copies of the origins' topics.
@@ -75,6 +90,9 @@ func ParseMirror(filename string, src []byte) (Mirror, error) {
 		for i := range m.Relays {
 			or(&m.Relays[i].Kafka.ClientID, "watershed-mirror")
 		}
+		for i := range m.Archives {
+			or(&m.Archives[i].Interval, Duration(5*time.Minute))
+		}
 		return m.problems()
 	})
 	if err != nil {
@@ -92,7 +110,7 @@ func (m Mirror) problems() []problem {
 	k.name("deployment", m.Deployment)
 	k.refuse(crdt.RegionID(m.Region).Validate() != nil, "region", region, "is %q", m.Region)
 	k.kafka("kafka", m.Kafka)
-	k.refuse(len(m.Origins) == 0, "origins", "the regions to copy from", "is empty")
+	k.refuse(len(m.Origins) == 0 && len(m.Archives) == 0, "origins", "the regions to copy from, or archives", "is empty")
 	seen := map[string]bool{m.Region: true}
 	other := func(at, name string, kafka Kafka) {
 		k.refuse(crdt.RegionID(name).Validate() != nil, at+".region", region, "is %q", name)
@@ -111,11 +129,18 @@ func (m Mirror) problems() []problem {
 	for i, r := range m.Relays {
 		other(fmt.Sprintf("relays[%d]", i), r.Region, r.Kafka)
 	}
-	k.refuse(len(m.Topics) == 0 && len(m.Endpoints) == 0, "topics", "topics, or endpoints to ask for those of jobs", "is empty")
-	k.refuse(len(m.Topics) > maxTopics, "topics", fmt.Sprintf("at most %d", maxTopics), "has %d entries", len(m.Topics))
-	for i, topic := range m.Topics {
-		k.topic(fmt.Sprintf("topics[%d]", i), topic)
+	needed, places := len(m.Origins) > 0, map[string]bool{}
+	for i, a := range m.Archives {
+		at := fmt.Sprintf("archives[%d].", i)
+		k.setting(at+"url", sinks.Location, a.URL)
+		place, _, _ := strings.Cut(a.URL, "?")
+		k.refuse(places[path.Clean(place)], at+"url", "each place once", "is that of an earlier archive")
+		k.topics(at+"topics", a.Topics)
+		between(k, at+"interval", a.Interval.D(), 10*time.Millisecond, 24*time.Hour)
+		needed, places[path.Clean(place)] = needed || len(a.Topics) == 0, true
 	}
+	k.refuse(needed && len(m.Topics) == 0 && len(m.Endpoints) == 0, "topics", "topics, or endpoints to ask for those of jobs", "is empty")
+	k.topics("topics", m.Topics)
 	k.addresses("endpoints", m.Endpoints)
 	between(k, "replication", m.Replication, 0, 100)
 	between(k, "interval", m.Interval.D(), time.Millisecond, time.Minute)
@@ -124,6 +149,13 @@ func (m Mirror) problems() []problem {
 	k.security(m.TLS, m.Access)
 	k.log(m.Log)
 	return k.list
+}
+
+func (k *checker) topics(path string, names []string) {
+	k.refuse(len(names) > maxTopics, path, fmt.Sprintf("at most %d", maxTopics), "has %d entries", len(names))
+	for i, name := range names {
+		k.topic(fmt.Sprintf("%s[%d]", path, i), name)
+	}
 }
 
 // topic checks a topic's name, which its copy prefixes with a region's.

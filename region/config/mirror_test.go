@@ -55,6 +55,9 @@ func TestAWrongMirrorConfigIsRefusedWithItsPlaceAndReason(t *testing.T) {
 		"interval":         {"topics: [t]", "topics: [t]\ninterval: 2m", `interval is 2m0s`},
 		"heartbeat":        {"topics: [t]", "topics: [t]\nheartbeat: 1ms", `heartbeat is 1ms`},
 		"replication":      {"topics: [t]", "topics: [t]\nreplication: -1", `replication is -1`},
+		"archive's place":  {"topics: [t]", "topics: [t]\narchives: [{url: lake}]", `archives[0].url is no folder`},
+		"archive twice":    {"topics: [t]", "topics: [t]\narchives: [{url: /lake}, {url: /lake/}]", `archives[1].url is that of an earlier archive`},
+		"archive's topic":  {"topics: [t]", "topics: [t]\narchives: [{url: /lake, topics: [a/b]}]", `archives[0].topics[0] is "a/b"`},
 		"log level":        {"topics: [t]", "topics: [t]\nlog: {level: loud}", `log.level is "loud"`},
 	} {
 		if !strings.Contains(smallMirror, x.old) {
@@ -65,6 +68,16 @@ func TestAWrongMirrorConfigIsRefusedWithItsPlaceAndReason(t *testing.T) {
 		if !errors.As(err, &list) || !strings.Contains(err.Error(), x.want) {
 			t.Errorf("%s: %v\nlacks %q", name, err, x.want)
 		}
+	}
+}
+
+func TestAMirrorThatOnlyArchivesNeedsNoOrigins(t *testing.T) {
+	const head = "deployment: d\nregion: b\nkafka: {brokers: [\"127.0.0.1:4\"]}\n"
+	if _, err := ParseMirror("m.yaml", []byte(head+"archives: [{url: /lake, topics: [t]}]")); err != nil {
+		t.Error(err)
+	}
+	if _, err := ParseMirror("m.yaml", []byte(head+"archives: [{url: /lake}]")); err == nil || !strings.Contains(err.Error(), "topics is empty") {
+		t.Errorf("an archive of no topics: %v", err)
 	}
 }
 

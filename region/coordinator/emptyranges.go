@@ -133,7 +133,7 @@ func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 	asking.SetLimit(reachAtOnce)
 	for topic, logs := range read {
 		asking.Go(func() error {
-			spans, err := c.o.Logs.Spans(ctx, topic) // topic by topic: a missing one must not hide the others
+			spans, err := c.ends(ctx, topic) // topic by topic: a missing one must not hide the others
 			if err != nil {
 				return nil
 			}

@@ -22,6 +22,20 @@ type Logs interface {
 	MirrorMaker(ctx context.Context, names []string) (MirrorMaker, error)
 }
 
+// Archived is what Logs offer whose Spans may begin in an archive.
+type Archived interface {
+	// UnarchivedSpans returns the bounds in the cluster alone. It does not need the archive.
+	UnarchivedSpans(ctx context.Context, topic string) (map[log.Partition]log.Span, error)
+}
+
+// ends returns spans of which only the ends matter, so that an archive that does not answer holds up nothing.
+func (c *Coordinator) ends(ctx context.Context, topic string) (map[log.Partition]log.Span, error) {
+	if logs, ok := c.o.Logs.(Archived); ok {
+		return logs.UnarchivedSpans(ctx, topic)
+	}
+	return c.o.Logs.Spans(ctx, topic)
+}
+
 // partitionOf returns the partition that a source reads.
 func partitionOf(s crdt.Source) log.Partition {
 	return log.Partition{Topic: s.Topic, Index: s.Partition}

@@ -191,7 +191,7 @@ func (d *Deployment) await(ctx context.Context, p *process, ready func(context.C
 }
 
 // Restart restarts a node and returns when it is ready. The name may also be that of a region's embedded Kafka, REGION-kafka,
-// or of a mirror, REGION-to-REGION. Several nodes can be restarted at the same time: a node is not ready until most nodes of
+// or of a mirror, REGION-to-REGION or REGION-archive. Several nodes can be restarted at the same time: a node is not ready until most nodes of
 // its region are up.
 func (d *Deployment) Restart(ctx context.Context, name string) error {
 	d.restarts.RLock()

@@ -10,18 +10,20 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// mirrorHeartbeat is how often a copy gets its origin's end in a dev deployment.
-const mirrorHeartbeat = config.Duration(time.Second)
+const (
+	// mirrorHeartbeat is how often a copy gets its origin's end in a dev deployment.
+	mirrorHeartbeat = config.Duration(time.Second)
+	// archiveInterval is short, so that nobody has to wait for files.
+	archiveInterval = config.Duration(2 * time.Second)
+)
 
-// mirrors lists the pairs of regions to copy topics between, in both directions. There are none unless Options.Mirror is set.
+// mirrors lists the pairs of regions to copy topics between: in both directions if Options.Mirror is set. A region that is paired
+// with itself archives its topics.
 func (d *Deployment) mirrors() (pairs [][2]*regionLayout) {
-	if !d.options.Mirror {
-		return nil
-	}
 	for i := range d.layout.Regions {
 		for j := range d.layout.Regions {
 			from, to := &d.layout.Regions[i], &d.layout.Regions[j]
-			if i != j && !from.Witness && !to.Witness {
+			if (i != j && d.options.Mirror || i == j && d.options.Archive != "") && !from.Witness && !to.Witness {
 				pairs = append(pairs, [2]*regionLayout{from, to})
 			}
 		}
@@ -29,16 +31,22 @@ func (d *Deployment) mirrors() (pairs [][2]*regionLayout) {
 	return pairs
 }
 
-// mirrorName returns the name of the process that copies topics from one region to another.
-func mirrorName(pair [2]*regionLayout) string { return pair[0].Name + "-to-" + pair[1].Name }
+// mirrorName returns the name of the process that copies topics from one region to another, or to its archive.
+func mirrorName(pair [2]*regionLayout) string {
+	if pair[0] == pair[1] {
+		return pair[0].Name + "-archive"
+	}
+	return pair[0].Name + "-to-" + pair[1].Name
+}
 
 // runMirror starts the mirror of a pair. It copies the topics that jobs read, as the target region knows them.
 func (d *Deployment) runMirror(pair [2]*regionLayout) error {
 	from, to, name := pair[0], pair[1], mirrorName(pair)
-	c := config.Mirror{
-		Deployment: "dev", Region: to.Name, Kafka: config.Kafka{Brokers: d.brokers(to)},
-		Origins:   []config.Origin{{Region: from.Name, Kafka: config.Kafka{Brokers: d.brokers(from)}}},
-		Heartbeat: mirrorHeartbeat, HTTP: local(0),
+	c := config.Mirror{Deployment: "dev", Region: to.Name, Kafka: config.Kafka{Brokers: d.brokers(to)}, Heartbeat: mirrorHeartbeat, HTTP: local(0)}
+	if from == to {
+		c.Archives = []config.MirrorArchive{{URL: d.options.Archive, Interval: archiveInterval}}
+	} else {
+		c.Origins = []config.Origin{{Region: from.Name, Kafka: config.Kafka{Brokers: d.brokers(from)}}}
 	}
 	c.Endpoints = lists.Map(to.Nodes, func(n nodeLayout) string { return local(n.GRPC) })
 	dir := filepath.Join(d.options.Data, to.Name, name)

@@ -45,7 +45,7 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 		c.Worker.Memory, c.Store = 0, config.Store{}
 	}
 	if !r.Witness {
-		c.SchemaRegistries = d.options.SchemaRegistries
+		c.SchemaRegistries, c.Archive.URL = d.options.SchemaRegistries, d.options.Archive
 	}
 	if d.options.Mirror {
 		c.Peers.TakeoverAfter = takeoverAfter
@@ -85,6 +85,11 @@ func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) 
 	for _, folder := range slices.Sorted(maps.Keys(folders)) {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
 			return "", fmt.Errorf("create the folder of target %s: %w", folders[folder], err)
+		}
+	}
+	if filepath.IsAbs(c.Archive.URL) {
+		if err := os.MkdirAll(c.Archive.URL, 0o755); err != nil {
+			return "", fmt.Errorf("create the archive's folder: %w", err)
 		}
 	}
 	name := filepath.Join(dir, "node.yaml")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -43,6 +44,8 @@ type Options struct {
 	TLS bool
 	// Mirror copies the topics that jobs read between all regions, in both directions.
 	Mirror bool
+	// Archive is where each region archives the topics that jobs read: a folder, which is created, or as Checkpoints. Default: nowhere
+	Archive string
 	// Checkpoints is where the regions keep checkpoints, as in config.Checkpoints.URL. Empty means that they make none.
 	// Credentials come from this process's environment.
 	Checkpoints string
@@ -80,6 +83,13 @@ func (o Options) withDefaults() (Options, error) {
 			return o, fmt.Errorf("find this executable: %w", err)
 		}
 		o.Command = []string{self}
+	}
+	if o.Archive != "" && !strings.Contains(o.Archive, "://") {
+		folder, err := filepath.Abs(o.Archive)
+		if err != nil {
+			return o, fmt.Errorf("find the archive's folder: %w", err)
+		}
+		o.Archive = folder
 	}
 	o.Partitions = cmp.Or(o.Partitions, 4)
 	o.LogBytes = cmp.Or(o.LogBytes, DefaultLogBytes)

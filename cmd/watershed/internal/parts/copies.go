@@ -20,7 +20,7 @@ func (n *Node) prove(ctx context.Context, id crdt.GenerationID, s crdt.Source, f
 	if err != nil {
 		return false, err
 	}
-	var at log.Readable = client
+	var at log.Readable = n.kafka.own
 	if s.Region != n.config.RegionID() {
 		at = mirror.NewLog(client, s.Region)
 	}

@@ -10,9 +10,11 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/catalog"
@@ -31,14 +33,24 @@ const loginEvery = 5 * time.Second
 type cluster struct {
 	config  kafka.Config
 	schemas *catalog.Catalog // the schema registry of its topics, or nil
+	archive string           // the URL of its topics' archive, or ""
+	region  crdt.RegionID
 	logger  hclog.Logger
 	every   time.Duration // pause between refused logins; 0 means loginEvery
 	up      chan struct{} // closed when client and outlets are set
 
 	mu      sync.Mutex
 	client  *kafka.Client
+	own     ownLog // the client, with the archive if there is one
+	files   *archive.Archive
 	outlets *topic.Opener
 	lastErr error // error of the last login or request; nil if it succeeded
+}
+
+// ownLog is the region's log as sources read it.
+type ownLog interface {
+	log.Cluster
+	log.Seeker
 }
 
 // KafkaConfig converts a cluster's part of the configuration file.
@@ -63,7 +75,7 @@ func dialerOf(c *config.TLS) *secure.Dialer {
 func (k *cluster) connect(ctx context.Context) error {
 	every := cmp.Or(k.every, loginEvery)
 	for {
-		client, err := kafka.Dial(ctx, k.config, k.logger)
+		client, err := k.dial(ctx)
 		if ctx.Err() != nil {
 			if err == nil {
 				client.Close()
@@ -74,7 +86,10 @@ func (k *cluster) connect(ctx context.Context) error {
 		k.lastErr = err
 		if err == nil {
 			k.client, k.outlets = client, topic.NewOpener(client, k.logger)
-			k.outlets.Registry = k.schemas
+			k.outlets.Registry, k.own = k.schemas, client
+			if k.files != nil {
+				k.own = archive.NewLog(client, k.files)
+			}
 		}
 		k.mu.Unlock()
 		if err == nil {
@@ -86,6 +101,20 @@ func (k *cluster) connect(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// dial opens the archive, if there is one, and connects to the cluster. Without the archive, jobs would begin too late.
+func (k *cluster) dial(ctx context.Context) (*kafka.Client, error) {
+	if k.archive != "" && k.files == nil {
+		files, err := archive.Open(ctx, k.archive, k.region)
+		if err != nil {
+			return nil, err
+		}
+		k.mu.Lock()
+		k.files = files
+		k.mu.Unlock()
+	}
+	return kafka.Dial(ctx, k.config, k.logger)
 }
 
 // Held says what keeps this node from using its region's Kafka, if anything does.
@@ -130,6 +159,17 @@ func (k *cluster) close() {
 	if k.client != nil {
 		k.client.Close()
 	}
+	if k.files != nil {
+		k.files.Close()
+	}
+}
+
+// log returns the region's log as sources read it.
+func (k *cluster) log() (ownLog, error) {
+	if _, err := k.now(); err != nil {
+		return nil, err
+	}
+	return k.own, nil // it was set together with the client
 }
 
 func (k *cluster) now() (*kafka.Client, error) {
@@ -177,27 +217,36 @@ func (k *cluster) Names(ctx context.Context) ([]string, error) {
 
 // Seek implements log.Seeker.
 func (k *cluster) Seek(ctx context.Context, topic string, t int64) (map[log.Partition]int64, error) {
-	client, err := k.now()
+	own, err := k.log()
 	if err != nil {
 		return nil, err
 	}
-	return client.Seek(ctx, topic, t)
+	return own.Seek(ctx, topic, t)
 }
 
 // Fetch is that of log.Cluster.
 func (k *cluster) Fetch(ctx context.Context, p log.Partition, offset int64, maxBytes int32) ([]log.Record, int64, error) {
-	client, err := k.now()
+	own, err := k.log()
 	if err != nil {
 		return nil, 0, err
 	}
-	return client.Fetch(ctx, p, offset, maxBytes)
+	return own.Fetch(ctx, p, offset, maxBytes)
 }
 
 // Spans implements coordinator.Logs.
 func (k *cluster) Spans(ctx context.Context, topics ...string) (map[log.Partition]log.Span, error) {
+	own, err := k.log()
+	if err != nil {
+		return nil, err
+	}
+	return own.Spans(ctx, topics...)
+}
+
+// UnarchivedSpans implements coordinator.Archived.
+func (k *cluster) UnarchivedSpans(ctx context.Context, topic string) (map[log.Partition]log.Span, error) {
 	client, err := k.now()
 	if err != nil {
 		return nil, err
 	}
-	return client.Spans(ctx, topics...)
+	return client.Spans(ctx, topic)
 }

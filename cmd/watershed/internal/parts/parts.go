@@ -37,7 +37,7 @@ type Node struct {
 func New(c config.Config, logger hclog.Logger) *Node {
 	restarts := newRestarts()
 	n := &Node{config: c, restarts: restarts, processors: startProcessors(c.Processors, restarts, logger.Named("processor")),
-		kafka: &cluster{config: KafkaConfig(c.Kafka), logger: logger.Named("kafka"), up: make(chan struct{})}}
+		kafka: &cluster{config: KafkaConfig(c.Kafka), archive: c.Archive.URL, region: c.RegionID(), logger: logger.Named("kafka"), up: make(chan struct{})}}
 	var err error
 	n.catalogs, err = NewCatalogs(c.SchemaRegistries, c.Region)
 	if err != nil { // the check of the configuration finds the same
@@ -87,7 +87,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 			Deployment: n.config.Deployment, Node: n.config.Node, Router: env.Router, Conns: env.Conns,
 			Logger: env.Logger.Named("link"), Functions: n.processors.Functions,
 		}},
-		Cluster: client, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(client, of) },
+		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(client, of) },
 		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
 		EmptyInterval: n.config.Worker.EmptyInterval.D(), Followed: func() bool { return n.followed(env.Router) },
