@@ -46,6 +46,9 @@ func (s sourceJSON) id() string {
 
 // advice says what can be done about a stopped source. The reason comes from another process, as text.
 func advice(reason string) string {
+	if strings.Contains(reason, "the archive's file") {
+		return "the archive has a hole: put the file back, or `source seal --from OFFSET` goes on behind it"
+	}
 	for _, x := range [...]struct {
 		why  error
 		what string

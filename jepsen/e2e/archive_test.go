@@ -23,13 +23,6 @@ import (
 	client "github.com/watershed-db/watershed/log/kafka"
 )
 
-func noError(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // newArchiver returns a mirror that only archives a topic of east. more are further lines of its file.
 func newArchiver(t *testing.T, broker, topic, url, more string) *mirrored {
 	m := &mirrored{t: t, from: broker, east: dialKafka(t, broker), output: new(child.Tail), config: filepath.Join(t.TempDir(), "mirror.yaml")}

@@ -19,6 +19,8 @@ import (
 const (
 	// filesAhead bounds the files that a consumer holds, for all its partitions together.
 	filesAhead = 4
+	// pollsPerShare is how many polls in a row may bring records of one partition, while there are others.
+	pollsPerShare = 256
 	// clusterTurn is how long a poll waits for the cluster while files are waiting too.
 	clusterTurn = time.Millisecond
 )
@@ -38,6 +40,7 @@ type consumer struct {
 	mu        sync.Mutex
 	streams   map[log.Partition]*stream // all assigned partitions
 	handed    int                       // how many of them the cluster has
+	limit     int                       // of the last poll, or 0
 	queue     []piece
 	interrupt context.CancelFunc // ends the wait for the cluster when a piece arrives
 
@@ -146,17 +149,28 @@ func (c *consumer) readFile(ctx context.Context, s *stream, at *cursor) bool {
 		return false
 	}
 	p := piece{of: s, file: spareFiles.Get().(*file)}
-	records, err := at.next(ctx, p.file)
+	records, err := at.next(ctx, p.file, c.share())
 	if err != nil {
 		c.release(p)
 		return false
 	}
-	p.Batch = log.Batch{Partition: s.partition, Records: records, Start: p.file.From, End: at.span.End, Next: p.file.Next}
+	p.Batch = log.Batch{Partition: s.partition, Records: records, Start: p.file.From, End: at.span.End, Next: at.at.Read}
 	if mutant.On("archive-ends-the-log") {
 		p.End = p.Next
 	}
 	c.push(p)
 	return true
+}
+
+// share returns how many records of a file are passed on at once. A slow reader, whose polls are small, gets a part, and the file is
+// read again later. Otherwise it would stay with one partition for minutes, and its watermark would stand still.
+func (c *consumer) share() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.limit == 0 || len(c.streams) == 1 {
+		return maxRows
+	}
+	return min(c.limit, maxRows) * pollsPerShare
 }
 
 func (c *consumer) push(p piece) {
@@ -234,6 +248,7 @@ func (c *consumer) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 func (c *consumer) take(limit int) bool {
 	p := &c.current
 	c.mu.Lock()
+	c.limit = limit
 	wanted := p.of != nil && c.streams[p.of.partition] == p.of
 	c.mu.Unlock()
 	if !wanted {

@@ -20,25 +20,31 @@ type cursor struct {
 // done reports whether the cluster held everything that is left.
 func (c *cursor) done() bool { return c.at.Covers(c.span.Start) }
 
-// next reads the next file into f, and returns its records from the position on.
-func (c *cursor) next(ctx context.Context, f *file) ([]log.Record, error) {
+// next reads the next file into f, and returns at most limit of its records from the position on.
+func (c *cursor) next(ctx context.Context, f *file, limit int) ([]log.Record, error) {
 	if err := c.load(ctx, c.from, f); err != nil {
 		return nil, err
 	}
 	read := max(c.at.Offset, c.at.Read)
 	if f.Lost && read < f.Next && !mutant.On("archive-skips-a-loss") {
-		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, as %s says", log.ErrRecordsGone, f.From, f.Next-1, c.path(f.From))
+		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, as the archive's file %s says",
+			log.ErrRecordsGone, f.From, f.Next-1, c.path(f.From))
 	}
 	if read <= f.Next && !c.follows(f.lastBelow(read)) && !mutant.On("archive-last-not-compared") {
 		return nil, fmt.Errorf("%w: the archive's file %s has another record at %d", log.ErrRewritten, c.path(f.From), c.at.Offset-1)
 	}
-	records := f.records[f.search(read):]
-	if len(records) > 0 {
-		c.at.Offset, c.at.Last = f.Last.After, crdt.Hash(f.Last.Hash)
+	records, next := f.records[f.search(read):], f.Next
+	if len(records) > limit {
+		records, next = records[:limit], records[limit].Offset
+	} else {
+		c.from = next
 	}
-	c.from = f.Next
+	if n := len(records); n > 0 {
+		last := linkTo(&records[n-1])
+		c.at.Offset, c.at.Last = last.After, crdt.Hash(last.Hash)
+	}
 	if !mutant.On("archive-gap-is-a-hole") {
-		c.at.Read = max(c.at.Read, f.Next)
+		c.at.Read = max(c.at.Read, next)
 	}
 	return records, nil
 }
@@ -48,12 +54,17 @@ func (c *cursor) follows(last link) bool {
 	return c.at.Last == crdt.Hash{} || last == link{} || last == link{c.at.Offset, hexHash(c.at.Last)}
 }
 
+// needs returns the least offset that a log must hold to fit a position.
+func needs(pos log.Position) int64 {
+	if pos.TopicID == (log.TopicID{}) && pos.Last != (crdt.Hash{}) { // only the record before the position can tell whose log it is
+		return pos.Offset - 1
+	}
+	return max(pos.Offset, pos.Read)
+}
+
 // seek returns a cursor at a position, if the chain holds the records that come next. span is the cluster's.
 func (c chain) seek(ctx context.Context, pos log.Position, span log.Span) (*cursor, error) {
-	offset := max(pos.Offset, pos.Read)
-	if pos.TopicID == (log.TopicID{}) && pos.Last != (crdt.Hash{}) { // only the record before the position can tell whose log this is
-		offset = pos.Offset - 1
-	}
+	offset := needs(pos)
 	list, err := c.store.index(ctx, c.prefix)
 	if err != nil {
 		return nil, err
@@ -68,10 +79,10 @@ func (c chain) seek(ctx context.Context, pos log.Position, span log.Span) (*curs
 	found := &cursor{chain: c, at: pos, from: from, span: span}
 	f := spareFiles.Get().(*file)
 	defer spareFiles.Put(f)
-	for try := *found; !try.done(); {
-		if records, err := try.next(ctx, f); err != nil || len(records) > 0 {
+	for try := *found; ; {
+		// A file that ends below the offset proves nothing, and the next one is missing.
+		if records, err := try.next(ctx, f, 1); err != nil || len(records) > 0 || try.done() && f.Next > offset {
 			return found, err
 		}
 	}
-	return found, nil
 }

@@ -78,7 +78,7 @@ func (l *Log) route(ctx context.Context, pos log.Position, try func() error) (*c
 func (l *Log) cursor(ctx context.Context, pos log.Position) (*cursor, error) {
 	id, spans, err := l.describe(ctx, pos.Topic)
 	span := spans[pos.Partition]
-	if err != nil || id == (log.TopicID{}) || pos.TopicID != (log.TopicID{}) && pos.TopicID != id || pos.Covers(span.Start) {
+	if err != nil || id == (log.TopicID{}) || pos.TopicID != (log.TopicID{}) && pos.TopicID != id || span.Start <= needs(pos) {
 		return nil, err
 	}
 	at, err := l.archive.chain(pos.Partition, id).seek(ctx, pos, span)
@@ -114,7 +114,7 @@ func (l *Log) Fetch(ctx context.Context, p log.Partition, offset int64, maxBytes
 	}
 	f := spareFiles.Get().(*file)
 	defer spareFiles.Put(f)
-	all, err := at.next(ctx, f)
+	all, err := at.next(ctx, f, maxRows)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -165,6 +165,21 @@ func (l *Log) Seek(ctx context.Context, topic string, t int64) (map[log.Partitio
 	})
 	maps.Copy(found, earlier)
 	return found, err
+}
+
+// Archives reports whether a topic is known to have files.
+func (l *Log) Archives(ctx context.Context, topic string) bool {
+	found, _ := l.Describe(ctx, topic)
+	for i := range found[topic].Partitions {
+		list, err := l.archive.store.index(ctx, l.archive.chain(log.Partition{Topic: topic, Index: i}, found[topic].ID).prefix)
+		if err != nil {
+			return false
+		}
+		if first, err := list.ceiling(ctx, 0); err != nil || first < maxOffset {
+			return err == nil
+		}
+	}
+	return false
 }
 
 // search returns a topic's bounds in the cluster, and what find returns for each partition that has lost its beginning there.

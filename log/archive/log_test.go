@@ -208,3 +208,45 @@ func TestATimeIsFoundInTheArchiveOrTheCluster(t *testing.T) {
 		t.Errorf("the missing file may have had that time, but it is found at %v: %v", found, err)
 	}
 }
+
+func TestASlowReaderGetsLongFilesInParts(t *testing.T) {
+	const n = (filesAhead + 2) * pollsPerShare
+	w := newWorld(t)
+	other := log.Partition{Topic: w.p.Topic, Index: 1}
+	w.produce(w.p, upTo(n)...)
+	w.produce(other, upTo(n)...)
+	want := [][]log.Record{w.move(w.p, n), w.move(other, n)}
+	c := w.consumer(w.position(w.p, nil), w.position(other, nil))
+	_, err := c.Poll(t.Context(), 1) // from now on it knows the size of its polls
+	must(t, err)
+	if share := c.(*consumer).share(); share != pollsPerShare {
+		t.Errorf("a share has %d records", share)
+	}
+	c.Remove(w.p, other)
+	must(t, errors.Join(c.Assign(t.Context(), w.position(w.p, nil), w.position(other, nil))...))
+	got := make([][]log.Record, 2)
+	for range 2 * n {
+		batches, err := c.Poll(t.Context(), 1)
+		must(t, err)
+		must(t, batches[0].Err)
+		got[batches[0].Index] = append(got[batches[0].Index], batches[0].Records[0].Clone())
+	}
+	sameRecords(t, got[0], want[0])
+	sameRecords(t, got[1], want[1])
+}
+
+func TestThePositionOfAnUnknownTopicIsCheckedByItsArchivedRecord(t *testing.T) {
+	w := newWorld(t)
+	w.produce(w.p, upTo(4)...)
+	records := w.move(w.p, 2)
+	pos := w.position(w.p, &records[3])
+	pos.TopicID = log.TopicID{}
+	_, err := w.Check(t.Context(), pos)
+	must(t, err)
+	pos.Last[0]++
+	_, err = w.cursor(t.Context(), pos)
+	wantError(t, err, log.ErrRewritten, fileName(2))
+	w.replace(w.p, 2, nil)
+	_, err = w.cursor(t.Context(), pos)
+	wantError(t, err, log.ErrRecordsGone, fileName(2))
+}

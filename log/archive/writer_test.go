@@ -180,8 +180,11 @@ func TestATopicThatWasMadeAgainHasFilesOfItsOwn(t *testing.T) {
 	w.deleteTopic(w.p.Topic)
 	w.createTopic(w.p.Topic, 1)
 	w.produce(w.p, upTo(4)...)
-	records := w.fetchAll(w.client, w.p)
+	records, early := w.fetchAll(w.client, w.p), w.Archives(t.Context(), w.p.Topic)
 	must(t, w.catchUp(writer))
+	if late := w.Archives(t.Context(), w.p.Topic); early || !late {
+		t.Errorf("the new topic counts as archived: %v before its first file, %v after it", early, late)
+	}
 	w.expire(w.p, 4)
 	wantRead(t, w.consumer(w.position(w.p, nil)), records)
 	_, err := w.Check(t.Context(), old)

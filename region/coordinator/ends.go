@@ -17,7 +17,7 @@ func (c *Coordinator) Ends(ctx context.Context, topics []string) (map[crdt.Sourc
 	reg, empty := c.registry(), emptyRanges(c.o.Shards.State(0))
 	ends := map[crdt.Source]int64{}
 	for _, topic := range topics {
-		spans, err := c.o.Logs.Spans(ctx, topic)
+		spans, err := c.ends(ctx, topic)
 		if err != nil && !errors.Is(err, log.ErrUnknownTopic) {
 			return nil, fmt.Errorf("the ends of topic %s: %w", topic, err)
 		}

@@ -26,6 +26,8 @@ type Logs interface {
 type Archived interface {
 	// UnarchivedSpans returns the bounds in the cluster alone. It does not need the archive.
 	UnarchivedSpans(ctx context.Context, topic string) (map[log.Partition]log.Span, error)
+	// Archives reports whether the archive is known to have files of a topic.
+	Archives(ctx context.Context, topic string) bool
 }
 
 // ends returns spans of which only the ends matter, so that an archive that does not answer holds up nothing.

@@ -29,6 +29,9 @@ func (c *Coordinator) RetentionWarnings(ctx context.Context, id crdt.GenerationI
 		known, _ := c.o.Logs.Describe(ctx, topic)
 		spans, _ := c.o.Logs.Spans(ctx, topic)
 		now, kept := time.Now().UnixMilli(), known[topic].Retention
+		if logs, ok := c.o.Logs.(Archived); ok && logs.Archives(ctx, topic) {
+			kept = 0 // as if for ever
+		}
 		oldest, lost := now, false
 		for p, offset := range read[topic] {
 			lost = lost || offset < spans[p].Start

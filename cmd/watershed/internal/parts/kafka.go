@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/topic"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/coordinator"
 )
 
 // errUnconnected says that no broker has accepted this node since it started.
@@ -52,6 +53,8 @@ type ownLog interface {
 	log.Cluster
 	log.Seeker
 }
+
+var _ coordinator.Archived = (*cluster)(nil)
 
 // KafkaConfig converts a cluster's part of the configuration file.
 func KafkaConfig(c config.Kafka) kafka.Config {
@@ -249,4 +252,11 @@ func (k *cluster) UnarchivedSpans(ctx context.Context, topic string) (map[log.Pa
 		return nil, err
 	}
 	return client.Spans(ctx, topic)
+}
+
+// Archives implements coordinator.Archived.
+func (k *cluster) Archives(ctx context.Context, topic string) bool {
+	own, _ := k.log()
+	archived, ok := own.(*archive.Log)
+	return ok && archived.Archives(ctx, topic)
 }
