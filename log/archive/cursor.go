@@ -26,11 +26,11 @@ func (c *cursor) next(ctx context.Context, f *file, limit int) ([]log.Record, er
 		return nil, err
 	}
 	read := max(c.at.Offset, c.at.Read)
-	if f.Lost && read < f.Next && !mutant.On("archive-skips-a-loss") {
+	if f.Lost && needs(c.at) < f.Next && !mutant.On("archive-skips-a-loss") {
 		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, as the archive's file %s says",
 			log.ErrRecordsGone, f.From, f.Next-1, c.path(f.From))
 	}
-	if read <= f.Next && !c.follows(f.lastBelow(read)) && !mutant.On("archive-last-not-compared") {
+	if !f.Lost && read <= f.Next && !c.follows(f.lastBelow(read)) && !mutant.On("archive-last-not-compared") {
 		return nil, fmt.Errorf("%w: the archive's file %s has another record at %d", log.ErrRewritten, c.path(f.From), c.at.Offset-1)
 	}
 	records, next := f.records[f.search(read):], f.Next
