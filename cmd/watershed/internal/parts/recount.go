@@ -12,17 +12,17 @@ type rereader struct{ *Node }
 
 // Remaining implements region.Rereader.
 func (n rereader) Remaining(ctx context.Context, s crdt.Source, at crdt.Point) (offset, timestamp int64, err error) {
-	client, err := n.kafka.now()
+	own, err := n.kafka.log()
 	if err != nil {
 		return 0, 0, err
 	}
-	return worker.Remaining(ctx, client, s, at)
+	return worker.Remaining(ctx, own, s, at)
 }
 
 // Reread implements region.Rereader.
 func (n rereader) Reread(ctx context.Context, id crdt.GenerationID, s crdt.Source, from crdt.Point, stops []int64,
 	take func(crdt.Point, []crdt.Delta) error) error {
-	client, err := n.kafka.now()
+	own, err := n.kafka.log()
 	if err != nil {
 		return err
 	}
@@ -30,6 +30,6 @@ func (n rereader) Reread(ctx context.Context, id crdt.GenerationID, s crdt.Sourc
 	if err != nil {
 		return err
 	}
-	return worker.Rereading{Log: client, Job: j, Functions: n.processors, Catalogs: n.catalogs.Of, Source: s,
+	return worker.Rereading{Log: own, Job: j, Functions: n.processors, Catalogs: n.catalogs.Of, Source: s,
 		Passed: n.router.Load().State(0).Registry().Passed(id, s), Logger: n.kafka.logger}.Run(ctx, from, stops, take)
 }
