@@ -1,8 +1,8 @@
 package audit
 
 import (
-	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -11,11 +11,17 @@ import (
 type metrics struct {
 	cells, differences prometheus.Counter
 	differing          *prometheus.GaugeVec
-	shown              [][2]string // its labels
+
+	mu    sync.Mutex
+	shown map[labels]bool // by differing
 }
+
+// labels are a job's name and a shard.
+type labels [2]string
 
 func newMetrics(r prometheus.Registerer) *metrics {
 	m := &metrics{
+		shown: map[labels]bool{},
 		cells: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "watershed_audit_cells_total", Help: "Cells that this node has compared with another region's by itself, and found equal.",
 		}),
@@ -30,20 +36,32 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return m
 }
 
-// show exports the parts that differ. A series that stays is never absent in between.
-func (m *metrics) show(passes map[passKey]*pass) {
-	var now [][2]string
+func labelsOf(p part) labels { return labels{p.name, strconv.Itoa(int(p.shard))} }
+
+// found counts a difference, and shows its part as differing.
+func (m *metrics) found(p part) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l := labelsOf(p)
+	m.shown[l] = true
+	m.differing.WithLabelValues(l[:]...).Set(1)
+	m.differences.Inc()
+}
+
+// keep stops showing all but those passes that differ.
+func (m *metrics) keep(passes map[passKey]*pass) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := map[labels]bool{}
 	for _, p := range passes {
 		if p.differs {
-			labels := [2]string{p.name, strconv.Itoa(int(p.shard))}
-			m.differing.WithLabelValues(labels[:]...).Set(1)
-			now = append(now, labels)
+			now[labelsOf(p.part)] = true
 		}
 	}
-	for _, labels := range m.shown {
-		if !slices.Contains(now, labels) {
-			m.differing.DeleteLabelValues(labels[:]...)
+	for l := range m.shown {
+		if !now[l] {
+			delete(m.shown, l)
+			m.differing.DeleteLabelValues(l[:]...)
 		}
 	}
-	m.shown = now
 }

@@ -34,6 +34,7 @@ type pass struct {
 	rest    digest.Range // empty between passes
 	due     time.Time    // of the next pass
 	number  int
+	misses  int  // visits in a row that could not compare all the rest
 	differs bool // as far as is known
 }
 
@@ -72,11 +73,11 @@ func (a *Auditor) Sample(ctx context.Context) {
 	}
 }
 
-// passes returns those of the parts that this node holds now, and updates the metric of those that differ.
+// passes returns those of the parts that this node holds now, and stops showing those that no longer differ.
 func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 	now, st := map[passKey]*pass{}, a.router.State(0)
 	if len(a.others()) == 0 || st.Removed() || a.region.Witness() {
-		a.metrics.show(nil)
+		a.metrics.keep(nil)
 		return nil
 	}
 	held := lists.Filter(keyspace.Shards(a.router.Shards()), func(id keyspace.ShardID) bool { return a.router.Replica(id) != nil })
@@ -95,7 +96,7 @@ func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 			}
 		}
 	}
-	a.metrics.show(now)
+	a.metrics.keep(now)
 	return now
 }
 
@@ -117,18 +118,22 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (read int64) {
 		defer x.close()
 		found, err = x.compare(ctx, rest, visit)
 	}
-	a.metrics.cells.Add(float64(found.Cells))
-	switch {
-	case err != nil:
+	if err != nil {
 		a.logger.Debug("copies were not compared", "job", p.name, "shard", p.shard, "origin", p.origin, "error", err)
+	}
+	a.metrics.cells.Add(float64(found.Cells))
+	misses := p.misses + 1
+	switch p.misses = 0; {
 	case len(found.Differences) > 0:
 		p.differs = true
-		a.metrics.differences.Inc()
 		a.logDifference(p.difference(found.Differences[0], x.own.holder, x.other.holder))
-	case !found.Rest.Empty() && !mutant.On("sample-begins-anew"):
+		a.metrics.found(p.part)
+	case err == nil && !found.Rest.Empty() && !mutant.On("sample-begins-anew"):
 		p.rest = digest.Range{Above: found.Rest.Above, Through: crdt.MaxTime, After: found.Rest.After}
-	case x.overlap.Through == crdt.MaxTime: // else the difference may be in a window that is still open
+	case err == nil && x.overlap.Through == crdt.MaxTime:
 		p.differs = false
+	case rest.After != nil && misses < tries: // a long pass does not begin again because its copies failed to meet once
+		p.rest, p.misses = rest, misses
 	}
 	return found.Bytes
 }
