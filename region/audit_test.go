@@ -229,7 +229,8 @@ func TestACopyMovesToPointsThatItHasPassedSinceItWasOpened(t *testing.T) {
 	}
 	forked := theirs[f.source]
 	forked.Chain[0]++
-	if theirs[f.source] = forked; len(passed()) > 0 {
+	theirs[f.source] = forked
+	if len(passed()) > 0 {
 		t.Error("it has passed a point of another history")
 	}
 }

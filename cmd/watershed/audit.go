@@ -39,7 +39,8 @@ func newAudit() *cobra.Command {
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			in.Name = args[0]
 			now := time.Now()
-			if in.FromMs, err = timeFlag("--from", from, now); err == nil {
+			in.FromMs, err = timeFlag("--from", from, now)
+			if err == nil {
 				in.ToMs, err = timeFlag("--to", to, now)
 			}
 			return err
@@ -52,7 +53,8 @@ func newAudit() *cobra.Command {
 	calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		out := &auditJSON{Job: in.Name}
 		report, err := c.Audit(ctx, &in, auditProgress(cmd.ErrOrStderr(), "comparing regions", "pairs of copies"))
-		if out.Regions = newAuditResult(report); err == nil && recount {
+		out.Regions = newAuditResult(report)
+		if err == nil && recount {
 			report, err = c.Recount(ctx, &in, auditProgress(cmd.ErrOrStderr(), "recounting", "records"))
 			out.Recount = newAuditResult(report)
 		}
@@ -131,9 +133,11 @@ func newAuditResult(r *watershedv1.AuditReport) *auditResult {
 			x.Key = json.RawMessage(d.Key)
 		}
 		for _, v := range d.Values {
-			if x.Values = append(x.Values, auditValue{Holder: v.Holder}); v.Value != "" {
-				x.Values[len(x.Values)-1].Value = &v.Value
+			value := auditValue{Holder: v.Holder}
+			if v.Value != "" {
+				value.Value = &v.Value
 			}
+			x.Values = append(x.Values, value)
 		}
 		out.Differences = append(out.Differences, x)
 	}

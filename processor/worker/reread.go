@@ -68,7 +68,8 @@ func (r Rereading) Run(ctx context.Context, from crdt.Point, stops []int64, take
 	if err != nil {
 		return err
 	}
-	if x.reader, err = x.feed.Reader(s); err != nil {
+	x.reader, err = x.feed.Reader(s)
+	if err != nil {
 		return err
 	}
 	scout, err := x.reader.Scout()

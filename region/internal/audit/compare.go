@@ -36,10 +36,12 @@ type pair struct {
 // openPair opens another region's copy and one of this region, and brings them to the same points if it can.
 func (a *Auditor) openPair(ctx context.Context, p part, region crdt.RegionID, openOwn func() (*partCopy, error)) (_ *pair, err error) {
 	x := &pair{}
-	if x.other, err = a.openLeader(ctx, region, p); err != nil {
+	x.other, err = a.openLeader(ctx, region, p)
+	if err != nil {
 		return nil, err
 	}
-	if x.own, err = openOwn(); err != nil {
+	x.own, err = openOwn()
+	if err != nil {
 		x.other.close()
 		return nil, err
 	}

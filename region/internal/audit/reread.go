@@ -93,7 +93,8 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 			if digest.Unread(p) {
 				continue
 			}
-			if stops[source] = append(stops[source], p.Offset); p.Offset > furthest[source].Offset {
+			stops[source] = append(stops[source], p.Offset)
+			if p.Offset > furthest[source].Offset {
 				furthest[source] = p
 			}
 		}

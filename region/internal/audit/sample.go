@@ -104,7 +104,8 @@ func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 // another region. So where there are several, only a copy that differs from them all is shown as differing all the time.
 func (a *Auditor) visit(ctx context.Context, p *pass) (read int64) {
 	rest, r := p.rest, a.router.Replica(p.shard)
-	if p.rest = (digest.Range{}); r == nil {
+	p.rest = digest.Range{}
+	if r == nil {
 		return 0
 	}
 	away := r.State().Unreachable
@@ -123,7 +124,8 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (read int64) {
 	}
 	a.metrics.cells.Add(float64(found.Cells))
 	misses := p.misses + 1
-	switch p.misses = 0; {
+	p.misses = 0
+	switch {
 	case len(found.Differences) > 0:
 		p.differs = true
 		a.logDifference(p.difference(found.Differences[0], x.own.holder, x.other.holder))

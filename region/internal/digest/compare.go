@@ -49,7 +49,8 @@ func Compare(a, b Copy, r Range, budget Budget) (Result, error) {
 		switch {
 		case x.Sum == y.Sum:
 			out.Cells += int64(x.Cells)
-			if out.Rest.After = &x.Last; !x.More && (!y.More || mutant.On("audit-ends-with-the-shorter")) {
+			out.Rest.After = &x.Last
+			if !x.More && (!y.More || mutant.On("audit-ends-with-the-shorter")) {
 				out.Rest = Range{}
 			}
 		case limit > 1:

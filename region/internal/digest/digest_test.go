@@ -135,7 +135,8 @@ func TestRegionsAtAnyPointsAndHorizonsNeverDiffer(t *testing.T) {
 			w.logs = append(w.logs, randomLog(r, nil, 60))
 		}
 		other := w
-		if other.logs = slices.Clone(w.logs); r.IntN(10) == 0 { // a log was cut, and written again
+		other.logs = slices.Clone(w.logs)
+		if r.IntN(10) == 0 { // a log was cut, and written again
 			other.logs[0] = randomLog(r, w.logs[0][:r.IntN(30)], 60)
 		}
 		var own, theirs []int

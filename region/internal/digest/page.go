@@ -42,7 +42,8 @@ func Read(c Cursor, r Range, limit int, describe func(cell []byte) string) (Page
 	var p Page
 	hash, head := xxh3.New(), []byte(nil)
 	for ok := seek(c, r); ok && c.Slot().Time <= r.Through; ok = c.Next() {
-		if p.More = p.Cells >= limit || p.Bytes >= pageBytes; p.More {
+		p.More = p.Cells >= limit || p.Bytes >= pageBytes
+		if p.More {
 			break
 		}
 		slot, cell := c.Slot(), c.Cell()
