@@ -134,18 +134,7 @@ func (r *runner) run(ctx context.Context) {
 			}
 			continue
 		}
-		if r.fenced > 0 && time.Since(r.fencedAt) > strangerFor {
-			r.fenced = 0
-			r.setWaitReason(nil)
-		}
-		r.ended = false
-		if now := termsOf(st, g); g.Outbox.Sent() > r.own.end || r.own.terms != now {
-			r.own = sent{now, g.Outbox.Sent(), g.Points()}
-		}
-		if r.contents.obsolete(g) {
-			r.contents, r.cursor.Behind = nil, false
-			r.committed = r.committed.Add(-r.e.renew) // so that the sink is told
-		}
+		r.note(st, g)
 		plan, open := next(g)
 		look := min(checkEvery, r.e.renew)
 		if plan != nil {
@@ -153,7 +142,7 @@ func (r *runner) run(ctx context.Context) {
 				plan, look = nil, min(look, left)
 			}
 		}
-		if plan == nil && !open && !r.cursorExpiring() && !r.othersSentMore(g) && !r.mustFence(st, g) && !r.returned(st, g) {
+		if plan == nil && !open && !r.hasChores(st, g) {
 			if !r.idle(ctx, changed, look) {
 				return
 			}
@@ -182,6 +171,27 @@ func (r *runner) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// note brings what the runner remembers up to date with a state in which the region emits.
+func (r *runner) note(st *shard.State, g *shard.Generation) {
+	if r.fenced > 0 && time.Since(r.fencedAt) > strangerFor {
+		r.fenced = 0
+		r.setWaitReason(nil)
+	}
+	r.ended = false
+	if now := termsOf(st, g); g.Outbox.Sent() > r.own.end || r.own.terms != now {
+		r.own = sent{now, g.Outbox.Sent(), g.Points()}
+	}
+	if r.contents.obsolete(g) {
+		r.contents, r.cursor.Behind = nil, false
+		r.committed = r.committed.Add(-r.e.renew) // so that the sink is told
+	}
+}
+
+// hasChores reports whether there is a step to take although no batch is due.
+func (r *runner) hasChores(st *shard.State, g *shard.Generation) bool {
+	return r.cursorExpiring() || r.othersSentMore(g) || r.mustFence(st, g) || r.returned(st, g)
 }
 
 // stranger adds ErrStranger to the error of a step, or to none, if another writer uses this outlet's name. The two keep

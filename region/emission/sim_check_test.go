@@ -1,0 +1,136 @@
+package emission
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+)
+
+// simRow names a row.
+type simRow struct {
+	start, end int64
+	key        string
+}
+
+func idOfRow(row *job.Row) simRow { return simRow{row.Start, row.End, row.KeyValues[0].Text()} }
+
+func (a simRow) overlaps(b simRow) bool { return a.key == b.key && a.start < b.end && b.start < a.end }
+
+// simSent is a version of a row in a sink.
+type simSent struct {
+	row       simRow
+	region    crdt.RegionID
+	by        crdt.GenerationID
+	rank      rank
+	retracted bool
+}
+
+func (s simSent) String() string {
+	return fmt.Sprintf("\n%v from %s by v%d: %v, retracted %v", s.row, s.region, s.by[15], s.rank, s.retracted)
+}
+
+// simTable has the generation and the count of each row.
+type simTable map[simRow]string
+
+func simValue(by crdt.GenerationID, revision uint64) string {
+	return fmt.Sprintf("v%d: %d", by[15], revision%outbox.RevisionStep)
+}
+
+func (w *simWorld) check() {
+	timeline := w.owner.lineage.Timeline
+	streams := [][]simSent{w.sent}
+	if w.versions[0].job.Emit.EveryRegion {
+		streams = lists.Map(w.regions[:], func(r *simRegion) []simSent {
+			return lists.Filter(w.sent, func(s simSent) bool { return s.region == r.name })
+		})
+	}
+	for _, sent := range streams {
+		w.compare("rank", slices.SortedStableFunc(slices.Values(sent), func(a, b simSent) int { return a.rank.compare(b.rank) }))
+		if w.day != takeovers {
+			w.compare("order", sent)
+		}
+		if w.day != forward {
+			continue
+		}
+		seen := map[simSent]bool{}
+		for _, s := range sent {
+			s.region, s.rank.epoch = "", 0
+			if seen[s] || s.rank.revision >= outbox.RevisionStep || s.rank.revision == 0 || s.by != timeline.At(s.row.end) {
+				w.t.Fatalf("sent twice, or as a correction, or by the wrong generation: %v\nswitches at %v", s, w.switches)
+			}
+			seen[s] = true
+		}
+	}
+}
+
+// compare checks what a consumer has that takes versions in an order.
+func (w *simWorld) compare(order string, sent []simSent) {
+	got, want := w.consume(sent), w.query()
+	for _, row := range slices.Concat(slices.Collect(maps.Keys(got)), slices.Collect(maps.Keys(want))) {
+		if got[row] != want[row] && !w.straddled(row) {
+			w.t.Fatalf("a consumer that goes by %s has %q of %v, and a query %q; switches at %v; sent: %v", order, got[row], row, want[row],
+				w.switches, lists.Filter(w.sent, func(s simSent) bool { return s.row.overlaps(row) }))
+		}
+	}
+}
+
+func (w *simWorld) ofSessions() bool { return w.versions[0].job.Window.Kind == keyspace.Session }
+
+// consume follows the rules of docs/guides/sinks.md.
+func (w *simWorld) consume(sent []simSent) simTable {
+	last := map[simRow]simSent{}
+	for _, s := range sent {
+		maps.DeleteFunc(last, func(row simRow, old simSent) bool {
+			within := row.start >= s.row.start && row.end <= s.row.end
+			old.rank.final = s.rank.final
+			return w.ofSessions() && row.overlaps(s.row) && (within || !s.retracted) && old.rank.compare(s.rank) < 0
+		})
+		last[s.row] = s
+	}
+	table := simTable{}
+	for row, s := range last {
+		if !s.retracted {
+			table[row] = simValue(s.by, s.rank.revision)
+		}
+	}
+	return table
+}
+
+// straddled reports whether a row meets a session of any generation that lies across the time of a switch. Generations that count other
+// records disagree about those.
+func (w *simWorld) straddled(row simRow) bool {
+	return w.ofSessions() && slices.ContainsFunc(w.sent, func(s simSent) bool {
+		return s.row.overlaps(row) && slices.ContainsFunc(w.switches, func(at int64) bool { return s.row.start < at && at < s.row.end })
+	})
+}
+
+// query returns the rows that the timeline gives the job.
+func (w *simWorld) query() simTable {
+	snap, err := w.owner.Snapshot()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer snap.Close()
+	table := simTable{}
+	for _, g := range snap.Generations() {
+		err := snap.Rows(g, job.Everything(), func(row *job.Row) error {
+			if w.owner.lineage.Timeline.At(row.End) == g.ID {
+				table[idOfRow(row)] = simValue(g.ID, row.Revision)
+			}
+			return nil
+		})
+		if err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	if len(table) == 0 {
+		w.t.Fatal("the job has no rows")
+	}
+	return table
+}

@@ -1,0 +1,230 @@
+package emission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// simRegion is a region of one node: a real shard and real runners, which take one step at a time. It is their Others and their sink.
+type simRegion struct {
+	*machine
+	w       *simWorld
+	name    crdt.RegionID
+	other   *simRegion
+	fs      *vfs.MemFS
+	lineage registry.Lineage // as its copy of the registry has it
+
+	e       *Emission
+	runners map[crdt.GenerationID]*runner
+	cursors map[crdt.GenerationID]string
+	flying  map[crdt.GenerationID]*simOutlet // transactions that may still be committed
+}
+
+// open starts the node on what its store holds.
+func (r *simRegion) open() {
+	t := r.w.t
+	fatal := func(err error) { t.Errorf("fatal: %v", err) }
+	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: r.fs, MaxAge: time.Hour, Fatal: fatal})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.machine = &machine{t: t}
+	r.Machine, err = shard.Open(shard.Options{Store: store, Fatal: fatal,
+		Config: shard.Config{Self: r.name, Regions: []crdt.RegionID{"a", "b"}, Shards: 1, Owner: r.name == "a"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.lead()
+}
+
+func (r *simRegion) close() {
+	if err := r.Machine.Close(); err != nil {
+		r.w.t.Error(err)
+	}
+}
+
+// restart loads the shard from its store.
+func (r *simRegion) restart() {
+	was := r.outboxes()
+	r.close()
+	if r.open(); r.outboxes() != was {
+		r.w.t.Fatalf("%s has loaded\n%s\nand had\n%s", r.name, r.outboxes(), was)
+	}
+}
+
+func (r *simRegion) outboxes() (text string) {
+	for _, g := range r.State().Generations() {
+		o := g.For(job.KafkaKind).Outbox
+		text += fmt.Sprintf("%s: %x %+v %v %v %v\n", g.Name, o.Append(nil), o.Corrections, o.Share, o.Void, o.Rescan)
+	}
+	return text
+}
+
+// lead begins with runners that know nothing, as a new leader does. What the last one had in flight may still be committed.
+func (r *simRegion) lead() {
+	r.e, r.runners = New(Config{Replica: r.machine, Sinks: r, Others: r}), map[crdt.GenerationID]*runner{}
+	for _, v := range r.w.versions {
+		n := outletID{v.id, job.KafkaKind}
+		r.runners[v.id] = &runner{e: r.e, outletID: n, job: "counts", logger: hclog.NewNullLogger(), own: sent{end: crdt.MinTime}}
+		r.e.runners.Store(n, r.runners[v.id])
+	}
+}
+
+// try proposes a command that may change nothing.
+func (r *simRegion) try(c shard.Command) {
+	if res, err := r.Propose(context.Background(), c); err != nil || !res.Code.Accepted() {
+		r.w.t.Fatalf("%T: %v %+v", c, err, res)
+	}
+}
+
+// tell passes the region's copy of the registry on to the shard.
+func (r *simRegion) tell() {
+	r.try(&registry.TellLineages{At: r.lineage.At, Lineages: []registry.Lineage{r.lineage}})
+}
+
+func (r *simRegion) told() bool {
+	return shard.LastTell[*registry.TellLineages](r.State()).At == r.lineage.At
+}
+
+// read returns how many records of a region's log a generation has here.
+func (r *simRegion) read(v *simVersion, origin crdt.RegionID) int {
+	p, _ := r.State().Generation(v.id).Point(source(origin))
+	return int(p.Offset)
+}
+
+// take has a generation take the next record of the region's own log, or one that the other region has taken.
+func (r *simRegion) take(v *simVersion, from *simRegion) bool {
+	log, n := v.logs[from.name], r.read(v, from.name)
+	if n == len(log) || from != r && (r.w.cut || n == from.read(v, from.name)) {
+		return false
+	}
+	r.must(log[n])
+	return true
+}
+
+// send lets a generation's runner take its next step, and reports whether it had one. Whatever would wait returns at once.
+func (r *simRegion) send(v *simVersion) bool {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	x, st := r.runners[v.id], r.State()
+	g := x.in(st)
+	plan, open := next(g)
+	var err error
+	switch flying := r.flying[v.id]; {
+	case flying != nil && flying.runner == x:
+		r.land(v)
+	case !st.Emits(g) && g.Outbox.Open == nil:
+		x.outlet.Close()
+		return false
+	case !st.Emits(g):
+		err = x.finish(ctx, g)
+	case g.Outbox.From != "":
+		err = x.step(ctx, st, g, nil)
+		if r.w.day == takeovers && (r.w.cut || errors.Is(err, shard.ErrNoAccount)) {
+			r.must(&outbox.Inherit{Generation: v.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: crdt.MinTime})
+		}
+		return true
+	default:
+		if x.note(st, g); plan == nil && !open && !x.hasChores(st, g) {
+			return false
+		}
+		x.planned, x.closed = time.Time{}, time.Time{}
+		err = x.step(ctx, st, g, plan)
+	}
+	if err != nil {
+		r.w.t.Fatalf("%s, %s: %v", r.name, g.Name, err)
+	}
+	return true
+}
+
+// land commits the transaction of a generation that is in flight.
+func (r *simRegion) land(v *simVersion) {
+	if o := r.flying[v.id]; o != nil {
+		r.w.sent, r.cursors[v.id] = append(r.w.sent, o.rows...), o.cursor
+		delete(r.flying, v.id)
+	}
+}
+
+// Shown implements Others.
+func (r *simRegion) Shown(g *shard.Generation) int64 {
+	if r.w.cut {
+		return crdt.MinTime
+	}
+	return r.other.State().Generation(g.ID).Shown()
+}
+
+// Yielded implements Others.
+func (r *simRegion) Yielded(id crdt.GenerationID, epoch election.Epoch) (crdt.Frontier, bool) {
+	st := r.other.State()
+	return st.Generation(id).Points(), !r.w.cut && st.Yielded(st.Generation(id)) >= epoch
+}
+
+// Account implements Others. The shard may be told of a switch while it waits for the answer.
+func (r *simRegion) Account(_ context.Context, _ crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
+	at crdt.Frontier) (*shard.Account, error) {
+	if r.w.rng.IntN(8) == 0 {
+		r.tell()
+	}
+	if r.w.cut {
+		return nil, shard.ErrAccountLater
+	}
+	snap, err := r.other.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	defer snap.Close()
+	return snap.Account(id, outlet, epoch, at)
+}
+
+// Open implements emit.Opener.
+func (r *simRegion) Open(_ context.Context, spec emit.Spec) (emit.Outlet, error) {
+	delete(r.flying, spec.Generation)
+	return &simOutlet{r: r, spec: spec, runner: r.runners[spec.Generation]}, nil
+}
+
+// simOutlet leaves a transaction with rows in flight, until the simulation lands it or another outlet is opened.
+type simOutlet struct {
+	r      *simRegion
+	runner *runner
+	spec   emit.Spec
+	rows   []simSent
+	cursor string
+}
+
+func (o *simOutlet) Cursors(context.Context) ([]string, error) {
+	return slices.DeleteFunc([]string{o.r.cursors[o.spec.Generation]}, func(s string) bool { return s == "" }), nil
+}
+
+func (o *simOutlet) Write(_ context.Context, rows []job.Row) error {
+	for _, row := range rows {
+		o.rows = append(o.rows, simSent{idOfRow(&row), o.r.name, o.spec.Generation,
+			rankOf(o.spec.Epoch, row.Revision, row.Complete || row.Hidden), row.Hidden})
+	}
+	return nil
+}
+
+func (o *simOutlet) Commit(_ context.Context, cursor string) error {
+	if len(o.rows) == 0 {
+		o.r.cursors[o.spec.Generation] = cursor
+		return nil
+	}
+	o.r.flying[o.spec.Generation], o.rows = &simOutlet{runner: o.runner, rows: o.rows, cursor: cursor}, nil
+	return nil
+}
+
+func (o *simOutlet) Close() {}

@@ -1,0 +1,347 @@
+package emission
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+var simSeeds = flag.Uint64("switches", 6, "runs of each kind of job and day in the simulation of switches")
+
+// A simDay says what may happen.
+type simDay string
+
+const (
+	forward   simDay = "forward"  // kills, restarts, cuts, flips, and switches at the next window
+	rewrites  simDay = "rewrite"  // also switches in the past, and undo
+	takeovers simDay = "takeover" // also takeovers, which may lose a switch, and switches without the other region
+)
+
+// simJob is what the generations of a job have in common, but for their windows, which they take in turn.
+type simJob struct {
+	windows      []string
+	having, emit string
+}
+
+var simJobs = map[string]simJob{
+	"tumbling":       {windows: []string{"{tumbling: 10ms}"}},
+	"having":         {windows: []string{"{tumbling: 20ms}"}, having: "n != 2"},
+	"hopping":        {windows: []string{"{hopping: 20ms, every: 10ms}"}},
+	"cumulative":     {windows: []string{"{cumulative: 30ms, every: 10ms}"}},
+	"unlike":         {windows: []string{"{tumbling: 10ms}", "{tumbling: 15ms}", "{hopping: 20ms, every: 10ms}"}},
+	"session":        {windows: []string{"{session: 8ms}"}},
+	"session having": {windows: []string{"{session: 8ms}"}, having: "n != 2"},
+	"global":         {windows: []string{"{global: true, every: 1s}"}},
+	"partial":        {windows: []string{"{tumbling: 10ms}"}, emit: ", unreachable: {partial: 1ms}"},
+	"every region":   {windows: []string{"{tumbling: 10ms}"}, emit: ", from: every-region"},
+}
+
+// Two regions run two or three generations of a job, which share a sink. Each generation counts other records, at its own pace. In the
+// end a consumer that goes by rank has what a query returns. Without takeovers so has one that goes by order. If all switches are at the
+// next window, no version comes twice or from the wrong generation, and revisions stay counts.
+func TestSinksFollowTheTimelineThroughSimulatedSwitches(t *testing.T) {
+	for name, j := range simJobs {
+		for _, day := range []simDay{forward, rewrites, takeovers} {
+			if name == "global" && day == forward { // it has no next window
+				continue
+			}
+			t.Run(fmt.Sprintf("%s/%s", day, name), func(t *testing.T) {
+				for seed := range *simSeeds {
+					t.Run(fmt.Sprint(seed), func(t *testing.T) { newSimWorld(t, j, day, seed<<8+uint64(len(name))).run() })
+				}
+			})
+		}
+	}
+}
+
+// simWorld is two regions, and a registry that the shard's owner edits.
+type simWorld struct {
+	t        *testing.T
+	rng      *rand.Rand
+	day      simDay
+	versions []*simVersion
+	regions  [2]*simRegion
+	owner    *simRegion        // behind a cut: the one before
+	claimed  *election.Command // behind a cut: what the other region owns the shard by; else nil
+	cut      bool
+	entries  uint64
+	switches []int64 // the time of each
+	sent     []simSent
+}
+
+// simVersion is a generation, with what it makes of each region's log.
+type simVersion struct {
+	id   crdt.GenerationID
+	job  *job.Job
+	logs map[crdt.RegionID][]*shard.Advance
+}
+
+// simRecords is the length of a region's log. Its last record closes all windows.
+const simRecords = 30
+
+func newSimWorld(t *testing.T, j simJob, day simDay, seed uint64) *simWorld {
+	w := &simWorld{t: t, rng: rand.New(rand.NewPCG(seed, 4)), day: day}
+	for i := range 2 + w.rng.IntN(2) {
+		file := withWindow(j.windows[i%len(j.windows)], "n > 0 and "+j.having)
+		file = strings.NewReplacer(` and "`, `"`, ", unreachable: {partial: 1ms}", j.emit).Replace(file)
+		w.versions = append(w.versions, newSimVersion(t, i+1, file))
+	}
+	w.entries = uint64(len(w.versions))
+	for i, name := range []crdt.RegionID{"a", "b"} {
+		w.write(name)
+		r := &simRegion{w: w, name: name, fs: vfs.NewMem(), lineage: lineageOf(w.versions...),
+			cursors: map[crdt.GenerationID]string{}, flying: map[crdt.GenerationID]*simOutlet{}}
+		r.open()
+		t.Cleanup(r.close)
+		r.must(&shard.Raise{Format: shard.Format})
+		r.tell()
+		for _, v := range w.versions {
+			r.add(v)
+		}
+		w.regions[i] = r
+	}
+	w.owner, w.regions[0].other, w.regions[1].other = w.regions[0], w.regions[1], w.regions[0]
+	return w
+}
+
+func newSimVersion(t *testing.T, number int, file string) *simVersion {
+	j, err := job.Parse("job", []byte(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &simVersion{registry.GenerationOf(1, uint64(number)), j, map[crdt.RegionID][]*shard.Advance{}}
+}
+
+// lineageOf returns that of generations which share their topic, and of which the first serves.
+func lineageOf(versions ...*simVersion) registry.Lineage {
+	l := registry.PlainLineage("counts", versions[0].id)
+	l.At, l.Sinks = versions[len(versions)-1].id, []registry.Sink{{Outlet: job.KafkaKind, Began: versions[0].id, Writers: []uint32{1}}}
+	for i, v := range versions[1:] {
+		g := l.Generations[0]
+		g.ID, g.Number, g.Name = v.id, uint32(i+2), v.name()
+		l.Generations, l.Sinks[0].Writers = append(l.Generations, g), append(l.Sinks[0].Writers, g.Number)
+	}
+	return l
+}
+
+func (v *simVersion) name() string {
+	return strings.TrimSuffix(fmt.Sprintf("counts-v%d", v.id[15]), "-v1")
+}
+
+// add gives the shard a generation, with both regions' sources.
+func (m *machine) add(v *simVersion) {
+	m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: v.job.Builtins()})
+	for _, r := range []crdt.RegionID{"a", "b"} {
+		s := source(r)
+		m.must(&shard.AddSources{Generation: v.id, Origin: r, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
+	}
+}
+
+// write fills a region's log. A third of the records are late, and each generation leaves out some.
+func (w *simWorld) write(region crdt.RegionID) {
+	s, now := source(region), int64(0)
+	at := crdt.FirstPoint(s, 0)
+	for i := range simRecords {
+		now += w.rng.Int64N(8)
+		time, key := now, string(rune('u'+w.rng.IntN(4)))
+		if w.rng.IntN(3) == 0 {
+			time = max(0, now-w.rng.Int64N(40))
+		}
+		if i == simRecords-1 {
+			now = 1000
+		}
+		to := at.After(at.Offset, crdt.Hash{byte(i)}, now, crdt.Counted)
+		for _, v := range w.versions {
+			a := crdt.Advance{Generation: v.id, Origin: region, Ranges: []crdt.Range{{Source: s, From: at.Mark(), To: to}}}
+			if w.rng.IntN(3) > 0 {
+				a.Deltas = []crdt.Delta{(&machine{j: v.job}).delta(region, key, time)}
+			}
+			v.logs[region] = append(v.logs[region], &shard.Advance{Advance: a})
+		}
+		at = to
+	}
+}
+
+// simMove is something that a region does, if it can, and how often it tries.
+type simMove struct {
+	weight float64
+	do     func(r *simRegion, v *simVersion)
+}
+
+// run makes moves at random. Each run makes some of them rare and others frequent.
+func (w *simWorld) run() {
+	moves := []simMove{
+		{8, func(r *simRegion, v *simVersion) { r.take(v, r) }},
+		{10, func(r *simRegion, v *simVersion) { _ = r.take(v, r.other) && r.take(v, r.other) && r.take(v, r.other) }},
+		{30, func(r *simRegion, v *simVersion) { _ = r.send(v) && w.rng.IntN(2) == 0 && r.send(v) }},
+		{2, (*simRegion).land},
+		{2, w.hurry},
+		{5, func(r *simRegion, _ *simVersion) { w.copyRegistry(r) }},
+		{5, func(r *simRegion, _ *simVersion) { r.tell() }},
+		{2, w.hold},
+		{5, func(r *simRegion, _ *simVersion) { w.decide(r) }},
+		{1, func(r *simRegion, _ *simVersion) { r.lead() }},
+		{.05, func(r *simRegion, _ *simVersion) { r.restart() }},
+		{1, func(*simRegion, *simVersion) { w.flip() }},
+		{1, func(*simRegion, *simVersion) { w.takeOver() }},
+		{.5, func(*simRegion, *simVersion) { w.setCut(!w.cut) }},
+	}
+	total := 0.0
+	for i := range moves {
+		moves[i].weight *= []float64{.2, 1, 1, 3}[w.rng.IntN(4)]
+		total += moves[i].weight
+	}
+	for range 400 * len(w.versions) {
+		i := 0
+		for left := w.rng.Float64() * total; left > moves[i].weight && i < len(moves)-1; i++ {
+			left -= moves[i].weight
+		}
+		moves[i].do(w.regions[w.rng.IntN(2)], w.versions[w.rng.IntN(len(w.versions))])
+	}
+	w.settle()
+	w.check()
+}
+
+// hurry lets time pass without the other region: its source is idle, or left out of `partial`.
+func (w *simWorld) hurry(r *simRegion, v *simVersion) {
+	other := []crdt.RegionID{r.other.name}
+	if strings.Contains(string(v.job.File), "partial") {
+		r.must(&shard.Reach{Unreachable: other, Excluded: []shard.Exclusion{{Generation: v.id, Regions: other}}})
+		return
+	}
+	p, _ := r.State().Generation(v.id).Point(source(r.other.name))
+	r.try(&shard.Idle{Generation: v.id, Idle: true, Sources: []shard.SourceMark{{Source: source(r.other.name), Mark: p.Mark()}}})
+}
+
+// enter adds a Lineage to the registry of a region that owns it.
+func (w *simWorld) enter(r *simRegion, l registry.Lineage) {
+	w.entries++
+	l.At = registry.GenerationOf(uint64(r.State().Epoch()), w.entries)
+	r.lineage = l
+}
+
+func (w *simWorld) copyRegistry(r *simRegion) {
+	if !w.cut && registry.Earlier(r.lineage.At, r.other.lineage.At) {
+		r.lineage = r.other.lineage
+	}
+}
+
+// hold begins a switch.
+func (w *simWorld) hold(r *simRegion, v *simVersion) {
+	l := r.lineage.Clone()
+	if !r.State().Owns() || l.Hold != nil || l.Serving().ID == v.id {
+		return
+	}
+	l.Hold = &registry.Hold{To: v.id, After: registry.NextWindow}
+	switch {
+	case v.job.Window.Kind == keyspace.Global:
+		l.Hold.After = crdt.MinTime
+	case w.day != forward:
+		l.Hold.After = []int64{registry.NextWindow, crdt.MinTime, l.Timeline.Last().After, w.rng.Int64N(10) * 10}[w.rng.IntN(4)]
+	}
+	w.enter(r, l)
+}
+
+// decide ends a hold, once every region that is asked has heard of it.
+func (w *simWorld) decide(r *simRegion) {
+	l, asked := r.lineage.Clone(), []*simRegion{r}
+	if !w.cut || w.day != takeovers {
+		asked = append(asked, r.other)
+	}
+	if !r.State().Owns() || l.Hold == nil || w.cut && len(asked) > 1 ||
+		slices.ContainsFunc(asked, func(x *simRegion) bool { return x.lineage.At != l.At || !x.told() }) {
+		return
+	}
+	at := l.Hold.After
+	if at == registry.NextWindow {
+		at = crdt.MinTime
+		for _, x := range asked {
+			for _, g := range x.State().Generations() {
+				at = max(at, g.For(job.KafkaKind).Outbox.Share.Clip(lastEnd(g.Job, g.Partial)))
+			}
+		}
+	}
+	l.Timeline, l.Hold, w.switches = l.Timeline.Switched(at, l.Hold.To), nil, append(w.switches, at)
+	w.enter(r, l)
+}
+
+// flip hands the shard and the registry over as planned. The heir's shard may know another timeline than its predecessor's.
+func (w *simWorld) flip() {
+	from, to := w.owner, w.owner.other
+	if w.cut || slices.ContainsFunc(w.versions, func(v *simVersion) bool { return from.runners[v.id].inherits(from.State()) }) {
+		return
+	}
+	if !w.versions[0].job.Emit.EveryRegion {
+		from.lead()
+		clear(from.flying)
+	}
+	w.copyRegistry(to)
+	begins := to.begin(from.State().Epoch())
+	from.change(begins)
+	w.owner = to
+}
+
+// takeOver makes the other region an owner behind a cut. The former one sends on.
+func (w *simWorld) takeOver() {
+	if to := w.owner.other; w.day == takeovers && w.claimed == nil {
+		begins := to.begin(w.owner.State().Epoch())
+		w.cut, w.claimed = true, &begins
+		l := to.lineage
+		l.Hold = nil
+		w.enter(to, l)
+	}
+}
+
+func (w *simWorld) setCut(cut bool) {
+	if w.cut = cut; !cut && w.claimed != nil {
+		w.owner.change(*w.claimed)
+		w.owner, w.claimed = w.owner.other, nil
+	}
+}
+
+// begin makes the region the owner by an epoch above one, and returns what tells the other region of that.
+func (r *simRegion) begin(above election.Epoch) election.Command {
+	rec := r.State().Ownership().Record
+	e, last := max(above, rec.Promised).Next(rec.Self), rec.LastID()
+	first := election.EntryID{Epoch: e, Position: last.Position + 1}
+	begins := election.Command{Kind: election.Append, Write: election.Write{Epoch: e, Prev: last, Last: first.Position,
+		Confirmed: first.Position, Control: []election.Control{{EntryID: first, Config: rec.Config()}}}}
+	r.change(election.Command{Kind: election.Promise, Epoch: e})
+	r.change(begins)
+	return begins
+}
+
+// settle ends the faults, and goes on until nothing is left to do.
+func (w *simWorld) settle() {
+	w.setCut(false)
+	for round, busy := 0, true; busy; round++ {
+		if round == 500 {
+			w.t.Fatalf("something is left to do:\n%s%s", w.regions[0].outboxes(), w.regions[1].outboxes())
+		}
+		busy = round < 4 // for the registry
+		for _, r := range w.regions {
+			if round < 4 {
+				w.copyRegistry(r)
+				r.tell()
+				w.decide(r)
+			}
+			for _, v := range w.versions {
+				busy = r.take(v, r) || busy
+				busy = r.take(v, r.other) || busy
+				busy = r.send(v) || busy
+			}
+		}
+	}
+}
