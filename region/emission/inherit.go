@@ -110,7 +110,7 @@ func (h *successor) take(ctx context.Context) error {
 	if last.Full < first.Full || last.Partial < first.Partial { // it has forgotten dirty rows since
 		return h.take(ctx)
 	}
-	c := &outbox.Inherit{Step: outbox.InheritDirty, Since: begun, Timeline: last.Timeline}
+	c := &outbox.Inherit{Step: outbox.InheritDirty, Since: begun, Shown: last.Shown, Timeline: last.Timeline}
 	size := 0
 	for _, m := range last.Dirty {
 		c.Dirty, size = append(c.Dirty, m), size+len(m.Key)+8

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
@@ -44,7 +45,7 @@ func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each fun
 	defer func() { err = errors.Join(err, rivals.close()) }()
 	span.Hidden = true
 	err = snap.Rows(w.g, span, func(row *job.Row) error {
-		if err := w.retractBefore(rivals, row); err != nil {
+		if err := w.retractBefore(snap, rivals, row); err != nil {
 			return err
 		}
 		if rivals.pass(row) && (row.Hidden || row.Revision < w.g.Job.Trigger.Count) {
@@ -55,11 +56,11 @@ func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each fun
 	if err != nil {
 		return err
 	}
-	return w.retractBefore(rivals, nil)
+	return w.retractBefore(snap, rivals, nil)
 }
 
 // retractBefore retracts the rivals' rows that come before one of this generation, or all for nil. They have no records here.
-func (w *writer) retractBefore(rivals walks, own *job.Row) error {
+func (w *writer) retractBefore(snap *shard.Snapshot, rivals walks, own *job.Row) error {
 	for row := rivals.first(); row != nil && (own == nil || compareRows(row, own) < 0); row = rivals.first() {
 		key := slices.Clone(row.Key)
 		values, err := w.g.Job.DecodeKey(key)
@@ -70,9 +71,27 @@ func (w *writer) retractBefore(rivals walks, own *job.Row) error {
 		if err := w.retract(&gone); err != nil {
 			return err
 		}
+		if err := w.repeatWithin(snap, &gone); err != nil {
+			return err
+		}
 		rivals.pass(&gone)
 	}
 	return nil
+}
+
+// repeatWithin sends the generation's own sessions again that lie within a retracted one. The retraction removes those that were sent
+// under an earlier epoch or correction.
+func (w *writer) repeatWithin(snap *shard.Snapshot, gone *job.Row) error {
+	span := job.Span{From: gone.Start, To: min(gone.End, w.g.Outbox.Partial)}
+	if w.g.Job.Window.Kind != keyspace.Session || span.From >= span.To || mutant.On("retraction-swallows-a-session") {
+		return nil
+	}
+	return snap.RowsOf(w.g, gone.Key, span, func(row *job.Row) error {
+		if row.Start < gone.Start {
+			return nil
+		}
+		return w.add(row)
+	})
 }
 
 // rivalRows begins a walk for each rival that may have sent rows that now end in (from, to]. Hidden rows count, since they may have

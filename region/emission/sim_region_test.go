@@ -32,6 +32,7 @@ type simRegion struct {
 	e       *Emission
 	runners map[crdt.GenerationID]*runner
 	cursors map[crdt.GenerationID]string
+	opened  map[crdt.GenerationID]uint64     // under which epoch
 	flying  map[crdt.GenerationID]*simOutlet // transactions that may still be committed
 }
 
@@ -194,6 +195,7 @@ func (r *simRegion) Account(_ context.Context, _ crdt.RegionID, id crdt.Generati
 // Open implements emit.Opener.
 func (r *simRegion) Open(_ context.Context, spec emit.Spec) (emit.Outlet, error) {
 	delete(r.flying, spec.Generation)
+	r.opened[spec.Generation] = max(r.opened[spec.Generation], spec.Epoch)
 	return &simOutlet{r: r, spec: spec, runner: r.runners[spec.Generation]}, nil
 }
 
@@ -211,6 +213,11 @@ func (o *simOutlet) Cursors(context.Context) ([]string, error) {
 }
 
 func (o *simOutlet) Write(_ context.Context, rows []job.Row) error {
+	for _, g := range o.r.State().Generations() {
+		if g.Shown() > crdt.MinTime && o.r.opened[g.ID] < o.spec.Epoch {
+			return fmt.Errorf("an earlier owner may still write rows of %s", g.Name)
+		}
+	}
 	for _, row := range rows {
 		o.rows = append(o.rows, simSent{idOfRow(&row), o.r.name, o.spec.Generation,
 			rankOf(o.spec.Epoch, row.Revision, row.Complete || row.Hidden), row.Hidden})

@@ -102,7 +102,7 @@ func newSimWorld(t *testing.T, j simJob, day simDay, seed uint64) *simWorld {
 	for i, name := range []crdt.RegionID{"a", "b"} {
 		w.write(name)
 		r := &simRegion{w: w, name: name, fs: vfs.NewMem(), lineage: lineageOf(w.versions...),
-			cursors: map[crdt.GenerationID]string{}, flying: map[crdt.GenerationID]*simOutlet{}}
+			cursors: map[crdt.GenerationID]string{}, opened: map[crdt.GenerationID]uint64{}, flying: map[crdt.GenerationID]*simOutlet{}}
 		r.open()
 		t.Cleanup(r.close)
 		r.must(&shard.Raise{Format: shard.Format})

@@ -1,0 +1,254 @@
+package emission
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/peer/peertest"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// byGeneration has a sink for each generation, since each has its own cursor and fence.
+type byGeneration map[crdt.GenerationID]*sink
+
+func (b byGeneration) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	return b[spec.Generation].Open(ctx, spec)
+}
+
+// replayed is a shard with two generations of a job that share their topic. The first one serves.
+type replayed struct {
+	*machine
+	v1, v2   *simVersion
+	lineage  registry.Lineage
+	old, new *sink // what each has sent
+	e        *Emission
+}
+
+func newReplayed(t *testing.T, file string) *replayed {
+	r := &replayed{machine: newMachineOf(t, file), v1: newSimVersion(t, 1, file), v2: newSimVersion(t, 2, file), old: &sink{}, new: &sink{}}
+	r.must(&shard.Raise{Format: shard.Format})
+	r.tell(lineageOf(r.v1, r.v2))
+	r.add(r.v2)
+	r.e = New(Config{Replica: r.machine, Sinks: byGeneration{r.v1.id: r.old, r.v2.id: r.new}})
+	return r
+}
+
+func (r *replayed) start() {
+	var running sync.WaitGroup
+	running.Go(func() { r.e.Run(r.t.Context(), nil) })
+	r.t.Cleanup(running.Wait)
+}
+
+func (r *replayed) tell(l registry.Lineage) {
+	l.At = registry.GenerationOf(1, r.State().Index+2)
+	r.lineage = l
+	r.must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
+}
+
+func (r *replayed) switchTo(v *simVersion, after int64) {
+	l := r.lineage
+	l.Timeline = l.Timeline.Switched(after, v.id)
+	r.tell(l)
+}
+
+// count has a generation count a record of each key, and takes its watermark to w.
+func (r *replayed) count(v *simVersion, keys string, t, w int64) {
+	r.id = v.id
+	for key := range strings.SplitSeq(keys, "") {
+		r.advance("a", key, t, w)
+	}
+	r.take(crdt.Advance{Generation: v.id, Origin: "b"}, w)
+}
+
+func (r *replayed) awaitSent(v *simVersion, end int64) {
+	r.id = v.id
+	await(r.t, v.name()+" has sent its rows", func() bool { return r.settled(end) })
+}
+
+func (r *replayed) floor(v *simVersion) int64 {
+	snap, err := r.Snapshot()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	defer snap.Close()
+	floor, err := snap.Floor(snap.Generation(v.id))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return floor + v.job.Retention
+}
+
+func TestASwitchSendsEachWindowFromOneGenerationAndAnUndoCorrectsThem(t *testing.T) {
+	t.Parallel()
+	r := newReplayed(t, file)
+	r.start()
+	r.count(r.v1, "xy", 5, 15)
+	r.count(r.v2, "x", 5, 15)
+	r.awaitSent(r.v1, 10)
+	if due := r.e.Due(); len(due) > 0 {
+		t.Errorf("a replay that serves nothing is waited for: %+v", due)
+	}
+	r.switchTo(r.v2, 10)
+	r.count(r.v1, "xy", 15, 25)
+	r.count(r.v2, "xxz", 15, 25)
+	r.count(r.v1, "x", 6, 25)
+	r.awaitSent(r.v1, 10)
+	r.awaitSent(r.v2, 20)
+	sent := []string{`-.010 x "n":1,"revision":1,"complete":true`, `-.010 y "n":1,"revision":1,"complete":true`,
+		`-.010 x "n":2,"revision":2,"complete":true`}
+	check(t, r.old, sent...)
+	check(t, r.new, `.010-.020 x "n":2,"revision":2,"complete":true`, `.010-.020 z "n":1,"revision":1,"complete":true`)
+	r.switchTo(r.v1, 10)
+	r.awaitSent(r.v1, 20)
+	check(t, r.old, append(sent, `.010-.020 x "n":1,"revision":1000000000001,"complete":true`,
+		`.010-.020 y "n":1,"revision":1000000000001,"complete":true`, `.010-.020 z "revision":1000000000000,"retracted":true`)...)
+}
+
+func TestACorrectionRetractsAGlobalRowThatIsBelowItsCount(t *testing.T) {
+	t.Parallel()
+	r := newReplayed(t, withWindow("{global: true, count: 2}", "true"))
+	r.count(r.v1, "xxyyzz", 5, 15)
+	r.count(r.v2, "wxxy", 5, 15)
+	r.start()
+	r.awaitSent(r.v1, outbox.GlobalEnd)
+	r.switchTo(r.v2, crdt.MinTime)
+	r.awaitSent(r.v2, outbox.GlobalEnd)
+	const key = `"window_start":null,"window_end":null,"key":"k":"`
+	check(t, r.new, key+`x "n":2,"revision":1000000000002,"complete":false`, key+`y "revision":1000000000001,"retracted":true`,
+		key+`z "revision":1000000000000,"retracted":true`)
+}
+
+func TestASessionOutlivesTheRetractionOfARivalAroundIt(t *testing.T) {
+	t.Parallel()
+	r := newReplayed(t, withWindow("{session: 10ms}", "true"))
+	r.count(r.v1, "x", 101, 101)
+	r.count(r.v1, "x", 109, 120)
+	r.count(r.v2, "x", 102, 115)
+	r.start()
+	r.awaitSent(r.v1, 120)
+	r.switchTo(r.v2, 0)
+	r.awaitSent(r.v2, 115)
+	r.switchTo(r.v1, 113) // more corrections, above the session that was sent
+	r.switchTo(r.v2, 113)
+	r.count(r.v2, "y", 125, 125)
+	r.awaitSent(r.v2, 125)
+	check(t, r.new, `.102-.112 x "n":1,"revision":1000000000001,"complete":true`, `.101-.119 x "revision":3000000000000,"retracted":true`,
+		`.102-.112 x "n":1,"revision":3000000000001,"complete":true`)
+}
+
+// The shard hears of the replay and of the switch at once, as after a cut.
+func TestAGenerationThatComesAfterItsSwitchCorrectsTheSink(t *testing.T) {
+	t.Parallel()
+	r := newReplayed(t, file)
+	r.must(&shard.DropGeneration{ID: r.v2.id})
+	r.count(r.v1, "xy", 5, 15)
+	r.start()
+	r.awaitSent(r.v1, 10)
+	r.switchTo(r.v2, 0)
+	r.add(r.v2)
+	r.count(r.v2, "x", 5, 15)
+	r.awaitSent(r.v2, 10)
+	check(t, r.new, `-.010 x "n":1,"revision":1000000000001,"complete":true`, `-.010 y "revision":1000000000000,"retracted":true`)
+}
+
+func TestRowsRankAboveThoseOfAGenerationThatIsGone(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]func(r *replayed){
+		"rolled back with the registry": func(r *replayed) { r.must(&registry.TellLineages{At: registry.GenerationOf(2, 1)}) },
+		"deleted": func(r *replayed) {
+			l := r.lineage
+			l.Timeline = l.Timeline.Switched(10, r.v1.id)
+			r.tell(l.Without(r.v2.id))
+			r.switchTo(r.v1, crdt.MinTime)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newReplayed(t, file)
+			r.switchTo(r.v2, 0)
+			r.count(r.v1, "x", 5, 15)
+			r.count(r.v2, "xx", 5, 15)
+			r.start()
+			r.awaitSent(r.v2, 10)
+			r.must(&shard.DropGeneration{ID: r.v2.id})
+			c(r)
+			r.awaitSent(r.v1, 10)
+			if got := r.old.taken(); len(got) != 1 || !strings.HasSuffix(got[0], `000000000001,"complete":true`) {
+				t.Errorf("the sink gets %q", got)
+			}
+		})
+	}
+}
+
+func TestHorizonsWaitForWhatASwitchMayNeedAndNoLonger(t *testing.T) {
+	t.Parallel()
+	r := newReplayed(t, file)
+	r.count(r.v1, "x", 5, 50)
+	r.count(r.v2, "y", 5, 90)
+	if got := r.floor(r.v2); got != 50 {
+		t.Errorf("the replay keeps its windows from %d, and the serving generation is at 50", got)
+	}
+	r.start()
+	r.awaitSent(r.v1, 50)
+	r.new.set(errGone)
+	r.switchTo(r.v2, 0)
+	r.count(r.v1, "x", 85, 90)
+	if got := r.floor(r.v1); got != 0 {
+		t.Errorf("the old generation keeps its windows from %d, and its rows after 0 are yet to be retracted", got)
+	}
+	r.new.set(nil)
+	r.awaitSent(r.v2, 90)
+	if got := r.floor(r.v1); got != 90 {
+		t.Errorf("the old generation keeps its windows from %d after the correction, at 90", got)
+	}
+}
+
+// What regions tell each other over their links carries a correction through a flip.
+func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
+	t.Parallel()
+	v1, v2 := newSimVersion(t, 1, file), newSimVersion(t, 2, file)
+	sinks := map[crdt.RegionID]byGeneration{"a": {v1.id: {}, v2.id: {fail: errGone}}, "b": {v1.id: {}, v2.id: {}}}
+	p := &pair{t: t, j: v1.job, times: map[string][]int64{}}
+	p.world = peertest.New(t, peertest.Options{Lead: func(ctx context.Context, r *peertest.Region) {
+		New(Config{Replica: r.Replica, Sinks: sinks[r.Name], Others: r.Shard}).Run(ctx, nil)
+	}}, "a", "b")
+	a, b, l := p.world.Region("a"), p.world.Region("b"), lineageOf(v1, v2)
+	box := func(r *peertest.Region) outbox.State {
+		return r.Replica.State().Generation(v2.id).For(job.KafkaKind).Outbox
+	}
+	for _, r := range p.world.Regions {
+		r.Must(&shard.Raise{Format: shard.Format}, &registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
+		for _, v := range []*simVersion{v1, v2} {
+			s := source(r.Name)
+			r.Must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning()},
+				&shard.AddSources{Generation: v.id, Origin: r.Name, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
+		}
+	}
+	p.now = 15
+	for id, key := range map[crdt.GenerationID]string{v1.id: "x", v2.id: "y"} {
+		p.id = id
+		p.record(a, key, 5)
+		p.record(b, "z", 5)
+	}
+	p.world.Await("the old rows are sent", func() bool { return len(sinks["a"][v1.id].taken()) == 2 })
+	l.At, l.Timeline = registry.GenerationOf(1, 9), l.Timeline.Switched(0, v2.id)
+	a.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
+	p.claim(b)()
+	b.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
+	p.world.Await("the heir has sent the correction", func() bool { return box(b).Full == 10 })
+	check(t, sinks["b"][v2.id], `-.010 x "revision":1000000000000,"retracted":true`,
+		`-.010 y "n":1,"revision":1000000000001,"complete":true`, `-.010 z "n":1,"revision":1000000000001,"complete":true`)
+	if o := box(b); o.Doubt != 0 {
+		t.Errorf("the heir has had no account: %+v", o)
+	}
+	p.world.Await("the former owner has yielded", func() bool { _, ok := b.Shard.Yielded(v1.id, b.Replica.State().Epoch()); return ok })
+	if _, ok := b.Shard.Yielded(v1.id, b.Replica.State().Epoch()+1); ok {
+		t.Error("it has yielded to an epoch that it never heard of")
+	}
+}
