@@ -135,6 +135,9 @@ func (r *simRegion) send(v *simVersion) bool {
 	case !st.Emits(g):
 		err = x.finish(ctx, g)
 	case g.Outbox.From != "":
+		if r.w.rng.IntN(2) == 0 { // a step can't wait for that
+			r.w.level(r, v)
+		}
 		err = x.step(ctx, st, g, nil)
 		if r.w.day == takeovers && (r.w.cut || errors.Is(err, shard.ErrNoAccount)) {
 			r.must(&outbox.Inherit{Generation: v.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: crdt.MinTime})
@@ -178,7 +181,7 @@ func (r *simRegion) Yielded(id crdt.GenerationID, epoch election.Epoch) (crdt.Fr
 // Account implements Others. The shard may be told of a switch while it waits for the answer.
 func (r *simRegion) Account(_ context.Context, _ crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
 	at crdt.Frontier) (*shard.Account, error) {
-	if r.w.rng.IntN(8) == 0 {
+	if r.w.rng.IntN(16) == 0 {
 		r.tell()
 	}
 	if r.w.cut {

@@ -3,6 +3,8 @@ package emission
 import (
 	"flag"
 	"fmt"
+	"hash/crc32"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -18,7 +20,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-var simSeeds = flag.Uint64("switches", 6, "runs of each kind of job and day in the simulation of switches")
+var simSeeds = flag.Uint64("switches", 4, "runs of each kind of job and day in the simulation of switches")
 
 // A simDay says what may happen.
 type simDay string
@@ -52,14 +54,15 @@ var simJobs = map[string]simJob{
 // end a consumer that goes by rank has what a query returns. Without takeovers so has one that goes by order. If all switches are at the
 // next window, no version comes twice or from the wrong generation, and revisions stay counts.
 func TestSinksFollowTheTimelineThroughSimulatedSwitches(t *testing.T) {
-	for name, j := range simJobs {
+	for _, name := range slices.Sorted(maps.Keys(simJobs)) {
+		j := simJobs[name]
 		for _, day := range []simDay{forward, rewrites, takeovers} {
 			if name == "global" && day == forward { // it has no next window
 				continue
 			}
 			t.Run(fmt.Sprintf("%s/%s", day, name), func(t *testing.T) {
 				for seed := range *simSeeds {
-					t.Run(fmt.Sprint(seed), func(t *testing.T) { newSimWorld(t, j, day, seed<<8+uint64(len(name))).run() })
+					t.Run(fmt.Sprint(seed), func(t *testing.T) { newSimWorld(t, j, day, seed<<32|uint64(crc32.ChecksumIEEE([]byte(name)))).run() })
 				}
 			})
 		}
@@ -77,6 +80,7 @@ type simWorld struct {
 	claimed  *election.Command // behind a cut: what the other region owns the shard by; else nil
 	cut      bool
 	entries  uint64
+	wanted   int     // switches that are yet to begin; few, since a later correction hides what an earlier one did wrong
 	switches []int64 // the time of each
 	sent     []simSent
 }
@@ -184,26 +188,32 @@ type simMove struct {
 func (w *simWorld) run() {
 	moves := []simMove{
 		{8, func(r *simRegion, v *simVersion) { r.take(v, r) }},
-		{10, func(r *simRegion, v *simVersion) { _ = r.take(v, r.other) && r.take(v, r.other) && r.take(v, r.other) }},
-		{30, func(r *simRegion, v *simVersion) { _ = r.send(v) && w.rng.IntN(2) == 0 && r.send(v) }},
-		{2, (*simRegion).land},
-		{2, w.hurry},
-		{5, func(r *simRegion, _ *simVersion) { w.copyRegistry(r) }},
-		{5, func(r *simRegion, _ *simVersion) { r.tell() }},
-		{2, w.hold},
-		{5, func(r *simRegion, _ *simVersion) { w.decide(r) }},
+		{6, w.level},
+		{30, func(_ *simRegion, v *simVersion) { w.owner.work(v) }},
+		{15, (*simRegion).work},
+		{1, (*simRegion).land},
+		{3, w.hurry},
+		{4, func(r *simRegion, _ *simVersion) { w.copyRegistry(r) }},
+		{4, func(r *simRegion, _ *simVersion) { r.tell() }},
+		{.5, w.hold},
+		{4, func(r *simRegion, _ *simVersion) { w.decide(r) }},
+		{6, w.switchAtOnce},
 		{1, func(r *simRegion, _ *simVersion) { r.lead() }},
-		{.05, func(r *simRegion, _ *simVersion) { r.restart() }},
-		{1, func(*simRegion, *simVersion) { w.flip() }},
-		{1, func(*simRegion, *simVersion) { w.takeOver() }},
-		{.5, func(*simRegion, *simVersion) { w.setCut(!w.cut) }},
+		{.03, func(r *simRegion, _ *simVersion) { r.restart() }},
+		{.15, func(*simRegion, *simVersion) { w.flip() }},
+		{.3, func(*simRegion, *simVersion) { w.takeOver() }},
+		{.8, func(*simRegion, *simVersion) { w.setCut(!w.cut && w.rng.IntN(3) == 0) }},
 	}
 	total := 0.0
 	for i := range moves {
-		moves[i].weight *= []float64{.2, 1, 1, 3}[w.rng.IntN(4)]
+		moves[i].weight *= []float64{.3, 1, 1, 2}[w.rng.IntN(4)]
 		total += moves[i].weight
 	}
-	for range 400 * len(w.versions) {
+	steps := 250 * len(w.versions)
+	for step := range steps {
+		if step > steps/3 && w.rng.IntN(steps/3) == 0 || step == steps*2/3 {
+			w.wanted++
+		}
 		i := 0
 		for left := w.rng.Float64() * total; left > moves[i].weight && i < len(moves)-1; i++ {
 			left -= moves[i].weight
@@ -212,6 +222,42 @@ func (w *simWorld) run() {
 	}
 	w.settle()
 	w.check()
+}
+
+// level has both regions take all that the other one has of a generation.
+func (w *simWorld) level(r *simRegion, v *simVersion) {
+	for r.take(v, r.other) || r.other.take(v, r) {
+	}
+}
+
+// work lets a runner take a few steps. It tends to stop while a transaction is in flight.
+func (r *simRegion) work(v *simVersion) {
+	for n := r.w.rng.IntN(4); r.send(v) && n > 0 && r.flying[v.id] == nil; n-- {
+	}
+}
+
+// switchAtOnce decides a switch without delay, while a batch is in flight. A flip may follow before every shard has heard the result.
+func (w *simWorld) switchAtOnce(r *simRegion, v *simVersion) {
+	serving := w.versions[r.lineage.Serving().Number-1]
+	if w.hold(r, v); r.lineage.Hold == nil {
+		return
+	}
+	for n := 0; n < 8 && r.flying[serving.id] == nil; n++ {
+		_ = r.send(serving) || r.take(serving, r) && r.other.take(serving, r.other) && r.take(serving, r.other)
+	}
+	for _, x := range w.regions {
+		w.copyRegistry(x)
+		x.tell()
+	}
+	if w.decide(r); w.rng.IntN(3) > 0 {
+		r.tell()
+	}
+	if w.rng.IntN(3) == 0 {
+		w.flip()
+	}
+	for range 4 {
+		w.owner.send(v)
+	}
 }
 
 // hurry lets time pass without the other region: its source is idle, or left out of `partial`.
@@ -241,9 +287,10 @@ func (w *simWorld) copyRegistry(r *simRegion) {
 // hold begins a switch.
 func (w *simWorld) hold(r *simRegion, v *simVersion) {
 	l := r.lineage.Clone()
-	if !r.State().Owns() || l.Hold != nil || l.Serving().ID == v.id {
+	if w.wanted == 0 || !r.State().Owns() || l.Hold != nil || l.Serving().ID == v.id {
 		return
 	}
+	w.wanted--
 	l.Hold = &registry.Hold{To: v.id, After: registry.NextWindow}
 	switch {
 	case v.job.Window.Kind == keyspace.Global:

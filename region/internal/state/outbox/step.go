@@ -232,7 +232,7 @@ func (s *Step) Inherit(c *Inherit) {
 		s.Refuse("the region does not send under epoch %v", c.Epoch)
 	case waits == (c.Step >= InheritShown):
 		s.Refuse("the region waits to send: %v", waits)
-	case c.Step <= InheritEnd && c.Timeline != s.Share.Digest() && !mutant.On("heir-of-another-timeline"):
+	case c.Step <= InheritEnd && c.Timeline != s.Share.Digest():
 		s.Refuse("the former owner follows another timeline")
 	case c.Step == InheritReturned && c.Corrections.Doubt != s.Doubt:
 		s.Refuse("the owners before epoch %v are in doubt", s.Doubt)
