@@ -10,7 +10,7 @@ func testAdmin(t *testing.T, c *cluster) {
 	topic := c.topic(t, 3)
 	compacted := topic + "-compacted"
 	if _, err := c.client.CreateTopic(t.Context(), compacted, 1, 0,
-		map[string]string{"cleanup.policy": "compact"}); err != nil {
+		map[string]string{"cleanup.policy": "compact", "retention.ms": "3600000"}); err != nil {
 		t.Fatal(err)
 	}
 	if made, err := c.client.CreateTopic(t.Context(), topic, 3, 1, nil); made || err != nil {
@@ -20,7 +20,7 @@ func testAdmin(t *testing.T, c *cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(topics) != 2 || topics[topic].Partitions != 3 || topics[topic].Compacted || !topics[compacted].Compacted {
+	if len(topics) != 2 || topics[topic].Partitions != 3 || topics[topic].Compacted || !topics[compacted].Compacted || topics[compacted].Retention != 3600_000 {
 		t.Errorf("topics are %+v", topics)
 	}
 	p := log.Partition{Topic: topic}
