@@ -55,6 +55,9 @@ func newJobDiff() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if d.Nothing != "" && f == output.Table { // the error says it all
+			return d.verdict()
+		}
 		return cmp.Or(d.print(cmd.OutOrStdout(), f), d.verdict())
 	})
 }

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -84,7 +83,7 @@ func (s *Scan) begin(ctx context.Context, in *watershedv1.ScanRequest, cc *grpc.
 	if s.columns == nil {
 		return status.Error(codes.Internal, "the node's answer does not begin with its columns")
 	}
-	if in.GetSelection().GetComplete() != nil && !first.GetComplete() && !mutant.On("older-node-taken-for-complete") {
+	if in.GetSelection().GetComplete() != nil && !first.GetComplete() {
 		return errCantWait
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -12,7 +13,7 @@ import (
 )
 
 // Ends asks where the region's logs in some topics end now. A source has all records of its log once its point has reached that
-// offset. A topic that does not exist has no logs, and a log that does not match its points is left out. Any node can ask.
+// offset. A topic that does not exist has no logs, and a log that has stopped is left out. Any node can ask.
 func (c *Coordinator) Ends(ctx context.Context, topics []string) (map[crdt.Source]int64, error) {
 	reg, empty := c.registry(), emptyRanges(c.o.Shards.State(0))
 	ends := map[crdt.Source]int64{}
@@ -32,10 +33,26 @@ func (c *Coordinator) Ends(ctx context.Context, topics []string) (map[crdt.Sourc
 			}
 		}
 	}
-	for _, e := range reg.Jobs() {
-		for _, x := range reg.Stopped(e.Generation) {
-			delete(ends, registry.LogOf(x.Source))
-		}
+	for stopped := range stoppedLogs(reg) {
+		delete(ends, stopped)
 	}
 	return ends, nil
+}
+
+// stoppedLogs returns the logs that every running generation has stopped reading. They may have another history than the points. If
+// only some have stopped, retention has overtaken those.
+func stoppedLogs(reg *registry.Registry) map[crdt.Source]bool {
+	stopped, read := map[crdt.Source]bool{}, map[crdt.Source]bool{}
+	for _, e := range reg.Jobs() {
+		g, _ := reg.LineageOf(e).Generation(e.Generation)
+		for _, d := range reg.Decided(e.Generation) {
+			if _, is := slices.BinarySearchFunc(reg.Stopped(e.Generation), d.Source, registry.Stopped.Compare); is {
+				stopped[registry.LogOf(d.Source)] = true
+			} else if g.Rate != 0 {
+				read[registry.LogOf(d.Source)] = true
+			}
+		}
+	}
+	maps.DeleteFunc(stopped, func(log crdt.Source, _ bool) bool { return read[log] })
+	return stopped
 }
