@@ -51,7 +51,8 @@ func newOpenWindows(j *watershedv1.Job, states output.Reflects) openWindowsJSON 
 		if !bytes.Equal(g.GetId(), j.GetGeneration()) {
 			continue
 		}
-		if out.Rate = g.Rate; g.StartMs != nil {
+		out.Rate = g.Rate
+		if g.StartMs != nil {
 			out.Start = output.TimeOrNull(g.GetStartMs())
 		}
 	}

@@ -70,7 +70,8 @@ func (k registered) resumes(cmd *cobra.Command) *cobra.Command {
 		if !cmd.Flags().Changed("rate") {
 			return nil
 		}
-		if in.Rate = rate; *rate < 1 {
+		in.Rate = rate
+		if *rate < 1 {
 			return usagef("--rate %d: want at least 1", *rate)
 		}
 		return nil

@@ -103,7 +103,7 @@ var may = map[string][]string{
 	"region/trace":    {"crdt", "internal/redial", "log", "processor"},
 	"region/upkeep":   {"crdt", "crdt/table", "region/peer", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
 	"region/emission": {"region/internal/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/internal/state/outbox", "region/shard"},
-	"region/coordinator": {"region/internal/sharing", "internal/plan", "region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
+	"region/coordinator": {"internal/strict", "region/internal/sharing", "internal/plan", "region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
 		"region/shard"},
 	"region/internal/switching": {"region/internal/sharing", "crdt", "keyspace", "processor/job", "region/internal/state/registry"},
 	"region/workflow": {"region/internal/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
