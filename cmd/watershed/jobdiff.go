@@ -40,7 +40,8 @@ func newJobDiff() *cobra.Command {
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			in = rowdiff.Request{Old: args[0], New: args[1], Samples: int(samples)}
 			now := time.Now()
-			if in.From, err = timeFlag("--from", from, now); err == nil {
+			in.From, err = timeFlag("--from", from, now)
+			if err == nil {
 				in.To, err = timeFlag("--to", to, now)
 			}
 			return err

@@ -77,7 +77,8 @@ func (x *segment) wanted(v view, members []crdt.RegionID) router.Wanted {
 			continue
 		}
 		for i, in := range x.job.Inputs {
-			if source.Input = uint16(i); in.Topic == source.Topic && slices.Contains(members, source.Region) {
+			source.Input = uint16(i)
+			if in.Topic == source.Topic && slices.Contains(members, source.Region) {
 				w[source] = max(w[source], p.GetOffset())
 			}
 		}
@@ -111,7 +112,8 @@ func isFinal(j *job.Job, end, watermark int64) bool {
 // reflects returns what a shard's answer to a query reflects. alone returns that for one generation.
 func (v view) reflects(st *shard.State, alone func(*shard.Generation) *watershedv1.ShardState) *watershedv1.ShardState {
 	sum := alone(st.Generation(v.timeline.Last().Generation))
-	if sum.Timeline = v.id(); len(v.timeline) == 1 {
+	sum.Timeline = v.id()
+	if len(v.timeline) == 1 {
 		return sum
 	}
 	sum.WatermarkMs, sum.HorizonMs, sum.Expired = crdt.MaxTime, crdt.MinTime, 0

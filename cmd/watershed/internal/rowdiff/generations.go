@@ -56,7 +56,8 @@ func Generations(ctx context.Context, c *client.Client, in Request) (*Diff, erro
 	if bytes.Equal(d.Old.timeline, d.New.timeline) {
 		return nil, fmt.Errorf("%s and %s are the same generation", in.Old, in.New)
 	}
-	if d.Nothing = d.incomparable(); d.Nothing != "" {
+	d.Nothing = d.incomparable()
+	if d.Nothing != "" {
 		return d, nil
 	}
 	if err := d.compare(ctx, c, in); errors.Is(err, ErrOrder) {
@@ -114,7 +115,8 @@ func sideOf(name string, j *watershedv1.Job) Side {
 		}
 	}
 	if parsed, err := job.Parse(name, j.GetFile()); err == nil { // a later build may know more
-		if s.corrected = parsed.Lateness > 0; parsed.Window.Kind == keyspace.Session {
+		s.corrected = parsed.Lateness > 0
+		if parsed.Window.Kind == keyspace.Session {
 			s.gap = parsed.Window.Size
 		}
 	}
@@ -138,7 +140,8 @@ func (d *Diff) look(ctx context.Context, c *client.Client) error {
 		s.Columns, s.horizon, s.watermark = scan.Columns(), crdt.MinTime, crdt.MaxTime
 		for _, shard := range scan.Summary().GetShards() {
 			s.horizon, s.watermark = max(s.horizon, shard.GetHorizonMs()), min(s.watermark, shard.GetWatermarkMs())
-			if s.timeline = shard.GetTimeline(); s.timeline == nil {
+			s.timeline = shard.GetTimeline()
+			if s.timeline == nil {
 				s.timeline = shard.GetGeneration()
 			}
 		}
@@ -193,12 +196,14 @@ func (d *Diff) compare(ctx context.Context, c *client.Client, in Request) error 
 		if global || s.horizon == crdt.MinTime || mutant.On("diff-compares-expired-windows") {
 			continue
 		}
-		if w.After = max(w.After, s.horizon); s.gap > 0 { // a session that begins near the horizon may have lost cells, and has no row
+		w.After = max(w.After, s.horizon)
+		if s.gap > 0 { // a session that begins near the horizon may have lost cells, and has no row
 			w.From = max(w.From, s.horizon+2*s.gap)
 		}
 	}
 	r, err := Compare(scans[0], scans[1], w, in.Samples)
-	if d.Result = *r; r.Windows == 0 {
+	d.Result = *r
+	if r.Windows == 0 {
 		d.Nothing = "neither has a row"
 		if !global {
 			d.Nothing += " in the selected windows that both hold and have closed, which end by " + output.Time(w.UpTo)

@@ -115,7 +115,8 @@ func (r *Result) add(s Sample, samples int) {
 		r.Equal++
 		return
 	}
-	if r.Differ[s.Kind]++; r.Differ[s.Kind] <= int64(samples) {
+	r.Differ[s.Kind]++
+	if r.Differ[s.Kind] <= int64(samples) {
 		r.Samples = append(r.Samples, s)
 	}
 }
@@ -159,7 +160,8 @@ func (c *cursor) next() (err error) {
 		if p.end <= c.windows.After || p.start < c.windows.From {
 			continue
 		}
-		if p.key, err = read(p.row.GetKey(), len(c.scan.Columns().GetKey())); err != nil {
+		p.key, err = read(p.row.GetKey(), len(c.scan.Columns().GetKey()))
+		if err != nil {
 			return err
 		}
 		if before.row != nil && before.compare(p) >= 0 {
