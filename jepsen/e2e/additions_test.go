@@ -39,6 +39,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{expiredTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{elementsTrial, syntaxTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{summaryTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{replacedTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -121,6 +122,7 @@ type comparedJob struct {
 	line         func(n int) string
 	value        func(n int) []byte // if it is not the line
 	flags        []string           // of run
+	replaces     string             // the source of an earlier generation, if there is one
 }
 
 func (x comparedJob) trial(u *upgradeRun) upgradeJob {
@@ -131,7 +133,10 @@ func (x comparedJob) trial(u *upgradeRun) upgradeJob {
 		extension = ".csv"
 	}
 	return upgradeJob{func(step int) {
-		if step == 0 {
+		if step == 0 && x.replaces != "" {
+			u.applyTo("job", strings.Replace(file, x.source, x.replaces, 1), x.name)
+			defer u.ok(u.old, east, "job", "apply", "--replace", writeJob(u.t, file))
+		} else if step == 0 {
 			u.applyTo("job", file, x.name)
 		}
 		for r, region := range u.regions() {
@@ -237,6 +242,13 @@ func summaryTrial(u *upgradeRun) upgradeJob {
 		`users: approx_distinct(who), p90: "quantile(n, 0.9)", busiest: "topk(who, 2)", best: "topn(row(who, price), price, 2)", ` +
 		`even: {of: count(), where: "n % 2 == 0"}, latest: "max(timestamp(n, 'ms'))"}`, more: "nulls: sql\n",
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":"u%d","price":%[1]d.10}`, n, n%7) }}.trial(u)
+}
+
+// replacedTrial has a job with a start and two generations, of which the second serves.
+func replacedTrial(u *upgradeRun) upgradeJob {
+	const source = "format: json, time: {field: n, unit: ms}, key: [who], aggregates: "
+	return comparedJob{name: "replaced", replaces: source + "{events: count()}", source: source + "{total: sum(n)}", more: "start: 1970-01-01T00:00:00.050Z\n",
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
 }
 
 func avroTrial(u *upgradeRun) upgradeJob {

@@ -17,12 +17,21 @@ var (
 	rowOrigin    = regexp.MustCompile(`"epoch":(\d+),"generation":"[^"]+"`)
 )
 
-// TestTheTutorialPrintsWhatItShows runs each block of docs/tutorial.md in an empty folder. It repeats a block until that succeeds and
-// prints what the page shows, as a reader does who asks too early. Only records are written no more than once.
 func TestTheTutorialPrintsWhatItShows(t *testing.T) {
 	t.Parallel()
 	needPsql(t, "the tutorial")
-	r := openPage(t, "tutorial.md", "")
+	followPage(t, "tutorial.md")
+}
+
+func TestTheGuideToChangingAJobPrintsWhatItShows(t *testing.T) {
+	t.Parallel()
+	followPage(t, "guides/change-a-job.md")
+}
+
+// followPage runs each block of a page in an empty folder. It repeats a block until that succeeds and prints what the page shows, as a
+// reader does who asks too early. Only records are written no more than once.
+func followPage(t *testing.T, page string) {
+	r := openPage(t, page, "")
 	exports, compared := "", 0
 	for _, step := range tutorialStep.FindAllStringSubmatch(r.page, -1) {
 		commands, shown := step[1], step[2]
