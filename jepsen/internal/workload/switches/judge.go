@@ -127,7 +127,8 @@ func (j judge) breaches(view []outlet.Version) map[string][]string {
 		}
 		_, twice := seen[same]
 		seen[same] = v
-		add(twice && !mayRepeat, "is there twice")
+		rescanned := v.Retracted && j.costs.Takeover // when a lost owner is back
+		add(twice && !mayRepeat && !rescanned, "is there twice")
 		add(v.ID.Generation != view[0].ID.Generation, "names another generation than the sink's first row")
 		add(atomic && !v.Retracted && numberOf(v.Text) != j.timeline.at(v.ID.End).number, "is of a generation that does not serve its window")
 		add(atomic && v.Rank.Revision >= correctionStep, "has the revision of a correction, though there was none")
