@@ -98,6 +98,7 @@ var alarms = []struct {
 	{"\npanic: ", verdict.Processes, 30, false},
 	{"\nfatal error: ", verdict.Processes, 30, false},
 	{"replicas differ", verdict.Convergence, 1, false},
+	{"regions differ", verdict.Convergence, 1, false},
 	{"the replica is damaged and out", verdict.Durable, 1, true},
 	{"Raft log is damaged", verdict.Durable, 1, true},
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 func TestALongGapIsAViolationUnlessAFaultOrTheMachineExplainsIt(t *testing.T) {
@@ -49,6 +50,18 @@ func TestAlarmsInALogAreViolations(t *testing.T) {
 		book := new(verdict.Book)
 		if judgeLog(book, "n", c.log, c.flipped); verdict.Worst(book.All()) != c.want {
 			t.Errorf("%q: %s, want %s", c.log, verdict.Worst(book.All()), c.want)
+		}
+	}
+}
+
+func TestADifferenceInAnAuditViolatesConvergence(t *testing.T) {
+	for want, report := range map[verdict.Status]*watershedv1.AuditReport{
+		verdict.Held:     {Cells: 3},
+		verdict.Violated: {Cells: 3, Differences: []*watershedv1.AuditDifference{{Generation: "fares"}}},
+	} {
+		book := new(verdict.Book)
+		if judgeAudit(book, "the audit", report); verdict.Worst(book.All()) != want {
+			t.Errorf("%v: %v", report, book.All())
 		}
 	}
 }

@@ -104,6 +104,7 @@ func (p *Play) Run(ctx context.Context, say func(phase string)) error {
 	if well { // or the checkers would only find the same again
 		say("checking")
 		p.each(func(w stage.Workload) { w.Check(ctx) })
+		p.audit(ctx)
 	}
 	return ctx.Err()
 }
