@@ -219,6 +219,7 @@ func TestASwitchedFoldSendsEachRowOnceFromTheGenerationOfItsTime(t *testing.T) {
 			release, _ := f.Hold(t.Context()) // with faults the record may fail, and then the cursors count
 			release()
 		case 4:
+			p.await("the old fold's rows before the switch", func() bool { _, sent := p.as(0).times(4999); return sent })
 			p.switchTo(0)
 		}
 		if stop(); round%2 == 1 {
