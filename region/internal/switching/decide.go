@@ -59,7 +59,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	}
 	if len(rivals) > 0 && !v.undoes(h) {
 		d.Lineage.Undo = registry.Segment{After: after, Generation: rivals[len(rivals)-1].ID}
-		if to.Job.Fold != nil {
+		if to.folds() {
 			d.Lineage.Undo.After = registry.NextWindow
 		}
 	}
@@ -96,13 +96,13 @@ func (v View) closed() int64 {
 func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	rivals := v.rivals(to, crdt.MinTime)
 	switch serving := v.serving(); {
-	case (to.Job.Fold == nil) != (serving.Job.Fold == nil):
+	case to.folds() != serving.folds():
 		return 0, fmt.Errorf("only one of %s and %s has a fold: apply the new file under another name", to.Label(), serving.Label())
 	case to.WholeFrom == NotBegun:
 		return 0, fmt.Errorf("%s has not begun to read in every region: watershed job show %[1]s says why", to.Label())
 	case to.global() || serving.global():
 		return crdt.MinTime, checkGlobal(to, serving, h)
-	case to.Job.Fold != nil && h.After != registry.NextWindow:
+	case to.folds() && h.After != registry.NextWindow:
 		return 0, errors.New("a fold's rows can't be retracted: it switches only with --at next")
 	}
 	whole, kept := wholeAfter(to, rivals), v.keptAfter(to, rivals)
@@ -123,7 +123,7 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 }
 
 func laterOr(to *Generation, other string) string {
-	if to.Job.Fold != nil {
+	if to.folds() {
 		return "switch later"
 	}
 	return "use --at earliest, or " + other
@@ -132,7 +132,7 @@ func laterOr(to *Generation, other string) string {
 // wanted returns the boundary that a hold means. whole and kept are the least ones that lose no rows.
 func (v View) wanted(to *Generation, h registry.Hold, whole, kept int64) (int64, error) {
 	switch closed := v.closed(); {
-	case to.Job.Fold != nil: // the new one has dropped its rows up to its own watermark
+	case to.folds(): // the new one has dropped its rows up to its own watermark
 		if !mutant.On("fold-switches-at-the-old-watermark") {
 			closed = max(closed, to.Closed)
 		}
@@ -182,7 +182,7 @@ func wholeAfter(to *Generation, rivals []*Generation) int64 {
 	switch {
 	case lists.All(rivals, func(g *Generation) bool { return g.begins() >= from }):
 		return crdt.MinTime
-	case to.Job.Fold != nil:
+	case to.folds():
 		return from
 	case w.Kind == keyspace.Session:
 		return from + w.Size
@@ -194,7 +194,7 @@ func wholeAfter(to *Generation, rivals []*Generation) int64 {
 // way may reach as far as the watermarks allow: its generation's own, and that of the serving one.
 func (v View) keptAfter(to *Generation, rivals []*Generation) int64 {
 	kept := int64(crdt.MinTime)
-	if to.Job.Fold != nil { // its rows are not made from cells that expire
+	if to.folds() { // its rows are not made from cells that expire
 		return kept
 	}
 	for _, g := range append([]*Generation{to}, rivals...) {
@@ -239,7 +239,7 @@ func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []str
 	}
 	old := v.before(to, after)
 	switch {
-	case old == to || after == crdt.MinTime || to.Job.Fold != nil:
+	case old == to || after == crdt.MinTime || to.folds():
 	case old.gridless() || to.gridless():
 		list = append(list, "sessions go by their end: if the gap or a filter has changed, those around the boundary can overlap, or be missed")
 	case to.floor(after) != after:

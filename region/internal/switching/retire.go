@@ -43,7 +43,7 @@ func (v View) lastWindow(g *Generation) int64 {
 	for _, upTo := range v.Lineage.Timeline.Stretches(g.ID) {
 		last = g.floor(upTo)
 	}
-	if g.Job.Fold != nil && last != crdt.MinTime { // a step takes the events before its end
+	if g.folds() && last != crdt.MinTime { // a step takes the events before its end
 		return last + 1
 	}
 	return last

@@ -11,7 +11,7 @@ import (
 // has dropped the rows of that stretch, so after a switch nobody sends them.
 func (v View) Stuck(id crdt.GenerationID, began View) error {
 	old, goal := v.serving(), max(began.generation(id).Closed, began.serving().Closed)
-	if old.Job.Fold == nil || old.Folded >= goal || old.Folded > began.serving().Folded || mutant.On("stuck-fold-switches") {
+	if !old.folds() || old.Folded >= goal || old.Folded > began.serving().Folded || mutant.On("stuck-fold-switches") {
 		return nil
 	}
 	return fmt.Errorf("the fold of %s does not move: the time from %s to %s has no rows unless it goes on", old.Label(), timeText(old.Folded),

@@ -49,10 +49,13 @@ func (v View) rivals(of *Generation, after int64) (list []*Generation) {
 	return list
 }
 
-func (g *Generation) global() bool { return g.Job.Fold == nil && g.Job.Window.Kind == keyspace.Global }
+// folds reports whether each row is made once, by the owner, and so can be neither made again nor retracted.
+func (g *Generation) folds() bool { return g.Job.Needs().Owner }
+
+func (g *Generation) global() bool { return !g.folds() && g.Job.Window.Kind == keyspace.Global }
 
 // gridless reports whether any time is a boundary: a session can end at any time, and a fold's rows have any.
-func (g *Generation) gridless() bool { return g.Job.Fold != nil || g.Job.Window.Period() == 0 }
+func (g *Generation) gridless() bool { return g.folds() || g.Job.Window.Period() == 0 }
 
 // floor returns the last boundary at or before a time.
 func (g *Generation) floor(t int64) int64 {
