@@ -28,7 +28,7 @@ type Others interface {
 	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
 	// Yielded reports whether all of them have said that they send no more of a generation's rows under epochs below one, and returns
 	// the highest points that they have told.
-	Yielded(id crdt.GenerationID, epoch election.Epoch) (at crdt.Frontier, ok bool)
+	Yielded(id crdt.GenerationID, epoch uint64) (at crdt.Frontier, ok bool)
 }
 
 // noOthers is the Others of a deployment without other regions.
@@ -40,7 +40,7 @@ func (noOthers) Account(context.Context, crdt.RegionID, crdt.GenerationID, strin
 	return nil, shard.ErrNoAccount
 }
 
-func (noOthers) Yielded(crdt.GenerationID, election.Epoch) (crdt.Frontier, bool) { return nil, true }
+func (noOthers) Yielded(crdt.GenerationID, uint64) (crdt.Frontier, bool) { return nil, true }
 
 const (
 	// accountWithin bounds how long the former owner may take to tell what it has sent, while it can be reached.

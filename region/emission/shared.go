@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -47,7 +46,7 @@ func (r *runner) awaitsRival(st *shard.State, g *shard.Generation) bool {
 
 // lostOwners is what the other regions said when they had all heard of a takeover.
 type lostOwners struct {
-	epoch election.Epoch
+	epoch uint64
 	at    map[crdt.GenerationID]crdt.Frontier // of the rivals
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -173,7 +172,7 @@ func (r *simRegion) Shown(g *shard.Generation) int64 {
 }
 
 // Yielded implements Others.
-func (r *simRegion) Yielded(id crdt.GenerationID, epoch election.Epoch) (crdt.Frontier, bool) {
+func (r *simRegion) Yielded(id crdt.GenerationID, epoch uint64) (crdt.Frontier, bool) {
 	st := r.other.State()
 	return st.Generation(id).Points(), !r.w.cut && st.Yielded(st.Generation(id)) >= epoch
 }

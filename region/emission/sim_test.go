@@ -352,7 +352,8 @@ func (w *simWorld) takeOver() {
 }
 
 func (w *simWorld) setCut(cut bool) {
-	if w.cut = cut; !cut && w.claimed != nil {
+	w.cut = cut
+	if !cut && w.claimed != nil {
 		w.owner.change(*w.claimed)
 		w.owner, w.claimed = w.owner.other, nil
 	}

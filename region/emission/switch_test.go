@@ -247,8 +247,9 @@ func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 	if o := box(b); o.Doubt != 0 {
 		t.Errorf("the heir has had no account: %+v", o)
 	}
-	p.world.Await("the former owner has yielded", func() bool { _, ok := b.Shard.Yielded(v1.id, b.Replica.State().Epoch()); return ok })
-	if _, ok := b.Shard.Yielded(v1.id, b.Replica.State().Epoch()+1); ok {
+	epoch := uint64(b.Replica.State().Epoch())
+	p.world.Await("the former owner has yielded", func() bool { _, ok := b.Shard.Yielded(v1.id, epoch); return ok })
+	if _, ok := b.Shard.Yielded(v1.id, epoch+1); ok {
 		t.Error("it has yielded to an epoch that it never heard of")
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/election"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -34,7 +33,7 @@ func (s *Shard) Shown(g *shard.Generation) int64 {
 
 // Yielded reports whether every other region has said that it sends no more of a generation's rows under epochs below one, and returns
 // the highest points that any of them has reported.
-func (s *Shard) Yielded(id crdt.GenerationID, epoch election.Epoch) (at crdt.Frontier, ok bool) {
+func (s *Shard) Yielded(id crdt.GenerationID, epoch uint64) (at crdt.Frontier, ok bool) {
 	at = crdt.Frontier{}
 	for _, p := range s.Peers() {
 		told := p.Told[id]
@@ -99,7 +98,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 		watch.reset()
 		if h := m.GetHead(); h != nil {
 			a.Full, a.Partial, a.Shown, a.Timeline = h.Full, h.Partial, h.Shown, h.Timeline
-			a.Corrections = outbox.Corrections{Count: h.Corrections, Doubt: election.Epoch(h.Doubt),
+			a.Corrections = outbox.Corrections{Count: h.Corrections, Doubt: h.Doubt,
 				Contested: outbox.Stretch{After: h.ContestedAfter, UpTo: h.ContestedUpTo}}
 			a.Points, err = crdt.DecodeFrontier(h.Points)
 			if err != nil {
@@ -145,7 +144,7 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 		return router.Status(err, s.address)
 	}
 	out := &peerv1.AccountResponse{Head: &peerv1.AccountHead{Full: a.Full, Partial: a.Partial, Shown: a.Shown,
-		Points: crdt.AppendFrontier(nil, a.Points), Timeline: a.Timeline, Corrections: a.Corrections.Count, Doubt: uint64(a.Corrections.Doubt),
+		Points: crdt.AppendFrontier(nil, a.Points), Timeline: a.Timeline, Corrections: a.Corrections.Count, Doubt: a.Corrections.Doubt,
 		ContestedAfter: a.Corrections.Contested.After, ContestedUpTo: a.Corrections.Contested.UpTo}}
 	size := 0
 	for _, m := range a.Dirty {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/lists"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/shard"
@@ -36,7 +35,7 @@ type Summary struct {
 	Floor              int64           // the highest horizon that the region allows
 	Sent               int64           // window end up to which it has sent all rows, as the shard's owner; else crdt.MinTime
 	Shown              int64           // window end up to which any owner that it knows of may have sent rows
-	Yielded            election.Epoch  // see shard.State.Yielded
+	Yielded            uint64          // see shard.State.Yielded
 	Declared           []crdt.RegionID // regions whose sources it knows; sorted
 	Idle               []crdt.Source   // sources of its own region that are idle at the point in Frontier; in order
 }
@@ -85,7 +84,7 @@ func appendChanged(list []*peerv1.Standing, last map[crdt.GenerationID]*Summary,
 
 func (s *Summary) encode(moved crdt.Frontier) *peerv1.Standing {
 	m := &peerv1.Standing{Generation: s.Generation[:], Frontier: crdt.AppendFrontier(nil, moved),
-		Horizon: s.Horizon, Floor: s.Floor, Watermark: s.Watermark, Yielded: uint64(s.Yielded)}
+		Horizon: s.Horizon, Floor: s.Floor, Watermark: s.Watermark, Yielded: s.Yielded}
 	if s.Sent != crdt.MinTime {
 		m.Sent = &s.Sent
 	}
@@ -101,7 +100,7 @@ func (s *Summary) encode(moved crdt.Frontier) *peerv1.Standing {
 // ErrProtocol.
 func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	s := &Summary{Horizon: m.GetHorizon(), Floor: m.GetFloor(), Watermark: m.GetWatermark(), Sent: crdt.MinTime, Shown: crdt.MinTime,
-		Yielded: election.Epoch(m.GetYielded())}
+		Yielded: m.GetYielded()}
 	if m.Sent != nil {
 		s.Sent = m.GetSent()
 	}

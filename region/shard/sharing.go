@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
@@ -37,7 +36,7 @@ func (s *State) awaitsRival(id crdt.GenerationID, box *outbox.State) bool {
 
 // Yielded returns an epoch below which this region will send no more rows of a generation, so that its Shown and points cover all
 // that it has sent. It is 0 while the region may send, and for a job without a Lineage.
-func (s *State) Yielded(g *Generation) election.Epoch {
+func (s *State) Yielded(g *Generation) uint64 {
 	if s.Owns() || s.Lineage(g) == nil {
 		return 0
 	}
@@ -46,7 +45,7 @@ func (s *State) Yielded(g *Generation) election.Epoch {
 			return 0
 		}
 	}
-	return s.Epoch()
+	return uint64(s.Epoch())
 }
 
 // neededByOthers returns the event time from which a generation keeps its windows for the sake of its job's other generations. A switch

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
@@ -23,7 +22,7 @@ type Corrections struct {
 	// Contested holds the windows in which the sink may have a rival's rows. The generation retracts those that it lacks.
 	Contested Stretch
 	// Doubt is the epoch that began without an account, as long as a lost owner may have sent rows of keys that only it knows; else 0.
-	Doubt election.Epoch
+	Doubt uint64
 }
 
 // Stretch is the windows that end after one time, up to another.
@@ -76,7 +75,7 @@ type Edit struct {
 	Shown int64 // up to which rivals may have sent rows
 	// From and Doubt are those of any outbox of the sink that has one.
 	From  crdt.RegionID
-	Doubt election.Epoch
+	Doubt uint64
 }
 
 // Follow gives the outbox another Share.
@@ -125,7 +124,7 @@ func (s *Step) rewindAbove(t int64) {
 func (s *Step) doubt(shown int64) {
 	if s.Share != nil && !mutant.On("takeover-trusts-its-timeline") {
 		s.Contested = s.Contested.with(Stretch{crdt.MinTime, shown})
-		s.Doubt, s.Rescan = s.Epoch, 0
+		s.Doubt, s.Rescan = uint64(s.Epoch), 0
 	}
 }
 
@@ -141,9 +140,9 @@ func (s *Step) returned(shown int64) {
 
 func (c Corrections) append(b []byte) []byte {
 	b = binary.AppendVarint(binary.AppendVarint(binary.AppendUvarint(b, c.Count), c.Contested.After), c.Contested.UpTo)
-	return binary.AppendUvarint(b, uint64(c.Doubt))
+	return binary.AppendUvarint(b, c.Doubt)
 }
 
 func readCorrections(r *registry.Reader) Corrections {
-	return Corrections{r.Uvarint(), Stretch{r.Varint(), r.Varint()}, election.Epoch(r.Uvarint())}
+	return Corrections{r.Uvarint(), Stretch{r.Varint(), r.Varint()}, r.Uvarint()}
 }
