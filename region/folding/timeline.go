@@ -75,7 +75,8 @@ func (s *sender) awaitPredecessor(snap *shard.Snapshot, confirmed election.Posit
 	if err != nil {
 		return err
 	}
-	if h.over, err = v.Past(sent.Of(s.name), h.boundary); err == nil && !h.over {
+	h.over, err = v.Past(sent.Of(s.name), h.boundary)
+	if err == nil && !h.over {
 		err = fmt.Errorf("%w, %s has yet to send its last rows", errTransient, before.Name)
 	}
 	return err

@@ -25,7 +25,8 @@ const fitWithin = 5 * time.Second
 // refuses a file that does not fit them.
 func (s *Server) shareSinks(ctx context.Context, l *registry.Lineage, j *job.Job) (warnings []string, err error) {
 	files := sharing.In(s.o.Router.State(0), *l)
-	if files.Sinks, err = files.Replay(l.Generations[len(l.Generations)-1].Number, j); err != nil {
+	files.Sinks, err = files.Replay(l.Generations[len(l.Generations)-1].Number, j)
+	if err != nil {
 		return nil, refusedSinks(j, err.Error())
 	}
 	l.Sinks = files.Sinks

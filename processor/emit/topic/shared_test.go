@@ -51,7 +51,8 @@ func withRegistry(t *testing.T, k *Opener) {
 	}))
 	t.Cleanup(server.Close)
 	var err error
-	if k.Registry, err = catalog.New(catalog.Config{URL: server.URL}); err != nil {
+	k.Registry, err = catalog.New(catalog.Config{URL: server.URL})
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(k.Registry.Close)

@@ -37,9 +37,9 @@ func In(st *shard.State, l registry.Lineage) Files {
 	}}
 }
 
-// Outlets returns the outlets of a file that generations can share.
-func Outlets(j *job.Job) []string {
-	if j.Fold != nil {
+// outletsOf returns the outlets of a file that generations can share.
+func outletsOf(j *job.Job) []string {
+	if j.Needs().Owner {
 		return j.FoldOutlets()
 	}
 	return j.Emit.Outlets()
@@ -47,7 +47,7 @@ func Outlets(j *job.Job) []string {
 
 // targets returns what an outlet of a file writes to, sorted: nothing if the file has no such outlet.
 func targets(j *job.Job, outlet string) []string {
-	if outlet == job.RefusalsOutlet && slices.Contains(Outlets(j), outlet) {
+	if outlet == job.RefusalsOutlet && slices.Contains(outletsOf(j), outlet) {
 		return []string{j.SideOutputs.Invalid}
 	}
 	return slices.Sorted(slices.Values(lists.Map(j.Emit.SinksOf(outlet), job.Sink.Target)))
@@ -75,7 +75,7 @@ func (f Files) meeting(self crdt.GenerationID, j *job.Job, outlet string) (list 
 // writes to. The Lineage may list the new generation already, without an ID.
 func (f Files) Replay(number uint32, j *job.Job) ([]registry.Sink, error) {
 	all := slices.Clone(f.Sinks)
-	for _, outlet := range Outlets(j) {
+	for _, outlet := range outletsOf(j) {
 		met := f.meeting(crdt.GenerationID{}, j, outlet)
 		if len(met) == 0 {
 			continue
@@ -108,7 +108,7 @@ func allWrite(sink registry.Sink, outlet string, list []registry.Generation) err
 
 // Apply fails if a file would make a live generation write to another's sink without sharing it. Both would send the same windows.
 func (f Files) Apply(id crdt.GenerationID, j *job.Job) error {
-	for _, outlet := range Outlets(j) {
+	for _, outlet := range outletsOf(j) {
 		sink, _ := f.Sink(id, outlet)
 		if err := allWrite(sink, outlet, f.meeting(id, j, outlet)); err != nil {
 			return err
@@ -124,7 +124,7 @@ func (f Files) Sharers(id crdt.GenerationID, outlet string) (files []*job.Job) {
 		if g.ID == id || !slices.Contains(sink.Writers, g.Number) {
 			continue
 		}
-		if other := f.Of(g.ID); other != nil && slices.Contains(Outlets(other), outlet) {
+		if other := f.Of(g.ID); other != nil && slices.Contains(outletsOf(other), outlet) {
 			files = append(files, other)
 		}
 	}
@@ -162,7 +162,7 @@ func misfit(j, other *job.Job, outlet string, correction bool) string {
 // rowsOf names the kind of a job's rows. Rows of different kinds have no timeline in common.
 func rowsOf(j *job.Job) string {
 	switch {
-	case j.Fold != nil:
+	case j.Needs().Owner:
 		return "a fold"
 	case j.Window.Kind == keyspace.Global:
 		return "a global window"

@@ -99,8 +99,8 @@ func TestASinkThatBothFilesNameFollowsTheTimelineAndOutlivesItsFirstWriter(t *te
 	l.Lineage = l.Without(v(1))
 	l.want(2, table, "v1 60..")
 	l.replay(table).switchTo(3, 120).want(3, table, "v1 120..")
-	if l.Lineage = l.Without(v(2)).Without(v(3)); len(l.Sinks) > 0 {
-		t.Errorf("sinks without writers are kept: %v", l.Sinks)
+	if left := l.Without(v(2)).Without(v(3)).Sinks; len(left) > 0 {
+		t.Errorf("sinks without writers are kept: %v", left)
 	}
 }
 
@@ -121,7 +121,8 @@ func TestTopicsAreAllSharedOrNone(t *testing.T) {
 	_, err := l.Replay(2, file(t, a+","+b))
 	refused(t, err, "all shared, or none: name those of j-v1 (a)")
 	l.replay(a).switchTo(2, 60)
-	if l.files[v(2)] = file(t, b+","+a); l.Apply(v(2), l.files[v(2)]) != nil {
+	l.files[v(2)] = file(t, b+","+a)
+	if l.Apply(v(2), l.files[v(2)]) != nil {
 		t.Error("a shared outlet can't gain a topic")
 	}
 	l.replay(a+","+b).want(3, b, "v1")
@@ -132,7 +133,8 @@ func TestAnAppliedFileCannotTakeAnotherGenerationsSink(t *testing.T) {
 	refused(t, l.Apply(v(1), file(t, other)), "j-v2 writes to the sink postgres db/other, and does not share it")
 	refused(t, l.Apply(v(1), file(t, a+","+b)), "j-v2 writes to the sink kafka")
 	for _, sinks := range []string{a, table, table + ", {webhook: {target: hook}}"} {
-		if l.files[v(1)] = file(t, sinks); l.Apply(v(1), l.files[v(1)]) != nil {
+		l.files[v(1)] = file(t, sinks)
+		if l.Apply(v(1), l.files[v(1)]) != nil {
 			t.Errorf("%s is refused", sinks)
 		}
 	}
