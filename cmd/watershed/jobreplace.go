@@ -235,9 +235,10 @@ func (o *replaceOptions) takeOver(ctx context.Context, cmd *cobra.Command, c *cl
 	if r.Diff, err = diffGenerations(ctx, c, rowdiff.Request{Old: name, New: g.GetName(), Samples: diffSamples}); err != nil && ctx.Err() == nil {
 		warn(cmd, name, []string{err.Error()})
 	} else if err == nil && f == output.Table {
-		if err := errors.Join(r.Diff.print(cmd.OutOrStdout(), f), output.Text(cmd.OutOrStdout(), "")); err != nil {
+		if err := r.Diff.print(cmd.OutOrStdout(), f); err != nil {
 			return err
 		}
+		fmt.Fprintln(cmd.OutOrStdout())
 	}
 	if err := follower.Await(ctx, g); err != nil { // a switch goes by the name, which another replay may have taken since
 		return fmt.Errorf("replace %s: %w", name, err)
