@@ -113,19 +113,22 @@ func (j *jobJSON) addProgress(ctx context.Context, c *client.Client, shown *wate
 		err error
 	}
 	whole := shown.GetName() == shown.GetLineage().GetJob()
-	for i, a := range lists.Concurrently(j.Generations, func(g generationJSON) answer {
-		if g.Generation == j.Generation || !whole || g.State == "retired" {
-			return answer{}
+	for i, a := range lists.Concurrently(j.Generations, func(g generationJSON) (a answer) {
+		switch own := g.Generation == j.Generation; {
+		case own && shown.GetProgress().GetRecordsLeft() == 0:
+			a.job = shown
+		case own, whole && g.State != "retired":
+			a.job, a.err = replays.Measure(ctx, c.ShowJobBriefly, g.Name)
 		}
-		other, err := c.ShowJobBriefly(ctx, g.Name)
-		return answer{other.GetJob(), err}
+		return a
 	}) {
 		switch g := &j.Generations[i]; {
 		case a.err != nil:
 			j.Warnings = append(j.Warnings, fmt.Sprintf("%s does not say how far it is: %s", g.Name, status.Convert(a.err).Message()))
+		case g.Generation != generationText(a.job.GetGeneration()): // it was not asked, or a job has its name
 		case g.Generation == j.Generation:
-			g.Progress = newProgressJSON(shown.GetProgress())
-		case g.Generation == generationText(a.job.GetGeneration()):
+			g.Progress = newProgressJSON(a.job.GetProgress())
+		default:
 			g.Progress, g.Stalls = newProgressJSON(a.job.GetProgress()), newStallsJSON(a.job)
 			for _, w := range a.job.GetWarnings() {
 				if !slices.Contains(shown.GetWarnings(), w) {

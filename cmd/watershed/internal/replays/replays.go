@@ -43,7 +43,7 @@ func Describe(p *watershedv1.Progress) string {
 
 // Follower waits for a replay.
 type Follower struct {
-	Show        func(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error)
+	Show        Show
 	Tell        func(line string)
 	GiveUpAfter time.Duration // if the replay has gained nothing for so long
 }
@@ -68,7 +68,7 @@ func (f Follower) Await(ctx context.Context, replay *watershedv1.Generation) err
 	}
 }
 
-// watch is what a Follower remembers of a replay. Its methods are pure.
+// watch is what a Follower remembers of a replay. It reads no clock.
 type watch struct {
 	replay      *watershedv1.Generation
 	giveUpAfter time.Duration
@@ -76,15 +76,16 @@ type watch struct {
 	least        int64     // records left; 0 while that is not known
 	gained, told time.Time // when least last fell, and when progress was last told
 	warned       []string
+	meter        meter
 }
 
 func newWatch(replay *watershedv1.Generation, giveUpAfter time.Duration, now time.Time) *watch {
-	return &watch{replay: replay, giveUpAfter: giveUpAfter, gained: now, told: now.Add(time.Second - tellEvery)}
+	return &watch{replay: replay, giveUpAfter: giveUpAfter, gained: now, told: now.Add(3*leastSpan - tellEvery)}
 }
 
 // see takes the latest answer about the replay, and returns what to tell.
 func (w *watch) see(j *watershedv1.Job, now time.Time) (lines []string, done bool, err error) {
-	name, p := w.replay.GetName(), j.GetProgress()
+	name, p := w.replay.GetName(), w.meter.add(j.GetProgress(), now)
 	switch {
 	case !bytes.Equal(j.GetGeneration(), w.replay.GetId()):
 		return nil, false, fmt.Errorf("%s was deleted, and another replay has its name", name)

@@ -56,3 +56,14 @@ func TestTheWaitEndsWhenTheReplayHasCaughtUpOrNeverCan(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplayThatMovesInBurstsIsNotSaidToStandStill(t *testing.T) {
+	var m meter
+	var p *watershedv1.Progress
+	for i, left := range []int64{9000, 8000, 8000, 7000, 7000} {
+		p = m.add(&watershedv1.Progress{RecordsLeft: left}, time.UnixMilli(int64(i)*500))
+	}
+	if got := Describe(p); got != "7000 records left, 1000 a second, about 7s" {
+		t.Error(got)
+	}
+}
