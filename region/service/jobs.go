@@ -151,7 +151,7 @@ func (s *Server) refused(j *job.Job, result shard.Result) error {
 		return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, result.Reason)
 	}
 	meaning, _ := old.Diff(j)
-	if j.Pipe == nil {
+	if j.Needs().Shards {
 		return status.Errorf(codes.FailedPrecondition, "job %s runs with another meaning: %s changed; watershed job apply FILE --replace "+
 			"replays the log with the new file, and switches to it", j.Name, strings.Join(meaning, ", "))
 	}

@@ -38,10 +38,10 @@ func (p replayPlan) begins() bool { return p.replay.ID == crdt.GenerationID{} }
 
 // plan decides a request for a job with a Lineage.
 func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
-	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Window.Kind == keyspace.Global && a.job.Fold == nil {
+	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Window.Kind == keyspace.Global && a.job.Needs().Queries {
 		return p, fmt.Errorf("job %s has a global window, whose rows would lack the earlier records: give its file a start instead of --from", l.Job)
 	}
-	if (a.job.Fold == nil) != (a.serving.Job.Fold == nil) {
+	if a.job.Needs().Owner != a.serving.Job.Needs().Owner {
 		return p, fmt.Errorf("only one of job %s and the file has a fold, so no switch could follow: apply the file under another name", l.Job)
 	}
 	if running, ok := l.Replay(); ok && !mutant.On("two-replays-at-once") {
@@ -57,7 +57,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 	if len(l.Generations) >= registry.MaxGenerations {
 		return p, fmt.Errorf("job %s has %d generations, which is the limit: watershed job delete %s", l.Job, len(l.Generations), l.Generations[0].Label())
 	}
-	if a.job.Fold != nil && !a.in.GetRepeatCalls() && !a.in.GetDryRun() {
+	if a.job.Needs().Processor && !a.in.GetRepeatCalls() && !a.in.GetDryRun() {
 		return p, fmt.Errorf("job %s has a fold: a replay calls its function again for every event, side effects included; give --yes to allow that", l.Job)
 	}
 	p.replay = a.withRate(registry.Generation{Rate: registry.Unlimited, Start: a.start(l)})
@@ -142,7 +142,7 @@ func (a replayAsk) start(l registry.Lineage) int64 {
 // retained returns the start of the first window that either the serving generation or the replay would hold now.
 func (a replayAsk) retained() int64 {
 	w := a.job.Window
-	if a.job.Fold != nil || w.Kind == keyspace.Global {
+	if !a.job.Needs().Queries || w.Kind == keyspace.Global {
 		return crdt.MinTime
 	}
 	horizon := min(a.serving.Horizon, w.HorizonAt(a.serving.Watermark, a.job.Retention))
