@@ -153,13 +153,16 @@ func TestJobsOnATopicThatLostItsBeginningEqualOneThatReadItAll(t *testing.T) {
 	noError(t, err)
 
 	run("job", "resume", "paused")
-	run("job", "replay", "events", "--from", "earliest")
+	run("job", "replay", "events", "--from", "earliest", "--job", writeJob(t, strings.Replace(eventJob, "    key:", "    where: ts >= 0\n    key:", 1)))
 	apply("later")
 	for _, name := range []string{"paused", "events-v2", "later"} {
 		await(t, settleWithin, "the rows of "+name, func() (bool, string) {
 			got, err := d.query(east, name)
 			if err != nil {
 				return false, err.Error()
+			}
+			for i, raw := range got.Rows {
+				got.Rows[i] = bytes.Replace(raw, []byte(`,"generation":"events-v2"`), nil, 1)
 			}
 			return reflect.DeepEqual(got.Frontiers, want.Frontiers) && bytes.Equal(lines(got.rows(t)), lines(want.rows(t))), fmt.Sprint(got.Frontiers)
 		})
