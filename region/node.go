@@ -43,6 +43,7 @@ import (
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/probe"
+	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
 	"github.com/watershed-db/watershed/region/trace"
@@ -275,17 +276,7 @@ func (n *Node) wire() (err error) {
 		Short:  n.lacksDiskSpace,
 		Logger: n.o.Logger.Named("carrier"),
 	})
-	leads := coordinator.New(coordinator.Options{
-		Deployment: c.Deployment, Region: c.RegionID(), Members: c.RegionIDs(), Shards: n.env.Router, Logs: n.o.Parts.Logs,
-		TakeoverAfter: c.Peers.TakeoverAfter.D(),
-		Logger:        n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead,
-		Nodes:     n.nodeIDs,
-		Clusters:  n.peers.KafkaClusters,
-		NotLeader: func() error { return n.env.Router.Status(&group.NotLeaderError{Leader: first.Leader()}) },
-	})
-	if !c.Witness() {
-		first.Lead(leads.Run)
-	}
+	leads := n.newCoordinator(first)
 	first.Lead(n.carrier.Run)
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
@@ -321,6 +312,23 @@ func (n *Node) wire() (err error) {
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepLineages(ctx, first.Changed) })
 	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.blocked, n.env.Guard, n.o.Logger)
 	return n.server.Auditor.Clean()
+}
+
+// newCoordinator returns the coordinator, which runs while this node leads shard 0 of a region that holds data.
+func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
+	c := n.o.Config
+	leads := coordinator.New(coordinator.Options{
+		Deployment: c.Deployment, Region: c.RegionID(), Members: c.RegionIDs(), Shards: n.env.Router, Logs: n.o.Parts.Logs,
+		TakeoverAfter: c.Peers.TakeoverAfter.D(),
+		Logger:        n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead,
+		Nodes:     n.nodeIDs,
+		Clusters:  n.peers.KafkaClusters,
+		NotLeader: func() error { return n.env.Router.Status(&group.NotLeaderError{Leader: first.Leader()}) },
+	})
+	if !c.Witness() {
+		first.Lead(leads.Run)
+	}
+	return leads
 }
 
 // GRPC returns the address that gRPC is served at.

@@ -56,7 +56,8 @@ func (o *replaceOptions) flags(cmd *cobra.Command) {
 		case o.giveUpAfter <= 0:
 			return usagef("--give-up-after %s: want more than 0", o.giveUpAfter)
 		}
-		if o.replay, err = replaying.request(cmd); err == nil {
+		o.replay, err = replaying.request(cmd)
+		if err == nil {
 			o.switchTo, err = switching.request("", "")
 		}
 		return err
@@ -130,7 +131,8 @@ func (o *replaceOptions) ask(ctx context.Context, c *client.Client, file *sqljob
 
 // foresee returns what applying a file would do, or why it would be refused.
 func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, name string, text []byte) (x change, err error) {
-	if x.file, err = ofJobs.open(name, text); err != nil {
+	x.file, err = ofJobs.open(name, text)
+	if err != nil {
 		return x, err
 	}
 	answer, err := o.ask(ctx, c, x.file, true)
@@ -203,7 +205,8 @@ func (o *replaceOptions) apply(ctx context.Context, cmd *cobra.Command, c *clien
 	r := replacement{Replay: newReplayJSON(answer, file)}
 	if r.Replay.Replay == "" {
 		a, err = ofJobs.applyOne(ctx, c, file)
-		if a.Warnings = append(a.Warnings, r.Replay.Warnings...); f == output.Table {
+		a.Warnings = append(a.Warnings, r.Replay.Warnings...)
+		if f == output.Table {
 			warn(cmd, a.name(), a.Warnings)
 		}
 		return a, err
@@ -232,7 +235,8 @@ func (o *replaceOptions) takeOver(ctx context.Context, cmd *cobra.Command, c *cl
 		return fmt.Errorf("replace %s: %w", name, err)
 	}
 	// The diff informs, and decides nothing: the rows of a changed job are meant to differ.
-	if r.Diff, err = diffGenerations(ctx, c, rowdiff.Request{Old: name, New: g.GetName(), Samples: diffSamples}); err != nil && ctx.Err() == nil {
+	r.Diff, err = diffGenerations(ctx, c, rowdiff.Request{Old: name, New: g.GetName(), Samples: diffSamples})
+	if err != nil && ctx.Err() == nil {
 		warn(cmd, name, []string{err.Error()})
 	} else if err == nil && f == output.Table {
 		if err := r.Diff.print(cmd.OutOrStdout(), f); err != nil {
@@ -247,7 +251,8 @@ func (o *replaceOptions) takeOver(ctx context.Context, cmd *cobra.Command, c *cl
 	in.Name, in.To = name, g.GetName()
 	patient, cancel := context.WithTimeout(ctx, o.giveUpAfter)
 	defer cancel()
-	if r.Switch, err = switchJob(patient, cmd, c, in, true); err != nil {
+	r.Switch, err = switchJob(patient, cmd, c, in, true)
+	if err != nil {
 		return fmt.Errorf("%w; the replay goes on, and the same command continues", err)
 	}
 	if f == output.Table {

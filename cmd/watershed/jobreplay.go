@@ -35,7 +35,8 @@ func (o *replayFlags) flags(cmd *cobra.Command) {
 func (o *replayFlags) request(cmd *cobra.Command) (in *watershedv1.ReplayRequest, err error) {
 	in = &watershedv1.ReplayRequest{As: o.as, Abandon: o.abandon, RepeatCalls: o.yes}
 	if cmd.Flags().Changed("rate") {
-		if in.Rate = &o.rate; o.rate < 1 {
+		in.Rate = &o.rate
+		if o.rate < 1 {
 			return nil, usagef("--rate %d: want at least 1", o.rate)
 		}
 	}

@@ -111,7 +111,7 @@ var may = map[string][]string{
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
 	"region/service": {"region/internal/audit", "internal/decimal", "region/internal/switching", "processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
-		"internal/objects", "region/workflow", "region/access", "internal/secure"},
+		"internal/objects", "region/workflow", "region/access", "internal/secure", "internal/strict"},
 
 	"region/internal/pgwire":  {"crdt", "internal/expr", "internal/sql/...", "region/limit"},
 	"region/internal/datadir": {"region/config"},
@@ -194,7 +194,7 @@ var may = map[string][]string{
 	"jepsen/internal/workload": {"failover/drill", "jepsen/internal", "jepsen/oracle", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
 	"jepsen/internal/nemesis":  {"jepsen/internal", "proto", "proto/client"},
 	"jepsen/internal/play": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/workload", "jepsen/kafka", "jepsen/port",
-		"jepsen/postgres", "jepsen/s3", "log"},
+		"jepsen/postgres", "jepsen/s3", "log", "proto", "proto/client"},
 	"jepsen/internal/sandbox": {"jepsen/child", "jepsen/internal", "jepsen/internal/play"},
 	"jepsen/internal/series": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/workload",
 		"jepsen/kafka", "jepsen/postgres", "jepsen/s3"},

@@ -160,7 +160,8 @@ func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.C
 			c.out.Records = &n
 		}
 	}
-	if c.out.Lineage = toLineage(after); len(commands) == 0 || c.in.GetDryRun() {
+	c.out.Lineage = toLineage(after)
+	if len(commands) == 0 || c.in.GetDryRun() {
 		return nil, false, errNoEdit
 	}
 	if len(commands) == 1 {
@@ -180,7 +181,8 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *job.Job, p
 	}
 	e, _ := a.reg.Job(l.Serving().Name)
 	var problems []string
-	if a.job, problems, c.out.Warnings = c.check(ctx, c.fileName(), c.file(e)); a.job == nil {
+	a.job, problems, c.out.Warnings = c.check(ctx, c.fileName(), c.file(e))
+	if a.job == nil {
 		return nil, plan, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
 	}
 	if a.job.Name != l.Job {

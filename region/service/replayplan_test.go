@@ -140,7 +140,8 @@ func TestAReplayBeginsOneRetentionBackAndNotBeforeItsFile(t *testing.T) {
 		{"latest, as before", hourly + ", start: latest", hourly + ", start: latest", 98 * hourMs, none, 98 * hourMs},
 	} {
 		w, in := newReplayWorld(t, faresJob(t, "fares", "count()", c.old)), &watershedv1.ReplayRequest{}
-		if w.serving.Horizon, w.serving.Watermark = c.horizon, 100*hourMs+5; c.from != none {
+		w.serving.Horizon, w.serving.Watermark = c.horizon, 100*hourMs+5
+		if c.from != none {
 			in.FromMs = &c.from
 		}
 		if p, err := w.plan(faresJob(t, "fares", "sum(x)", c.file), in); err != nil || p.replay.Start != c.want {
@@ -179,7 +180,8 @@ func TestOnlyAChangeThatKeepsTheCellsCopiesThem(t *testing.T) {
 		}
 	}
 	var err error
-	if w.serving.Job, err = job.ParsePinned("fares", w.serving.Job.File, job.BuiltinsAt(1)); err != nil {
+	w.serving.Job, err = job.ParsePinned("fares", w.serving.Job.File, job.BuiltinsAt(1))
+	if err != nil {
 		t.Fatal(err)
 	}
 	if p, err := w.plan(derived, &watershedv1.ReplayRequest{}); err != nil || p.replay.CopyOf == w.serving.ID {

@@ -113,7 +113,8 @@ func (c *region) add(t *testing.T, d crdt.Delta) {
 		return
 	}
 	var err error
-	if c.cells[i].Cell, err = crdt.MergeCells(nil, c.cells[i].Cell, d.Cell); err != nil {
+	c.cells[i].Cell, err = crdt.MergeCells(nil, c.cells[i].Cell, d.Cell)
+	if err != nil {
 		t.Fatal(err)
 	}
 }

@@ -26,7 +26,8 @@ type saves struct{ taken, last []byte }
 // see reports whether a text is a new save. It must be the same twice, since an editor may be half way through writing it.
 func (s *saves) see(text []byte) bool {
 	settled := bytes.Equal(text, s.last)
-	if s.last = text; !settled || bytes.Equal(text, s.taken) {
+	s.last = text
+	if !settled || bytes.Equal(text, s.taken) {
 		return false
 	}
 	s.taken = text

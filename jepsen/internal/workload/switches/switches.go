@@ -71,7 +71,8 @@ func newWorkload(s *stage.Stage) (stage.Workload, error) {
 // Setup implements stage.Workload.
 func (w *workload) Setup(ctx context.Context) (err error) {
 	s, j := w.stage, w.job
-	if j.events, err = stream.New(ctx, s, "switches-events", stream.Options{Users: users}); err != nil {
+	j.events, err = stream.New(ctx, s, "switches-events", stream.Options{Users: users})
+	if err != nil {
 		return err
 	}
 	topic, err := outlet.Kafka(ctx, s, j.Job)
@@ -144,7 +145,8 @@ func (w *workload) Check(ctx context.Context) {
 	}
 	j := judge{window: w.job.window, having: w.job.having, forward: o.forward, timeline: agreed[w.job.Name], costs: outlet.CostsOf(s)}
 	var err error
-	if j.rows, err = j.timeline.rows(func(v version) ([]oracle.Row, error) { return w.job.rows(v, logs) }); err != nil {
+	j.rows, err = j.timeline.rows(func(v version) ([]oracle.Row, error) { return w.job.rows(v, logs) })
+	if err != nil {
 		s.Verdicts.Undecided(verdict.Switches, fmt.Sprint("the rows of the job are not known: ", err))
 		return
 	}

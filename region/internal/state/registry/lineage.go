@@ -159,7 +159,8 @@ func (r *Reader) Lineage() (l Lineage) {
 	l.Generations = wire.List(&r.Reader, MaxGenerations+1, func() Generation { // check refuses the last one, and says why
 		return Generation{r.Take16(), r.Uint32(), r.Text(MaxName), r.Varint(), r.Varint(), r.Varint(), r.Bool(), r.Varint(), r.Take16()}
 	}, func(a, b Generation) int { return cmp.Compare(a.Number, b.Number) })
-	if l.Timeline = r.Timeline(); r.Bool() {
+	l.Timeline = r.Timeline()
+	if r.Bool() {
 		l.Hold = &Hold{r.Take16(), r.Varint(), r.Varint(), r.Regions()}
 	}
 	l.Undo = Segment{r.Varint(), r.Take16()}
