@@ -109,7 +109,7 @@ var may = map[string][]string{
 	"region/workflow": {"region/internal/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"region/internal/audit", "internal/decimal", "region/internal/switching", "processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
+	"region/service": {"internal/strict", "region/internal/audit", "internal/decimal", "region/internal/switching", "processor/emit", "region/internal/sharing", "internal/rows", "internal/apivalue", "internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure", "internal/strict"},
 
