@@ -56,7 +56,7 @@ func (o *switchOptions) request(name, to string) (in *watershedv1.SwitchRequest,
 
 func newJobSwitch() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "switch NAME (--to GENERATION | --undo)",
+		Use:   "switch NAME",
 		Short: "Give a job's windows to another generation, in every region and sink",
 		Long: "Give the windows that end after a boundary to a replay that has caught up, and print the boundary. By default that is\n" +
 			"the last window which any region has closed: no row is lost or repeated. A boundary in the past is a correction: sinks\n" +
