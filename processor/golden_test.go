@@ -18,7 +18,7 @@ import (
 
 // frozenFormats is the newest shard format that the golden files hold. Raise it when a format lands, run this test with -rewrite,
 // and see that every older format's lines stay.
-const frozenFormats = 8
+const frozenFormats = 9
 
 // Every replica parses a job's file for itself, with its own build and its own YAML and expression libraries. If one build read a
 // file differently, or made other cells of the same records, replicas and regions would part.

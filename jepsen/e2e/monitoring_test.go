@@ -243,7 +243,9 @@ func (w *monitoring) alerts() {
 	n := 0
 	for _, g := range all.Groups {
 		for _, r := range g.Rules {
-			n++
+			if n++; strings.Contains(r.Expr, "(watershed_audit_differing)") {
+				continue // it has no series while all is well; the audit's tests in region change a byte, and find it with its labels
+			}
 			var labels []string
 			for _, found := range usedLabel.FindAllStringSubmatch(r.Annotations["summary"], -1) {
 				labels = append(labels, found[1])
