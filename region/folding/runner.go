@@ -38,7 +38,6 @@ const (
 type runner struct {
 	*Folding
 	id     crdt.GenerationID
-	label  string // the generation's name
 	job    *job.Job
 	epoch  election.Epoch
 	logger hclog.Logger
@@ -59,14 +58,14 @@ type runner struct {
 }
 
 func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election.Epoch) *runner {
-	r := &runner{Folding: f, id: g.ID, label: g.Name, job: g.Job, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
+	r := &runner{Folding: f, id: g.ID, job: g.Job, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
 	r.mu.sent, r.mu.waits, r.logLimit.Every = map[string]foldlog.Position{}, map[string]string{}, warnEvery
 	r.steps = map[string]*stall.Steps{stepping: {}}
 	for _, name := range g.Job.FoldOutlets() {
 		r.steps[name] = new(stall.Steps)
 	}
 	f.runners.Store(g.ID, r)
-	f.c.Metrics.begin(g.Name)
+	f.c.Metrics.begin(g.Job.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
 	working, stopStepping := context.WithCancel(ctx)
 	r.stopStepping = stopStepping
@@ -111,7 +110,7 @@ func (r *runner) stop() {
 		r.setWaitReason(task, nil)
 	}
 	r.c.Warn(r.id, "")
-	r.c.Metrics.end(r.label, r.c.Replica.State().Generation(r.id) == nil)
+	r.c.Metrics.end(r.job.Name, r.c.Replica.State().Generation(r.id) == nil)
 }
 
 // finish lets the senders end, and records their progress. The caller stops the runner afterwards.
@@ -121,7 +120,7 @@ func (r *runner) finish(ctx context.Context) error {
 	var failed error
 	for _, s := range r.senders {
 		if err := clock.Await(ctx, s.ended); err != nil {
-			return fmt.Errorf("job %s: %s: %w", r.label, s.name, err)
+			return fmt.Errorf("job %s: %s: %w", r.job.Name, s.name, err)
 		}
 		failed = errors.Join(failed, s.uncertain)
 	}
@@ -147,14 +146,14 @@ func (r *runner) setWaitReason(task string, err error) {
 	}
 	if before > 0 || err != nil {
 		r.c.Tell(r.id, strings.Join(slices.Sorted(maps.Values(r.mu.waits)), "; "))
-		r.c.Metrics.waiting.WithLabelValues(r.label).Add(float64(min(len(r.mu.waits), 1) - min(before, 1)))
+		r.c.Metrics.waiting.WithLabelValues(r.job.Name).Add(float64(min(len(r.mu.waits), 1) - min(before, 1)))
 	}
 }
 
 // warn reports what the fold does that is likely to be a mistake.
 func (r *runner) warn(what string) {
 	r.c.Warn(r.id, what)
-	r.c.Metrics.warnings.WithLabelValues(r.label).Inc()
+	r.c.Metrics.warnings.WithLabelValues(r.job.Name).Inc()
 	if r.logLimit.Due("warnings") {
 		r.logger.Warn("the fold may lose data; at most one warning is logged each minute", "what", what)
 	}

@@ -146,7 +146,7 @@ func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) 
 	full := end.Bytes-s.at.Bytes >= s.commitBytes
 	s.reach(end)
 	if s.name != job.RefusalsOutlet {
-		s.c.Metrics.rows.WithLabelValues(s.label).Add(float64(len(rows)))
+		s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
 	}
 	if p, ok := s.outlet.Sink().(emit.MinInterval); ok && !full {
 		return p.MinInterval(), nil

@@ -112,7 +112,7 @@ func (s *stepper) step(ctx context.Context) error {
 	if step.Limit == nil {
 		s.done = step.To
 	}
-	s.c.Metrics.events.WithLabelValues(s.label).Add(float64(step.Events))
+	s.c.Metrics.events.WithLabelValues(s.job.Name).Add(float64(step.Events))
 	s.caughtUp = s.caughtUp && step.Limit == nil
 	if s.caughtUp || rows >= fewRows {
 		s.span = firstSpan
@@ -347,7 +347,7 @@ func (s *stepper) count(work []*fold.Work) (rows int) {
 		if rows += len(w.Rows); len(w.Refusals) == 0 {
 			continue
 		}
-		s.c.Metrics.refused.WithLabelValues(s.label).Add(float64(len(w.Refusals)))
+		s.c.Metrics.refused.WithLabelValues(s.job.Name).Add(float64(len(w.Refusals)))
 		if s.logLimit.Due("refusals") {
 			s.logger.Warn("the fold raised an error and continues; at most one error is logged each minute", "for", w.Refusals[0].String())
 		}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -283,5 +285,26 @@ func TestASwitchLiesAboveWhatAnEarlierOwnerHasFolded(t *testing.T) {
 	}
 	if reached, _ := heir.times(0); reached != 2000 {
 		t.Errorf("the heir, which has no event yet, reports %d", reached)
+	}
+}
+
+// Otherwise dashboards and alerts lose the job at its first switch.
+func TestBothGenerationsCountUnderTheJobsName(t *testing.T) {
+	p, shown := newPair(t), prometheus.NewRegistry()
+	p.switchTo(1)
+	p.rig.lead(&sink{}, func(f *Folding) { f.c.Sinks, f.c.Metrics = p, NewMetrics(shown) })
+	p.second(0, 0)
+	p.second(1, 0)
+	p.await("the new generation's rows", func() bool { return len(p.of[1].sink.taken()) > 0 })
+	families, err := shown.Gather()
+	p.check(err)
+	names := map[string]bool{}
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			names[m.GetLabel()[0].GetValue()] = true
+		}
+	}
+	if !maps.Equal(names, map[string]bool{"chains": true}) {
+		t.Errorf("the metrics name %v", names)
 	}
 }
