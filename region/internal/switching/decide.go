@@ -202,7 +202,10 @@ func (v View) keptAfter(to *Generation, rivals []*Generation) int64 {
 		if time := min(g.Closed, v.serving().Closed); time != crdt.MaxTime {
 			horizon = max(horizon, g.Job.Window.HorizonAt(time, g.Job.Retention))
 		}
-		kept = max(kept, g.floor(horizon))
+		// Up to the horizon that its start has set, a rival never had rows. So a replay may fill in the time before.
+		if g == to || horizon > g.Job.From(g.Start).Plan().Last().FirstHorizon() || mutant.On("start-taken-for-retention") {
+			kept = max(kept, g.floor(horizon))
+		}
 	}
 	return kept
 }

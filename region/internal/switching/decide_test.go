@@ -108,6 +108,10 @@ func TestASwitchGetsItsBoundary(t *testing.T) {
 			Earliest, 20 * second, true, ""},
 		"earliest at its start": {tens, tens, func(_, g *Generation) { g.Start, g.Horizon = 10*second, 20*second-1 },
 			Earliest, 10 * second, true, ""},
+		"earliest before the old one's start": {tens, tens, func(old, _ *Generation) { old.Start, old.Horizon = 20*second, 20*second },
+			Earliest, -70 * second, true, ""},
+		"next before the old one's start": {tens, tens, func(old, _ *Generation) { old.Start, old.Horizon = 900*second, 900*second },
+			next, 30 * second, false, ""},
 		"what both lack does not count": {tens, tens, func(old, g *Generation) { old.WholeFrom, g.WholeFrom = 25*second, 25*second },
 			0, 0, true, ""},
 	} {
