@@ -25,8 +25,10 @@ func (v View) Retire(now int64) (next registry.Lineage, name, did string) {
 			continue
 		}
 		last := v.lastWindow(g)
+		// Retention goes by the serving generation's time, so it may pass windows that one which is behind has yet to send.
+		over := v.expired(g, last) && (v.sent(g, last) || mutant.On("paused-before-sent"))
 		switch {
-		case g.Rate != 0 && (g.Final >= last || v.expired(g, last) || mutant.On("paused-before-final")):
+		case g.Rate != 0 && (g.Final >= last || over || mutant.On("paused-before-final")):
 			next = v.Lineage.Clone()
 			next.Generations[i].Rate, next.Generations[i].Retired = 0, true
 			return next, g.Label(), "paused"

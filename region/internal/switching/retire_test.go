@@ -19,6 +19,7 @@ func TestAReplacedGenerationIsKeptThenPausedThenDeleted(t *testing.T) {
 		"it runs until it is final":      {kept, 45 * second, false, func(old, _ *Generation) { old.Final = 30*second - 1 }, ""},
 		"then it is paused":              {kept, 45 * second, false, nil, "paused"},
 		"or once its windows expire":     {kept, 130 * second, false, func(old, _ *Generation) { old.Final = 0 }, "paused"},
+		"but not while it is behind":     {kept, 130 * second, false, func(old, _ *Generation) { old.Final, old.Sent = 0, 20*second }, ""},
 		"it stays within retention":      {kept, 130*second - 1, true, func(_, serving *Generation) { serving.Horizon = 30 * second }, ""},
 		"it stays while rows are unsent": {kept, 130 * second, true, func(old, _ *Generation) { old.Sent = 20 * second }, ""},
 		"it stays while nobody sends":    {kept, 130 * second, true, func(old, _ *Generation) { old.Senders = []uint32{1} }, ""},
