@@ -241,6 +241,9 @@ func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []str
 		list = append(list, "retention has passed the boundary of the last switch: sinks keep the rows that they have of the windows in between")
 	}
 	old := v.before(to, after)
+	if old != to && after != crdt.MinTime && old.Rate == 0 && !old.Retired && old.Final < old.floor(after) {
+		list = append(list, fmt.Sprintf("%s is paused, and its windows up to the boundary may still get records: watershed job resume %[1]s", old.Label()))
+	}
 	switch {
 	case old == to || after == crdt.MinTime || to.folds():
 	case old.gridless() || to.gridless():

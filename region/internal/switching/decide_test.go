@@ -96,6 +96,8 @@ func TestASwitchGetsItsBoundary(t *testing.T) {
 		"next is common to both lengths": {tens, "window: {tumbling: 4s}", nil, next, 40 * second, false, ""},
 		"next warns if the old one may never get there": {tens, "window: {tumbling: 4s}", func(_, g *Generation) { g.Closed = 95 * second },
 			next, 40 * second, false, "if it is stuck"},
+		"next warns if the old one is paused too early": {tens, tens, func(old, _ *Generation) { old.Rate, old.Final = 0, 29*second },
+			next, 30 * second, false, "job resume j-v1"},
 		"next without a common boundary": {tens, "window: {tumbling: 10s, offset: 5s}", nil, next, 30 * second, false, "share no boundary"},
 		"next of sessions":               {sessions, sessions, nil, next, 35 * second, false, "sessions go by their end"},
 		"next of a fold is the greater watermark": {fold, fold, func(_, g *Generation) { g.Closed = 37 * second },
