@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -35,13 +36,17 @@ func (c *Coordinator) Log(ctx context.Context, log crdt.Source) (out LogState, e
 	reg := c.registry()
 	for _, e := range reg.Jobs() {
 		stopped, name := reg.Stopped(e.Generation), reg.LineageOf(e).NameOf(e.Generation)
+		reads := !reg.Generation(e.Generation).StoppedForGood()
+		if reg.Paused(e.Generation) { // it will read on from its point, which a seal would move
+			name, reads = name+" (paused: resume it)", reads && !mutant.On("seal-passes-a-paused-job")
+		}
 		for _, d := range reg.Decided(e.Generation) {
 			if registry.LogOf(d.Source) != log {
 				continue
 			}
 			if i := slices.IndexFunc(stopped, func(s registry.Stopped) bool { return s.Source == d.Source }); i >= 0 {
 				out.Stopped = stopped[i].Reason
-			} else if !reg.Paused(e.Generation) && !slices.Contains(out.Readers, name) { // a paused one would never notice
+			} else if reads && !slices.Contains(out.Readers, name) {
 				out.Readers = append(out.Readers, name)
 			}
 		}

@@ -188,6 +188,27 @@ func TestAPausedJobHasNoWorkerAndNothingIsDue(t *testing.T) {
 	w.awaitSources(t, 1)
 }
 
+// A log that has a reader is not sealed.
+func TestAPausedJobIsStillAReaderOfItsLogsUnlessItIsRetired(t *testing.T) {
+	f := newStamped(t)
+	id := f.apply("")
+	f.run()
+	f.await("a source", func() bool { return f.sources(id) == 1 })
+	want := func(readers string) {
+		t.Helper()
+		if got, err := f.c.Log(t.Context(), crdt.Source{Region: "a", Topic: "events"}); err != nil || strings.Join(got.Readers, ", ") != readers {
+			t.Errorf("%+v, %v; want the readers %q", got, err, readers)
+		}
+	}
+	f.setRate(0)
+	want("toy (paused: resume it)")
+	l, _ := f.c.registry().Lineage("toy")
+	l = l.Clone()
+	l.Generations[0].Retired = true
+	f.must(&registry.SetLineage{Epoch: epoch, Lineage: l})
+	want("")
+}
+
 func TestARateIsDividedByWhatSourcesHaveLeft(t *testing.T) {
 	f := newStamped(t)
 	id := f.apply("")
