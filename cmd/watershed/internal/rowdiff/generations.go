@@ -93,7 +93,8 @@ func replacedBy(l *watershedv1.Lineage, name string) string {
 		return l.GetJob()
 	}
 	// After a correction of all windows it has no segment.
-	for _, other := range slices.Backward(slices.Concat(lists.Map(l.GetGenerations(), (*watershedv1.Generation).GetName), served)) {
+	replaced := lists.Filter(l.GetGenerations(), func(g *watershedv1.Generation) bool { return g.GetKeepUntilMs() != 0 })
+	for _, other := range slices.Backward(slices.Concat(lists.Map(replaced, (*watershedv1.Generation).GetName), served)) {
 		if other != name && other != "" {
 			return other
 		}

@@ -103,7 +103,7 @@ type node struct {
 
 func (n *node) Show(context.Context, *watershedv1.ShowJobRequest) (*watershedv1.ShowJobResponse, error) {
 	return &watershedv1.ShowJobResponse{Job: &watershedv1.Job{Lineage: &watershedv1.Lineage{
-		Job: "j", Generations: []*watershedv1.Generation{{Name: "j-v1"}, {Name: "j-v2", StartMs: new(int64(1000))}},
+		Job: "j", Generations: []*watershedv1.Generation{{Name: "j-v1", KeepUntilMs: 1}, {Name: "j-v2", StartMs: new(int64(1000))}, {Name: "j-v3"}},
 		Timeline: []*watershedv1.Segment{{Generation: n.serving}},
 	}}}, nil
 }
