@@ -18,7 +18,7 @@ import (
 )
 
 // TestNodesAreLostAndMended: docs/runbook.md, as the operator of a region of three nodes follows it: a job's sink lacks its topic, one node is down,
-// then two, one comes back with an empty disk and one without the disk of its shards' stores.
+// then two, one comes back with an empty disk and one without the disk of its shards' stores. Last the job is counted again, as where regions differ.
 func TestNodesAreLostAndMended(t *testing.T) {
 	t.Parallel()
 	binary(t)
@@ -63,6 +63,21 @@ func TestNodesAreLostAndMended(t *testing.T) {
 	third.run()
 	readProcedure(t, "runbook.md", "Replace a disk", as).until("watershed shard rebuild", "the stores to be there", func(string) bool { return true })
 	third.ready()
+	load.goesOn()
+
+	as["N"] = "0"
+	differ := readProcedure(t, "runbook.md", "Regions differ", as)
+	differ.must("watershed audit")
+	await(t, settleWithin, "a replica to be rebuilt", func() (bool, string) {
+		r := differ.run("watershed shard rebuild")
+		if r.status != 0 { // it may lead the shard
+			third.stop()
+			third.start()
+		}
+		return r.status == 0, string(r.stderr)
+	})
+	differ.must("watershed job replay")
+	differ.until("watershed job switch", "the replay to catch up", func(string) bool { return true })
 	load.goesOn()
 	load.whole(first.GRPC, second.GRPC, third.GRPC)
 }
