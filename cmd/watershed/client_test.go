@@ -275,7 +275,7 @@ func TestWrongUsageIsRefusedWithWhatIsWrong(t *testing.T) {
 		{"version x", "takes 0 arguments"},
 		{"version --endpoint h:1", "--endpoint"},
 		{"job lst", "did you mean list"},
-		{"job pause x", `"pause"`},
+		{"job suspend x", `"suspend"`},
 		{"job apply", "at least one file"},
 		{"job list --output yaml", "yaml"},
 		{"completion", "takes 1 argument"},
@@ -283,7 +283,7 @@ func TestWrongUsageIsRefusedWithWhatIsWrong(t *testing.T) {
 		{"dev --data /dev/null/x --partitions 0", "--partitions 0"},
 		{"node add n4 --raft h:1", `watershed node add: required flag(s) "grpc", "http" not set`},
 		{"completion tcsh", "tcsh"},
-		{"audit surge", `"audit"`},
+		{"inspect surge", `"inspect"`},
 	}
 	for _, tt := range tests {
 		out, stderr, code := watershed(t, strings.Fields(tt.args)...)

@@ -20,11 +20,11 @@ func TestAChunkWaitsForABusyShard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &puller{}
-	if err := p.addChunk(t.Context(), c, &shard.StageChunk{}, 1); err != nil || c.Chunks != 1 {
+	s := &Shard{}
+	if err := s.addChunk(t.Context(), c, &shard.StageChunk{}); err != nil || c.Chunks != 1 {
 		t.Fatalf("%d chunks: %v", c.Chunks, err)
 	}
-	if err := p.addChunk(t.Context(), c, &shard.StageChunk{}, 1); !errors.Is(err, shard.ErrInvalid) {
+	if err := s.addChunk(t.Context(), c, &shard.StageChunk{}); !errors.Is(err, shard.ErrInvalid) {
 		t.Errorf("an invalid chunk: %v", err)
 	}
 }
