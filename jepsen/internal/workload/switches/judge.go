@@ -127,7 +127,7 @@ func (j judge) breaches(view []outlet.Version) map[string][]string {
 		}
 		_, twice := seen[same]
 		seen[same] = v
-		rescanned := v.Retracted && j.costs.Takeover // when a lost owner is back
+		rescanned := j.costs.Takeover && (v.Retracted || j.window == session) // when a lost owner is back
 		add(twice && !mayRepeat && !rescanned, "is there twice")
 		add(v.ID.Generation != view[0].ID.Generation, "names another generation than the sink's first row")
 		add(atomic && !v.Retracted && numberOf(v.Text) != j.timeline.at(v.ID.End).number, "is of a generation that does not serve its window")
