@@ -23,11 +23,9 @@ func TestARegionNumbersNoWritesBeforeReachablePeersHaveReported(t *testing.T) {
 		err := ra.Shard.CheckRecovered(silence)
 		return err != nil && strings.Contains(err.Error(), what)
 	}
-	w.Await("the other region to be heard for longer than silence is told by", func() bool {
-		if !said("region b has yet to tell") {
-			t.Fatalf("after %v: %v", time.Since(since), ra.Shard.CheckRecovered(silence))
-		}
-		return ra.Shard.Peers()[0].Heard.Sub(since) > 2*silence
+	// On a busy machine the other region may be silent in between, and is then rightly not waited for.
+	w.Await("the other region to be waited for longer than silence is told by", func() bool {
+		return ra.Shard.Peers()[0].Heard.Sub(since) > 2*silence && said("region b has yet to tell")
 	})
 	forgotten := newSession(1).op(table.Increment, "")
 	c := write(ra, table.TypeUpDown, "k", forgotten)

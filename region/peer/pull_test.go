@@ -230,7 +230,7 @@ func TestAJobWaitsForItsFormatWithoutHoldingUpRecords(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	ra, rb := w.Region("a"), w.Region("b")
 	j := begin(t, w)
-	ra.Must(&shard.Raise{Format: shard.Format}, &registry.JobApply{Epoch: 1<<16 | 1, Name: "newer", File: j.Add.File, Meaning: j.Add.Meaning, Pinned: job.Announced()})
+	ra.Must(&shard.Raise{Format: shard.Format}, &registry.JobApply{Epoch: 1<<16 | 1, Name: "newer", File: j.Add.File, Meaning: j.Add.Meaning, Pinned: job.BuiltinsAt(8)})
 	source := peertest.Source("a", 0)
 	for i := range int64(20) {
 		ra.Must(j.Step(source, "x", i, i+1, "k"))
