@@ -91,7 +91,7 @@ func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 	x.Closed, x.Watermark, x.Horizon, x.Shown = g.Partial, g.Watermark, g.Horizon, g.Shown()
 	x.Final = g.Settled(g.Watermark, g.Points())
 	if st.Emits(g) {
-		x.Sent = g.Sent()
+		x.Sent = g.Finished()
 	}
 	if st.Emits(g) || !g.Sends() {
 		x.Senders = []uint32{uint32(r.Shard())}

@@ -45,6 +45,16 @@ func (g *Generation) Sent() int64 {
 	return sent
 }
 
+// Finished is like Sent, but counts nothing as sent while the rows that a lost owner has left in a shared sink are yet to be searched for.
+func (g *Generation) Finished() int64 {
+	for _, box := range g.Outboxes() {
+		if box.Doubt != 0 && !mutant.On("deleted-before-the-rescan") {
+			return crdt.MinTime
+		}
+	}
+	return g.Sent()
+}
+
 // Shown returns the window end up to which anyone may have sent rows to any sink.
 func (g *Generation) Shown() int64 {
 	shown := int64(crdt.MinTime)

@@ -2,6 +2,7 @@ package switching
 
 import (
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -32,7 +33,7 @@ func (v View) Retire(now int64) (next registry.Lineage, name, did string) {
 			next = v.Lineage.Clone()
 			next.Generations[i].Rate, next.Generations[i].Retired = 0, true
 			return next, g.Label(), "paused"
-		case g.Rate == 0 && v.expired(g, last) && (v.sent(g, last) && v.sent(serving, g.Shown) || mutant.On("deleted-before-sent")):
+		case g.Rate == 0 && v.expired(g, last) && (v.sent(g, last) && v.retracted(g) || mutant.On("deleted-before-sent")):
 			return v.Lineage.Without(g.ID), g.Label(), "deleted"
 		}
 	}
@@ -57,8 +58,18 @@ func (v View) expired(g *Generation, last int64) bool {
 	return g.Job.Window.HorizonAt(serving.Watermark, max(g.Job.Retention, serving.Job.Retention)) >= last || mutant.On("deleted-within-retention")
 }
 
-// sent reports whether a generation's sinks have all that it has to send of the windows that end up to a time. For the serving one
-// that includes retractions, which it makes from the cells of the replaced one.
+// retracted reports whether the generations of the timeline are through with the windows that a replaced one may have sent. They make
+// their retractions from its cells.
+func (v View) retracted(g *Generation) bool {
+	return lists.All(v.rivals(g, crdt.MinTime), func(rival *Generation) bool {
+		if rival == v.serving() {
+			return v.sent(rival, g.Shown)
+		}
+		return v.sent(rival, min(g.Shown, v.lastWindow(rival)))
+	})
+}
+
+// sent reports whether a generation's sinks have all that it has to send of the windows that end up to a time, retractions included.
 func (v View) sent(g *Generation, upTo int64) bool {
 	if g.global() { // its cursor is no time: it is at the end, or just below while rows are dirty
 		upTo = min(upTo, crdt.MaxTime-2)

@@ -47,3 +47,20 @@ func TestAReplacedGenerationIsKeptThenPausedThenDeleted(t *testing.T) {
 		})
 	}
 }
+
+// The second generation corrects the first one's windows, and a third then takes the later ones.
+func TestAGenerationStaysUntilAnEarlierSuccessorHasRetractedItsRows(t *testing.T) {
+	v, v3 := replayed(t, tens, tens, 35*second), registry.GenerationOf(1, 3)
+	l := v.mustDecide(t, v2, 10*second).Lineage
+	l.Generations = append(l.Generations, registry.Generation{ID: v3, Number: 3, Name: "j-v3"})
+	l.Timeline, l.Generations[0].Rate = l.Timeline.Switched(40*second, v3), 0
+	v.Generations = append(v.Generations, v.Generations[1])
+	v = v.under(l).at(130 * second)
+	v.Generations[0].Shown = 30 * second
+	for sent, want := range map[int64]string{20 * second: "", 30 * second: "deleted"} {
+		v.Generations[1].Sent = sent
+		if _, _, did := v.Retire(now + keep); did != want {
+			t.Errorf("with the correction sent up to %d, the first generation is %q", sent, did)
+		}
+	}
+}
