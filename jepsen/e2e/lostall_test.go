@@ -9,7 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/jepsen/s3"
+	"github.com/watershed-db/watershed/keyspace"
 )
 
 // Two regions and a witness are gone with their disks, and are restored as docs/operations/restore.md says; their Kafkas are left. The first
@@ -39,6 +41,9 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 	events := 0
 	emits := func(region, who string, above uint64) (epoch uint64) {
 		t.Helper()
+		for keyspace.ShardOf(crdt.Text(who).AppendKey(nil), 2) != 0 { // shards have epochs of their own
+			who += "x"
+		}
 		events += 6
 		for _, cl := range tr.clients {
 			produceEvents(t, cl, who, events)
@@ -94,7 +99,7 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 		return strings.Contains(said, `"regions":["`+west+`"]`) && strings.Contains(said, `"operation":"state"`)
 	})
 	at(a, "owner", "flip", "--to", west, "--all")
-	emits(west, "fourth", before) // shards have epochs of their own, so that of the third one says nothing
+	emits(west, "fourth", before)
 	load.goesOn()
 	load.whole(a.GRPC, b.GRPC)
 }
