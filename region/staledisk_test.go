@@ -7,8 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/watershed-db/watershed/region/carrier"
+	"github.com/watershed-db/watershed/region/internal/admission"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
@@ -91,7 +93,17 @@ func TestAnOldCopyOfAFolderIsPutAsideAndTheNodeRejoinsEmpty(t *testing.T) {
 		}
 		return errors.New("no leader says it")
 	})
-	c.start(1, Listeners{})
+	// If no leader answers at the start, as during an election, the node finds it out later, ends, and is started again.
+	for c.start(1, Listeners{}); len(c.oldCopies(1)) == 0; c.start(1, Listeners{}) {
+		select {
+		case err := <-c.nodes[1].done:
+			if !errors.Is(err, admission.ErrStale) {
+				t.Fatalf("the node has ended with %v", err)
+			}
+		case <-time.After(patience):
+			t.Fatal("the node runs on an old copy")
+		}
+	}
 	c.counted("n1", 3)
 	until(t, "be ready", func(context.Context) error { return c.ready(1) })
 	kept := c.oldCopies(1)
