@@ -2,6 +2,7 @@ package switches
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -58,6 +59,9 @@ func (o *operator) step(ctx context.Context) error {
 		return err
 	}
 	l := shown.GetJob().GetLineage()
+	if l == nil {
+		return errors.New("the node has yet to be upgraded")
+	}
 	newest := l.GetGenerations()[len(l.GetGenerations())-1].GetName()
 	switch {
 	case newest != l.GetTimeline()[len(l.GetTimeline())-1].GetGeneration():
