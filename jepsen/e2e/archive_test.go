@@ -169,8 +169,11 @@ func TestJobsOnATopicThatLostItsBeginningEqualOneThatReadItAll(t *testing.T) {
 	}
 	run("audit", "events", "--recount") // it compares the chains of hashes too
 
-	files, err := filepath.Glob(filepath.Join(lake, east, "events", "*", "0", "*.parquet"))
-	noError(t, err)
+	var files []string
+	await(t, settleWithin, "a file after the one that is deleted", func() (bool, string) { // the mirror would take its place with a hole
+		files, err = filepath.Glob(filepath.Join(lake, east, "events", "*", "0", "*.parquet"))
+		return len(files) > 2, fmt.Sprint(files, err)
+	})
 	noError(t, os.Remove(files[1]))
 	apply("stopped")
 	await(t, settleWithin, "a stopped source", func() (bool, string) {
