@@ -24,7 +24,7 @@ type replayingNode struct {
 	shown func() // called when a replay is shown; may be nil
 
 	mu    sync.Mutex
-	asked []string // the replays that were asked for, but for dry runs
+	asked []string // the files of the replays that commands have asked for; dry runs are left out
 }
 
 var replayingLineage = &watershedv1.Lineage{

@@ -138,7 +138,7 @@ type draft struct {
 
 // gather reads records up to a weight, or to the end of span.
 func (d *draft) gather(ctx context.Context, span log.Span, limit int) error {
-	// It reads again what follows the last record: a log that was cut may have records there by now.
+	// Reading starts right after the last archived record, not at the file's end. If the log was truncated, that gap may hold records now.
 	at, total := max(d.position(d.partition, d.id).Offset, span.Start), 0
 	for at < span.End {
 		records, next, err := d.from.Fetch(ctx, d.partition, at, fetchBytes)

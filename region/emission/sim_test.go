@@ -31,7 +31,7 @@ const (
 	takeovers simDay = "takeover" // also takeovers, which may lose a switch, and switches without the other region
 )
 
-// simJob is what the generations of a job have in common, but for their windows, which they take in turn.
+// simJob describes the generations of a job. All have the same having and emit. Each one takes the next of the windows.
 type simJob struct {
 	windows      []string
 	having, emit string
