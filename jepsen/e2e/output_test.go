@@ -2,10 +2,12 @@ package e2e
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/jepsen/oracle"
@@ -73,6 +75,17 @@ func (k *loadedDeployment) closed(job string) map[string]string {
 	return rows
 }
 
+// logSink tells apart rows that the job has not sent from rows that an open transaction keeps from consumers.
+func (k *loadedDeployment) logSink(job, topic string) {
+	k.t.Helper()
+	admin := kadm.NewClient(k.clients[east])
+	ends, errEnds := admin.ListEndOffsets(k.t.Context(), topic)
+	stable, errStable := admin.ListCommittedOffsets(k.t.Context(), topic)
+	shown := watershed(k.t, nil, append([]string{"job", "show", job, "--output", "table"}, k.endpoint(east)...)...)
+	k.t.Logf("%s ends at %v, and consumers may read to %v (%v)\n%s%s", topic, ends.KOffsets(), stable.KOffsets(), errors.Join(errEnds, errStable),
+		shown.stdout, shown.stderr)
+}
+
 // checkSink reads what the owner region emitted: every version of a row ranks above the one before, so that none is there
 // twice; of every row of a closed window the last one is what a query gives, and no complete row is there beside. More windows may close meanwhile, when a source turns idle; and rows
 // of open ones may be there that are not complete, when a region was out of reach.
@@ -83,6 +96,11 @@ func (k *loadedDeployment) checkSink(job, topic string) {
 		k.t.Fatal("no window has closed")
 	}
 	last, matching, records := map[string]emitted{}, 0, 0
+	defer func() {
+		if matching < len(want) {
+			k.logSink(job, topic)
+		}
+	}()
 	k.consume(east, settleWithin, "all closed rows in "+topic, func(rec *kgo.Record) (bool, string) {
 		records++
 		e := k.parseEmitted(rec, job)
