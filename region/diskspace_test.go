@@ -3,6 +3,7 @@ package region
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -88,7 +89,7 @@ func TestOnlyAMajorityOfNearlyFullDisksStopsWrites(t *testing.T) {
 		}
 		for _, want := range []string{"2 of 3 nodes", name(one) + ": 11111 bytes are free, 1073741824 are kept", name(other) + ": 22222 bytes"} {
 			if !strings.Contains(err.Error(), want) || len(status.Convert(err).Details()) != 1 {
-				t.Errorf("%q is not in: %v", want, err)
+				return fmt.Errorf("%q is not in: %v", want, err) // a nearly full node may lead for a moment, and names only its own disk
 			}
 		}
 		return nil
