@@ -41,6 +41,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{summaryTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{replacedTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{stagesTrial}},
+	{},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.

@@ -17,7 +17,7 @@ import (
 // versions of built-ins that every node knows.
 
 // newest is the format that this code introduces. docs/upgrade.md says what each format holds.
-const newest = 10
+const newest = 11
 
 // commandFormat is the first format that has a command: its kind, and what its body holds.
 func commandFormat(c Command) byte {
