@@ -322,6 +322,25 @@ func (f *Feed) Moved(shard int) bool {
 	return false
 }
 
+// Ranges returns how many sources a shard's next Advance would move.
+func (f *Feed) Ranges(shard int) (n int) {
+	for _, s := range f.sources {
+		if s.op.point.Offset > s.shards[shard].from.Offset {
+			n++
+		}
+	}
+	return n
+}
+
+// Sent returns the offset of a source at which a shard's next Advance begins. ok is false if the feed does not hold the source.
+func (f *Feed) Sent(shard int, source crdt.Source) (offset int64, ok bool) {
+	i, ok := f.find(source)
+	if !ok {
+		return 0, false
+	}
+	return f.sources[i].shards[shard].from.Offset, true
+}
+
 // Gathered reports whether a shard's batch has a key that matches. The shard has that batch once it has reached the offset of the source.
 func (f *Feed) Gathered(shard int, matches func(key []byte) bool) (source crdt.Source, offset int64, ok bool) {
 	if f.foldWaiting(); f.batches[shard].anyKey(matches) {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/proto/client"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -199,11 +200,11 @@ func TestASealHearsOfEveryShard(t *testing.T) {
 func TestAWorkerNamesABoundedNumberOfFlushes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 1)
-	held := router.Wanted{}
+	held := flush.Offsets{}
 	for p := range int32(1000) {
 		held[crdt.Source{Region: "a", Topic: "events", Partition: p}] = 1
 	}
-	c.nodes[0].node.env.Router.SetWorker(fakeWorker{unflushed: func(context.Context, [][]byte) router.Wanted { return held }})
+	c.nodes[0].node.env.Router.SetWorker(fakeWorker(func(flush.Demand) flush.Offsets { return held }))
 	read := &regionv1.UnflushedRequest_Read{Generation: c.apply(0, toyJob).Job.Generation}
 	stream, err := regionv1.NewShardServiceClient(c.conn(0)).Unflushed(t.Context(), smallMessages)
 	if err == nil {

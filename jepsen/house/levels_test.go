@@ -11,7 +11,7 @@ import (
 var levels = [][]string{
 	{"internal"},
 	{"crdt"},
-	{"keyspace", "log", "proto", "internal/times", "internal/decimal"},
+	{"keyspace", "log", "proto", "internal/times", "internal/decimal", "internal/flush"},
 	{"internal/expr", "internal/record"},
 	{"internal/plan", "internal/sql/scalar", "internal/logtest"},
 	{"internal/rows", "internal/apivalue"},

@@ -33,6 +33,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 		}
 	}
 	now := time.Now()
+	t.passed = crdt.MaxTime
 	for _, s := range list {
 		at := make([]crdt.Point, shards)
 		for shard, progress := range byShard {
@@ -70,7 +71,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 				x.furthest = p
 			}
 		}
-		t.sources = append(t.sources, x)
+		t.sources, t.passed = append(t.sources, x), min(t.passed, x.watch)
 		t.inputs[key{int(s.ID.Input), partition(s.ID)}] = x
 	}
 	t.findFlags(byShard)

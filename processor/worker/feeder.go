@@ -35,11 +35,7 @@ type feeder struct {
 	tasks  sync.WaitGroup
 	// rejoined gets a value when the main task has one more shard to feed, and is to begin again for that.
 	rejoined chan struct{}
-	wanted   chan wanted // by the main task
-	reads    chan read   // the same
-	// reached is the main task's, or nil if none runs.
-	reached atomic.Pointer[time.Time]
-	sides   atomic.Pointer[Sides] // as last assigned
+	sides    atomic.Pointer[Sides] // as last assigned
 	// omissions limits the log's lines about records that are left out.
 	omissions clock.Seldom
 	limiter   limiter // of all its tasks
@@ -97,7 +93,7 @@ func (f *feeder) expire(s crdt.Source, offset int64) {
 
 func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 	f := &feeder{w: w, job: j, id: a.Generation, origin: a.Origin, log: w.log(a.Origin), file: a.File, suffix: a.Suffix,
-		logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1), wanted: make(chan wanted, maxWanted), reads: make(chan read)}
+		logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1)}
 	f.limiter.setRate(time.Now(), a.Rate)
 	if f.copied() {
 		f.logger = f.logger.With("of", a.Origin)

@@ -38,78 +38,16 @@ type reply struct {
 
 var errParked = errors.New("the shard takes no writes")
 
-// flushDue sends the batches that are due. Each shard has one Advance in progress, while its next one gathers.
-func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
-	now := time.Now()
-	if since(t.idleChecked, now) >= 2*tickInterval { // the process was suspended or busy: what is known of idle sources may be out of date
-		t.detectIdle(now)
-	}
-	t.abandonSlowFlushes(now)
-	if now.Before(t.yields) {
-		t.flush.Reset(t.yields.Sub(now))
-		return
-	}
-	t.yields = time.Time{}
-	if t.remainder == nil && t.ending == nil && !t.full() && t.replaying() {
-		return // the next records come before the timer would
-	}
-	t.unseen = t.isUnseen(now)
-	next := time.Duration(-1)
-	var ready []*target
-	for _, to := range t.targets {
-		if to.inFlight != nil || !t.feed.Moved(to.shard) || t.clearsFlags(ctx, group, to) {
-			continue
-		}
-		var due time.Duration
-		if to.urgent || t.feed.BatchLen(to.shard) > 0 {
-			due = t.flushPolicyOf(to).due()
-		} else {
-			due = untilSlot(to.flushed, t.f.w.config.EmptyInterval)
-		}
-		if left := due - now.Sub(to.flushed); left > 0 && !t.waitedFor(to) {
-			if next < 0 || left < next {
-				next = left
-			}
-			continue
-		}
-		ready = append(ready, to)
-	}
-	if len(ready) > 0 {
-		burst := clock.NewBurst(len(ready))
-		burst.Urgent = slices.ContainsFunc(ready, func(to *target) bool { return to.closes || t.waitedFor(to) })
-		together := clock.WithBurst(ctx, burst)
-		for _, to := range ready {
-			t.send(together, group, to, now)
-		}
-	}
-	if next >= 0 {
-		t.flush.Reset(next)
-	}
-}
-
 // flushed reports whether all shards, except those left behind, have taken what was read.
 func (t *task) flushed() bool {
 	return !slices.ContainsFunc(t.targets, func(to *target) bool { return to.inFlight != nil || t.feed.Moved(to.shard) })
-}
-
-// untilSlot returns the wait from after until the next multiple of period. So all workers flush all shards at the same moments, and
-// their Advances share fsyncs, packets and wake-ups.
-func untilSlot(after time.Time, period time.Duration) time.Duration {
-	return period - time.Duration(after.UnixNano())%period
-}
-
-// linger returns how long a shard's records gather: the interval, or about three times the time of the last flush if flushes take
-// long, up to four intervals. A region that is short of processors or disks so gets fewer and larger Advances, which cost it
-// less. The result is a whole number of intervals, so that all workers still flush a shard at the same moments.
-func linger(interval, took time.Duration) time.Duration {
-	return interval * min(max((3*took+interval/2)/interval, 1), 4)
 }
 
 // note records how long a flush took.
 func (to *target) note(took time.Duration) { to.took, to.before = took, to.took }
 
 // recentFlushTime returns how long flushes take: the shorter of the last two. One long flush says nothing about the next. If its
-// duration counted, a single hiccup of a disk would delay records twice.
+// duration counted, a single hiccup of a disk would make the shard pass for a slow one.
 func (to *target) recentFlushTime() time.Duration {
 	if mutant.On("slow-after-one") {
 		return to.took
@@ -125,9 +63,7 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 		clock.BurstOf(ctx).Arrive(nil)
 		return
 	}
-	to.closing = to.closes && t.flushPolicyOf(to).live
-	to.inFlight, to.urgent, to.closes, to.flushed, to.bytes = a, false, false, now, int64(size)
-	t.sent(to)
+	to.inFlight, to.gathering, to.flushed, to.ranges, to.bytes = a, gathering{}, now, len(a.Ranges), int64(size)
 	sideWritten := t.side.flush(ctx, group)
 	trying, abandon := context.WithCancel(ctx)
 	to.abandon = abandon
@@ -186,7 +122,6 @@ func (t *task) replied(r reply) error {
 	to := t.targets[r.shard]
 	to.inFlight, to.bytes = nil, 0
 	to.note(time.Since(to.flushed))
-	t.yield(to, time.Now())
 	t.updateMemory()
 	switch {
 	case errors.Is(r.err, ErrTooLarge) && t.f.shrink():

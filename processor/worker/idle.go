@@ -128,9 +128,19 @@ func (t *task) detectIdle(now time.Time) {
 			s.state = quiet
 		}
 		if s.state == idle && was != idle {
-			t.markUrgent() // the shards must stand at the point before they take the flag
+			for _, to := range t.targets { // a shard must stand at the point before it takes the flag
+				to.idles = to.idles || !t.feed.Parked(to.shard) && t.lacks(to, s)
+			}
 		}
 	}
+	t.passTime(now)
+}
+
+// lacks reports whether records of a source were read that no Advance has told a shard of.
+func (t *task) lacks(to *target, s *source) bool {
+	p, _ := t.feed.Point(s.ID)
+	sent, _ := t.feed.Sent(to.shard, s.ID)
+	return sent < p.Offset
 }
 
 // clearsFlags removes the idle flags of sources that are awake from a shard, before the shard hears of anything that advances
@@ -148,16 +158,20 @@ func (t *task) clearsFlags(ctx context.Context, group *errgroup.Group, to *targe
 	return len(at) > 0
 }
 
-// flagIdle tells a shard which sources are idle, once the shard has reached their points.
+// flagIdle tells a shard which sources are idle, once the shard has reached their points. It waits while the shard may take a source
+// for idle that has woken: time would pass that one.
 func (t *task) flagIdle(ctx context.Context, group *errgroup.Group, to *target) {
-	if to.flagging || to.inFlight != nil || t.feed.Parked(to.shard) || t.feed.Moved(to.shard) {
+	if to.flagging || to.inFlight != nil || t.feed.Parked(to.shard) || to.idles && !mutant.On("time-passes-a-source-that-woke") {
 		return
 	}
 	again := time.Since(to.flaggedAt) >= reflagAfter
 	at := make(map[crdt.Source]crdt.Mark)
 	for _, s := range t.sources {
+		if s.state != idle {
+			continue
+		}
 		p, _ := t.feed.Point(s.ID)
-		if m := p.Mark(); s.state == idle && (again || to.flags[s.ID] != m) {
+		if m := p.Mark(); (again || to.flags[s.ID] != m) && !t.lacks(to, s) {
 			at[s.ID] = m
 		}
 	}

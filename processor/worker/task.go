@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -42,18 +43,17 @@ type task struct {
 	side        side
 	batch       int             // bytes that a shard's batch may grow to
 	remainder   *fetched        // the rest of a poll that filled a batch; nil for none
-	memoryUsed  int64           // bytes that this task holds of the worker's memory
+	held, over  int64           // bytes that this task holds of the worker's memory, and holds above its share
 	ending      error           // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
 	broken      []stoppedSource // logs that can't be read on: their sources stop when the task ends so
 	idleChecked time.Time       // when idle sources were last looked for
-	reached     time.Time       // when a poll last reached the end of its log
+	passed      int64           // the last window end that all its active sources had passed
 	closed      time.Time       // when shards were last flushed because a window closed
-	apart       time.Duration   // between the last two of those times
-	yields      time.Time       // until when it neither reads nor flushes; see yield
-	spent       time.Time       // until when the flushes for reads have used up their allowance; see allowsFlush
-	asked       time.Time       // when a read last asked
-	unserved    time.Time       // when a read last had to do without records that a batch may hold
-	unseen      bool            // see isUnseen
+	acts        bool            // see feeder.actsOnRecords
+	earned      int             // records that the rule has not heard of
+	ready       []*target       // scratch space: those with a batch that could be sent
+
+	reached atomic.Pointer[time.Time] // when a poll last reached the end of its log; nil before the first
 
 	readers map[int]log.Consumer // by input
 	callers map[int]*caller      // by input; nil for one without a function
@@ -61,6 +61,7 @@ type task struct {
 	openers chan struct{} // holds one value for each log that is being checked
 
 	fetched     chan fetched
+	demands     chan demand
 	replies     chan reply
 	ends        chan ends
 	opened      chan opened
@@ -83,24 +84,24 @@ type source struct {
 	open      bool       // its log is being read
 	openError string     // why its log can't be opened
 	readError string     // why its log could not be read on, until records come again
-	watch     int64      // the last window end that its watermark had passed when a flush was last considered
+	watch     int64      // the last window end that its watermark has passed
 	idleDetector
 	state activity // as of task.judged
 }
 
 // target is what the task knows of a shard that it feeds.
 type target struct {
-	shard     int
-	horizon   int64 // as last heard of
-	flushed   time.Time
-	took      time.Duration         // of the last flush
-	before    time.Duration         // of the one before
-	inFlight  *crdt.Advance         // the Advance in progress; nil for none
-	wanted    map[crdt.Source]int64 // offsets below which somebody waits for records
-	abandon   func()                // cancels the Advance, so that the shard is left behind
-	urgent    bool                  // the next flush has to tell the shard of progress
-	closes    bool                  // the next flush closes a window
-	closing   bool                  // the Advance in progress does
+	shard    int
+	horizon  int64 // as last heard of
+	flushed  time.Time
+	took     time.Duration         // of the last flush
+	before   time.Duration         // of the one before
+	inFlight *crdt.Advance         // the Advance in progress; nil for none
+	wanted   map[crdt.Source]int64 // offsets below which somebody waits for records
+	abandon  func()                // cancels the Advance, so that the shard is left behind
+	watched  time.Time             // until when
+	ranges   int                   // of the last Advance
+	gathering
 	bytes     int64
 	flags     map[crdt.Source]crdt.Mark // idle flags that the shard may hold
 	flaggedAt time.Time                 // when it was last told of all idle sources
@@ -114,7 +115,7 @@ type stoppedSource struct {
 
 func newTask(f *feeder, only int) *task {
 	t := &task{f: f, batch: f.batchBytes(), only: only, logger: f.logger, inputs: make(map[key]*source), readers: make(map[int]log.Consumer), callers: make(map[int]*caller),
-		fetched: make(chan fetched), replies: make(chan reply, 4*f.w.config.Shards),
+		acts: f.actsOnRecords(), demands: make(chan demand, maxDemands+f.w.config.Shards), fetched: make(chan fetched), replies: make(chan reply, 4*f.w.config.Shards),
 		ends: make(chan ends), opened: make(chan opened),
 		flagResults: make(chan flagResult), failed: make(chan error, 1)}
 	return t
@@ -132,6 +133,7 @@ func (t *task) run(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	group, ctx := errgroup.WithContext(ctx)
+	t.f.w.tasks.Add(1)
 	defer func() {
 		cancel()
 		_ = group.Wait() // the goroutines return nil
@@ -139,6 +141,7 @@ func (t *task) run(ctx context.Context) error {
 			r.Close()
 		}
 		t.account(0)
+		t.f.w.tasks.Add(-1)
 	}()
 	if err := t.begin(ctx, list); err != nil {
 		return err
@@ -168,7 +171,7 @@ func (t *task) fail(err error) {
 	}
 }
 
-// loop handles everything that the task's other goroutines send. While the worker's memory is full, it takes nothing from the
+// loop handles everything that the task's other goroutines send. While its memory is full, it takes nothing from the
 // inputs.
 func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan struct{}) error {
 	t.flush = time.NewTimer(time.Hour)
@@ -178,19 +181,17 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 	if t.only >= 0 {
 		t.tick(ctx, group) // it may have nothing to do
 	} else {
-		defer t.f.reached.Store(nil)
+		defer t.f.w.takeDemands(t)()
 	}
 	for {
 		in := t.fetched
-		if t.full() || t.remainder != nil || !t.yields.IsZero() {
+		if t.full() || t.remainder != nil {
 			in = nil
 		}
 		var written <-chan struct{}
 		var rejoined <-chan struct{}
-		var wanted <-chan wanted
-		var reads <-chan read
 		if t.only < 0 {
-			rejoined, wanted, reads = t.f.rejoined, t.f.wanted, t.f.reads
+			rejoined = t.f.rejoined
 		}
 		if size := t.side.bytes.Load(); t.side.gathered >= sideBatch || size > 0 && t.full() {
 			written = t.side.flush(ctx, group)
@@ -205,10 +206,10 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 			return nil
 		case <-rejoined:
 			t.end(errRestart)
-		case x := <-wanted:
-			t.want(x)
-		case x := <-reads:
-			x.answer <- t.unflushed(x, time.Now())
+		case d := <-t.demands:
+			if !t.demanded(d, time.Now()) {
+				continue
+			}
 		case err := <-t.failed:
 			return err
 		case o := <-t.opened:
@@ -252,10 +253,7 @@ func (t *task) proceed() error {
 
 // end makes the task stop reading, and end with err when the shards have taken what was read: it costs less to wait for
 // them than to read all of that again.
-func (t *task) end(err error) {
-	t.ending, t.yields = err, time.Time{}
-	t.markUrgent()
-}
+func (t *task) end(err error) { t.ending = err }
 
 // finish ends a task that has nothing left to flush.
 func (t *task) finish() error {
@@ -266,12 +264,6 @@ func (t *task) finish() error {
 		t.f.rejoin(t.only)
 	}
 	return t.ending
-}
-
-// full reports whether reading has to wait for a flush: the worker's memory is used up, one shard's next Advance would become
-// too large, or the side outputs fall behind.
-func (t *task) full() bool {
-	return t.side.bytes.Load() >= maxBatch || slices.ContainsFunc(t.targets, func(to *target) bool { return t.budgetOf(to).full() })
 }
 
 // lookEvery is the number of records after which a task checks whether a batch is full.
@@ -288,6 +280,7 @@ func (t *task) take() error {
 		every = 1
 	}
 	f, now, n := t.remainder, time.Now(), 0
+	defer func() { t.took(n, now) }()
 	for ; len(f.batches) > 0; f.batches = f.batches[1:] {
 		b := &f.batches[0]
 		s := t.inputs[key{f.input, b.Partition}]
@@ -324,7 +317,7 @@ func (t *task) take() error {
 		s.take(b.Next) // transaction markers may follow its last record
 		s.readError = ""
 		if b.Next >= b.End {
-			t.reach(now)
+			t.reached.Store(&now)
 		}
 	}
 	close(f.ack)
@@ -375,43 +368,32 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 // moved notes that a source has delivered records.
 func (t *task) moved(s *source, now time.Time) {
 	p, _ := t.feed.Point(s.ID)
-	s.heard = now
+	s.heard, s.state, s.watch = now, awake, t.f.job.Window.LastEnd(p.Watermark)
 	s.take(p.Offset)
 	for _, to := range t.targets {
-		delete(to.flags, s.ID) // the next Advance removes the flag
-	}
-	if w := t.f.job.Window.LastEnd(p.Watermark); w != s.watch {
-		s.watch = w
-		t.markUrgent()
-		t.closeWindow(s, now)
+		if _, flagged := to.flags[s.ID]; flagged {
+			delete(to.flags, s.ID) // the next Advance removes the flag. Until then time goes on without the source.
+			to.idles = true
+		}
 	}
 }
 
-// markUrgent makes the next flush tell every shard of progress, including shards whose keys it does not touch.
-func (t *task) markUrgent() {
+// took notes that n records were folded.
+func (t *task) took(n int, now time.Time) {
+	if n == 0 {
+		return
+	}
+	t.earned += n
 	for _, to := range t.targets {
-		to.urgent = true
+		to.moved = true
 	}
-}
-
-// updateMemory updates the memory that the feed and the Advances in progress use.
-func (t *task) updateMemory() {
-	bytes := int64(t.feed.Size()) + t.side.bytes.Load()
-	for _, to := range t.targets {
-		bytes += to.bytes
-	}
-	t.account(bytes)
-}
-
-func (t *task) account(bytes int64) {
-	used := t.f.w.used.Add(bytes - t.memoryUsed)
-	t.memoryUsed = bytes
-	t.f.w.metrics.memory.Set(float64(used))
+	t.passTime(now)
 }
 
 // tick runs about once a second. It tells the shards which sources have fallen idle, commits the lag, and lets a catch-up
 // task check whether it is done.
 func (t *task) tick(ctx context.Context, group *errgroup.Group) {
+	t.updateMemory() // its share may have changed
 	t.detectIdle(time.Now())
 	for _, to := range t.targets {
 		if !t.feed.Parked(to.shard) {

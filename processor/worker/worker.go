@@ -14,12 +14,12 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
@@ -150,14 +150,13 @@ type Config struct {
 	Group  string // consumer group for committing the lag, before "-JOB" and Assigned.Suffix; "" commits none
 
 	Memory        int64         // bytes of batches and of Advances in progress, over all jobs (default 256 MiB)
-	FlushInterval time.Duration // how long records may wait for their flush (default 40 ms)
+	FlushInterval time.Duration // how long records gather, at least, for those who watch or follow them (default 40 ms)
 	EmptyInterval time.Duration // how often a shard hears of progress that touched none of its keys (default 1 s)
 	ParkAfter     time.Duration // how long reading waits, at least, for a shard that takes no writes before it leaves the shard behind (default 2 s)
 	// RecheckEvery is how often logs that did not fit are checked again (default 30 s).
 	RecheckEvery time.Duration
 
-	// Followed reports whether somebody sees the shards without calling Unflushed, as watchers and other regions do. While nobody
-	// does, records gather for longer. Default: always.
+	// Followed reports whether somebody follows all shards of all jobs without a Demand, as other regions do. Default: always.
 	Followed func() bool
 
 	// Functions calls the user functions that jobs name. Without it sources with a function wait.
@@ -212,11 +211,17 @@ type Worker struct {
 	logger      hclog.Logger
 	metrics     *Metrics
 	sideWriters *sideWriters
-	used        atomic.Int64 // bytes of memory in use; see Config.Memory
+	usage
+
+	rule struct {
+		sync.Mutex
+		flush.Rule
+	}
 
 	mu struct {
 		sync.Mutex
 		feeders map[work]*feeder
+		tasks   map[*task]bool               // main tasks that take demands
 		names   map[crdt.GenerationID]string // see Assigned.Name
 	}
 }
@@ -229,7 +234,8 @@ func New(config Config) (*Worker, error) {
 	}
 	w := &Worker{config: c, region: c.Region.Link, logger: c.Logger.Named("worker"), metrics: c.Metrics}
 	w.sideWriters = newSideWriters(w)
-	w.mu.feeders = make(map[work]*feeder)
+	w.mu.feeders, w.mu.tasks = make(map[work]*feeder), make(map[*task]bool)
+	w.rule.Interval, w.rule.EmptyInterval = c.FlushInterval, c.EmptyInterval
 	return w, nil
 }
 
@@ -296,18 +302,6 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 			delete(w.mu.feeders, g)
 		}
 	}
-}
-
-// feedersOf returns a generation's feeders: one for each origin that the worker reads.
-func (w *Worker) feedersOf(generation crdt.GenerationID) (out []*feeder) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for of, f := range w.mu.feeders {
-		if of.generation == generation {
-			out = append(out, f)
-		}
-	}
-	return out
 }
 
 func (w *Worker) report() []Report {

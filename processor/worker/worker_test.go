@@ -683,39 +683,3 @@ func TestWhatNoShardTakesStopsItsSources(t *testing.T) {
 		return stopped == 2
 	})
 }
-
-// TestFlushesGetFewerWhereTheyTakeLong: if flushes take long there are fewer, but records never wait for more than four
-// intervals.
-func TestFlushesGetFewerWhereTheyTakeLong(t *testing.T) {
-	const ms = time.Millisecond
-	for _, c := range []struct{ took, want time.Duration }{{0, 40 * ms}, {19 * ms, 40 * ms}, {40 * ms, 120 * ms}, {time.Hour, 160 * ms}} {
-		if got := linger(40*ms, c.took); got != c.want {
-			t.Errorf("after a flush of %v the next gathers for %v, want %v", c.took, got, c.want)
-		}
-	}
-}
-
-// Records wait longer if flushes keep taking long, but not after a single hiccup of a disk.
-func TestOneSlowFlushDoesNotDelayTheNext(t *testing.T) {
-	const ms = time.Millisecond
-	var l target
-	for i, c := range []struct{ took, want time.Duration }{
-		{5 * ms, 40 * ms}, {60 * ms, 40 * ms}, {5 * ms, 40 * ms}, {60 * ms, 40 * ms}, {40 * ms, 120 * ms}, {60 * ms, 120 * ms}, {5 * ms, 40 * ms},
-	} {
-		l.note(c.took)
-		if got := linger(40*ms, l.recentFlushTime()); got != c.want {
-			t.Errorf("after flush %d, of %v, the next gathers for %v, want %v", i, c.took, got, c.want)
-		}
-	}
-}
-
-// Two workers that flushed at different times flush next at the same moment.
-func TestWorkersAlignTheirNextFlush(t *testing.T) {
-	const ms = time.Millisecond
-	next := func(flushed time.Duration) time.Duration {
-		return flushed + untilSlot(time.Unix(1000, 0).Add(flushed), 40*ms)
-	}
-	if early, late := next(0), next(39*ms); early != 40*ms || late != 40*ms {
-		t.Errorf("they flush after %v and after %v", early, late)
-	}
-}

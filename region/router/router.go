@@ -51,13 +51,13 @@ type Options struct {
 
 // Router reaches the leaders of this region's shards. It is safe for concurrent use.
 type Router struct {
-	o         Options
-	streams   proposalStreams
-	layout    atomic.Pointer[Layout]
-	worker    atomic.Pointer[Worker]
-	followers followers
-	batchers  batchers
-	leaders   []atomic.Pointer[group.Member] // who led a shard that is not here, when it was last called
+	o        Options
+	streams  proposalStreams
+	layout   atomic.Pointer[Layout]
+	worker   atomic.Pointer[Worker]
+	watches  watches
+	batchers batchers
+	leaders  []atomic.Pointer[group.Member] // who led a shard that is not here, when it was last called
 }
 
 // New returns a Router.

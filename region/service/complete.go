@@ -87,7 +87,9 @@ func (s *Server) awaitComplete(ctx context.Context, q *query, by time.Time) erro
 	defer cancel()
 	why := []string{"the shards have not answered"}
 	for backoff := (clock.Backoff{First: 10 * time.Millisecond, Last: 200 * time.Millisecond}); ; {
-		s.o.Router.Follow()
+		for _, p := range c.pending {
+			s.demandWatch(ctx, p.shard, p.segment)
+		}
 		lacking, now := c.look(waiting)
 		if len(c.pending) == 0 {
 			return nil

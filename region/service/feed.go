@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/plan"
@@ -88,7 +89,11 @@ func (fs *feeds) join(s *Server, w *watch) (leave func()) {
 		deaf := f.replica.Observe(f.observe)
 		f.stop = clock.Beside(context.Background(), func(ctx context.Context) {
 			defer deaf()
-			defer clock.Beside(ctx, s.follow)()
+			defer clock.Beside(ctx, func(ctx context.Context) {
+				for range clock.Rounds(ctx, flush.WatchEvery) {
+					s.demandWatch(ctx, f.replica.Shard(), &segment{generation: k.generation, stage: k.stage})
+				}
+			})()
 			f.run(ctx)
 		})
 	}

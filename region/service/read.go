@@ -121,7 +121,7 @@ func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, v view, x 
 	if reached(r.State()) {
 		return nil
 	}
-	stop := clock.Beside(ctx, func(ctx context.Context) { s.o.Router.Want(ctx, r.Shard(), x.generation, w) })
+	stop := clock.Beside(ctx, func(ctx context.Context) { s.demandRecords(ctx, r, x, w) })
 	defer stop()
 	if err := await(ctx, r, seenWithin, reached); err != nil {
 		return status.Errorf(codes.Unavailable, "shard %d has not reached the points that the client has seen", r.Shard())
@@ -193,7 +193,9 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 // readShard passes on a shard's answer with the requested consistency, from any node that can give it.
 func (s *Server) readShard(ctx context.Context, id keyspace.ShardID, q *query, out func(part) error) error {
 	if q.sel.local {
-		s.o.Router.Follow()
+		for _, x := range q.segments {
+			s.demandWatch(ctx, id, x)
+		}
 		if here := s.o.Router.Replica(id); here != nil {
 			return s.readHere(ctx, here, q, out)
 		}

@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -68,8 +68,8 @@ func (x *segment) rows(snap *shard.Snapshot, g *shard.Generation, each func(*job
 
 // wanted returns the points that a client has seen, as sources of the segment's generation. They may be another generation's, so
 // an input's number means nothing, and there may be logs that this one will never read: other topics, and those of a removed region.
-func (x *segment) wanted(v view, members []crdt.RegionID) router.Wanted {
-	w := router.Wanted{}
+func (x *segment) wanted(v view, members []crdt.RegionID) flush.Offsets {
+	w := flush.Offsets{}
 	first := v.lineage.Generations[len(v.lineage.Generations)-1].Number == 1
 	for _, p := range x.seen {
 		source := fromSource(p)
@@ -88,7 +88,7 @@ func (x *segment) wanted(v view, members []crdt.RegionID) router.Wanted {
 }
 
 // reaches returns the test whether a shard has taken those of the wanted records that can count in the segment.
-func (x *segment) reaches(w router.Wanted) func(*shard.State) bool {
+func (x *segment) reaches(w flush.Offsets) func(*shard.State) bool {
 	return func(st *shard.State) bool {
 		g := st.Generation(x.generation)
 		if g == nil {

@@ -87,7 +87,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(client, of) },
 		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
-		EmptyInterval: n.config.Worker.EmptyInterval.D(), Followed: func() bool { return n.followed(env.Router) },
+		EmptyInterval: n.config.Worker.EmptyInterval.D(), Followed: func() bool { return alwaysFollowed(&n.config, env.Router.State(0).Registry().RegionAt()) },
 		Catalogs:  n.catalogs.Of,
 		Functions: n.processors, Logger: env.Logger, Metrics: worker.NewMetrics(env.Registerer),
 	})
@@ -98,11 +98,6 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 	env.Registerer.MustRegister(w)
 	env.Router.SetWorker(w)
 	return w.Run(ctx)
-}
-
-// followed implements worker.Config.Followed.
-func (n *Node) followed(r *router.Router) bool {
-	return alwaysFollowed(&n.config, r.State(0).Registry().RegionAt()) || r.Followed()
 }
 
 // alwaysFollowed reports whether a flush interval is set, or the deployment has had other regions: those follow all the time. regionAt is

@@ -366,7 +366,7 @@ type UnflushedRequest struct {
 	state         protoimpl.MessageState   `protogen:"open.v1"`
 	Deployment    string                   `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Reads         []*UnflushedRequest_Read `protobuf:"bytes,2,rep,name=reads,proto3" json:"reads,omitempty"`
-	Followed      bool                     `protobuf:"varint,3,opt,name=followed,proto3" json:"followed,omitempty"` // the sender serves watchers or local reads, which see only what is flushed
+	Followed      bool                     `protobuf:"varint,3,opt,name=followed,proto3" json:"followed,omitempty"` // the sender serves watchers or local reads: of any job, unless some of the reads are watches
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3176,11 +3176,16 @@ func (x *VouchResponse) GetKnown() bool {
 	return false
 }
 
+// Read is a flush.Demand. A build that knows only its keys takes every other one for a read of all keys.
 type UnflushedRequest_Read struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Keys          [][]byte               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"` // encoded and sorted; none stands for all
+	Keys          [][]byte               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`               // encoded and sorted; none stands for all
+	Sources       [][]byte               `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`         // crdt.AppendSource
+	Offsets       []int64                `protobuf:"varint,5,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // for each source, the offset below which records are wanted
+	Watch         bool                   `protobuf:"varint,6,opt,name=watch,proto3" json:"watch,omitempty"`
+	AllShards     bool                   `protobuf:"varint,7,opt,name=all_shards,json=allShards,proto3" json:"all_shards,omitempty"` // of a watch
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3234,6 +3239,34 @@ func (x *UnflushedRequest_Read) GetKeys() [][]byte {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *UnflushedRequest_Read) GetSources() [][]byte {
+	if x != nil {
+		return x.Sources
+	}
+	return nil
+}
+
+func (x *UnflushedRequest_Read) GetOffsets() []int64 {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
+}
+
+func (x *UnflushedRequest_Read) GetWatch() bool {
+	if x != nil {
+		return x.Watch
+	}
+	return false
+}
+
+func (x *UnflushedRequest_Read) GetAllShards() bool {
+	if x != nil {
+		return x.AllShards
+	}
+	return false
 }
 
 // Flush says that a shard has the records of a read once it has reached an offset of a source.
@@ -3321,19 +3354,24 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x18\n" +
 	"\asources\x18\x04 \x03(\fR\asources\x12\x18\n" +
 	"\aoffsets\x18\x05 \x03(\x03R\aoffsets\"\x0e\n" +
-	"\fWantResponse\"\xe2\x01\n" +
+	"\fWantResponse\"\xcc\x02\n" +
 	"\x10UnflushedRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12@\n" +
 	"\x05reads\x18\x02 \x03(\v2*.watershed.region.v1.UnflushedRequest.ReadR\x05reads\x12\x1a\n" +
-	"\bfollowed\x18\x03 \x01(\bR\bfollowed\x1aP\n" +
+	"\bfollowed\x18\x03 \x01(\bR\bfollowed\x1a\xb9\x01\n" +
 	"\x04Read\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\fR\n" +
 	"generation\x12\x12\n" +
-	"\x04keys\x18\x03 \x03(\fR\x04keys\"\xa8\x01\n" +
+	"\x04keys\x18\x03 \x03(\fR\x04keys\x12\x18\n" +
+	"\asources\x18\x04 \x03(\fR\asources\x12\x18\n" +
+	"\aoffsets\x18\x05 \x03(\x03R\aoffsets\x12\x14\n" +
+	"\x05watch\x18\x06 \x01(\bR\x05watch\x12\x1d\n" +
+	"\n" +
+	"all_shards\x18\a \x01(\bR\tallShards\"\xa8\x01\n" +
 	"\x11UnflushedResponse\x12F\n" +
 	"\aflushes\x18\x01 \x03(\v2,.watershed.region.v1.UnflushedResponse.FlushR\aflushes\x1aK\n" +
 	"\x05Flush\x12\x12\n" +

@@ -66,11 +66,9 @@ type ShardServiceClient interface {
 	Observe(ctx context.Context, in *ObserveRequest, opts ...grpc.CallOption) (*ObserveResponse, error)
 	// Alter makes one change to a group's membership, or transfers its leadership. Only the leader can.
 	Alter(ctx context.Context, in *AlterRequest, opts ...grpc.CallOption) (*AlterResponse, error)
-	// Want says that a caller is waiting for a shard to apply certain records, so a worker that reads them flushes them at
-	// once. Any node answers.
+	// Want is how builds before Unflushed.Read.sources name records that a caller waits for. Any node answers.
 	Want(ctx context.Context, in *WantRequest, opts ...grpc.CallOption) (*WantResponse, error)
-	// Unflushed asks a node's worker whether it holds records of keys that are being read. If so, it flushes them at once. Each
-	// request has one response.
+	// Unflushed tells a node's worker who waits for records that it has not flushed yet. Each request has one response.
 	Unflushed(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UnflushedRequest, UnflushedResponse], error)
 	// Placement returns the region's placement table as the node has it.
 	Placement(ctx context.Context, in *PlacementRequest, opts ...grpc.CallOption) (*PlacementResponse, error)
@@ -259,11 +257,9 @@ type ShardServiceServer interface {
 	Observe(context.Context, *ObserveRequest) (*ObserveResponse, error)
 	// Alter makes one change to a group's membership, or transfers its leadership. Only the leader can.
 	Alter(context.Context, *AlterRequest) (*AlterResponse, error)
-	// Want says that a caller is waiting for a shard to apply certain records, so a worker that reads them flushes them at
-	// once. Any node answers.
+	// Want is how builds before Unflushed.Read.sources name records that a caller waits for. Any node answers.
 	Want(context.Context, *WantRequest) (*WantResponse, error)
-	// Unflushed asks a node's worker whether it holds records of keys that are being read. If so, it flushes them at once. Each
-	// request has one response.
+	// Unflushed tells a node's worker who waits for records that it has not flushed yet. Each request has one response.
 	Unflushed(grpc.BidiStreamingServer[UnflushedRequest, UnflushedResponse]) error
 	// Placement returns the region's placement table as the node has it.
 	Placement(context.Context, *PlacementRequest) (*PlacementResponse, error)

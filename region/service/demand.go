@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
@@ -30,11 +32,12 @@ func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q 
 	if len(q.sel.seen) > 0 || q.sel.closed || q.serving().Number() > 0 {
 		return check()
 	}
-	asked := lists.Map(q.segments, func(x *segment) *router.UnflushedRequest {
+	asked := lists.Map(q.segments, func(x *segment) *router.Demanded {
+		d := flush.Demand{Generation: x.generation, Shard: int(r.Shard()), Keys: x.keys}
 		if x.job.Stage().Keys().Named { // workers know the keys of slots, which end with a record's name
-			return s.o.Router.Ask(r.Shard(), x.generation, nil)
+			d.Keys = nil
 		}
-		return s.o.Router.Ask(r.Shard(), x.generation, x.keys)
+		return s.o.Router.Demand(ctx, d)
 	})
 	if err := check(); err != nil {
 		return err
@@ -48,11 +51,39 @@ func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q 
 	return nil
 }
 
-// follow makes workers flush at each interval until ctx ends.
-func (s *Server) follow(ctx context.Context) {
-	for s.o.Router.Follow(); clock.Sleep(ctx, clock.Next(router.FollowEvery)); {
-		s.o.Router.Follow()
+// demandWatch tells the workers that somebody sees a segment in a shard without asking them. A later stage is fed by all shards.
+func (s *Server) demandWatch(ctx context.Context, id keyspace.ShardID, x *segment) {
+	d := flush.Demand{Generation: x.generation, Shard: int(id), Watch: true}
+	if x.stage > 0 {
+		d.Shard = flush.AllShards
 	}
+	s.o.Router.Demand(ctx, d)
+}
+
+// demandRecords tells the workers of the wanted records that a shard lacks, until ctx ends. It repeats that, since a demand may be lost.
+func (s *Server) demandRecords(ctx context.Context, r *replica.Replica, x *segment, wanted flush.Offsets) {
+	for backoff := (clock.Backoff{First: router.AskWithin, Last: 200 * time.Millisecond}); ; {
+		lacking, st := flush.Offsets{}, r.State()
+		for source, offset := range wanted {
+			if !x.reaches(flush.Offsets{source: offset})(st) {
+				lacking[source] = offset
+			}
+		}
+		if len(lacking) > 0 {
+			s.o.Router.Demand(ctx, flush.Demand{Generation: x.generation, Shard: int(r.Shard()), Below: lacking})
+		}
+		if !backoff.Sleep(ctx) {
+			return
+		}
+	}
+}
+
+// Want implements the service.
+func (s shardService) Want(ctx context.Context, in *regionv1.WantRequest) (*regionv1.WantResponse, error) {
+	_, err := s.unflushed(ctx, &regionv1.UnflushedRequest{Deployment: in.GetDeployment(), Reads: []*regionv1.UnflushedRequest_Read{
+		{Shard: in.GetShard(), Generation: in.GetGeneration(), Sources: in.GetSources(), Offsets: in.GetOffsets()},
+	}})
+	return &regionv1.WantResponse{}, err
 }
 
 // Unflushed implements the service.
@@ -99,29 +130,48 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 	if n := len(in.GetReads()); n > router.MaxAsked {
 		return nil, status.Errorf(codes.InvalidArgument, "a request names %d reads, the limit is %d", n, router.MaxAsked)
 	}
-	if in.GetFollowed() {
-		s.o.Router.HeardOfFollower()
+	if in.GetFollowed() && !slices.ContainsFunc(in.GetReads(), (*regionv1.UnflushedRequest_Read).GetWatch) { // an older build names no job
+		s.o.Router.DemandHere(ctx, flush.Demand{Shard: flush.AllShards, Watch: true})
 	}
 	ctx, cancel := context.WithTimeout(ctx, router.AskWithin)
 	defer cancel()
 	out := new(regionv1.UnflushedResponse)
 	var size page
 	for i, read := range in.GetReads() {
-		id, err := generationID(read.GetGeneration())
+		d, err := s.fromRead(read)
 		if err != nil {
 			return nil, err
 		}
-		if n := len(read.GetKeys()); n > maxKeys || int64(read.GetShard()) >= int64(s.o.Router.Shards()) {
-			return nil, status.Errorf(codes.InvalidArgument, "%d keys are read at shard %d", n, read.GetShard())
-		}
-		for source, offset := range s.o.Router.Unflushed(ctx, keyspace.ShardID(read.GetShard()), id, read.GetKeys()) {
+		for source, offset := range s.o.Router.DemandHere(ctx, d) {
 			if size.full() { // the records are flushed all the same, but the read does not wait for them
 				break
 			}
-			flush := &regionv1.UnflushedResponse_Flush{Read: uint32(i), Source: crdt.AppendSource(nil, source), Offset: offset}
-			out.Flushes = append(out.Flushes, flush)
-			size.add(flush)
+			answer := &regionv1.UnflushedResponse_Flush{Read: uint32(i), Source: crdt.AppendSource(nil, source), Offset: offset}
+			out.Flushes = append(out.Flushes, answer)
+			size.add(answer)
 		}
 	}
 	return out, nil
+}
+
+func (s shardService) fromRead(read *regionv1.UnflushedRequest_Read) (d flush.Demand, err error) {
+	d = flush.Demand{Shard: int(read.GetShard()), Watch: read.GetWatch(), Keys: read.GetKeys(), Below: flush.Offsets{}}
+	d.Generation, err = generationID(read.GetGeneration())
+	if err != nil {
+		return d, err
+	}
+	if n := len(read.GetSources()); len(d.Keys) > maxKeys || n > maxSeen || n != len(read.GetOffsets()) || int64(read.GetShard()) >= int64(s.o.Router.Shards()) {
+		return d, status.Errorf(codes.InvalidArgument, "%d keys, and %d sources with %d offsets, are read at shard %d", len(d.Keys), n, len(read.GetOffsets()), read.GetShard())
+	}
+	if d.Watch && read.GetAllShards() {
+		d.Shard = flush.AllShards
+	}
+	for i, raw := range read.GetSources() {
+		source, err := crdt.DecodeSource(raw)
+		if err != nil {
+			return d, status.Errorf(codes.InvalidArgument, "wanted source %d is malformed", i)
+		}
+		d.Below[source] = read.GetOffsets()[i]
+	}
+	return d, nil
 }

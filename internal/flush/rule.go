@@ -1,0 +1,134 @@
+// Package flush decides when a worker sends a shard's batch, and says what reads may demand of it. It is pure: times are arguments.
+// DESIGN.md gives the reasons.
+package flush
+
+import (
+	"time"
+
+	"github.com/watershed-db/watershed/internal/mutant"
+)
+
+// MaxWait is the longest that the budget holds a batch back. It stays below the 5 s that a read waits for the records that it names:
+// the demands of other regions don't reach this worker.
+const MaxWait = 3 * time.Second
+
+const (
+	// backlogWait is how long records gather, at least, while their logs have more. Nobody can see the newest state before all is read.
+	backlogWait = time.Second
+	// unwatchedIntervals is for how many intervals records gather, at least, while nobody waits for them.
+	unwatchedIntervals = 5
+
+	// Prices are processor time. They are constants, or one slow shard would slow every job.
+	advancePrice, rangePrice = 400 * time.Microsecond, 36 * time.Microsecond
+	// recordIncome is what each record that is read adds to the budget: a large load can afford more flushes.
+	recordIncome = 40 * time.Nanosecond
+	// savedFor is how much unused income an account keeps.
+	savedFor = time.Second
+)
+
+// Account is a part of the budget. Each kind of waiter has its own, so none can starve another.
+type Account uint8
+
+// The accounts.
+const (
+	Free Account = iota // the batch goes without paying
+	Reads
+	Watches
+	Followers
+	Nobody
+	accounts
+)
+
+// dilution says how many seconds each account needs to earn one of processor time.
+var dilution = [accounts]time.Duration{Reads: 8, Watches: 8, Followers: 8, Nobody: 32}
+
+// Batch is what the rule knows of a shard's batch.
+type Batch struct {
+	Flushed time.Time // when the shard's last Advance was sent
+	Ranges  int       // of that Advance
+	News    bool      // it has cells, or moves the shard's time
+	Live    bool      // a log was read to its end since Flushed
+
+	// Who waits.
+	Pressing bool // the rows of a window, a task that ends, or reading, for memory
+	Read     bool // a read of its records
+	Watched  bool // a watch, a local read, or a job that acts on each record
+	Followed bool // another region, or a query of closed windows
+}
+
+// Rule decides for all batches of a node: a batch goes when its deadline has come and its waiter's account can pay. Set the intervals
+// before the first use. It is not safe for concurrent use.
+type Rule struct {
+	Interval      time.Duration // the deadline of watchers and followers
+	EmptyInterval time.Duration // the deadline of a batch without news
+
+	spent [accounts]time.Time // up to when each account's income is spent
+}
+
+// Due returns when a batch is to be flushed unless an account changes before, and who pays then.
+func (r *Rule) Due(b Batch) (at time.Time, payer Account) {
+	if b.Pressing {
+		return b.Flushed, Free
+	}
+	deadline := r.Interval
+	if !b.Watched && !b.Followed {
+		deadline *= unwatchedIntervals
+	}
+	if !b.News {
+		deadline = r.EmptyInterval
+	} else if !b.Live || mutant.On("gathers-at-the-end") {
+		deadline = max(r.Interval, backlogWait)
+	}
+	for account, waits := range [accounts]bool{Watches: b.Watched, Followers: b.Followed, Nobody: !b.Watched && !b.Followed} {
+		if !waits {
+			continue
+		}
+		if t, p := r.dueFor(b, Account(account), deadline); at.IsZero() || t.Before(at) {
+			at, payer = t, p
+		}
+	}
+	if b.Read {
+		if t, p := r.dueFor(b, Reads, 0); t.Before(at) {
+			at, payer = t, p
+		}
+	}
+	return at, payer
+}
+
+// dueFor returns when a batch is due for one waiter. An account may go into debt for a batch that is as old as the debt is long, or
+// as many times older as it is dearer than the cheapest. So old and cheap batches go first, and no queue is needed.
+func (r *Rule) dueFor(b Batch, a Account, deadline time.Duration) (time.Time, Account) {
+	weight := float64(price(b.Ranges)) / float64(advancePrice)
+	debt := max(r.spent[a].Sub(b.Flushed), 0) // as of Flushed; it falls while the batch ages
+	wait := time.Duration(float64(debt) * weight / (1 + weight))
+	if wait >= MaxWait && !mutant.On("waits-for-the-budget") {
+		wait, a = MaxWait, Free
+	}
+	wait = max(wait, deadline)
+	if deadline > 0 { // all workers flush at the same moments, so their Advances share fsyncs, packets and wake-ups
+		wait -= (time.Duration(b.Flushed.UnixNano()) + wait) % deadline
+	}
+	return b.Flushed.Add(wait), a
+}
+
+func price(ranges int) time.Duration { return advancePrice + time.Duration(ranges)*rangePrice }
+
+// Pay charges an account for an Advance with so many ranges.
+func (r *Rule) Pay(now time.Time, a Account, ranges int) {
+	if a == Free || a == Reads && mutant.On("reads-flush-without-bound") {
+		return
+	}
+	if saved := now.Add(-savedFor); r.spent[a].Before(saved) {
+		r.spent[a] = saved
+	}
+	r.spent[a] = r.spent[a].Add(price(ranges) * dilution[a])
+}
+
+// Earn credits the accounts of watchers and followers for records that were read.
+func (r *Rule) Earn(records int) {
+	for _, a := range [...]Account{Watches, Followers} {
+		if !r.spent[a].IsZero() {
+			r.spent[a] = r.spent[a].Add(-time.Duration(records) * recordIncome * dilution[a])
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package flush
+
+import (
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+const ms = time.Millisecond
+
+var epoch = time.Unix(1000, 0)
+
+func newRule() *Rule { return &Rule{Interval: 40 * ms, EmptyInterval: time.Second} }
+
+// busy is a shard whose batch has records again right after each flush.
+type busy struct {
+	Batch
+	flushes int
+	longest time.Duration // between two of them
+}
+
+func times(n int, b Batch) (out []*busy) {
+	for range n {
+		b.Flushed, b.News, b.Live = epoch, true, true
+		out = append(out, &busy{Batch: b})
+	}
+	return out
+}
+
+// play flushes shards by a rule for a while, and returns what each account has paid.
+func play(r *Rule, shards []*busy, d time.Duration) (paid [accounts]time.Duration) {
+	for now := epoch; now.Before(epoch.Add(d)); now = now.Add(10 * ms) {
+		for _, s := range shards {
+			s.longest = max(s.longest, now.Sub(s.Flushed))
+			if at, payer := r.Due(s.Batch); !at.After(now) {
+				r.Pay(now, payer, s.Ranges)
+				paid[payer] += price(s.Ranges)
+				s.Flushed = now
+				s.flushes++
+			}
+		}
+	}
+	return paid
+}
+
+func drawBatch(t *rapid.T) Batch {
+	flag := func(name string) bool { return rapid.Bool().Draw(t, name) }
+	return Batch{Flushed: epoch.Add(time.Duration(rapid.Int64Range(0, int64(MaxWait)).Draw(t, "flushed"))),
+		Ranges: rapid.SampledFrom([]int{1, 4, 64, 512}).Draw(t, "ranges"), News: flag("news"), Live: flag("live"),
+		Read: flag("read"), Watched: flag("watched"), Followed: flag("followed")}
+}
+
+// drawRule returns a rule whose accounts have any debts.
+func drawRule(t *rapid.T) *Rule {
+	r := newRule()
+	for a := Reads; a < accounts; a++ {
+		r.Pay(epoch, a, rapid.IntRange(0, 50_000).Draw(t, "debt"))
+	}
+	return r
+}
+
+func TestAnyLoadStaysWithinTheBudgetAndNoBatchWaitsTooLong(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var shards []*busy
+		for range rapid.IntRange(1, 4).Draw(t, "kinds") {
+			shards = append(shards, times(rapid.SampledFrom([]int{1, 8, 64}).Draw(t, "shards"), drawBatch(t))...)
+		}
+		const d = 10 * time.Second
+		paid := play(newRule(), shards, d)
+		for a := Reads; a < accounts; a++ {
+			if most := (savedFor+d+MaxWait)/dilution[a] + price(512); paid[a] > most {
+				t.Fatalf("account %d has paid %v, and earned %v", a, paid[a], most)
+			}
+		}
+		var unpaid time.Duration
+		for _, s := range shards {
+			if s.longest > MaxWait {
+				t.Fatalf("%+v waited too long", *s)
+			}
+			unpaid += price(s.Ranges) * (d / (MaxWait - unwatchedIntervals*40*ms))
+		}
+		if paid[Free] > unpaid {
+			t.Fatalf("flushes for %v were free, and the longest wait explains %v", paid[Free], unpaid)
+		}
+	})
+}
+
+func TestOneMoreWaiterNeverDelaysABatchThatSomebodyWaitsFor(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r, b := drawRule(t), drawBatch(t)
+		b.Followed = b.Followed || !b.Watched
+		before, _ := r.Due(b)
+		*rapid.SampledFrom([]*bool{&b.Read, &b.Watched, &b.Followed, &b.Pressing}).Draw(t, "waiter") = true
+		if after, _ := r.Due(b); after.After(before) {
+			t.Fatalf("%+v is due %v later", b, after.Sub(before))
+		}
+	})
+}
+
+func TestWhatIsPressingGoesAtOnceAndForFree(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		b := drawBatch(t)
+		b.Pressing = true
+		if at, payer := drawRule(t).Due(b); at.After(b.Flushed) || payer != Free {
+			t.Fatalf("due after %v, from account %d", at.Sub(b.Flushed), payer)
+		}
+	})
+}
+
+func TestAllBatchesButThoseOfReadsGoOnOneClock(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r, b := drawRule(t), drawBatch(t)
+		b.Read = false
+		if at, _ := r.Due(b); at.Sub(epoch)%r.Interval != 0 || !at.After(b.Flushed) {
+			t.Fatalf("flushed at %v, and due at %v", b.Flushed.Sub(epoch), at.Sub(epoch))
+		}
+	})
+}
+
+func TestASmallJobMeetsItsDeadlines(t *testing.T) {
+	for want, b := range map[time.Duration]Batch{40 * ms: {Followed: true}, 200 * ms: {}} {
+		b.Ranges = 4
+		shards := times(8, b)
+		if play(newRule(), shards, time.Minute); shards[7].longest != want {
+			t.Errorf("%+v, want a flush every %v", *shards[7], want)
+		}
+	}
+	for _, b := range []Batch{{Flushed: epoch, Watched: true, News: true}, {Flushed: epoch, Watched: true, Live: true}} {
+		if at, _ := newRule().Due(b); at.Sub(epoch) != time.Second {
+			t.Errorf("%+v is due after %v, want a second", b, at.Sub(epoch))
+		}
+	}
+}
+
+func TestAWatchIsPromptBesideAHundredFollowedJobsAndAnyReads(t *testing.T) {
+	watched := times(1, Batch{Ranges: 4, Watched: true, Followed: true})
+	others := append(times(800, Batch{Ranges: 4, Followed: true}), times(64, Batch{Ranges: 512, Read: true})...)
+	if play(newRule(), append(others, watched...), 10*time.Second); watched[0].longest != 40*ms {
+		t.Errorf("it waited for %v", watched[0].longest)
+	}
+}
+
+func TestACheapBatchGoesMoreOftenThanADearOne(t *testing.T) {
+	cheap, dear := times(1, Batch{Ranges: 1, Read: true}), times(64, Batch{Ranges: 512, Read: true})
+	if play(newRule(), append(dear, cheap...), 30*time.Second); cheap[0].longest > MaxWait/10 {
+		t.Errorf("it waited for %v, and a dear one for %v", cheap[0].longest, dear[63].longest)
+	}
+}
+
+func TestRecordsPayForFlushes(t *testing.T) {
+	r, b := newRule(), times(1, Batch{Followed: true})[0].Batch
+	r.Pay(epoch, Followers, 10_000)
+	before, _ := r.Due(b)
+	r.Earn(10_000_000)
+	if after, _ := r.Due(b); before.Sub(epoch) <= r.Interval || after.Sub(epoch) != r.Interval {
+		t.Errorf("due after %v, and after %v with the records", before.Sub(epoch), after.Sub(epoch))
+	}
+}

@@ -1,0 +1,62 @@
+package worker
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+)
+
+// stillTask returns a task over two sources and one shard that has begun and does not run, and a function that makes it take a record.
+func stillTask(t *testing.T) (k *task, take func(source int, ts int64)) {
+	b, f := newBench(t, 1), bareFeeder(t)
+	f.origin, f.w.region, f.w.config.Shards = "here", b.region, 1
+	f.w.config.Region.ID = "here"
+	k = newTask(f, -1)
+	k.side.start(f)
+	if err := k.begin(t.Context(), b.sources); err != nil {
+		t.Fatal(err)
+	}
+	return k, func(source int, ts int64) {
+		s := k.sources[source]
+		records := []log.Record{{Offset: s.taken, Value: fmt.Appendf(nil, `{"ts":%d,"k":"k"}`, ts)}}
+		k.remainder = &fetched{batches: []log.Batch{{Partition: partition(s.ID), Records: records, Next: s.taken + 1}}, ack: make(chan struct{})}
+		if err := k.take(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestOnlyTheLastSourceToPassAWindowHurriesTheFlush(t *testing.T) {
+	k, take := stillTask(t)
+	for i, c := range []struct {
+		source int
+		ts     int64
+		want   bool
+	}{{0, 60_000, false}, {1, 60_000, true}, {0, 120_000, false}, {0, 180_000, false}, {1, 900_000, true}, {1, 990_000, false}} {
+		k.targets[0].gathering = gathering{}
+		if take(c.source, c.ts); k.targets[0].passes != c.want {
+			t.Errorf("record %d: the batch passes a window's end is %t", i, !c.want)
+		}
+	}
+}
+
+func TestASourceIsFlaggedIdleBesideABusyOneButNotBesideOneThatWoke(t *testing.T) {
+	for _, woke := range []bool{false, true} {
+		k, take := stillTask(t)
+		to := k.targets[0]
+		if woke {
+			to.flags[k.sources[0].ID] = crdt.Mark{}
+		}
+		take(0, 1000)
+		k.sources[1].state = idle
+		k.flagIdle(t.Context(), new(errgroup.Group), to)
+		if b := k.batchOf(to, time.Now()); to.flagging == woke || b.Watched != woke {
+			t.Errorf("woke is %t: the shard is told of the idle source is %t, and the batch is %+v", woke, to.flagging, b)
+		}
+	}
+}

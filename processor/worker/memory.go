@@ -1,0 +1,52 @@
+package worker
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/watershed-db/watershed/internal/flush"
+)
+
+// usage counts what a worker's tasks hold of its memory; see flush.Memory.
+type usage struct{ tasks, used, over atomic.Int64 }
+
+func (w *Worker) memory() flush.Memory {
+	return flush.Memory{Limit: w.config.Memory, Tasks: w.tasks.Load(), Used: w.used.Load(), Over: w.over.Load()}
+}
+
+// updateMemory updates the memory that the feed and the Advances in progress use.
+func (t *task) updateMemory() {
+	bytes := int64(t.feed.Size()) + t.side.bytes.Load()
+	for _, to := range t.targets {
+		bytes += to.bytes
+	}
+	t.account(bytes)
+}
+
+func (t *task) account(bytes int64) {
+	w := t.f.w
+	over := max(bytes-w.memory().Share(), 0)
+	w.over.Add(over - t.over)
+	w.metrics.memory.Set(float64(w.used.Add(bytes - t.held)))
+	t.held, t.over = bytes, over
+}
+
+// full reports whether reading has to wait for a flush: the task may use no more memory, one shard's next Advance would become
+// too large, or the side outputs fall behind.
+func (t *task) full() bool {
+	return t.side.bytes.Load() >= maxBatch || t.f.w.memory().Full(t.held) ||
+		slices.ContainsFunc(t.targets, func(to *target) bool { return t.feed.BatchSize(to.shard) >= t.batch })
+}
+
+// largeBatch returns the size from which a ready batch goes at once, so that reading need not wait: half of its bound, or the mean
+// while memory is tight.
+func (t *task) largeBatch() int {
+	ready := 0
+	for _, to := range t.ready {
+		ready += t.feed.BatchSize(to.shard)
+	}
+	if t.f.w.memory().Tight(t.held, int64(ready)) {
+		return min(max(ready/len(t.ready), 1), t.batch/2)
+	}
+	return t.batch / 2
+}
