@@ -294,10 +294,16 @@ func lacksSources(g *shard.Generation, decided []registry.Decided, self crdt.Reg
 	if len(decided) == 0 {
 		return false
 	}
-	return g == nil || !g.Declared(self) || slices.ContainsFunc(decided, func(d registry.Decided) bool {
-		st, ok := g.SourceState(d.Source)
-		return !ok || st.First == nil
-	})
+	if g == nil || !g.Declared(self) {
+		return true
+	}
+	own := g.Cursor()
+	for i := range decided {
+		if st := own.Find(decided[i].Source); st == nil || st.First == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // Settled returns the registry's position if the states of all the region's shards are up to date with it, and 0 otherwise. A

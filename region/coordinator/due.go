@@ -27,14 +27,14 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
 			list = append(list, c.warnings.undescribed(g)...)
 		}
 		for _, origin := range g.Origins() {
-			for _, at := range g.SourceStates(origin) {
+			for at := range g.Sources(origin) {
 				log, task := registry.LogOf(at.Source), Task{g.ID, at.Source}
 				reach, told := reaches[log]
 				work := c.Status(task)
 				if origin != c.o.Region {
 					reach, told = Reach{End: work.LogEnd}, true // only the worker of a copy knows one
 				}
-				if s, due := dueSource(g, at, work, reach, told); due && state.Registry().Seal(log) == nil {
+				if s, due := dueSource(g, *at, work, reach, told); due && state.Registry().Seal(log) == nil {
 					if why := stopped(state.Registry(), task); why != "" {
 						s.Cause, s.Fails = "it is stopped: "+why, true
 					}
@@ -114,15 +114,9 @@ func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Sight) 
 		if ahead == nil || first.Registry().Paused(g.ID) {
 			continue
 		}
-		own := g.SourceStates(self)
-		for i, there := range ahead.SourceStates(self) {
-			var here crdt.Point
-			if i < len(own) && own[i].Source == there.Source { // nearly always, and it saves a search for each source
-				here = own[i].Point
-			} else {
-				here, _ = g.Point(there.Source)
-			}
-			if here.Offset < there.Point.Offset && first.Registry().Seal(registry.LogOf(there.Source)) == nil {
+		own := g.Cursor()
+		for there := range ahead.Sources(self) {
+			if here, _ := own.Point(there.Source); here.Offset < there.Point.Offset && first.Registry().Seal(registry.LogOf(there.Source)) == nil {
 				s := sourceSight(g, there.Source, here.Offset, there.Point.Offset)
 				s.Queue = string(g.ID[:])
 				list = append(list, s)

@@ -110,7 +110,7 @@ func takeoverCandidates(state *shard.State, unfinished []crdt.Source) map[Task]i
 		}
 		for _, region := range g.Origins() {
 			away := slices.Contains(state.Unreachable, region)
-			for _, st := range g.SourceStates(region) {
+			for st := range g.Sources(region) {
 				log := registry.LogOf(st.Source)
 				unread := st.Source.Incarnation > 0 && st.Point.Last == crdt.Hash{}
 				if !g.Superseded(st.Source) && !state.Seals().Frozen(log) && !unread && (away || slices.Contains(unfinished, log)) {

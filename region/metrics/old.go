@@ -53,7 +53,7 @@ func oldJob(out chan<- prometheus.Metric, id, name string, g *shard.Generation) 
 	for _, region := range g.Origins() {
 		var offset int64
 		var counts crdt.Counts
-		for _, at := range g.SourceStates(region) {
+		for at := range g.Sources(region) {
 			offset += at.Point.Offset
 			for o, n := range at.Point.Counts {
 				counts[o] += n

@@ -296,8 +296,7 @@ func (s *session) compare(ctx context.Context, g *shard.Generation, told *Summar
 	if seals := s.replica.State().Seals(); seals.Any() && seals.Outranks(told.of(region), g.OriginPoints(region)) {
 		return true
 	}
-	own := g.SourceStates(region)
-	for _, st := range own {
+	for st := range g.Sources(region) {
 		p, ok := told.Frontier[st.Source]
 		switch {
 		case s.isStopped(g.ID, st.Source):
@@ -319,7 +318,7 @@ func (s *session) compare(ctx context.Context, g *shard.Generation, told *Summar
 			n++
 		}
 	}
-	return missing || n > len(own)
+	return missing || n > g.SourceCount(region)
 }
 
 // joinIfBehind fetches the origin's state from the peer, if it has waited long enough.

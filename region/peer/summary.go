@@ -48,7 +48,7 @@ func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID) *Summar
 		s.Sent = g.Sent()
 	}
 	s.Declared = lists.Filter(g.Origins(), g.Declared)
-	for _, st := range g.SourceStates(self) {
+	for st := range g.Sources(self) {
 		if st.Idle {
 			s.Idle = append(s.Idle, st.Source)
 		}

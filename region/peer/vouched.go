@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
@@ -55,7 +56,7 @@ func (s *Shard) Timely(c shard.Command) error {
 	case *shard.Install:
 		g = st.Generation(c.Generation)
 	}
-	if g == nil || !slices.ContainsFunc(g.SourceStates(s.o.Self), func(at shard.SourceState) bool { return at.Idle }) {
+	if g == nil || !slices.ContainsFunc(g.Idle(), func(at crdt.Source) bool { return at.Region == s.o.Self }) {
 		return nil
 	}
 	return fmt.Errorf("%w: which of this region's sources are idle is to be looked at first", group.ErrUnavailable)

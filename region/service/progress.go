@@ -103,7 +103,7 @@ func (s *Server) reading(ctx context.Context, g registry.Generation) (r reading)
 			if st == nil {
 				known = known && lists.Count(stands[keyspace.ShardID(i)].GetState().GetPoints(), there) == want
 			} else {
-				known = known && st.Generation(g.ID) != nil && len(st.Generation(g.ID).SourceStates(region)) == want
+				known = known && st.Generation(g.ID) != nil && st.Generation(g.ID).SourceCount(region) == want
 			}
 		}
 		if !known {

@@ -79,7 +79,7 @@ func expiredOf(id crdt.GenerationID, states []*shard.State, stands map[keyspace.
 			}
 		} else if st != nil && st.Generation(id) != nil {
 			for _, region := range st.Generation(id).Origins() {
-				for _, at := range st.Generation(id).SourceStates(region) {
+				for at := range st.Generation(id).Sources(region) {
 					sums[at.Source] += at.Expired
 				}
 			}

@@ -185,9 +185,9 @@ func leastPoints(states []*shard.State, id crdt.GenerationID) []shard.SourceStat
 		}
 		g := st.Generation(id)
 		for _, region := range g.Origins() {
-			for _, at := range g.SourceStates(region) {
+			for at := range g.Sources(region) {
 				if x, ok := least[at.Source]; !ok || at.Point.Offset < x.Point.Offset {
-					least[at.Source] = at
+					least[at.Source] = *at
 				}
 			}
 		}

@@ -78,7 +78,7 @@ func (a *applier) advance(c *Advance) {
 		a.end(Malformed, "%s", why)
 		return
 	}
-	outcome, mismatched := CheckFit(g.Point, c.Ranges)
+	outcome, mismatched := CheckFit(g.Cursor().Point, c.Ranges)
 	a.end(outcome, "")
 	if outcome == Applied && c.Origin == a.cfg.Self && a.Leaves() {
 		outcome = Refused
@@ -114,12 +114,12 @@ func (a *applier) advance(c *Advance) {
 	case Applied:
 		g = a.edit(g.ID)
 		a.add(g, c)
+		a.Sets = slices.Grow(a.Sets, 2*len(c.Ranges))
 		for _, x := range c.Ranges {
-			before, _ := g.SourceState(x.Source)
+			before := a.move(g, x.Source, x.To)
 			for o, n := range x.To.Counts {
-				a.res.Taken[o] += n - min(n, before.Point.Counts[o])
+				a.res.Taken[o] += n - min(n, before.Counts[o])
 			}
-			a.move(g, x.Source, x.To)
 		}
 		a.countExpired(g, c)
 		a.tick(g)
@@ -153,22 +153,22 @@ func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 	}
 }
 
-// move sets a source's point, records the new mark, and clears the source's idle flag if the point moved.
-func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) {
-	origin := a.origin(g, s.Region)
+// move sets a source's point, records the new mark, and clears the source's idle flag if the point moved. It returns the
+// point before.
+func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) (before crdt.Point) {
 	st := SourceState{Source: s}
-	if i, ok := origin.find(s); ok {
-		st = origin.sources[i]
+	var old *SourceState
+	if old, a.near = a.origin(g, s.Region).sources.find(&s, a.near); old != nil {
+		st = *old
 	}
-	if st.Point == to && st.Kept > 0 {
-		return
-	}
-	if st.Point.Mark() != to.Mark() || st.Kept == 0 {
+	if old == nil || st.Point.Mark() != to.Mark() {
 		a.keepMark(g, &st, to.Mark())
 	}
-	st.Point, st.Idle = to, false
-	origin.put(st)
-	a.storeSource(g, st)
+	if before = st.Point; old == nil || before != to {
+		st.Point, st.Idle = to, false
+		a.putSource(g, st)
+	}
+	return before
 }
 
 func (a *applier) addSources(c *AddSources) {
@@ -212,17 +212,15 @@ func (a *applier) addSources(c *AddSources) {
 		return
 	}
 	g = a.edit(g.ID)
-	origin := a.origin(g, c.Origin)
-	origin.declared = true
+	a.origin(g, c.Origin).declared = true
 	for _, sp := range unseen {
 		first := sp.Point
-		i, ok := origin.find(sp.Source)
-		if !ok {
+		if _, ok := g.SourceState(sp.Source); !ok {
 			a.move(g, sp.Source, first)
-			i, _ = origin.find(sp.Source)
 		}
-		origin.sources[i].First = &first
-		a.storeSource(g, origin.sources[i])
+		st, _ := g.SourceState(sp.Source)
+		st.First = &first
+		a.putSource(g, st)
 	}
 	a.tick(g)
 	a.end(Applied, "")

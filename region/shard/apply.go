@@ -88,10 +88,15 @@ type applier struct {
 	touched        map[touchedOrigin]*originState
 	registryEdited bool
 	headChanged    bool
+	near           place  // of the source that was looked up last
+	records        []byte // keys and values of sources, so that each needs no buffer of its own
 
 	res    Result
 	change Change
 }
+
+// sourceRecordBytes is enough for most keys and values of sources.
+const sourceRecordBytes = 192
 
 type touchedOrigin struct {
 	generation crdt.GenerationID
@@ -121,7 +126,7 @@ func apply(cfg *Config, st *State, stored storeReader, index uint64, raw []byte,
 	h := xxh3.New()
 	_, _ = h.Write(st.Chain[:])
 	_, _ = h.Write(raw)
-	_, _ = h.Write(a.appendTo(append(make([]byte, 0, 1024), byte(a.res.Code))))
+	_, _ = h.Write(a.appendTo(append(make([]byte, 0, sourceRecordBytes*(len(a.Sets)+1)), byte(a.res.Code))))
 	next.Chain = h.Sum128().Bytes()
 	return a.st, a.Writes, a.res, a.change
 }
@@ -221,13 +226,14 @@ func (a *applier) ForPeers(actor table.Actor, m table.Tip) {
 
 // finish writes the records of what was edited.
 func (a *applier) finish() {
-	for _, g := range a.st.Generations() {
-		if a.edited[g.ID] == nil {
+	for _, g := range byID(a.edited) {
+		if g = a.st.generations[g.ID]; g == nil {
 			continue
 		}
 		a.Set(headKey(g.ID), g.appendHead(make([]byte, 0, 160)))
 		for _, region := range g.Origins() {
 			if origin := a.touched[touchedOrigin{g.ID, region}]; origin != nil {
+				origin.sources.seal()
 				a.Set(originKey(g.ID, region), origin.appendHead(nil))
 			}
 		}
@@ -240,7 +246,15 @@ func (a *applier) finish() {
 	}
 }
 
-// storeSource writes a source's record.
-func (a *applier) storeSource(g *Generation, st SourceState) {
-	a.Set(sourceKey(g.ID, st.Source), st.append(make([]byte, 0, 160)))
+// putSource replaces the state of a source in an edited generation, and writes its record.
+func (a *applier) putSource(g *Generation, st SourceState) {
+	a.near = a.origin(g, st.Source.Region).sources.put(st, a.near)
+	if cap(a.records)-len(a.records) < sourceRecordBytes {
+		a.records = make([]byte, 0, min(sourceRecordBytes+4*cap(a.records), 16<<10))
+	}
+	start := len(a.records)
+	a.records = appendSourceKey(a.records, g.ID, st.Source)
+	value := len(a.records)
+	a.records = st.append(a.records)
+	a.Set(slices.Clip(a.records[start:value]), slices.Clip(a.records[value:]))
 }

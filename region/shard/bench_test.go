@@ -140,3 +140,48 @@ func BenchmarkTableWrite(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkPair applies Advances without cells that move some of 512 sources, and writes the store. Its price is that of one range.
+func BenchmarkPair(b *testing.B) {
+	const sources = 512
+	for _, moved := range []int32{1, 32, sources} {
+		b.Run(fmt.Sprint(moved, "-of-", sources), func(b *testing.B) {
+			m := openMachine(b, twoRegions(), vfs.NewMem())
+			defer closeMachine(b, m)
+			id := startJob(b, m)
+			c, at := &AddSources{Generation: id, Origin: "a"}, make([]crdt.Point, sources)
+			for p := range int32(sources) {
+				at[p] = crdt.FirstPoint(sourceOf("a", p), 0)
+				c.Sources = append(c.Sources, crdt.SourcePoint{Source: sourceOf("a", p), Point: at[p]})
+			}
+			m.Apply(4, Encode(c))
+			m.Apply(5, Encode(&Raise{Format}))
+			var commands [][]byte
+			for i := range int32(b.N) {
+				x := &Advance{crdt.Advance{Generation: id, Origin: "a"}}
+				for p := i % (sources / moved); p < sources; p += sources / moved {
+					to := at[p].After(at[p].Offset, at[p].Chain, int64(i), crdt.Counted)
+					x.Ranges, at[p] = append(x.Ranges, crdt.Range{Source: sourceOf("a", p), From: at[p].Mark(), To: to}), to
+				}
+				commands = append(commands, Encode(x))
+			}
+			b.ReportAllocs()
+			b.ResetTimer()
+			for i, raw := range commands {
+				if res := m.Apply(uint64(i+6), raw).(Result); res.Code != Applied {
+					b.Fatalf("%+v", res)
+				}
+			}
+			if _, err := m.Checkpoint("copy"); err != nil {
+				b.Fatal(err)
+			}
+			disk, err := m.DiskBytes()
+			if err != nil {
+				b.Fatal(err)
+			}
+			pairs := float64(b.N) * float64(moved)
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/pairs, "ns/pair")
+			b.ReportMetric(float64(disk)/pairs, "disk-B/pair")
+		})
+	}
+}

@@ -27,8 +27,7 @@ func (a *applier) idle(c *Idle) {
 		}
 		g = a.edit(g.ID)
 		st.Idle = c.Idle
-		a.origin(g, sm.Source.Region).put(st)
-		a.storeSource(g, st)
+		a.putSource(g, st)
 		changed = true
 	}
 	switch {
@@ -101,44 +100,49 @@ func (a *applier) endHolds(before *State) {
 // false if none is active, and the watermark then stays where it is.
 func leastWatermark(g *Generation, members, unreachable, excluded []crdt.RegionID) (least int64, ok bool) {
 	least = crdt.MaxTime
-	active(g, members, unreachable, excluded, func(_ crdt.Source, watermark int64) { least, ok = min(least, watermark), true })
+	for _, region := range members {
+		if slices.Contains(excluded, region) {
+			continue
+		}
+		if watermark, active := g.leastActive(region, slices.Contains(unreachable, region)); active {
+			least, ok = min(least, watermark), true
+		}
+	}
 	return least, ok
 }
 
 // Slowest returns the source that the windows of a generation wait for, and its watermark. For a region whose sources are
 // not declared yet, it names only the region. It returns false if no source is active.
 func (s *State) Slowest(c *Config, g *Generation) (source crdt.Source, watermark int64, ok bool) {
-	active(g, s.Members(c), s.Unreachable, nil, func(x crdt.Source, at int64) {
-		if !ok || at < watermark {
-			source, watermark, ok = x, at, true
+	if watermark, ok = leastWatermark(g, s.Members(c), s.Unreachable, nil); !ok {
+		return source, 0, false
+	}
+	for _, region := range s.Members(c) {
+		if !g.Declared(region) {
+			return crdt.Source{Region: region}, watermark, true
 		}
-	})
-	return source, watermark, ok
+		away := slices.Contains(s.Unreachable, region)
+		for st := range g.Sources(region) {
+			if st.Point.Watermark == watermark && !st.superseded && (!st.Idle || away) {
+				return st.Source, watermark, true
+			}
+		}
+	}
+	return source, watermark, true
 }
 
-// active calls each with the active sources of all members but the excluded ones, and their watermarks. A source of an
-// unreachable region is active whatever its flag says: it may have been written to since. A member whose sources are not
-// declared yet holds everything back.
-func active(g *Generation, members, unreachable, excluded []crdt.RegionID, each func(crdt.Source, int64)) {
-	for _, region := range members {
-		if slices.Contains(excluded, region) {
-			continue
-		}
-		away := slices.Contains(unreachable, region)
-		if away && mutant.On("unreachable-as-idle") {
-			continue
-		}
-		if !g.Declared(region) {
-			each(crdt.Source{Region: region}, crdt.MinTime)
-			continue
-		}
-		for _, st := range g.SourceStates(region) {
-			if g.Superseded(st.Source) {
-				continue
-			}
-			if !st.Idle || away && !mutant.On("idle-while-unreachable") {
-				each(st.Source, st.Point.Watermark)
-			}
-		}
+// leastActive returns the lowest watermark of a region's active sources, and whether there are any. A source of a region that
+// is away is active whatever its flag says: it may have been written to since. A region whose sources are not declared yet holds
+// everything back.
+func (g *Generation) leastActive(region crdt.RegionID, away bool) (int64, bool) {
+	switch t := g.sourcesOf(region).times(); {
+	case away && mutant.On("unreachable-as-idle"):
+		return 0, false
+	case !g.Declared(region):
+		return crdt.MinTime, true
+	case away && !mutant.On("idle-while-unreachable"):
+		return t.least, t.all > 0
+	default:
+		return t.leastNow, t.awake > 0
 	}
 }

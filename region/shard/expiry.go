@@ -84,8 +84,7 @@ func (a *applier) countExpired(g *Generation, c *Advance) {
 		}
 		st, _ := g.SourceState(c.Ranges[i].Source)
 		st.Expired += n
-		a.origin(g, st.Source.Region).put(st)
-		a.storeSource(g, st)
+		a.putSource(g, st)
 		a.res.Expired += n
 		g.Expired += n
 	}

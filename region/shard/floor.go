@@ -89,11 +89,7 @@ func floorBase(members []crdt.RegionID, g *Generation, unreachable []crdt.Region
 		if !g.Declared(region) {
 			return crdt.MinTime
 		}
-		for _, st := range g.SourceStates(region) {
-			if !g.Superseded(st.Source) {
-				base = min(base, st.Point.Watermark)
-			}
-		}
+		base = min(base, g.sourcesOf(region).times().least)
 	}
 	return base
 }

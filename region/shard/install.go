@@ -169,7 +169,7 @@ func (a *applier) install(c *Install) {
 // advancesOrigin reports whether an Install moves any point of the origin or brings a source.
 func (a *applier) advancesOrigin(origin *originState, c *Install) bool {
 	for s, to := range c.To {
-		if i, ok := origin.find(s); !ok || origin.sources[i].Point != to {
+		if st, _ := origin.sources.find(&s, place{}); st == nil || st.Point != to {
 			return true
 		}
 	}

@@ -76,6 +76,9 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	st.removed = st.regions.Removed(cfg.Self)
 	st.tables = tables.Load(l.scanName)
 	for _, g := range st.generations {
+		for _, origin := range g.origins {
+			origin.sources.seal()
+		}
 		if g.Job != nil { // else the load has failed
 			g.outboxes.Loaded(g.Job.Emit.Outlets())
 			st.loadShares(g)
@@ -155,7 +158,7 @@ func (l *loader) source(name, value *registry.Reader) {
 		name.Fail("of no origin")
 		return
 	}
-	origin.put(st)
+	origin.sources.put(st, place{})
 }
 
 func (l *loader) entry(name, value *registry.Reader) {

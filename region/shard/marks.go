@@ -151,9 +151,7 @@ func (a *applier) repin(id crdt.GenerationID, st SourceState, region crdt.Region
 		return
 	}
 	st.Pins = pins
-	g := a.edit(id)
-	a.origin(g, st.Source.Region).put(st)
-	a.storeSource(g, st)
+	a.putSource(a.edit(id), st)
 	from := was.From
 	for _, x := range st.keptRanges(a.cfg.KeptMarks()) {
 		if to := min(x.From, was.To); from < to {

@@ -80,7 +80,13 @@ func sourceName(kind byte, id crdt.GenerationID, s *crdt.Source) []byte {
 	return b
 }
 
-func sourceKey(id crdt.GenerationID, s crdt.Source) []byte { return sourceName(nameSource, id, &s) }
+func sourceKey(id crdt.GenerationID, s crdt.Source) []byte { return appendSourceKey(nil, id, s) }
+
+var sourcePrefix = name(nameSource)
+
+func appendSourceKey(b []byte, id crdt.GenerationID, s crdt.Source) []byte {
+	return crdt.AppendSource(append(append(b, sourcePrefix...), id[:]...), s)
+}
 
 func decidedKey(id crdt.GenerationID, s *crdt.Source) []byte { return sourceName(nameDecided, id, s) }
 

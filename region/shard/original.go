@@ -1,8 +1,6 @@
 package shard
 
 import (
-	"slices"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -44,5 +42,10 @@ func (s *State) AwaitingCopy(self crdt.RegionID) (list []crdt.GenerationID) {
 
 // hasRead reports whether any source of an origin is beyond its first point.
 func (g *Generation) hasRead(origin crdt.RegionID) bool {
-	return slices.ContainsFunc(g.SourceStates(origin), func(st SourceState) bool { return !st.Unread() })
+	for st := range g.Sources(origin) {
+		if !st.Unread() {
+			return true
+		}
+	}
+	return false
 }

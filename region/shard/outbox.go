@@ -57,9 +57,9 @@ func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
 	}
 	final := g.Job.Window.FinalAt(0, g.Job.Lateness) // so long after its end
 	for _, origin := range g.origins {
-		for _, st := range origin.sources {
+		for st := range origin.sources.all() {
 			p, ok := at[st.Source]
-			over := g.Superseded(st.Source)
+			over := st.superseded
 			switch {
 			case over && p.Offset == st.Point.Offset && ok:
 				continue // its time stands still, and nothing has come of it since
@@ -76,7 +76,7 @@ func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
 func (g *Generation) Latest() int64 {
 	latest := int64(crdt.MinTime)
 	for _, origin := range g.origins {
-		for _, st := range origin.sources {
+		for st := range origin.sources.all() {
 			if w := st.Point.Watermark; w != crdt.MaxTime {
 				latest = max(latest, w)
 			}

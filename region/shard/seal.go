@@ -57,11 +57,11 @@ func (a *applier) discardOrigin(g *Generation, region crdt.RegionID) {
 
 // forgetPoints drops all points of an origin.
 func (a *applier) forgetPoints(g *Generation, origin *originState) {
-	for _, st := range origin.sources {
+	for st := range origin.sources.all() {
 		a.Set(sourceKey(g.ID, st.Source), nil)
 		a.Clear(keyspace.PrefixRange(sourceName(nameMark, g.ID, &st.Source)))
 	}
-	origin.sources = nil
+	origin.sources = sourceList{}
 }
 
 // Discarded reports whether an origin's state was thrown away, and another region's has yet to take its place.

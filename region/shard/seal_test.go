@@ -62,8 +62,9 @@ func TestASealedLogHoldsBackSettlingOnlyWhileRecordsAreToCome(t *testing.T) {
 	old := sourceOf("a", 0)
 	next := old
 	next.Incarnation = 1
-	g := &Generation{Job: mustJob(t, jobFile("{tumbling: 10ms}")), origins: map[crdt.RegionID]*originState{"a": {sources: []SourceState{
-		{Source: old, Point: pointOf(old, "", 3, 30)}, {Source: next, Point: pointOf(next, "", 2, 90)}}}}}
+	g := &Generation{Job: mustJob(t, jobFile("{tumbling: 10ms}")), origins: map[crdt.RegionID]*originState{"a": {}}}
+	g.sourcesOf("a").put(SourceState{Source: old, Point: pointOf(old, "", 3, 30)}, place{})
+	g.sourcesOf("a").put(SourceState{Source: next, Point: pointOf(next, "", 2, 90)}, place{})
 	at := g.Points()
 	if got := g.Settled(80, at); got != 80 {
 		t.Errorf("with all of the old log it is %d", got)

@@ -70,7 +70,7 @@ type originState struct {
 	copy     uint32 // which copy readers and Advances use
 	next     uint32 // the number of the next staged copy
 	staged   *staged
-	sources  []SourceState // in source order
+	sources  sourceList
 }
 
 // staged is a copy that is being filled.
@@ -86,6 +86,8 @@ type SourceState struct {
 	// Expired counts the expired records that this region's workers have read of it, since ExpiryFormat.
 	Expired uint64
 	Pins    []Pin // by region, since PinFormat; replaced, never changed
+
+	superseded bool // see Generation.Superseded
 }
 
 // Unread reports whether the source is still at its first point.
@@ -97,8 +99,10 @@ func newState() *State {
 }
 
 // Generations lists the live generations in order of their ids.
-func (s *State) Generations() []*Generation {
-	list := slices.Collect(maps.Values(s.generations))
+func (s *State) Generations() []*Generation { return byID(s.generations) }
+
+func byID(generations map[crdt.GenerationID]*Generation) []*Generation {
+	list := slices.AppendSeq(slices.Grow([]*Generation(nil), len(generations)), maps.Values(generations))
 	slices.SortFunc(list, func(a, b *Generation) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	return list
 }
@@ -141,78 +145,6 @@ func (g *Generation) Staged(region crdt.RegionID) (copy, chunks uint32, ok bool)
 	return 0, 0, false
 }
 
-// SourceStates lists the shard's progress in every source of an origin, in source order. The caller must not change it.
-func (g *Generation) SourceStates(region crdt.RegionID) []SourceState {
-	if origin := g.origins[region]; origin != nil {
-		return origin.sources
-	}
-	return nil
-}
-
-// OriginPoints returns the shard's points of a region's sources.
-func (g *Generation) OriginPoints(region crdt.RegionID) crdt.Frontier {
-	at := crdt.Frontier{}
-	for _, st := range g.SourceStates(region) {
-		at[st.Source] = st.Point
-	}
-	return at
-}
-
-// SourceState returns the shard's progress in one source.
-func (g *Generation) SourceState(s crdt.Source) (SourceState, bool) {
-	if origin := g.origins[s.Region]; origin != nil {
-		if i, ok := origin.find(s); ok {
-			return origin.sources[i], true
-		}
-	}
-	return SourceState{}, false
-}
-
-// Point returns the shard's point of a source.
-func (g *Generation) Point(src crdt.Source) (crdt.Point, bool) {
-	st, ok := g.SourceState(src)
-	return st.Point, ok
-}
-
-// Points returns the generation's points over all origins, in a new map.
-func (g *Generation) Points() crdt.Frontier {
-	f := crdt.Frontier{}
-	for _, origin := range g.origins {
-		for _, st := range origin.sources {
-			f[st.Source] = st.Point
-		}
-	}
-	return f
-}
-
-// Idle lists the sources that are flagged idle at their points, in source order of each region.
-func (g *Generation) Idle() (list []crdt.Source) {
-	for _, region := range g.Origins() {
-		for _, st := range g.SourceStates(region) {
-			if st.Idle {
-				list = append(list, st.Source)
-			}
-		}
-	}
-	return list
-}
-
-func (origin *originState) find(s crdt.Source) (int, bool) {
-	return slices.BinarySearchFunc(origin.sources, s, func(st SourceState, s crdt.Source) int {
-		return crdt.CompareSources(st.Source, s)
-	})
-}
-
-// put inserts or replaces the state of a source. The origin must be a clone.
-func (origin *originState) put(st SourceState) {
-	i, ok := origin.find(st.Source)
-	if ok {
-		origin.sources[i] = st
-		return
-	}
-	origin.sources = slices.Insert(origin.sources, i, st)
-}
-
 // clone copies what commands change in place; origins are cloned when one is edited.
 func (g *Generation) clone() *Generation {
 	c := *g
@@ -222,7 +154,7 @@ func (g *Generation) clone() *Generation {
 
 func (origin *originState) clone() *originState {
 	c := *origin
-	c.sources = slices.Clone(origin.sources)
+	c.sources = origin.sources.clone()
 	if origin.staged != nil {
 		s := *origin.staged
 		c.staged = &s

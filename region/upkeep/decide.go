@@ -149,13 +149,14 @@ func furthestIdle(s *Observation, g *shard.Generation) (most *shard.SourceState)
 		if !g.Declared(region) || slices.Contains(s.State.Unreachable, region) {
 			return nil
 		}
-		for _, st := range g.SourceStates(region) {
-			switch {
-			case g.Superseded(st.Source):
-			case !st.Idle:
-				return nil
-			case st.Point.Watermark > time:
-				most, time = &st, st.Point.Watermark
+		if greatest, idle := g.AllIdle(region); !idle {
+			return nil
+		} else if greatest <= time {
+			continue
+		}
+		for st := range g.Sources(region) {
+			if st.Point.Watermark > time && !g.Superseded(st.Source) {
+				most, time = st, st.Point.Watermark
 			}
 		}
 	}
@@ -214,7 +215,7 @@ func (d *Decider) idle(s *Observation) []shard.Command {
 			if told == nil || s.State.Paused(g) || !p.Connected || s.Now.Sub(p.Heard) > d.UnreachableAfter {
 				continue
 			}
-			for _, st := range g.SourceStates(p.Region) {
+			for st := range g.Sources(p.Region) {
 				sm := shard.SourceMark{Source: st.Source, Mark: st.Point.Mark()}
 				switch quiet, ok := idleAt(told, sm); {
 				case !ok || quiet == st.Idle:
@@ -239,7 +240,7 @@ func (d *Decider) idle(s *Observation) []shard.Command {
 func clearOwnIdle(st *shard.State, self crdt.RegionID) (list []shard.Command) {
 	for _, g := range st.Generations() {
 		c := &shard.Idle{Generation: g.ID}
-		for _, at := range g.SourceStates(self) {
+		for at := range g.Sources(self) {
 			if at.Idle {
 				c.Sources = append(c.Sources, shard.SourceMark{Source: at.Source, Mark: at.Point.Mark()})
 			}

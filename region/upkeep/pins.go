@@ -45,9 +45,9 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 	last := p.looked
 	p.looked = map[pinOf]lookup{}
 	for _, g := range snap.Generations() {
-		var sources []shard.SourceState
+		var sources []*shard.SourceState
 		for _, origin := range g.Origins() {
-			sources = append(sources, g.SourceStates(origin)...)
+			sources = slices.AppendSeq(sources, g.Sources(origin))
 		}
 		for i := range peers {
 			c, err := p.move(snap, g, sources, &peers[i], last)
@@ -64,7 +64,7 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 }
 
 // move returns the command that moves those of a region's pins that trail it.
-func (p *pinner) move(snap *shard.Snapshot, g *shard.Generation, sources []shard.SourceState, to *peer.View,
+func (p *pinner) move(snap *shard.Snapshot, g *shard.Generation, sources []*shard.SourceState, to *peer.View,
 	last map[pinOf]lookup) (*shard.PinMarks, error) {
 	ring := p.replica.Config().KeptMarks()
 	c := &shard.PinMarks{Generation: g.ID, Region: to.Region}
@@ -100,7 +100,7 @@ func (p *pinner) move(snap *shard.Snapshot, g *shard.Generation, sources []shard
 }
 
 // releasePins returns the commands that remove the pins of regions that are no members any more.
-func releasePins(id crdt.GenerationID, sources []shard.SourceState, members []crdt.RegionID) []shard.Command {
+func releasePins(id crdt.GenerationID, sources []*shard.SourceState, members []crdt.RegionID) []shard.Command {
 	var gone []crdt.RegionID
 	for _, st := range sources {
 		for _, pin := range st.Pins {

@@ -57,7 +57,7 @@ func (t *trimmer) round(ctx context.Context) (err error) {
 }
 
 func countedVersions(g *shard.Generation, origin crdt.RegionID) (n uint64) {
-	for _, st := range g.SourceStates(origin) {
+	for st := range g.Sources(origin) {
 		if g.Job.Inputs[st.Source.Input].Table {
 			n += st.Point.Counts[crdt.Counted]
 		}

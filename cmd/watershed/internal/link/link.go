@@ -105,11 +105,10 @@ func (l *Link) Advance(ctx context.Context, id int, a *crdt.Advance) (worker.Rep
 
 // Idle flags sources as idle if the shard is at their marks.
 func (l *Link) Idle(ctx context.Context, id int, g crdt.GenerationID, at map[crdt.Source]crdt.Mark) (bool, error) {
-	c := idle(g, at, true)
-	if holds(l.Router.State(keyspace.ShardID(id)), c) {
+	if st := l.Router.State(keyspace.ShardID(id)); st != nil && holds(st.Generation(g), at) {
 		return true, nil
 	}
-	res, err := l.Router.Propose(ctx, keyspace.ShardID(id), c)
+	res, err := l.Router.Propose(ctx, keyspace.ShardID(id), idle(g, at, true))
 	if err != nil {
 		return false, err
 	}
@@ -132,15 +131,19 @@ func idle(g crdt.GenerationID, at map[crdt.Source]crdt.Mark, flag bool) *shard.I
 }
 
 // holds reports whether this node's copy of a shard has all the flags already. Workers send them again and again.
-func holds(st *shard.State, c *shard.Idle) bool {
-	if st == nil || st.Generation(c.Generation) == nil {
+func holds(g *shard.Generation, at map[crdt.Source]crdt.Mark) bool {
+	if g == nil {
 		return false
 	}
-	g := st.Generation(c.Generation)
-	return !slices.ContainsFunc(c.Sources, func(sm shard.SourceMark) bool {
-		at, ok := g.SourceState(sm.Source)
-		return !ok || !at.Idle || at.Point.Mark() != sm.Mark
-	})
+	held := 0
+	for _, origin := range g.Origins() {
+		for st := range g.Sources(origin) {
+			if m, asked := at[st.Source]; asked && st.Idle && st.Point.Mark() == m {
+				held++
+			}
+		}
+	}
+	return held == len(at)
 }
 
 // Session keeps up the session with the coordinator until ctx ends, and then gives back the worker's sources. Without a

@@ -75,7 +75,9 @@ func (r *Reader) Log() crdt.Source {
 }
 
 // AppendPoint appends a point prefixed with its length.
-func AppendPoint(b []byte, p crdt.Point) []byte { return wire.AppendBytes(b, crdt.AppendPoint(nil, p)) }
+func AppendPoint(b []byte, p crdt.Point) []byte {
+	return wire.AppendBytes(b, crdt.AppendPoint(make([]byte, 0, maxPoint), p))
+}
 
 // Point decodes what AppendPoint wrote.
 func (r *Reader) Point() crdt.Point {
