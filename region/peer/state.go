@@ -77,18 +77,22 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	head = &peerv1.StateHead{Horizon: g.Horizon, AppliedIndex: snap.Index, Declared: g.Declared(region)}
 	frontier := g.OriginPoints(region)
 	head.Frontier = crdt.AppendFrontier(nil, frontier)
+	behind := crdt.Frontier{}
 	for _, src := range have.Sources() {
 		p, own := have[src], frontier[src]
 		switch _, ok := frontier[src]; {
 		case !ok || p.Offset > own.Offset:
 			return nil, nil, status.Errorf(codes.FailedPrecondition, "source %v stands below the receiver's point", src)
-		case p.Mark() == own.Mark():
-			continue
+		case p.Mark() != own.Mark():
+			behind[src] = p
 		}
-		near, err := snap.Near(g, src, p.Offset)
-		if err != nil {
-			return nil, nil, err
-		}
+	}
+	found, err := snap.Near(g, region, behind)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, src := range behind.Sources() {
+		p, near := behind[src], found[src]
 		if near.Before != nil && *near.Before == p.Mark() || snap.Seals().EndKnown(src) || mutant.On("join-unconfirmed") {
 			continue
 		}

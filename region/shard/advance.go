@@ -114,7 +114,7 @@ func (a *applier) advance(c *Advance) {
 	case Applied:
 		g = a.edit(g.ID)
 		a.add(g, c)
-		a.Sets = slices.Grow(a.Sets, 2*len(c.Ranges))
+		a.Sets = slices.Grow(a.Sets, len(c.Ranges))
 		for _, x := range c.Ranges {
 			before := a.move(g, x.Source, x.To)
 			for o, n := range x.To.Counts {

@@ -233,6 +233,7 @@ func (a *applier) finish() {
 		a.Set(headKey(g.ID), g.appendHead(make([]byte, 0, 160)))
 		for _, region := range g.Origins() {
 			if origin := a.touched[touchedOrigin{g.ID, region}]; origin != nil {
+				a.storeMoved(g, region, origin)
 				origin.sources.seal()
 				a.Set(originKey(g.ID, region), origin.appendHead(nil))
 			}

@@ -92,6 +92,9 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID)...) {
 		a.Clear(keyspace.PrefixRange(prefix))
 	}
+	if a.st.Format >= EraFormat {
+		a.Clear(keyspace.PrefixRange(name(nameEra, c.ID[:])))
+	}
 	if len(g.stages) > 0 {
 		a.Clear(keyspace.PrefixRange(name(namePart, c.ID[:])))
 	}

@@ -282,6 +282,7 @@ func newCheck(m *Machine) *Check {
 
 // stood reports whether a shard has stood at a mark of a source, as far back as marks are kept.
 func stood(s *Snapshot, g *Generation, sm SourceMark) (bool, error) {
-	near, err := s.Near(g, sm.Source, sm.Mark.Offset)
+	all, err := s.Near(g, sm.Source.Region, crdt.Frontier{sm.Source: {Offset: sm.Mark.Offset}})
+	near := all[sm.Source]
 	return near.Before != nil && *near.Before == sm.Mark, err
 }

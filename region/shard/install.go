@@ -152,7 +152,7 @@ func (a *applier) install(c *Install) {
 		a.raiseHorizon(g, c.Horizon) // before the switch, and for all origins
 	}
 	if outranks {
-		a.forgetPoints(g, origin)
+		a.forgetPoints(g, c.Origin)
 	}
 	a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: c.Origin, Copy: origin.copy, UpTo: crdt.MaxTime})
 	origin.copy, origin.staged, origin.declared = c.Copy, nil, true

@@ -105,6 +105,7 @@ var rules = [Kinds]rule{
 	KindTableSweep:       onTables(2, "table_sweep", (*tables.Step).Sweep),
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
 	KindPinMarks:         ruleFor(PinFormat, "pin_marks", (*applier).pinMarks),
+	KindPinEras:          ruleFor(EraFormat, "pin_eras", (*applier).pinEras),
 	KindTrim:             ruleFor(StageFormat, "trim", (*applier).trim),
 	KindFeed:             ruleFor(StageFormat, "feed", (*applier).feed),
 	KindFeedDone:         ruleFor(StageFormat, "feed_done", (*applier).feedDone),

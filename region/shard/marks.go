@@ -3,87 +3,55 @@ package shard
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"sort"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// The marks that a source has stood at prove that another region's lower point lies on the same history. They are numbered
-// in order. A shard keeps the latest ones, and for each other region those around the point that the region last reported.
+// The marks that a source has stood at prove that another region's lower point lies on the same history. Before EraFormat
+// each source has a Ring of its own, and each mark a row.
 
 const (
 	// KeptMarks is how many of a source's latest marks are kept, and the most that one Pin holds.
 	KeptMarks = 1 << 16
 	// PinFormat is the first format that has PinMarks.
 	PinFormat = 7
-	// maxPins bounds the pins of a source: one for each member number.
-	maxPins = 1 << 16
 )
 
 // KeptMarks returns how many of a source's latest marks are kept.
 func (c *Config) KeptMarks() uint64 { return cmp.Or(c.Marks, KeptMarks) }
 
-// markRange is the marks numbered from From to below To.
-type markRange struct{ From, To uint64 }
-
-// Pin keeps the marks of a source that another region may stand at, however far the source moves on.
-type Pin struct {
-	Region crdt.RegionID
-	At     uint64 // the number of the mark that it was set around
-	markRange
-}
-
-func (p Pin) append(b []byte) []byte {
-	return appendUvarint(appendUvarint(appendUvarint(wire.AppendBytes(b, p.Region), p.At), p.From), p.To)
-}
-
-func readPins(r *registry.Reader) []Pin {
-	return wire.List(&r.Reader, maxPins, func() Pin { return Pin{r.Region(), r.Uvarint(), markRange{r.Uvarint(), r.Uvarint()}} },
-		func(a, b Pin) int { return cmp.Compare(a.Region, b.Region) })
-}
-
-// Pin returns the pin that the source has for a region.
-func (s *SourceState) Pin(region crdt.RegionID) (Pin, bool) {
-	if i := slices.IndexFunc(s.Pins, func(p Pin) bool { return p.Region == region }); i >= 0 {
-		return s.Pins[i], true
-	}
-	return Pin{}, false
-}
-
-// keptRanges lists the marks that are kept, in order and with gaps between the ranges. The last range includes all future marks.
-func (s *SourceState) keptRanges(ring uint64) []markRange {
-	all := []markRange{{s.Kept - min(s.Kept, ring), math.MaxUint64}}
-	for _, p := range s.Pins {
-		all = append(all, p.markRange)
-	}
-	slices.SortFunc(all, func(a, b markRange) int { return cmp.Compare(a.From, b.From) })
-	merged := all[:1]
-	for _, x := range all[1:] {
-		if last := &merged[len(merged)-1]; x.From <= last.To {
-			last.To = max(last.To, x.To)
-		} else {
-			merged = append(merged, x)
-		}
-	}
-	return merged
-}
-
-// keepMark writes a source's next mark, and deletes the one that is no longer among the latest, unless it is pinned.
+// keepMark notes a source's next mark. Before EraFormat it writes it, and deletes the one that the source's ring lets go.
 func (a *applier) keepMark(g *Generation, st *SourceState, m crdt.Mark) {
+	if a.st.Format >= EraFormat {
+		a.origin(g, st.Source.Region).moved.add(st.Source, m)
+		return
+	}
 	a.Set(keptKey(g.ID, st.Source, st.Kept), registry.AppendMark(nil, m))
-	if ring := a.cfg.KeptMarks(); st.Kept >= ring {
-		n := st.Kept - ring
-		if !slices.ContainsFunc(st.Pins, func(p Pin) bool { return p.From <= n && n < p.To }) {
-			a.Set(keptKey(g.ID, st.Source, n), nil)
+	if n, over := st.add(a.cfg.KeptMarks()); over {
+		a.Set(keptKey(g.ID, st.Source, n), nil)
+	}
+}
+
+// dropSourceMarks deletes the marks that an origin's sources have from before EraFormat.
+func (a *applier) dropSourceMarks(g *Generation, region crdt.RegionID) {
+	var inputs []uint16
+	for _, st := range g.SourceStates(region) {
+		if st.Kept == 0 {
+			continue
+		}
+		st.Ring = Ring{}
+		a.putSource(g, st)
+		if !slices.Contains(inputs, st.Source.Input) { // a source's name begins with its input and region
+			inputs = append(inputs, st.Source.Input)
+			a.Clear(keyspace.PrefixRange(wire.AppendBytes(appendUvarint(name(nameMark, g.ID[:]), uint64(st.Source.Input)), region)))
 		}
 	}
-	st.Kept++
 }
 
 // PinMarks moves the pins that a region has on sources. Without sources, it removes all of the region's pins.
@@ -120,7 +88,7 @@ func (a *applier) pinMarks(c *PinMarks) {
 	a.end(Duplicate, "")
 	for _, x := range c.Sources {
 		if st, ok := old.SourceState(x.Source); ok && !mutant.On("marks-unpinned") {
-			a.repin(old.ID, st, c.Region, st.pinAround(c.Region, min(x.Number, st.Kept), a.cfg.KeptMarks()))
+			a.repin(old.ID, st, c.Region, st.pinAround(c.Region, x.Number, a.cfg.KeptMarks()))
 		}
 	}
 	if len(c.Sources) > 0 {
@@ -133,50 +101,24 @@ func (a *applier) pinMarks(c *PinMarks) {
 	}
 }
 
-// pinAround returns a pin with half a ring on either side of a mark, as far as those marks are kept. The region may have
-// moved on since it reported, and it may come back from an older checkpoint.
-func (s *SourceState) pinAround(region crdt.RegionID, n, ring uint64) Pin {
-	ranges := s.keptRanges(ring)
-	kept := ranges[slices.IndexFunc(ranges, func(x markRange) bool { return n < x.To })]
-	n = max(n, kept.From)
-	return Pin{region, n, markRange{max(kept.From, n-min(n, ring/2)), min(kept.To, n+ring/2)}}
-}
-
 // repin replaces a region's pin on a source by another, or by none, and deletes the marks that nothing keeps any more.
 func (a *applier) repin(id crdt.GenerationID, st SourceState, region crdt.RegionID, with ...Pin) {
-	was, _ := st.Pin(region)
-	pins := append(lists.Filter(st.Pins, func(p Pin) bool { return p.Region != region }), with...)
-	slices.SortFunc(pins, func(a, b Pin) int { return cmp.Compare(a.Region, b.Region) })
-	if slices.Equal(pins, st.Pins) {
+	freed, changed := st.repin(region, a.cfg.KeptMarks(), with...)
+	if !changed {
 		return
 	}
-	st.Pins = pins
 	a.putSource(a.edit(id), st)
-	from := was.From
-	for _, x := range st.keptRanges(a.cfg.KeptMarks()) {
-		if to := min(x.From, was.To); from < to {
-			a.Clear(keptKey(id, st.Source, from), keptKey(id, st.Source, to))
-		}
-		from = max(from, x.To)
+	for _, x := range freed {
+		a.Clear(keptKey(id, st.Source, x.From), keptKey(id, st.Source, x.To))
 	}
 	a.end(Applied, "")
 }
 
-// Near is where an offset lies among the marks that are kept of a source.
-type Near struct {
-	// Before is the greatest mark at or below the offset that the shard has passed; nil if that one is forgotten.
-	Before *crdt.Mark
-	// After is the least kept mark above the offset; nil if the shard has not passed the offset.
-	After *crdt.Mark
-	// Number is that of Before, or else of After.
-	Number uint64
-}
-
-// Near finds an offset among the kept marks of a source. It finds nothing for an unknown source.
-func (s *Snapshot) Near(g *Generation, source crdt.Source, offset int64) (near Near, err error) {
+// NearSourceMarks finds an offset among the marks in a source's own ring. It also returns the number of Before, or else of After.
+func (s *Snapshot) NearSourceMarks(g *Generation, source crdt.Source, offset int64) (near Near, number uint64, err error) {
 	st, ok := g.SourceState(source)
 	if !ok {
-		return near, nil
+		return near, 0, nil
 	}
 	at := func(n uint64) *crdt.Mark {
 		m, e := s.mark(g.ID, source, n)
@@ -186,21 +128,21 @@ func (s *Snapshot) Near(g *Generation, source crdt.Source, offset int64) (near N
 	for _, x := range st.keptRanges(s.cfg.KeptMarks()) {
 		end := min(x.To, st.Kept)
 		above := x.From + uint64(sort.Search(int(end-x.From), func(i int) bool { return at(x.From+uint64(i)).Offset > offset }))
-		near.Number = above
+		number = above
 		if above < end {
 			near.After = at(above)
 		}
 		if above > x.From {
 			// Behind the end of a range, the shard has passed marks that are forgotten.
 			if m := at(above - 1); above < end || end == st.Kept || m.Offset == offset {
-				near.Before, near.Number = m, above-1
+				near.Before, number = m, above-1
 			}
 		}
 		if near.Before != nil || near.After != nil {
 			break
 		}
 	}
-	return near, err
+	return near, number, err
 }
 
 // mark reads a mark that must be kept.

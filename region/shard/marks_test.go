@@ -80,21 +80,22 @@ func (x *marksModel) check() {
 	g := snap.Generation(x.id)
 	for offset := range 2*x.last + 2 {
 		var want Near
+		var number uint64
 		n := offset / 2
 		if x.held[n] && (offset%2 == 0 || x.held[n+1] || n == x.last) {
-			want.Before, want.Number = new(x.point(n).Mark()), n
+			want.Before, number = new(x.point(n).Mark()), n
 		}
 		for next := n + 1; next <= x.last && want.Before == nil; next++ {
 			if x.held[next] {
-				want.After, want.Number = new(x.point(next).Mark()), next
+				want.After, number = new(x.point(next).Mark()), next
 				break
 			}
 		}
-		got, err := snap.Near(g, x.source, int64(offset))
+		got, gotNumber, err := snap.NearSourceMarks(g, x.source, int64(offset))
 		if want.Before != nil {
 			got.After = nil
 		}
-		if err != nil || !reflect.DeepEqual(got, want) {
+		if err != nil || !reflect.DeepEqual(got, want) || (want.Before != nil || want.After != nil) && gotNumber != number {
 			x.t.Fatalf("offset %d is near %+v, want %+v: %v", offset, got, want, err)
 		}
 	}

@@ -20,7 +20,8 @@ import (
 //	'f' generation                            its job file
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
-//	'h' generation source count (8)          a mark the source stood at
+//	'h' generation source count (8)          a mark the source stood at, before EraFormat
+//	'H' generation region era (8) [count (8)] marks that sources stood at
 //	'F' generation stage shard                what a later stage was fed by a shard
 //	'd' ..., 'D' ...                          of region/internal/state/outbox
 //	'r' position (8)                          registry entry
@@ -44,6 +45,7 @@ const (
 	nameOrigin     = 'k'
 	nameSource     = 'p'
 	nameMark       = 'h'
+	nameEra        = 'H'
 	namePart       = 'F'
 	nameEntry      = 'r'
 	nameDecided    = 'c'
@@ -100,7 +102,7 @@ func entryKey(position uint64) []byte {
 	return binary.BigEndian.AppendUint64(name(nameEntry), position)
 }
 
-// generationPrefixes lists the name prefixes of all of a generation's records, except those of the registry and its dirty rows.
+// generationPrefixes lists the name prefixes of all of a generation's records, except those of the registry, its dirty rows, parts and eras.
 func generationPrefixes(id crdt.GenerationID) [][]byte {
 	var list [][]byte
 	for _, kind := range [...]byte{nameGeneration, nameFile, nameOrigin, nameSource, nameMark} {
@@ -136,6 +138,9 @@ func (origin *originState) appendHead(b []byte) []byte {
 	if origin.staged != nil {
 		b = appendUvarint(appendUvarint(b, uint64(origin.staged.copy)), uint64(origin.staged.chunks))
 	}
+	if origin.eras.Kept > 0 {
+		b = wire.AppendList(wire.AppendNumbers(b, origin.eras.Kept, origin.inEra), origin.eras.Pins, Pin.append)
+	}
 	return b
 }
 
@@ -144,6 +149,9 @@ func (origin *originState) readHead(r *registry.Reader) {
 	origin.declared, origin.copy, origin.next = r.Bool(), r.Uint32(), r.Uint32()
 	if r.Bool() {
 		origin.staged = &staged{r.Uint32(), r.Uint32()}
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		origin.eras.Kept, origin.inEra, origin.eras.Pins = r.Uvarint(), r.Uvarint(), readPins(r)
 	}
 }
 

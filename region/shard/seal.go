@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
@@ -50,16 +51,21 @@ func (a *applier) discardOrigin(g *Generation, region crdt.RegionID) {
 	a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: region, Copy: origin.copy, UpTo: crdt.MaxTime})
 	origin.copy, origin.declared = origin.next, false
 	origin.next++
-	a.forgetPoints(g, origin)
+	a.forgetPoints(g, region)
 	a.rewind(g, 0)
 	a.change.Whole = true
 }
 
 // forgetPoints drops all points of an origin.
-func (a *applier) forgetPoints(g *Generation, origin *originState) {
+func (a *applier) forgetPoints(g *Generation, region crdt.RegionID) {
+	origin := a.origin(g, region)
 	for st := range origin.sources.all() {
 		a.Set(sourceKey(g.ID, st.Source), nil)
 		a.Clear(keyspace.PrefixRange(sourceName(nameMark, g.ID, &st.Source)))
+	}
+	if origin.eras.Kept > 0 && !mutant.On("eras-outlive-their-points") {
+		a.Clear(keyspace.PrefixRange(erasPrefix(g.ID, region)))
+		origin.eras, origin.inEra = Ring{}, 0
 	}
 	origin.sources = sourceList{}
 }

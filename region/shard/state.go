@@ -71,6 +71,9 @@ type originState struct {
 	next     uint32 // the number of the next staged copy
 	staged   *staged
 	sources  sourceList
+	eras     Ring
+	inEra    uint64  // how many marks the latest era has after its first row
+	moved    markRow // by the running command
 }
 
 // staged is a copy that is being filled.
@@ -82,10 +85,9 @@ type SourceState struct {
 	Point  crdt.Point
 	First  *crdt.Point // where it began; nil if the source came by a state join and nobody has said yet
 	Idle   bool        // flagged idle at Point
-	Kept   uint64      // how many marks of it were ever kept; the store has the latest and the pinned ones
+	Ring               // of its marks from before EraFormat
 	// Expired counts the expired records that this region's workers have read of it, since ExpiryFormat.
 	Expired uint64
-	Pins    []Pin // by region, since PinFormat; replaced, never changed
 
 	superseded bool // see Generation.Superseded
 }

@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -17,20 +18,28 @@ type pinner struct {
 	looked map[pinOf]lookup
 }
 
+// pinOf names a pin. For one on eras, the source has only its region.
 type pinOf struct {
 	generation crdt.GenerationID
 	source     crdt.Source
 	region     crdt.RegionID
 }
 
-// lookup is a reported offset and the number of its mark.
+// lookup is the number of a mark or an era, and what it depends on: a reported offset, or the sum of several with the count of eras.
 type lookup struct {
-	offset int64
-	number uint64
+	report, number uint64
 }
 
 // slack is the part of the ring by which a pin may trail its region.
 const slack = 8
+
+// pinRound is one look at all pins.
+type pinRound struct {
+	*pinner
+	snap *shard.Snapshot
+	last map[pinOf]lookup
+	err  error
+}
 
 // commands returns what brings the pins up to date.
 func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
@@ -42,72 +51,122 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 		return nil, err
 	}
 	defer snap.Close()
-	last := p.looked
+	r := &pinRound{pinner: p, snap: snap, last: p.looked}
 	p.looked = map[pinOf]lookup{}
 	for _, g := range snap.Generations() {
-		var sources []*shard.SourceState
-		for _, origin := range g.Origins() {
-			sources = slices.AppendSeq(sources, g.Sources(origin))
+		if snap.Format >= shard.EraFormat {
+			list = append(list, r.pinEras(g, peers)...)
+		} else {
+			list = append(list, r.pinMarks(g, peers)...)
 		}
-		for i := range peers {
-			c, err := p.move(snap, g, sources, &peers[i], last)
-			if err != nil {
-				return nil, err
-			}
-			if len(c.Sources) > 0 {
-				list = append(list, c)
-			}
-		}
-		list = append(list, releasePins(g.ID, sources, snap.Members(p.replica.Config()))...)
+	}
+	if r.err != nil {
+		clear(p.looked)
+		return nil, r.err
 	}
 	return list, nil
 }
 
-// move returns the command that moves those of a region's pins that trail it.
-func (p *pinner) move(snap *shard.Snapshot, g *shard.Generation, sources []*shard.SourceState, to *peer.View,
-	last map[pinOf]lookup) (*shard.PinMarks, error) {
-	ring := p.replica.Config().KeptMarks()
+// target returns the number that a region's pin on a ring has to move to, if it trails the region. report is nil if the region has
+// reported nothing, and find looks it up.
+func (r *pinRound) target(key pinOf, ring shard.Ring, size uint64, report *uint64, find func() (uint64, error)) (number uint64, move bool) {
+	pin, pinned := ring.Pin(key.region)
+	switch {
+	case ring.Kept < pin.At+size/slack:
+		return 0, false
+	case report == nil: // it may stand at any mark that is still here
+		return max(ring.Kept, size) - size/2, !pinned && ring.Kept >= size/2
+	}
+	found, ok := r.last[key]
+	if !ok || found.report != *report {
+		number, err := find()
+		found, r.err = lookup{*report, number}, cmp.Or(r.err, err)
+	}
+	r.looked[key] = found
+	return found.number, !pinned || found.number >= pin.At+size/slack
+}
+
+// pinEras returns the commands that move the pins on a generation's eras, and remove those of regions that are no members any more.
+func (r *pinRound) pinEras(g *shard.Generation, peers []peer.View) (list []shard.Command) {
+	for _, origin := range g.Origins() {
+		eras := g.Eras(origin)
+		for i := range peers {
+			to, told := peers[i].Region, peers[i].Told[g.ID]
+			var report *uint64
+			if told != nil {
+				report = new(eras.Kept + offsetSum(told.Frontier, origin))
+			}
+			find := func() (uint64, error) { return r.snap.EraOf(g, origin, told.Frontier) }
+			if era, move := r.target(pinOf{g.ID, crdt.Source{Region: origin}, to}, eras, r.replica.Config().KeptEras(), report, find); move {
+				list = append(list, &shard.PinEras{Generation: g.ID, Origin: origin, Region: to, Era: era})
+			}
+		}
+		for _, region := range r.appendGone(nil, eras) {
+			list = append(list, &shard.PinEras{Generation: g.ID, Origin: origin, Region: region, Remove: true})
+		}
+	}
+	return list
+}
+
+// offsetSum changes whenever an origin's points move on, or get more.
+func offsetSum(points crdt.Frontier, origin crdt.RegionID) (sum uint64) {
+	for source, p := range points {
+		if source.Region == origin {
+			sum += uint64(p.Offset) + 1
+		}
+	}
+	return sum
+}
+
+// pinMarks is pinEras for the formats before shard.EraFormat.
+func (r *pinRound) pinMarks(g *shard.Generation, peers []peer.View) (list []shard.Command) {
+	var sources []*shard.SourceState
+	for _, origin := range g.Origins() {
+		sources = slices.AppendSeq(sources, g.Sources(origin))
+	}
+	for i := range peers {
+		if c := r.moveMarks(g, sources, &peers[i]); len(c.Sources) > 0 {
+			list = append(list, c)
+		}
+	}
+	var gone []crdt.RegionID
+	for _, st := range sources {
+		gone = r.appendGone(gone, st.Ring)
+	}
+	return append(list, lists.Map(gone, func(region crdt.RegionID) shard.Command { return &shard.PinMarks{Generation: g.ID, Region: region} })...)
+}
+
+// moveMarks returns the command that moves those of a region's pins on sources that trail it.
+func (r *pinRound) moveMarks(g *shard.Generation, sources []*shard.SourceState, to *peer.View) *shard.PinMarks {
 	c := &shard.PinMarks{Generation: g.ID, Region: to.Region}
 	var reported crdt.Frontier
 	if told := to.Told[g.ID]; told != nil {
 		reported = told.Frontier
 	}
 	for _, st := range sources {
-		pin, pinned := st.Pin(to.Region)
+		var report *uint64
 		point, known := reported[st.Source]
-		switch {
-		case st.Kept < pin.At+ring/slack:
-		case known:
-			key := pinOf{g.ID, st.Source, to.Region}
-			found, ok := last[key]
-			if !ok || found.offset != point.Offset {
-				near, err := snap.Near(g, st.Source, point.Offset)
-				if err != nil {
-					return nil, err
-				}
-				found = lookup{point.Offset, near.Number}
-			}
-			p.looked[key] = found
-			if !pinned || found.number >= pin.At+ring/slack {
-				c.Sources = append(c.Sources, shard.MarkNumber{Source: st.Source, Number: found.number})
-			}
-		case !pinned && st.Kept >= ring/2: // it may stand at any mark that is still here
-			c.Sources = append(c.Sources, shard.MarkNumber{Source: st.Source, Number: max(st.Kept, ring) - ring/2})
+		if known {
+			report = new(uint64(point.Offset))
+		}
+		number, move := r.target(pinOf{g.ID, st.Source, to.Region}, st.Ring, r.replica.Config().KeptMarks(), report, func() (uint64, error) {
+			_, number, err := r.snap.NearSourceMarks(g, st.Source, point.Offset)
+			return number, err
+		})
+		if move {
+			c.Sources = append(c.Sources, shard.MarkNumber{Source: st.Source, Number: number})
 		}
 	}
 	slices.SortFunc(c.Sources, func(a, b shard.MarkNumber) int { return crdt.CompareSources(a.Source, b.Source) })
-	return c, nil
+	return c
 }
 
-// releasePins returns the commands that remove the pins of regions that are no members any more.
-func releasePins(id crdt.GenerationID, sources []*shard.SourceState, members []crdt.RegionID) []shard.Command {
-	var gone []crdt.RegionID
-	for _, st := range sources {
-		for _, pin := range st.Pins {
-			if !slices.Contains(members, pin.Region) && !slices.Contains(gone, pin.Region) {
-				gone = append(gone, pin.Region)
-			}
+// appendGone appends the regions that have a pin on a ring and are no members any more, unless they are listed.
+func (r *pinRound) appendGone(gone []crdt.RegionID, ring shard.Ring) []crdt.RegionID {
+	for _, pin := range ring.Pins {
+		if !slices.Contains(r.snap.Members(r.replica.Config()), pin.Region) && !slices.Contains(gone, pin.Region) {
+			gone = append(gone, pin.Region)
 		}
 	}
-	return lists.Map(gone, func(region crdt.RegionID) shard.Command { return &shard.PinMarks{Generation: id, Region: region} })
+	return gone
 }

@@ -15,19 +15,32 @@ import (
 
 // Neither the Raft log nor Kafka reaches back to a cut, and the ring of marks has turned over several times.
 func TestARegionComesBackAfterCutsOfAnyLength(t *testing.T) {
-	const ring = 16
+	for name, formats := range map[string][2]uint32{"marks": {shard.PinFormat, shard.PinFormat}, "eras": {shard.EraFormat, shard.EraFormat},
+		"raised in the cut": {shard.PinFormat, shard.EraFormat}} {
+		t.Run(name, func(t *testing.T) { cutForLong(t, formats[0], formats[1]) })
+	}
+}
+
+// cutForLong cuts two regions apart twice. One format is in force before the first cut, and the other from the middle of it.
+func cutForLong(t *testing.T, before, after uint32) {
+	const ring = 16 // an era has one mark
 	w := peertest.New(t, peertest.Options{Marks: ring, Group: func(c *group.Config) { c.TrailingEntries = 1 },
 		Lead: func(ctx context.Context, r *peertest.Region) {
 			upkeep.Run(ctx, upkeep.Options{Replica: r.Replica, Peers: r.Shard, Every: 5 * time.Millisecond})
 		}}, "a", "b")
 	j, source, a := peertest.NewJob(t, 1, peertest.File()), peertest.Source("a", 0), w.Region("a")
 	for _, r := range w.Regions {
-		r.Must(&shard.Raise{Format: shard.PinFormat}, j.Add, j.Sources(string(r.Name), 1))
+		r.Must(&shard.Raise{Format: before}, j.Add, j.Sources(string(r.Name), 1))
 	}
-	pin := func() (shard.Pin, bool) {
-		st, _ := a.Replica.State().Generation(j.ID).SourceState(source)
-		return st.Pin("b")
+	kept := func() shard.Ring {
+		g := a.Replica.State().Generation(j.ID)
+		if eras := g.Eras("a"); eras.Kept > 0 {
+			return eras
+		}
+		st, _ := g.SourceState(source)
+		return st.Ring
 	}
+	pin := func() (shard.Pin, bool) { return kept().Pin("b") }
 	at := int64(0)
 	advance := func(n int) {
 		for range n {
@@ -37,10 +50,14 @@ func TestARegionComesBackAfterCutsOfAnyLength(t *testing.T) {
 	}
 	for range 2 {
 		advance(ring / 2)
-		w.Await("the pin to follow the region", func() bool { p, _ := pin(); return int64(p.At) > at-ring/8 })
+		w.Await("the pin to follow the region", func() bool { p, _ := pin(); return p.At+ring/8 >= kept().Kept })
 		advance(2) // the region may take these without saying so
 		w.Between("a", "b", (*peertest.Proxy).Cut)
-		advance(3 * ring)
+		advance(ring)
+		a.Propose(&shard.Raise{Format: after})
+		advance(ring / 2)
+		w.Await("a pin", func() bool { _, ok := pin(); return ok })
+		advance(2 * ring)
 		if err := a.Host.Group(0).Snapshot(); err != nil {
 			t.Fatal(err)
 		}

@@ -169,18 +169,14 @@ func below(own, theirs crdt.Frontier) bool {
 func (s *snapshot) head(theirs crdt.Frontier) (*peerv1.DigestResponse, error) {
 	g := s.held.Generation(s.id)
 	own, passed := g.OriginPoints(s.origin), maps.Clone(theirs)
-	for source, p := range theirs {
-		var near shard.Near
-		if p.Offset < own[source].Offset {
-			var err error
-			if near, err = s.held.Near(g, source, p.Offset); err != nil {
-				return nil, err
-			}
-		}
-		if near.Before == nil || *near.Before != p.Mark() {
-			delete(passed, source)
-		}
+	maps.DeleteFunc(passed, func(source crdt.Source, p crdt.Point) bool { return p.Offset >= own[source].Offset })
+	near, err := s.held.Near(g, s.origin, passed)
+	if err != nil {
+		return nil, err
 	}
+	maps.DeleteFunc(passed, func(source crdt.Source, p crdt.Point) bool {
+		return near[source].Before == nil || *near[source].Before != p.Mark()
+	})
 	return &peerv1.DigestResponse{Node: s.node, Meaning: g.Meaning[:], Horizon: g.Horizon,
 		Points: crdt.AppendFrontier(nil, own), Passed: crdt.AppendFrontier(nil, passed)}, nil
 }
