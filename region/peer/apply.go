@@ -63,10 +63,14 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 		e := list[n]
 		n++
 		s.entries.Add(1)
-		s.bytes.Add(uint64(len(e.Command)))
-		s.owed += uint64(len(e.Command)) + entryExtra
-		s.waiting.Add(-int64(len(e.Command)) - entryExtra)
-		c, err := shard.Decode(e.Command)
+		s.bytes.Add(uint64(costOf(e) - entryExtra))
+		s.owed += uint64(costOf(e))
+		s.waiting.Add(-costOf(e))
+		raw, err := s.packer.unpack(e)
+		if err != nil {
+			return n, err
+		}
+		c, err := shard.Decode(raw)
 		if err != nil {
 			return n, fmt.Errorf("%w: entry %d: %w", ErrProtocol, e.Index, err)
 		}
@@ -78,8 +82,8 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 			if err := s.shard.awaitTimely(ctx, c); err != nil {
 				return n, err
 			}
-			underWay = append(underWay, proposal{c, e.Index, s.replica.Submit(ctx, c, e.Command)})
-			size += len(e.Command)
+			underWay = append(underWay, proposal{c, e.Index, s.replica.Submit(ctx, c, raw)})
+			size += len(raw)
 		}
 	}
 	var failed error
@@ -305,7 +309,7 @@ func (s *session) compare(ctx context.Context, g *shard.Generation, told *Summar
 		case !ok || p.Offset < st.Point.Offset && region != s.peer.Region:
 			return false
 		case p.Offset < st.Point.Offset:
-		case p.Offset == st.Point.Offset && p.Mark() != st.Point.Mark():
+		case p.Offset == st.Point.Offset && p.Mark() != st.Point.Mark() && !isShort(p):
 			s.stop(ctx, g.ID, []crdt.Source{st.Source})
 			return false
 		case p.Offset > st.Point.Offset, p.Watermark > st.Point.Watermark:

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -34,11 +33,11 @@ type feed struct {
 	inParts  bool         // the puller takes standings in parts
 	registry registryMark // of the last registry entry sent, or that the puller has
 
-	last    map[crdt.GenerationID]*Summary // as sent
-	tips    table.Tips                     // as sent; nil for not yet
-	tables  tableHead                      // as sent
-	lastAt  time.Time                      // when summaries were last looked at
-	sentAt  time.Time                      // when anything was last sent
+	teller  teller
+	tips    table.Tips // as sent; nil for not yet
+	tables  tableHead  // as sent
+	lastAt  time.Time  // when summaries were last looked at
+	sentAt  time.Time  // when anything was last sent
 	heardAt time.Time
 }
 
@@ -141,11 +140,8 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		m.Standings, m.StandingsIndex = appendChanged(nil, f.last, list), index
-		clear(f.last)
-		for _, s := range list {
-			f.last[s.Generation] = s
-		}
+		m.Standings, m.StandingsIndex = f.teller.changes(now, list), index
+		m.TakesShort = f.lastAt.IsZero()
 		f.lastAt = now
 		st := f.shard.o.Replica.State()
 		t := st.Tables()

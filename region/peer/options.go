@@ -87,7 +87,9 @@ type Prover func(ctx context.Context, id crdt.GenerationID, source crdt.Source, 
 type Timing struct {
 	Heartbeat time.Duration // longest interval between messages to a peer: 200 ms
 	Summaries time.Duration // the interval at which changes to the summaries are sent: 100 ms
-	Silence   time.Duration // how long a stream may be silent before it is given up: 1.5 s
+	// Whole is how long a source stands before a summary tells its hashes too: 5 s. That is longer than a busy source waits for a flush.
+	Whole   time.Duration
+	Silence time.Duration // how long a stream may be silent before it is given up: 1.5 s
 	// Forward is how long what came from another region is held before it is forwarded, to give it time to arrive directly:
 	// 300 ms.
 	Forward time.Duration
@@ -107,6 +109,7 @@ func (t Timing) withDefaults() Timing {
 	or := func(d *time.Duration, fallback time.Duration) { *d = cmp.Or(*d, fallback) }
 	or(&t.Heartbeat, 200*time.Millisecond)
 	or(&t.Summaries, 100*time.Millisecond)
+	or(&t.Whole, 5*time.Second)
 	or(&t.Silence, 1500*time.Millisecond)
 	or(&t.Forward, 300*time.Millisecond)
 	or(&t.FirstPause, 50*time.Millisecond)

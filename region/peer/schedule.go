@@ -31,6 +31,8 @@ type schedule struct {
 	forward  time.Duration
 	reported *peerSummaries // what the puller told
 	queue    *limit.Limit   // bytes that wait for pullers, of the whole node
+	packs    bool           // the puller takes packed ranges
+	packer   packer
 
 	scanned uint64 // all markers up to here were looked at
 	beyond  bool   // commands were wanted that the log no longer holds
@@ -49,7 +51,8 @@ type delayedCommand struct {
 // readyCommand is a command to be sent; raw is nil if it has yet to be read.
 type readyCommand struct {
 	shard.PeerEntry
-	raw []byte
+	raw    []byte
+	ranges int
 }
 
 // commandHead is what an Advance or AddSources says of itself, without its cells.
@@ -74,7 +77,7 @@ func headOf(c shard.Command) (commandHead, bool) {
 }
 
 // has reports whether a command would change nothing at the puller, as far as that has told. An Advance that leads to the same offset by
-// another history counts as new: the puller must see it.
+// another history counts as new: the puller must see it. If it has told only the offset, it sees that in the summaries.
 func (b *peerSummaries) has(h commandHead) bool {
 	if h.tip != nil {
 		return b.tips[h.tip.Actor].Position >= h.tip.Tip.Position
@@ -88,7 +91,7 @@ func (b *peerSummaries) has(h commandHead) bool {
 		switch {
 		case !ok || p.Offset < sp.Point.Offset:
 			return false
-		case p.Offset == sp.Point.Offset && p != sp.Point && !(h.sources && p.Mark() == sp.Point.Mark()):
+		case p.Offset == sp.Point.Offset && p != sp.Point && !isShort(p) && !(h.sources && p.Mark() == sp.Point.Mark()):
 			return false
 		}
 	}
@@ -163,7 +166,7 @@ func (o *schedule) scan(now time.Time) (more bool, err error) {
 			return false, err
 		case raw == nil || o.reported.has(h):
 		case h.origin == o.self:
-			r := readyCommand{out, raw}
+			r := readyCommand{out, raw, len(h.to)}
 			if full := o.reserve(r.size()); full != nil {
 				return o.makeRoom(out.Index, full)
 			}
@@ -217,7 +220,7 @@ func (o *schedule) releaseFirst() {
 	h := o.held[0]
 	left := h.size()
 	if !o.reported.has(h.head) {
-		r := readyCommand{PeerEntry: h.PeerEntry}
+		r := readyCommand{PeerEntry: h.PeerEntry, ranges: len(h.head.to)}
 		left -= r.size()
 		o.ready = append(o.ready, r)
 	}
@@ -313,8 +316,11 @@ func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err er
 		if raw = shard.ForPeers(raw); mutant.On("forward-cut") {
 			raw = o.cut(raw)
 		}
-		list = append(list, &peerv1.Entry{Index: r.Index, Command: raw})
-		cost += int64(len(raw)) + entryExtra
+		e := &peerv1.Entry{Index: r.Index, Command: raw}
+		if o.packs && len(raw) <= min(r.ranges*packedShare, maxBatch/4) {
+			o.packer.pack(e, func(id crdt.GenerationID) bool { return o.replica.State().Generation(id) != nil })
+		}
+		list, cost = append(list, e), cost+costOf(e)
 	}
 	return list, cost, nil
 }

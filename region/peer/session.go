@@ -12,7 +12,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -36,14 +35,16 @@ type session struct {
 	stream   grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.PullResponse]
 	watch    *watchdog
 	silent   atomic.Bool    // it was given up for its silence
+	short    atomic.Bool    // the peer takes short summaries
 	reported *peerSummaries // of this stream; by puller.mu
 	news     uint64         // how often the peer told summaries; by puller.mu
 
-	last     map[crdt.GenerationID]*Summary // own summaries, as told
-	tips     table.Tips                     // own, as told
-	owed     uint64                         // credit to be given back
-	granted  atomic.Uint64                  // bytes of entries that the peer was allowed
-	received uint64                         // bytes of entries that it sent; of receive
+	teller   teller
+	packer   packer
+	tips     table.Tips    // own, as told
+	owed     uint64        // credit to be given back
+	granted  atomic.Uint64 // bytes of entries that the peer was allowed
+	received uint64        // bytes of entries that it sent; of receive
 	saidAt   time.Time
 	looked   comparison       // what look last looked at
 	even     bool             // whether that left nothing to be taken
@@ -77,7 +78,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	var receiving sync.WaitGroup
 	defer receiving.Wait()
 	defer cancel()
-	s.wake, s.reported, s.last = make(chan struct{}, 1), newPeerSummaries(), map[crdt.GenerationID]*Summary{}
+	s.wake, s.reported, s.teller = make(chan struct{}, 1), newPeerSummaries(), teller{wholeAfter: s.timing.Whole}
 	watch := s.conn.watch(s.timing.Silence, func() {
 		s.silent.Store(true)
 		cancel()
@@ -88,7 +89,8 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("pull: %w", err)
 	}
-	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, Credit: Window, TakesParts: true}
+	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, Credit: Window, TakesParts: true,
+		TakesShort: true}
 	r := s.replica.State().Registry()
 	first.RegistryEpoch, first.Registry = r.Last()
 	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
@@ -106,15 +108,12 @@ func (s *session) sendRequest(m *peerv1.PullRequest) error {
 	if err != nil {
 		return err
 	}
-	m.Standings = appendChanged(nil, s.last, list)
-	clear(s.last)
-	for _, st := range list {
-		s.last[st.Generation] = st
-	}
+	now := time.Now()
+	s.teller.short = s.short.Load()
+	m.Standings = s.teller.changes(now, list)
 	if tips := s.replica.State().Tables().Tips; !maps.Equal(tips, s.tips) {
 		s.tips, m.Marks = tips, tips.Append(nil)
 	}
-	now := time.Now()
 	if m.Hello == nil && m.Credit == 0 && len(m.Standings) == 0 && m.Marks == nil && now.Sub(s.saidAt) < sayEvery {
 		return nil
 	}
@@ -187,7 +186,9 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.in.heard = now
+	if s.in.heard = now; m.TakesShort {
+		s.short.Store(true)
+	}
 	if err := s.reported.take(m.Standings, m.StandingsIndex); err != nil {
 		return err
 	}
@@ -206,8 +207,8 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 // charge counts what the peer sent against its credit, and fails if it had none left.
 func (s *session) charge(m *peerv1.PullResponse) error {
 	for _, e := range m.Entries {
-		s.received += uint64(len(e.Command)) + entryExtra
-		s.waiting.Add(int64(len(e.Command)) + entryExtra)
+		s.received += uint64(costOf(e))
+		s.waiting.Add(costOf(e))
 	}
 	if granted := s.granted.Load(); s.received > granted+maxBatch+router.MaxMessage {
 		return fmt.Errorf("%w: %d bytes of entries for a credit of %d", ErrProtocol, s.received, granted)

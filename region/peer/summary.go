@@ -30,7 +30,7 @@ const (
 // handed out.
 type Summary struct {
 	Generation         crdt.GenerationID
-	Frontier           crdt.Frontier
+	Frontier           crdt.Frontier // in another region's summary, a point that has just moved may have only its offset and watermark
 	Horizon, Watermark int64
 	Floor              int64           // the highest horizon that the region allows
 	Sent               int64           // window end up to which it has sent all rows, as the shard's owner; else crdt.MinTime
@@ -38,16 +38,23 @@ type Summary struct {
 	Yielded            uint64          // see shard.State.Yielded
 	Declared           []crdt.RegionID // regions whose sources it knows; sorted
 	Idle               []crdt.Source   // sources of its own region that are idle at the point in Frontier; in order
+
+	from *shard.Generation // of the region's own summary
 }
 
-// summaryOf returns a shard's summary; the caller fills in the floor.
-func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID) *Summary {
-	s := &Summary{Generation: g.ID, Frontier: g.Points(), Horizon: g.Horizon, Watermark: g.Watermark, Floor: crdt.MinTime,
+// summaryOf returns a shard's summary; the caller fills in the floor. old is the one before, or nil.
+func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID, old *Summary) *Summary {
+	s := &Summary{Generation: g.ID, from: g, Horizon: g.Horizon, Watermark: g.Watermark, Floor: crdt.MinTime,
 		Sent: crdt.MinTime, Shown: g.Shown(), Yielded: st.Yielded(g)}
 	if st.Owns() && st.Emits(g) {
 		s.Sent = g.Sent()
 	}
 	s.Declared = lists.Filter(g.Origins(), g.Declared)
+	if old != nil && old.from == g {
+		s.Frontier, s.Idle = old.Frontier, old.Idle
+		return s
+	}
+	s.Frontier = g.Points()
 	for st := range g.Sources(self) {
 		if st.Idle {
 			s.Idle = append(s.Idle, st.Source)
@@ -61,30 +68,16 @@ func (s *Summary) sameButFrontier(o *Summary) bool {
 		s.Shown == o.Shown && s.Yielded == o.Yielded && slices.Equal(s.Declared, o.Declared) && slices.Equal(s.Idle, o.Idle)
 }
 
-// appendChanged appends what has changed from last to next, in next's order; last may lack generations.
-func appendChanged(list []*peerv1.Standing, last map[crdt.GenerationID]*Summary, next []*Summary) []*peerv1.Standing {
-	for _, s := range next {
-		moved := s.Frontier
-		if old := last[s.Generation]; old == s {
-			continue
-		} else if old != nil {
-			moved = maps.Clone(s.Frontier)
-			maps.DeleteFunc(moved, func(src crdt.Source, p crdt.Point) bool {
-				q, ok := old.Frontier[src]
-				return ok && p == q
-			})
-			if len(moved) == 0 && s.sameButFrontier(old) {
-				continue
-			}
-		}
-		list = append(list, s.encode(moved))
-	}
-	return list
+func (s *Summary) encode(moved crdt.Frontier) *peerv1.Standing {
+	m := s.encodeHead()
+	m.Frontier = crdt.AppendFrontier(nil, moved)
+	m.Idle = lists.Map(s.Idle, func(src crdt.Source) []byte { return crdt.AppendSource(nil, src) })
+	return m
 }
 
-func (s *Summary) encode(moved crdt.Frontier) *peerv1.Standing {
-	m := &peerv1.Standing{Generation: s.Generation[:], Frontier: crdt.AppendFrontier(nil, moved),
-		Horizon: s.Horizon, Floor: s.Floor, Watermark: s.Watermark, Yielded: s.Yielded}
+// encodeHead encodes all that is not about single sources.
+func (s *Summary) encodeHead() *peerv1.Standing {
+	m := &peerv1.Standing{Generation: s.Generation[:], Horizon: s.Horizon, Floor: s.Floor, Watermark: s.Watermark, Yielded: s.Yielded}
 	if s.Sent != crdt.MinTime {
 		m.Sent = &s.Sent
 	}
@@ -92,7 +85,6 @@ func (s *Summary) encode(moved crdt.Frontier) *peerv1.Standing {
 		m.Shown = &s.Shown
 	}
 	m.Declared = lists.Strings(s.Declared)
-	m.Idle = lists.Map(s.Idle, func(src crdt.Source) []byte { return crdt.AppendSource(nil, src) })
 	return m
 }
 
@@ -114,10 +106,11 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 		return nil, fmt.Errorf("%w: %d regions, %d idle sources", ErrProtocol, len(m.Declared), len(m.Idle))
 	}
 	s.Generation = crdt.GenerationID(m.Generation)
-	var err error
-	s.Frontier, err = crdt.DecodeFrontier(m.Frontier)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
+	if s.Frontier = (crdt.Frontier{}); m.Moves == nil || len(m.Frontier) > 0 {
+		var err error
+		if s.Frontier, err = crdt.DecodeFrontier(m.Frontier); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
+		}
 	}
 	for _, name := range m.Declared {
 		region := crdt.RegionID(name)
@@ -140,8 +133,9 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 
 // peerSummaries holds the summaries that one peer has sent. It is not safe for concurrent use; the Summaries in it are immutable.
 type peerSummaries struct {
-	told    map[crdt.GenerationID]*Summary
-	changed map[originKey]uint64 // the peer's index at which what it told of an origin last changed
+	told     map[crdt.GenerationID]*Summary
+	changed  map[originKey]uint64                // the peer's index at which what it told of an origin last changed
+	numbered map[crdt.GenerationID][]crdt.Source // see teller
 
 	tips   table.Tips // of tables; replaced, never changed
 	tipsAt uint64     // the peer's index at which they were so
@@ -161,7 +155,8 @@ type originKey struct {
 }
 
 func newPeerSummaries() *peerSummaries {
-	return &peerSummaries{told: map[crdt.GenerationID]*Summary{}, changed: map[originKey]uint64{}}
+	return &peerSummaries{told: map[crdt.GenerationID]*Summary{}, changed: map[originKey]uint64{},
+		numbered: map[crdt.GenerationID][]crdt.Source{}}
 }
 
 // takeTips records a peer's report on tables; nil means nothing new. It fails with ErrProtocol.
@@ -182,6 +177,11 @@ func (b *peerSummaries) take(list []*peerv1.Standing, index uint64) error {
 	for _, m := range list {
 		s, err := decodeSummary(m)
 		if err != nil {
+			return err
+		}
+		if m.Moves == nil {
+			b.numbered[s.Generation] = s.Frontier.Sources()
+		} else if err := s.takeShort(m, b.told[s.Generation], b.numbered[s.Generation]); err != nil {
 			return err
 		}
 		for src := range s.Frontier {
@@ -244,11 +244,11 @@ func (t *summarizer) summarize() ([]*Summary, uint64, error) {
 	}
 	t.list = nil
 	for _, g := range st.Generations() {
-		s := summaryOf(st, g, t.replica.Config().Self)
+		s := summaryOf(st, g, t.replica.Config().Self, last[g.ID])
 		if floor, ok := t.floors[g.ID]; ok {
 			s.Floor = floor
 		}
-		if old := last[g.ID]; old != nil && s.sameButFrontier(old) && maps.Equal(s.Frontier, old.Frontier) {
+		if old := last[g.ID]; old != nil && s.sameButFrontier(old) && s.from == old.from {
 			s = old
 		}
 		t.list = append(t.list, s)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"reflect"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -26,26 +27,26 @@ func TestSummariesAreToldByWhatChanged(t *testing.T) {
 	second.Declared, second.Idle, second.Floor = []crdt.RegionID{"a", "b"}, []crdt.Source{a}, 3
 
 	reported := newPeerSummaries()
-	last := map[crdt.GenerationID]*Summary{}
+	var tell teller
 	for i, s := range []*Summary{first, &second} {
-		list := appendChanged(nil, last, []*Summary{s})
+		list := tell.changes(time.Time{}, []*Summary{s})
 		if err := reported.take(list, uint64(10+i)); err != nil {
 			t.Fatal(err)
 		}
 		if got := reported.told[s.Generation]; !reflect.DeepEqual(got, s) {
 			t.Errorf("told %+v, want %+v", got, s)
 		}
-		last[s.Generation] = s
 	}
-	if list := appendChanged(nil, last, []*Summary{&second}); len(list) > 0 {
+	if list := tell.changes(time.Time{}, []*Summary{&second}); len(list) > 0 {
 		t.Errorf("nothing changed, and %v was told", list)
 	}
 	same := second
 	same.Frontier = maps.Clone(second.Frontier)
-	if list := appendChanged(nil, last, []*Summary{&same}); len(list) > 0 {
+	if list := tell.changes(time.Time{}, []*Summary{&same}); len(list) > 0 {
 		t.Errorf("nothing changed, and %v was told", list)
 	}
-	if m := appendChanged(nil, map[crdt.GenerationID]*Summary{first.Generation: first}, []*Summary{&second}); len(m) != 1 {
+	tell.changes(time.Time{}, []*Summary{first})
+	if m := tell.changes(time.Time{}, []*Summary{&second}); len(m) != 1 {
 		t.Fatal("a change was not told")
 	} else if f, err := crdt.DecodeFrontier(m[0].Frontier); err != nil || len(f) != 1 {
 		t.Errorf("%d sources were told, 1 has moved (%v)", len(f), err)

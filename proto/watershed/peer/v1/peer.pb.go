@@ -164,6 +164,7 @@ type PullRequest struct {
 	RegistryEpoch uint64                 `protobuf:"varint,7,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry: two registries that hold it are identical up to it
 	Marks         []byte                 `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                                       // crdt/table's Marks of the puller, when they have changed
 	TakesParts    bool                   `protobuf:"varint,8,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"`          // in the first message: the puller understands PullResponse.more_standings
+	TakesShort    bool                   `protobuf:"varint,9,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`          // in the first message: the puller understands Standing.moves and Entry.ranges
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -254,20 +255,30 @@ func (x *PullRequest) GetTakesParts() bool {
 	return false
 }
 
+func (x *PullRequest) GetTakesShort() bool {
+	if x != nil {
+		return x.TakesShort
+	}
+	return false
+}
+
 // Standing is a shard's progress in one generation. A stream's first Standing of a generation is complete; later ones hold
 // only the changes.
 type Standing struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Generation    []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
-	Frontier      []byte                 `protobuf:"bytes,2,opt,name=frontier,proto3" json:"frontier,omitempty"` // crdt.AppendFrontier: the sources whose points have changed
-	Horizon       int64                  `protobuf:"zigzag64,3,opt,name=horizon,proto3" json:"horizon,omitempty"`
-	Floor         int64                  `protobuf:"zigzag64,4,opt,name=floor,proto3" json:"floor,omitempty"` // the highest horizon that the region allows
-	Watermark     int64                  `protobuf:"zigzag64,5,opt,name=watermark,proto3" json:"watermark,omitempty"`
-	Declared      []string               `protobuf:"bytes,6,rep,name=declared,proto3" json:"declared,omitempty"`    // regions whose sources it knows
-	Idle          [][]byte               `protobuf:"bytes,7,rep,name=idle,proto3" json:"idle,omitempty"`            // sources of its own region that are idle at the point in frontier (crdt.AppendSource)
-	Sent          *int64                 `protobuf:"zigzag64,8,opt,name=sent,proto3,oneof" json:"sent,omitempty"`   // from the shard's owner: window end up to which all rows are with the job's sinks
-	Shown         *int64                 `protobuf:"zigzag64,9,opt,name=shown,proto3,oneof" json:"shown,omitempty"` // window end up to which any owner it knows of may have sent rows, complete or not
-	Yielded       uint64                 `protobuf:"varint,10,opt,name=yielded,proto3" json:"yielded,omitempty"`    // of a job with a lineage: the region sends no more rows under epochs below it
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Generation []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	Frontier   []byte                 `protobuf:"bytes,2,opt,name=frontier,proto3" json:"frontier,omitempty"` // crdt.AppendFrontier: the sources whose points have changed
+	Horizon    int64                  `protobuf:"zigzag64,3,opt,name=horizon,proto3" json:"horizon,omitempty"`
+	Floor      int64                  `protobuf:"zigzag64,4,opt,name=floor,proto3" json:"floor,omitempty"` // the highest horizon that the region allows
+	Watermark  int64                  `protobuf:"zigzag64,5,opt,name=watermark,proto3" json:"watermark,omitempty"`
+	Declared   []string               `protobuf:"bytes,6,rep,name=declared,proto3" json:"declared,omitempty"`    // regions whose sources it knows
+	Idle       [][]byte               `protobuf:"bytes,7,rep,name=idle,proto3" json:"idle,omitempty"`            // sources of its own region that are idle at the point in frontier (crdt.AppendSource)
+	Sent       *int64                 `protobuf:"zigzag64,8,opt,name=sent,proto3,oneof" json:"sent,omitempty"`   // from the shard's owner: window end up to which all rows are with the job's sinks
+	Shown      *int64                 `protobuf:"zigzag64,9,opt,name=shown,proto3,oneof" json:"shown,omitempty"` // window end up to which any owner it knows of may have sent rows, complete or not
+	Yielded    uint64                 `protobuf:"varint,10,opt,name=yielded,proto3" json:"yielded,omitempty"`    // of a job with a lineage: the region sends no more rows under epochs below it
+	// Makes the Standing short (region/peer/teller.go): offsets and watermarks of the sources that have moved, beside those in frontier.
+	Moves         []byte `protobuf:"bytes,11,opt,name=moves,proto3,oneof" json:"moves,omitempty"`
+	IdleBits      []byte `protobuf:"bytes,12,opt,name=idle_bits,json=idleBits,proto3,oneof" json:"idle_bits,omitempty"` // of a short Standing, in place of idle, if that has changed: a bit for each source
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -372,6 +383,20 @@ func (x *Standing) GetYielded() uint64 {
 	return 0
 }
 
+func (x *Standing) GetMoves() []byte {
+	if x != nil {
+		return x.Moves
+	}
+	return nil
+}
+
+func (x *Standing) GetIdleBits() []byte {
+	if x != nil {
+		return x.IdleBits
+	}
+	return nil
+}
+
 type PullResponse struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Entries        []*Entry               `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
@@ -386,6 +411,7 @@ type PullResponse struct {
 	Actor          uint64                 `protobuf:"varint,10,opt,name=actor,proto3" json:"actor,omitempty"`                                        // under which the region writes tables; 0: its member number
 	Swept          int64                  `protobuf:"varint,11,opt,name=swept,proto3" json:"swept,omitempty"`                                        // the floor at which it dropped the marks of finished actors
 	MoreStandings  bool                   `protobuf:"varint,12,opt,name=more_standings,json=moreStandings,proto3" json:"more_standings,omitempty"`   // the standings count only together with those of the next message
+	TakesShort     bool                   `protobuf:"varint,13,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`            // in the first message with standings: the peer understands Standing.moves
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -504,10 +530,18 @@ func (x *PullResponse) GetMoreStandings() bool {
 	return false
 }
 
+func (x *PullResponse) GetTakesShort() bool {
+	if x != nil {
+		return x.TakesShort
+	}
+	return false
+}
+
 type Entry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Command       []byte                 `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"` // an encoded shard command, as proposed: Advance or AddSources; or a TableForward
+	Ranges        []byte                 `protobuf:"bytes,3,opt,name=ranges,proto3" json:"ranges,omitempty"`   // if set, the command is an Advance without its ranges, and these are they (region/peer/packer.go)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -552,6 +586,13 @@ func (x *Entry) GetIndex() uint64 {
 func (x *Entry) GetCommand() []byte {
 	if x != nil {
 		return x.Command
+	}
+	return nil
+}
+
+func (x *Entry) GetRanges() []byte {
+	if x != nil {
+		return x.Ranges
 	}
 	return nil
 }
@@ -2839,7 +2880,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06shards\x18\x05 \x01(\rR\x06shards\x12\x18\n" +
 	"\aversion\x18\x06 \x01(\rR\aversion\"#\n" +
 	"\aRemoved\x12\x18\n" +
-	"\aregions\x18\x01 \x01(\fR\aregions\"\xa2\x02\n" +
+	"\aregions\x18\x01 \x01(\fR\aregions\"\xc3\x02\n" +
 	"\vPullRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\x04R\x06cursor\x12\x16\n" +
@@ -2849,7 +2890,9 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x0eregistry_epoch\x18\a \x01(\x04R\rregistryEpoch\x12\x14\n" +
 	"\x05marks\x18\x06 \x01(\fR\x05marks\x12\x1f\n" +
 	"\vtakes_parts\x18\b \x01(\bR\n" +
-	"takesParts\"\xa5\x02\n" +
+	"takesParts\x12\x1f\n" +
+	"\vtakes_short\x18\t \x01(\bR\n" +
+	"takesShort\"\xfa\x02\n" +
 	"\bStanding\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -2863,9 +2906,14 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x04sent\x18\b \x01(\x12H\x00R\x04sent\x88\x01\x01\x12\x19\n" +
 	"\x05shown\x18\t \x01(\x12H\x01R\x05shown\x88\x01\x01\x12\x18\n" +
 	"\ayielded\x18\n" +
-	" \x01(\x04R\ayieldedB\a\n" +
+	" \x01(\x04R\ayielded\x12\x19\n" +
+	"\x05moves\x18\v \x01(\fH\x02R\x05moves\x88\x01\x01\x12 \n" +
+	"\tidle_bits\x18\f \x01(\fH\x03R\bidleBits\x88\x01\x01B\a\n" +
 	"\x05_sentB\b\n" +
-	"\x06_shown\"\x9b\x03\n" +
+	"\x06_shownB\b\n" +
+	"\x06_movesB\f\n" +
+	"\n" +
+	"_idle_bits\"\xbc\x03\n" +
 	"\fPullResponse\x122\n" +
 	"\aentries\x18\x01 \x03(\v2\x18.watershed.peer.v1.EntryR\aentries\x129\n" +
 	"\tstandings\x18\x02 \x03(\v2\x1b.watershed.peer.v1.StandingR\tstandings\x12\x18\n" +
@@ -2881,10 +2929,13 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05actor\x18\n" +
 	" \x01(\x04R\x05actor\x12\x14\n" +
 	"\x05swept\x18\v \x01(\x03R\x05swept\x12%\n" +
-	"\x0emore_standings\x18\f \x01(\bR\rmoreStandings\"7\n" +
+	"\x0emore_standings\x18\f \x01(\bR\rmoreStandings\x12\x1f\n" +
+	"\vtakes_short\x18\r \x01(\bR\n" +
+	"takesShort\"O\n" +
 	"\x05Entry\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
-	"\acommand\x18\x02 \x01(\fR\acommand\"\x88\x01\n" +
+	"\acommand\x18\x02 \x01(\fR\acommand\x12\x16\n" +
+	"\x06ranges\x18\x03 \x01(\fR\x06ranges\"\x88\x01\n" +
 	"\fStateRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x1e\n" +
 	"\n" +

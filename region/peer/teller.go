@@ -1,0 +1,150 @@
+package peer
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/mutant"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+)
+
+// teller turns a shard's summaries into what one stream has yet to tell of them. It has no clock.
+//
+// A Standing with moves is short: it names sources by their numbers, and tells only offsets and watermarks. The numbers are the places of the
+// sources in the last Standing without moves.
+type teller struct {
+	short      bool          // the other end takes short Standings
+	wholeAfter time.Duration // how long a source stands before its whole point follows
+	told       map[crdt.GenerationID]*toldSummary
+}
+
+// toldSummary is what the other end knows of a generation.
+type toldSummary struct {
+	*Summary
+	numbered []crdt.Source // nil unless the last Standing without moves was complete
+	wholeAt  []time.Time   // by number: when the whole point is due; zero if the other end has it
+	due      time.Time     // the earliest of those
+}
+
+// changes returns what tells the other end of these summaries, in their order.
+func (t *teller) changes(now time.Time, summaries []*Summary) (list []*peerv1.Standing) {
+	next := make(map[crdt.GenerationID]*toldSummary, len(summaries))
+	for _, s := range summaries {
+		told := t.told[s.Generation]
+		var m *peerv1.Standing
+		switch {
+		case told != nil && told.Summary == s && (told.due.IsZero() || now.Before(told.due)):
+		case told == nil || t.short && !told.numbers(s.Frontier):
+			m, told = s.encode(s.Frontier), &toldSummary{numbered: s.Frontier.Sources(), wholeAt: make([]time.Time, len(s.Frontier))}
+		case t.short:
+			m = told.shortStanding(s, now, now.Add(t.wholeAfter))
+		default:
+			m = told.longStanding(s)
+		}
+		if told.Summary, next[s.Generation] = s, told; m != nil {
+			list = append(list, m)
+		}
+	}
+	t.told = next
+	return list
+}
+
+// numbers reports whether exactly the sources of a frontier have numbers.
+func (t *toldSummary) numbers(f crdt.Frontier) bool {
+	return t.numbered != nil && len(t.numbered) == len(f) &&
+		!slices.ContainsFunc(t.numbered, func(s crdt.Source) bool { _, ok := f[s]; return !ok })
+}
+
+// longStanding tells the whole point of each source that has moved. It returns nil if nothing has changed.
+func (t *toldSummary) longStanding(s *Summary) *peerv1.Standing {
+	moved := maps.Clone(s.Frontier)
+	maps.DeleteFunc(moved, func(src crdt.Source, p crdt.Point) bool {
+		q, ok := t.Frontier[src]
+		return ok && p == q
+	})
+	if len(moved) == 0 && s.sameButFrontier(t.Summary) {
+		return nil
+	}
+	t.numbered = nil
+	return s.encode(moved)
+}
+
+// shortStanding returns nil if nothing has changed and no whole point is due. Those of sources that move now are due at later.
+func (t *toldSummary) shortStanding(s *Summary, now, later time.Time) *peerv1.Standing {
+	moves, whole, idle := []byte{}, crdt.Frontier{}, bitsOf(s.Idle, t.numbered)
+	next, watermark := 0, s.Watermark
+	t.due = time.Time{}
+	for n, src := range t.numbered {
+		p, was, at := s.Frontier[src], t.Frontier[src], &t.wholeAt[n]
+		switch {
+		case p == was && at.IsZero():
+		case hasBit(idle, n) && !mutant.On("idle-point-told-short"), p != was && p.Offset <= was.Offset,
+			p == was && !now.Before(*at) && !mutant.On("whole-point-never-follows"):
+			whole[src], *at = p, time.Time{}
+		case p != was:
+			moves = binary.AppendVarint(wire.AppendNumbers(moves, int64(n-next), p.Offset-was.Offset), p.Watermark-watermark)
+			next, watermark, *at = n+1, p.Watermark, later
+		}
+		if !at.IsZero() && (t.due.IsZero() || at.Before(t.due)) {
+			t.due = *at
+		}
+	}
+	if len(moves) == 0 && len(whole) == 0 && s.sameButFrontier(t.Summary) {
+		return nil
+	}
+	m := s.encodeHead()
+	if m.Moves = moves; len(whole) > 0 {
+		m.Frontier = crdt.AppendFrontier(nil, whole)
+	}
+	if !slices.Equal(s.Idle, t.Idle) {
+		m.IdleBits = idle
+	}
+	return m
+}
+
+// bitsOf has a bit for each of all sources, set for some. Both lists are in source order.
+func bitsOf(some, all []crdt.Source) []byte {
+	bits := make([]byte, (len(all)+7)/8)
+	for n, src := range all {
+		if len(some) > 0 && some[0] == src {
+			bits[n/8] |= 1 << (n % 8)
+			some = some[1:]
+		}
+	}
+	return bits
+}
+
+func hasBit(bits []byte, n int) bool { return bits[n/8]&(1<<(n%8)) != 0 }
+
+// isShort reports whether a point in another region's summary has only its offset and watermark.
+func isShort(p crdt.Point) bool { return p.Chain == crdt.Hash{} }
+
+// takeShort adds what a short Standing tells to s, which holds its other fields. old is the summary before. It fails with ErrProtocol.
+func (s *Summary) takeShort(m *peerv1.Standing, old *Summary, numbered []crdt.Source) error {
+	if old == nil || m.IdleBits != nil && len(m.IdleBits) != (len(numbered)+7)/8 {
+		return fmt.Errorf("%w: a short summary with %d bytes of idle flags follows %d sources", ErrProtocol, len(m.IdleBits), len(numbered))
+	}
+	r, next, watermark := wire.Reader{B: m.Moves, Base: ErrProtocol}, uint64(0), s.Watermark
+	for len(r.B) > 0 {
+		n, step := next+r.UvarintTo(maxSources), int64(r.UvarintTo(1<<63-1))
+		if watermark += r.Varint(); n >= uint64(len(numbered)) || old.Frontier[numbered[n]].Offset+step < 0 {
+			r.Fail("source %d of %d moves by %d", n, len(numbered), step)
+			break
+		}
+		s.Frontier[numbered[n]], next = crdt.Point{Offset: old.Frontier[numbered[n]].Offset + step, Watermark: watermark}, n+1
+	}
+	if s.Idle = old.Idle; m.IdleBits != nil {
+		s.Idle = nil
+		for n, src := range numbered {
+			if hasBit(m.IdleBits, n) {
+				s.Idle = append(s.Idle, src)
+			}
+		}
+	}
+	return r.Err
+}
