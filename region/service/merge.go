@@ -1,6 +1,7 @@
 package service
 
 import (
+	"container/heap"
 	"context"
 	"slices"
 
@@ -57,23 +58,43 @@ func (s *Server) merge(ctx context.Context, q *query, each func(sortedRow) error
 				return nil
 			}
 		}
-		live := slices.Clone(cursors)
-		for {
-			live = slices.DeleteFunc(live, func(c *cursor) bool { return !c.next() })
-			if len(live) == 0 || reading.Err() != nil {
-				return nil // the failed read has the reason
-			}
-			least := slices.MinFunc(live, func(a, b *cursor) int { return a.rows[0].compare(b.rows[0]) })
-			if err := each(least.rows[0]); err != nil {
-				return err
-			}
-			least.rows = least.rows[1:]
-		}
+		return inOrder(reading, cursors, each)
 	})
 	if err := reads.Wait(); err != nil {
 		return nil, err
 	}
 	return lists.Map(cursors, func(c *cursor) *watershedv1.ShardState { return c.state }), ctx.Err()
+}
+
+// inOrder calls each with the rows of all cursors, until ctx ends. A read that has failed has ended it, and has the reason.
+func inOrder(ctx context.Context, cursors []*cursor, each func(sortedRow) error) error {
+	live := cursorHeap(slices.DeleteFunc(slices.Clone(cursors), func(c *cursor) bool { return !c.next() }))
+	for heap.Init(&live); len(live) > 0 && ctx.Err() == nil; {
+		least := live[0]
+		if err := each(least.rows[0]); err != nil {
+			return err
+		}
+		if least.rows = least.rows[1:]; least.next() {
+			heap.Fix(&live, 0)
+		} else {
+			heap.Pop(&live)
+		}
+	}
+	return nil
+}
+
+// cursorHeap is a heap.Interface of cursors that have rows, so that finding the next row does not cost by the shards.
+type cursorHeap []*cursor
+
+func (h cursorHeap) Len() int           { return len(h) }
+func (h cursorHeap) Less(i, j int) bool { return h[i].rows[0].compare(h[j].rows[0]) < 0 }
+func (h cursorHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *cursorHeap) Push(c any)        { *h = append(*h, c.(*cursor)) }
+
+func (h *cursorHeap) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
 }
 
 // readOne is merge for a single shard.
