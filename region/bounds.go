@@ -26,6 +26,7 @@ func (n *Node) openBounds() (err error) {
 	n.env.Bounds = n.bounds
 	n.metrics.Now.MustRegister(n.bounds)
 	n.metrics.Old.MustRegister(n.bounds.Old())
+	n.readMemory = limit.New("read_bytes", "bytes", int64(c.ReadMemory()), queueWait)
 	stat := n.o.StatFS
 	if stat == nil {
 		stat = limit.StatFS

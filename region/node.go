@@ -135,6 +135,7 @@ type Node struct {
 	cache           *pebble.Cache
 	bounds          *limit.Set
 	disk            *limit.Disk
+	readMemory      *limit.Limit
 	host            *group.Host
 	admission       *admission.Node
 	replicas        *replicaset.Set

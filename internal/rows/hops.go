@@ -5,35 +5,52 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
-// hops assembles hopping windows from slices. The slots arrive in time order, so the windows that a slice can still feed
-// are those that end no more than a window's length before it. A slot is looked up and decoded once, however many windows
-// it feeds.
+// hops assembles hopping windows from slices. The slots arrive in time order, so a window is whole when the first slot comes that lies
+// beyond it. A slot is decoded once, and a row takes a few merges, however many slices it has.
 type hops struct {
 	*walk
-	open   []int64 // ends of the windows that may get more slices, ascending
+	next   int64 // the end of the next window to make
 	byKey  map[string]*hopKey
 	sorted []*hopKey // those of byKey, but for
-	fresh  []*hopKey // those that came since the last window was shut
+	fresh  []*hopKey // those that came since the last window was made
+	bytes  int       // about what the keys take
 	spare  []*crdt.Cell
+	sum    *crdt.Cell // of the present row
 
-	// The last slot's time and class, and the ends of the wanted windows that it feeds.
-	begun bool
-	time  int64
-	class uint16
-	feeds []int64
+	// The last slot's time and class, and the ends of the first and the last wanted window that it feeds.
+	begun       bool
+	time        int64
+	class       uint16
+	first, last int64
 }
 
-// hopKey is what a key has in the open windows.
+// hopKey is the queue of a key's slices. Not every aggregate can be subtracted, so the queue is two stacks. The slices of the front leave
+// first, and hold the sum of the front from themselves on. Those behind it have one sum, which only grows.
 type hopKey struct {
-	key   []byte
-	cells []hopCell // by end
+	key    []byte
+	slices []hopSlice // by last
+	front  int        // how many of them
+	back   *crdt.Cell // the sum of the others that are in the window which ends at made; nil for none
+	made   int64
+	waits  int // the first slice that is neither in the front nor in back
 }
 
-type hopCell struct {
-	end  int64
-	cell *crdt.Cell
+// hopSlice is the sum of a key's neighbouring slots that feed the same wanted windows.
+type hopSlice struct {
+	first, last int64 // their ends
+	cell        *crdt.Cell
+	bytes       int
+	summed      bool // cell has the rest of the front too
+}
+
+// keyBytes and sliceBytes are about what a key and a slice take beside their bytes and cells.
+const keyBytes, sliceBytes = 160, 64
+
+func newHops(k *walk) *hops {
+	return &hops{walk: k, byKey: map[string]*hopKey{}, sum: crdt.NewCell(k.schema)}
 }
 
 func (b *hops) add(slot crdt.Slot, cell []byte) error {
@@ -42,54 +59,35 @@ func (b *hops) add(slot crdt.Slot, cell []byte) error {
 			return err
 		}
 	}
-	if len(b.feeds) == 0 {
+	if b.first > b.last {
 		return nil
 	}
 	k := b.byKey[string(slot.Key)]
 	if k == nil {
-		k = &hopKey{key: bytes.Clone(slot.Key), cells: make([]hopCell, 0, len(b.feeds))}
-		b.byKey[string(k.key)], b.fresh = k, append(b.fresh, k)
+		k = &hopKey{key: bytes.Clone(slot.Key), made: crdt.MinTime}
+		b.byKey[string(k.key)], b.fresh, b.bytes = k, append(b.fresh, k), b.bytes+keyBytes+2*len(k.key)
 	}
-	slice := b.emptyCell()
-	if err := b.fold(slice, cell); err != nil {
-		return err
+	if n := len(k.slices); n == 0 || k.slices[n-1].first != b.first || k.slices[n-1].last != b.last {
+		k.slices = append(k.slices, hopSlice{first: b.first, last: b.last, cell: b.emptyCell()})
 	}
-	i := 0
-	for n, end := range b.feeds {
-		for i < len(k.cells) && k.cells[i].end < end {
-			i++
-		}
-		if i == len(k.cells) || k.cells[i].end != end {
-			if n == len(b.feeds)-1 {
-				k.cells = slices.Insert(k.cells, i, hopCell{end, slice})
-				return nil
-			}
-			k.cells = slices.Insert(k.cells, i, hopCell{end, b.emptyCell()})
-		}
-		k.cells[i].cell.Merge(slice)
-	}
-	b.release(slice)
-	return nil
+	s := &k.slices[len(k.slices)-1]
+	err := b.fold(s.cell, cell)
+	size := sliceBytes + s.cell.Size()
+	b.bytes, s.bytes = b.bytes+size-s.bytes, size
+	return err
 }
 
-// enter shuts the windows that slots of a time no longer feed, and opens those that they feed in a class.
+// enter makes the windows that slots of a time no longer feed, and finds those that they feed in a class.
 func (b *hops) enter(time int64, class uint16) error {
 	w := b.Window
-	for least, _ := w.Windows(time, 0); len(b.open) > 0 && b.open[0] < least; {
-		if err := b.shut(); err != nil {
-			return err
-		}
+	least := b.firstWanted(time, 0)
+	if err := b.makeBefore(least); err != nil {
+		return err
 	}
-	b.begun, b.time, b.class, b.feeds = true, time, class, b.feeds[:0]
-	first, last := w.Windows(time, class)
-	for end := first; end <= min(last, b.span.To); end = w.NextEnd(end) {
-		if !b.wanted(end) {
-			continue
-		}
-		b.feeds = append(b.feeds, end)
-		if i, ok := slices.BinarySearch(b.open, end); !ok {
-			b.open = slices.Insert(b.open, i, end)
-		}
+	b.begun, b.time, b.class, b.next = true, time, class, least
+	b.first, b.last = b.firstWanted(time, class), time
+	if time > b.span.To {
+		b.last = w.LastEnd(b.span.To)
 	}
 	return nil
 }
@@ -126,35 +124,119 @@ func (b *hops) sort() {
 	b.fresh = b.fresh[:0]
 }
 
-// shut makes the rows of the oldest open window, and drops the keys that are in no other.
-func (b *hops) shut() error {
-	end := b.open[0]
-	b.open = b.open[1:]
-	b.sort()
-	start, left := b.Window.Start(end), b.sorted[:0]
-	for _, k := range b.sorted {
-		if first := k.cells[0]; first.end == end {
-			if err := b.make(start, end, k.key, first.cell); err != nil {
-				return err
+// makeBefore makes the rows of the windows that end before a time, and drops the keys that are in no others.
+func (b *hops) makeBefore(time int64) error {
+	for ; len(b.byKey) > 0 && b.next < time; b.next = b.Window.NextEnd(b.next) {
+		b.sort()
+		start, left := b.Window.Start(b.next), b.sorted[:0]
+		for _, k := range b.sorted {
+			if cell := b.cellOf(k); cell != nil {
+				if err := b.make(start, b.next, k.key, cell); err != nil {
+					return err
+				}
 			}
-			b.release(first.cell)
-			k.cells = slices.Delete(k.cells, 0, 1)
+			if b.leave(k); len(k.slices) > 0 {
+				left = append(left, k)
+			} else {
+				delete(b.byKey, string(k.key))
+				b.bytes -= keyBytes + 2*len(k.key)
+			}
 		}
-		if len(k.cells) > 0 {
-			left = append(left, k)
-		} else {
-			delete(b.byKey, string(k.key))
-		}
+		b.sorted = left
 	}
-	b.sorted = left
 	return nil
 }
 
-func (b *hops) close() error {
-	for len(b.open) > 0 {
-		if err := b.shut(); err != nil {
-			return err
+// cellOf returns the sum of a key's slices in the next window, or nil if it has none.
+func (b *hops) cellOf(k *hopKey) *crdt.Cell {
+	if k.front == 0 && k.slices[0].first <= b.next {
+		b.turn(k)
+	}
+	for i := k.waits; i < len(k.slices); i++ {
+		s := &k.slices[i]
+		if s.first > b.next && !mutant.On("late-slice-enters-early") {
+			continue
+		}
+		if s.first > k.made {
+			if k.back == nil {
+				k.back = b.emptyCell()
+			}
+			k.back.Merge(s.cell)
+		}
+		if i == k.waits {
+			k.waits++
 		}
 	}
-	return nil
+	k.made = b.next
+	switch {
+	case k.front == 0 && k.back == nil:
+		return nil
+	case k.back == nil && k.slices[0].summed:
+		return k.slices[0].cell
+	}
+	b.sum.Reset()
+	if k.back != nil {
+		b.sum.Merge(k.back)
+	}
+	for _, s := range k.slices[:k.front] {
+		if b.sum.Merge(s.cell); s.summed {
+			break
+		}
+	}
+	return b.sum
+}
+
+// turn makes a new front of the slices before the first one that is not in the next window.
+//
+// Sums of sets grow, and one in each slice would take a window's size times its slices. So a slice gets its sum only when the slices since
+// the last sum take half as much as that. A row then merges no more than its own size.
+func (b *hops) turn(k *hopKey) {
+	for k.front < len(k.slices) && k.slices[k.front].first <= b.next {
+		k.front++
+	}
+	b.emptyBack(k)
+	last, since := k.front-1, 0
+	k.slices[last].summed = true
+	for i := last - 1; i >= 0; i-- {
+		s := &k.slices[i]
+		if since += s.bytes; 2*since < k.slices[last].cell.Size() && !mutant.On("a-sum-in-every-slice") {
+			continue
+		}
+		for _, later := range k.slices[i+1 : last+1] {
+			s.cell.Merge(later.cell)
+		}
+		s.summed, last, since = true, i, 0
+	}
+}
+
+func (b *hops) emptyBack(k *hopKey) {
+	if k.back != nil {
+		b.release(k.back)
+	}
+	k.back, k.made, k.waits = nil, crdt.MinTime, k.front
+}
+
+// leave drops the slices of a key whose last window is the next.
+func (b *hops) leave(k *hopKey) {
+	n := 0
+	for ; n < len(k.slices) && k.slices[n].last <= b.next; n++ {
+		b.release(k.slices[n].cell)
+		b.bytes, k.slices[n].cell = b.bytes-k.slices[n].bytes, nil
+	}
+	k.slices, k.front, k.waits = k.slices[n:], k.front-n, k.waits-n
+	if k.front < 0 { // back has some of them
+		k.front = 0
+		b.emptyBack(k)
+	}
+}
+
+func (b *hops) close() error { return b.makeBefore(crdt.MaxTime) }
+
+func (b *hops) held() int { return b.bytes }
+
+func (b *hops) middleKey() []byte {
+	if b.sort(); len(b.sorted) < 2 {
+		return nil
+	}
+	return b.sorted[len(b.sorted)/2].key
 }

@@ -125,11 +125,14 @@ func (r *JoinReader) Rows(span Span, emit func(*Row) error) error {
 	return r.err
 }
 
-// RowsOf is Rows for one key that the inputs share.
-func (r *JoinReader) RowsOf(key []byte, span Span, emit func(*Row) error) error {
-	r.span, r.emit, r.key = span, emit, append(r.key[:0], key...)
-	for r.end = max(span.From, span.Horizon); r.nextWindow(key); {
-		r.join()
+// RowsOf is Rows for some sorted keys that the inputs share.
+func (r *JoinReader) RowsOf(keys [][]byte, span Span, emit func(*Row) error) error {
+	r.span, r.emit = span, emit
+	for r.end = max(span.From, span.Horizon); len(keys) > 0 && r.nextWindow(keys[0]); {
+		for i := 0; i < len(keys) && r.err == nil; i++ {
+			r.key = append(r.key[:0], keys[i]...)
+			r.join()
+		}
 	}
 	return r.err
 }

@@ -263,7 +263,9 @@ func TestJoinsGiveThePairsThatTryingAllOfThemFinds(t *testing.T) {
 		}
 		reader, _ = readerOf(stage, origins, span.Horizon)
 		key := crdt.Int(1).AppendKey(nil)
-		one := joinRows(t, func(emit func(*rows.Row) error) error { return reader.RowsOf(key, span, emit) })
+		one := joinRows(t, func(emit func(*rows.Row) error) error {
+			return reader.RowsOf([][]byte{crdt.Int(-7).AppendKey(nil), key}, span, emit)
+		})
 		part := joinRows(t, func(emit func(*rows.Row) error) error { return reader.Rows(span, emit) })
 		for name, row := range all {
 			wanted := row.end > max(span.From, span.Horizon) && row.end <= span.To

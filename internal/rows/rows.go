@@ -132,7 +132,7 @@ func (m *Maker) Rows(span Span, s Stream, emit func(*Row) error) error {
 	var b builder
 	switch m.Window.Kind {
 	case keyspace.Hopping:
-		b = &hops{walk: k, byKey: map[string]*hopKey{}}
+		b = newHops(k)
 	case keyspace.Cumulative:
 		b = &growing{walk: k}
 	case keyspace.Session:
@@ -140,6 +140,11 @@ func (m *Maker) Rows(span Span, s Stream, emit func(*Row) error) error {
 	default:
 		b = &single{walk: k, cell: crdt.NewCell(k.schema)}
 	}
+	return build(b, s)
+}
+
+// build gives all slots to a builder.
+func build(b builder, s Stream) error {
 	last := crdt.Slot{Time: crdt.MinTime}
 	var key []byte
 	for s.Next() {
@@ -193,6 +198,15 @@ func (m *Maker) newWalk(span Span, emit func(*Row) error) *walk {
 
 // wanted reports whether a window that ends at end is in the span.
 func (k *walk) wanted(end int64) bool { return end > k.span.From && end <= k.span.To }
+
+// firstWanted returns the end of the first window after the span's beginning that a slice may feed.
+func (k *walk) firstWanted(time int64, class uint16) int64 {
+	first, _ := k.Window.Windows(time, class)
+	if first <= k.span.From {
+		return k.Window.NextEnd(k.span.From)
+	}
+	return first
+}
 
 func (k *walk) fold(into *crdt.Cell, cell []byte) error {
 	if err := into.MergeEncoded(cell); err != nil {

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -310,7 +311,7 @@ func collect(t testing.TB, j *job.Job, span rows.Span, s rows.Stream) []oneRow {
 // This test compares rows with the windows' definition: all of them, by spans of window ends, by single keys,
 // and above a horizon.
 func TestRowsAgreeWithTheDefinitionOfTheirWindows(t *testing.T) {
-	jobs := []*job.Job{rowsJob(t, "{tumbling: 10ms}", ""), rowsJob(t, "{hopping: 50ms, every: 10ms}", ""),
+	jobs := []*job.Job{rowsJob(t, "{tumbling: 10ms}", ""), rowsJob(t, "{hopping: 50ms, every: 10ms}", ""), rowsJob(t, "{hopping: 100ms, every: 5ms}", ""),
 		rowsJob(t, "{hopping: 10ms, every: 10ms}", ""), rowsJob(t, "{session: 10ms}", ""), rowsJob(t, "{tumbling: 10ms, offset: 3ms}", ""),
 		rowsJob(t, "{hopping: 25ms, every: 10ms, offset: 1ms}", ""), rowsJob(t, "{cumulative: 40ms, every: 10ms, offset: 15ms}", "")}
 	rapid.Check(t, func(rt *rapid.T) {
@@ -321,7 +322,7 @@ func TestRowsAgreeWithTheDefinitionOfTheirWindows(t *testing.T) {
 			events = append(events, event{rapid.Int64Range(-60, 200).Draw(rt, "at"), crdt.Int(rapid.Int64Range(0, 3).Draw(rt, "key")),
 				rapid.Int64Range(-5, 5).Draw(rt, "v"), rapid.IntRange(0, 2).Draw(rt, "origin")})
 			windows := len(naive(j.Window, events[len(events)-1:], func(int) uint16 { return 0 }))
-			late = append(late, uint16(rapid.IntRange(0, windows-1).Draw(rt, "late")))
+			late = append(late, uint16(max(rapid.IntRange(-windows, windows-1).Draw(rt, "late"), 0)))
 		}
 		lateOf := func(i int) uint16 { return late[i] }
 		all := naive(j.Window, events, lateOf)
@@ -350,9 +351,36 @@ func TestRowsAgreeWithTheDefinitionOfTheirWindows(t *testing.T) {
 			rt.Fatalf("above %d: %v\nwant %v", cut, got, want)
 		}
 		byKey(t, rt, j, all, streams())
+		if j.Window.Sliced() {
+			inPasses(rt, j, all, cut, streams())
+		}
 		if j.Window.Kind == keyspace.Session {
 			byEnds(rt, j, all, cut, streams())
 		}
+	})
+}
+
+// inPasses checks that any room gives the same rows.
+func inPasses(rt *rapid.T, j *job.Job, all []oneRow, from int64, streams []rows.Stream) {
+	span := rows.Everything()
+	if rapid.Bool().Draw(rt, "a part") {
+		span.From, span.To = from, from+rapid.Int64Range(0, 150).Draw(rt, "width")
+	}
+	room := rapid.IntRange(0, 6000).Draw(rt, "room")
+	var got []oneRow
+	err := j.Maker().RowsWithin(span, cursors(streams), func(bytes int) bool { return bytes <= room }, func(r *rows.Row) error {
+		got = append(got, oneRow{r.Start, r.End, string(r.Key), r.Values[0].Int(), r.Values[1].Int()})
+		return nil
+	})
+	want := slices.DeleteFunc(slices.Clone(all), func(r oneRow) bool { return r.end <= span.From || r.end > span.To })
+	if err != nil || !slices.Equal(got, want) {
+		rt.Fatalf("in %+v with %d bytes: %v, %v\nwant %v", span, room, got, err, want)
+	}
+}
+
+func cursors(streams []rows.Stream) []rows.Cursor {
+	return lists.Map(streams, func(s rows.Stream) rows.Cursor {
+		return rows.NewSorted(lists.Map(s.(*slots).of, func(e entry) crdt.Delta { return crdt.Delta{Slot: e.slot, Cell: e.cell} }))
 	})
 }
 

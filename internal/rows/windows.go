@@ -10,8 +10,9 @@ import (
 // growing puts cumulative windows together from slices. All slices of windows with one start have one time, and come by key and class.
 type growing struct {
 	*walk
-	time int64
-	keys []*grown // in order
+	time  int64
+	keys  []*grown // in order
+	bytes int      // about what they take
 }
 
 // grown is the slices of one key.
@@ -40,19 +41,32 @@ func (b *growing) add(slot crdt.Slot, cell []byte) error {
 	}
 	if n := len(b.keys); n == 0 || !bytes.Equal(b.keys[n-1].key, slot.Key) {
 		b.keys = append(b.keys, &grown{key: bytes.Clone(slot.Key), sum: crdt.NewCell(b.schema)})
+		b.bytes += keyBytes + len(slot.Key) + b.keys[n].sum.Size()
 	}
 	k := b.keys[len(b.keys)-1]
 	if first <= b.span.From {
-		return b.fold(k.sum, cell)
+		before := k.sum.Size()
+		err := b.fold(k.sum, cell)
+		b.bytes += k.sum.Size() - before
+		return err
 	}
-	k.slices = append(k.slices, slice{first, bytes.Clone(cell)})
+	k.slices, b.bytes = append(k.slices, slice{first, bytes.Clone(cell)}), b.bytes+sliceBytes+len(cell)
 	return nil
+}
+
+func (b *growing) held() int { return b.bytes }
+
+func (b *growing) middleKey() []byte {
+	if len(b.keys) < 2 {
+		return nil
+	}
+	return b.keys[len(b.keys)/2].key
 }
 
 // close makes the rows of the windows whose slices have come.
 func (b *growing) close() error {
 	keys := b.keys
-	b.keys = nil
+	b.keys, b.bytes = nil, 0
 	if keys == nil {
 		return nil
 	}

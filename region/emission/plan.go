@@ -50,8 +50,8 @@ func lastEnd(j *job.Job, watermark int64) int64 {
 }
 
 const (
-	// sessionsEvery is the least time between two searches for sessions that have ended. Each move of the watermark asks for one, and it
-	// looks at every key that was active a gap ago; so the searches also take only one part in searchShare of the time.
+	// sessionsEvery is the least time between two searches for sessions that have ended. Each move of the watermark asks for one, and some
+	// look at every key that was active a gap ago; so the searches also take only one part in searchShare of the time.
 	sessionsEvery = 100 * time.Millisecond
 	searchShare   = 5
 )
@@ -97,7 +97,7 @@ func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan, slots int
 	if w.Kind == keyspace.Session {
 		from, to = g.Job.EndTimes(span)
 	}
-	if from > to || !divisible(g, plan) {
+	if from > to || !divisible(g, plan) || from == to && w.Kind == keyspace.Session { // plans are cut between slot times
 		return nil
 	}
 	for _, region := range g.Holders() {

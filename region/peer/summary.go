@@ -220,8 +220,9 @@ type summarizer struct {
 	floorsFor uint64
 }
 
-// floorEvery is the interval between computations of floors, which for sessions read stored cells.
-const floorEvery = 250 * time.Millisecond
+// floorEvery is the interval between computations of floors, which for sessions read stored cells. While a long session holds the horizon they
+// read all, so they also take only one part in floorShare of the time.
+const floorEvery, floorShare = 250 * time.Millisecond, 20
 
 // summarize returns the summaries in order of generation, and the index of the log that they were taken at. They share what did not change with
 // earlier ones.
@@ -236,7 +237,7 @@ func (t *summarizer) summarize() ([]*Summary, uint64, error) {
 		if err := t.takeFloors(); err != nil {
 			return nil, 0, err
 		}
-		t.floorsAt = now
+		t.floorsAt = now.Add(max(floorShare*time.Since(now)-floorEvery, 0))
 	}
 	last := map[crdt.GenerationID]*Summary{}
 	for _, s := range t.list {

@@ -34,6 +34,8 @@ type Options struct {
 	Cache *pebble.Cache // shared by the stores of the node; nil for one of its own
 	// TableBytes is the size of the store's in-memory table; 0 for the default.
 	TableBytes int64
+	// ReadMemory, if set, bounds what the reads of all the node's replicas hold.
+	ReadMemory shard.Memory
 	// Room, if set, is called before a command that grows the state is proposed. The proposer gets its error.
 	Room func() error
 	// Numbers, if set, returns the actor that numbers this region's writes to tables that all regions write. The proposer

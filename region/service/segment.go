@@ -54,16 +54,20 @@ func (x *segment) span(g *shard.Generation) job.Span {
 
 // rows calls each with a shard's selected rows in order, in the answer's columns. each must not keep the row.
 func (x *segment) rows(snap *shard.Snapshot, g *shard.Generation, each func(*job.Row) error) error {
-	filter := func(r *job.Row) error {
+	return x.read(snap, g, x.span(g), func(r *job.Row) error {
 		if r = x.shape.of(r); !x.wants(r) {
 			return nil
 		}
 		return each(r)
+	})
+}
+
+// read calls each with a shard's rows in a span. If the selection names its keys, it reads no others.
+func (x *segment) read(snap *shard.Snapshot, g *shard.Generation, span job.Span, each func(*job.Row) error) error {
+	if x.keys == nil || len(x.keys) > 1 && mutant.On("number-as-key-scans") {
+		return snap.Rows(g, span, each)
 	}
-	if len(x.keys) == 1 {
-		return snap.RowsOf(g, x.keys[0], x.span(g), filter)
-	}
-	return snap.Rows(g, x.span(g), filter)
+	return snap.RowsOfKeys(g, x.keys, span, each)
 }
 
 // wanted returns the points that a client has seen, as sources of the segment's generation. They may be another generation's, so

@@ -7,9 +7,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 func parseRides(t *testing.T, top, source string) *job.Job {
@@ -19,6 +21,53 @@ func parseRides(t *testing.T, top, source string) *job.Job {
 		t.Fatal(err)
 	}
 	return j
+}
+
+// The text 7 stands for two keys. A read of both must not become one of all keys.
+func TestAKeyThatSpellsANumberReadsNoOtherKeys(t *testing.T) {
+	const file = `{name: rides, window: {tumbling: 1m}, sources: [{topic: rides, format: json, time: ts, key: [zone], aggregates: {n: count()}}]}`
+	must := func(err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	j, err := job.Parse("rides.yaml", []byte(file))
+	must(err)
+	store, err := keyspace.Open(keyspace.Options{Dir: t.TempDir(), Fatal: must})
+	must(err)
+	m, err := shard.Open(shard.Options{Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true}, Store: store, Fatal: must})
+	must(err)
+	defer m.Close()
+	id, source, cell := crdt.GenerationID{1}, crdt.Source{Region: "a", Topic: "rides"}, crdt.NewCell(j.Schema())
+	first := crdt.FirstPoint(source, 0)
+	advance := crdt.Advance{Generation: id, Origin: "a", Ranges: []crdt.Range{{Source: source, From: first.Mark(), To: first.After(0, crdt.Hash{1}, 0, crdt.Counted)}}}
+	cell.Touch(0)
+	for _, end := range []int64{60_000, 120_000} {
+		for _, key := range []crdt.Value{crdt.Int(6), crdt.Int(7), crdt.Int(8), crdt.Text("7"), crdt.Text("70")} {
+			advance.Deltas = append(advance.Deltas, crdt.Delta{Slot: crdt.Slot{Time: end, Key: key.AppendKey(nil)}, Cell: cell.AppendTo(nil)})
+		}
+	}
+	for i, c := range []shard.Command{
+		&shard.Raise{Format: shard.Format},
+		&shard.AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: j.Builtins()},
+		&shard.AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}},
+		&shard.Advance{Advance: advance},
+	} {
+		m.Apply(uint64(i+1), shard.Encode(c))
+	}
+	snap, err := m.Snapshot()
+	must(err)
+	defer snap.Close()
+	sel, err := newSelection(j, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Text("7"))}})
+	must(err)
+	var read []byte
+	must((&segment{selection: *sel}).read(snap, snap.Generation(id), job.Everything(), func(r *job.Row) error {
+		read = append(r.KeyValues[0].AppendJSON(read), ' ')
+		return nil
+	}))
+	if want := `7 "7" 7 "7" `; string(read) != want {
+		t.Errorf("it reads the rows of %s, want %s", read, want)
+	}
 }
 
 func TestAnEarlierRowGetsTheServingColumnsByName(t *testing.T) {

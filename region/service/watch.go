@@ -295,7 +295,7 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 		state: toAnswerState(w.replica, w.server.o.Region, snap.State, g, w.segment.omitPoints)}
 	span := w.segment.span(g)
 	span.Hidden = true
-	err = snap.Rows(g, span, func(r *job.Row) error {
+	err = w.segment.read(snap, g, span, func(r *job.Row) error {
 		revise(r, snap, g)
 		return b.add(r)
 	})

@@ -25,7 +25,8 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 		return 0, err
 	}
 	h := min(g.Job.Window.HorizonAt(min(base, unfolded), g.Job.Retention), g.neededByNext())
-	if g.Job.Window.Kind != keyspace.Session || h <= g.Horizon {
+	// Within one cell's length of time, a higher horizon takes the head of no further session.
+	if g.Job.Window.Kind != keyspace.Session || g.Job.Window.LastEnd(h) <= g.Horizon {
 		return h, nil
 	}
 	open, err := s.oldestOpen(g, base, h)

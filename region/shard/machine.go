@@ -26,6 +26,8 @@ type Options struct {
 	// Observe, if set, is called after each command that changed rows and after Restore, by the applying goroutine: it must not
 	// block.
 	Observe func(Change)
+	// Memory, if set, bounds what reads hold.
+	Memory Memory
 }
 
 // Machine is a shard's replica: it applies commands one by one and gives consistent reads meanwhile. Only one goroutine may
@@ -41,6 +43,7 @@ type Machine struct {
 	reading   sync.WaitGroup // snapshots
 	overflows overflows
 	leftOut   leftOut
+	endings   *endings // replaced under mu, with a state that commands have not led to
 
 	mu struct { // held while store and state change together
 		sync.Mutex
@@ -74,7 +77,7 @@ func (m *Machine) reload() error {
 	if err = errors.Join(err, v.Close()); err != nil {
 		return err
 	}
-	m.chains = chains{}
+	m.chains, m.endings = chains{}, newEndings(st)
 	m.peerLog.reset(st.Index)
 	m.publish(st)
 	return nil
@@ -139,6 +142,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	}
 	m.chains.put(index, next.Chain)
 	m.peerLog.put(PeerEntry{index, change.Out, change.Actor, change.Tip})
+	m.endings.note(st, index, &change)
 	m.publish(next)
 	return res, change, nil
 }
@@ -213,7 +217,7 @@ func (m *Machine) Snapshot() (*Snapshot, error) {
 	}
 	m.reading.Add(1)
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, leftOut: &m.leftOut, chainAt: m.ChainAt,
-		closed: sync.OnceFunc(m.reading.Done)}, nil
+		endings: m.endings, memory: m.o.Memory, closed: sync.OnceFunc(m.reading.Done)}, nil
 }
 
 // ChainAt returns the hash chain at an index, if it was applied recently.

@@ -19,6 +19,16 @@ func (s *Snapshot) Rows(g *Generation, span job.Span, each func(*job.Row) error)
 	if g.Job.Needs().Pairs {
 		return s.joined(g, span, func(r *rows.JoinReader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
 	}
+	if s.memory != nil && g.Job.Maker().HoldsSlices() {
+		return s.slicedRows(g, span, each)
+	}
+	if g.Job.Window.Kind == keyspace.Session && span.From > g.Horizon {
+		if keys, known, err := s.endingKeys(g, span); err != nil {
+			return err
+		} else if known {
+			return s.RowsOfKeys(g, keys, span, each)
+		}
+	}
 	return s.rows(g, span, each, func(it *keyspace.Iter, _, _ int64) job.Stream { return it })
 }
 
@@ -27,19 +37,12 @@ func (s *Snapshot) RowsOf(g *Generation, key []byte, span job.Span, each func(*j
 	return s.RowsOfKeys(g, [][]byte{key}, span, each)
 }
 
-// RowsOfKeys is RowsOf for several keys, in one walk. They must be sorted, and none may be the beginning of another. A join gives its
-// rows key by key.
+// RowsOfKeys is RowsOf for several keys, in one walk. They must be sorted, and none may be the beginning of another.
 func (s *Snapshot) RowsOfKeys(g *Generation, keys [][]byte, span job.Span, each func(*job.Row) error) error {
 	if !g.Job.Needs().Pairs {
 		return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) job.Stream { return g.keyStream(it, keys, from, to) })
 	}
-	return s.joined(g, span, func(r *rows.JoinReader, span job.Span) (err error) {
-		each := g.markComplete(each)
-		for i := 0; i < len(keys) && err == nil; i++ {
-			err = r.RowsOf(keys[i], span, each)
-		}
-		return err
-	})
+	return s.joined(g, span, func(r *rows.JoinReader, span job.Span) error { return r.RowsOf(keys, span, g.markComplete(each)) })
 }
 
 func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,

@@ -22,6 +22,8 @@ type Snapshot struct {
 
 	overflows *overflows
 	leftOut   *leftOut
+	endings   *endings
+	memory    Memory // may be nil
 	chainAt   func(index uint64) (crdt.Hash, bool)
 }
 

@@ -1,0 +1,169 @@
+package shard
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"sync"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// maxEndings bounds each of a calendar's two lists.
+const maxEndings = 1 << 15
+
+// endings knows whose sessions may end next. Slots are sorted by key, so without it each move of the watermark would cost a walk over all
+// open sessions. It is no part of the state: a replica has a calendar for each generation whose sessions it was asked for.
+type endings struct {
+	mu      sync.Mutex
+	applied uint64
+	of      map[crdt.GenerationID]*calendar
+	walked  int // slots, to make calendars
+}
+
+// calendar lists the cells that would end a session in (from, to], unless a later one continues it. It may list more.
+type calendar struct {
+	since    uint64          // it holds for snapshots from this index on
+	copies   []keyspace.Copy // that have these copies
+	from, to int64
+	stored   []ending // at since, by end
+	late     []ending // what commands have added behind the watermark since. Other records end their sessions after to
+}
+
+type ending struct {
+	end   int64
+	key   []byte
+	index uint64 // of the command, if it is late
+}
+
+func newEndings(st *State) *endings {
+	return &endings{applied: st.Index, of: map[crdt.GenerationID]*calendar{}}
+}
+
+// note takes a command's change, before any snapshot has it.
+func (e *endings) note(before *State, index uint64, change *Change) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.applied = index
+	maps.DeleteFunc(e.of, func(id crdt.GenerationID, _ *calendar) bool { return before.Generation(id) == nil })
+	c := e.of[change.Generation]
+	if c == nil || change.Stage > 0 || mutant.On("late-session-not-in-the-calendar") {
+		return
+	}
+	g := before.Generation(change.Generation)
+	for _, d := range change.Added {
+		if _, _, last, err := crdt.CellHead(d.Cell); err != nil || len(c.late) == maxEndings {
+			delete(e.of, g.ID)
+			return
+		} else if last < g.Partial {
+			c.late = append(c.late, ending{last + g.Job.Window.Size, bytes.Clone(g.Job.Stage().Keys().UserKey(d.Slot.Key)), index})
+		}
+	}
+}
+
+// endingKeys returns sorted keys, among which are all whose sessions end in a span. It returns false if a walk over all keys is as cheap, or
+// has to find them.
+func (s *Snapshot) endingKeys(g *Generation, span job.Span) (keys [][]byte, ok bool, err error) {
+	if g.number > 0 || span.To > g.Partial || g.Partial == crdt.MaxTime || span.From >= span.To || span.From <= span.To-g.Job.Window.Size {
+		return nil, false, nil
+	}
+	e := s.endings
+	c, usable := e.calendarOf(s, g)
+	if !usable {
+		return nil, false, nil
+	}
+	if keys, ok = e.keys(c, s, g, span); ok {
+		return keys, true, nil
+	}
+	next := calendar{since: s.Index, copies: g.copies(), from: span.From, to: g.Job.Window.LastCell(span.To) - 1}
+	walked, err := next.fill(s, g)
+	if err != nil {
+		return nil, false, fmt.Errorf("find the sessions of %s that end next: %w", g.Name, err)
+	}
+	e.renew(c, next, walked)
+	keys, ok = e.keys(c, s, g, span)
+	return keys, ok, nil
+}
+
+// calendarOf returns a generation's calendar, and whether it has followed all commands after a snapshot.
+func (e *endings) calendarOf(s *Snapshot, g *Generation) (*calendar, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c := e.of[g.ID]
+	if c == nil {
+		c = &calendar{since: e.applied}
+		e.of[g.ID] = c
+	}
+	return c, s.Index >= c.since
+}
+
+// keys is endingKeys, if the calendar covers the span.
+func (e *endings) keys(c *calendar, s *Snapshot, g *Generation, span job.Span) (keys [][]byte, ok bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	same := slices.Equal(c.copies, g.copies()) || mutant.On("calendar-outlives-an-install")
+	if !same || s.Index < c.since || span.From < c.from || span.To > c.to {
+		return nil, false
+	}
+	after := func(t int64) int { return sort.Search(len(c.stored), func(i int) bool { return c.stored[i].end > t }) }
+	for _, x := range c.stored[after(span.From):after(span.To)] {
+		keys = append(keys, x.key)
+	}
+	for _, x := range c.late {
+		if x.end > span.From && x.end <= span.To {
+			keys = append(keys, x.key)
+		}
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	return slices.CompactFunc(keys, bytes.Equal), true
+}
+
+// renew gives a calendar what was found in a snapshot, unless it has something from a later one.
+func (e *endings) renew(c *calendar, next calendar, walked int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.walked += walked; next.since >= c.since {
+		next.late = slices.DeleteFunc(c.late, func(x ending) bool { return x.index <= next.since })
+		*c = next
+	}
+}
+
+// fill lists the stored cells, and lowers to if they are too many. It returns how many slots it has read.
+func (c *calendar) fill(s *Snapshot, g *Generation) (walked int, err error) {
+	from, to := g.Job.EndTimes(job.Span{From: c.from, To: c.to, Horizon: g.Horizon})
+	suffixes := g.Job.Stage().Keys()
+	for _, origin := range g.Origins() {
+		var bad error
+		err := s.Slots(g, origin, from, to, func(slot crdt.Slot, cell []byte) bool {
+			var last int64
+			_, _, last, bad = crdt.CellHead(cell)
+			if end := last + g.Job.Window.Size; end > c.from && end <= c.to {
+				c.stored = append(c.stored, ending{end: end, key: bytes.Clone(suffixes.UserKey(slot.Key))})
+			}
+			if walked++; len(c.stored) == 2*maxEndings {
+				c.trim()
+			}
+			return bad == nil
+		})
+		if err = cmp.Or(err, bad); err != nil {
+			return walked, err
+		}
+	}
+	c.trim()
+	c.stored = slices.Clone(c.stored)
+	return walked, nil
+}
+
+// trim sorts the stored cells, and keeps the first ones.
+func (c *calendar) trim() {
+	slices.SortFunc(c.stored, func(x, y ending) int { return cmp.Compare(x.end, y.end) })
+	if len(c.stored) > maxEndings {
+		c.stored, c.to = c.stored[:maxEndings], min(c.to, c.stored[maxEndings].end-1)
+	}
+}

@@ -1,0 +1,47 @@
+package shard
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Memory is what all reads of a node may hold together, in bytes. It is safe for concurrent use.
+type Memory interface {
+	// Take reserves bytes, or fails at once.
+	Take(n int64) error
+	Give(n int64)
+	Most() int64
+}
+
+// sliceStep is what a read takes of Memory at a time. It may hold that much without asking, so it never waits and is never refused.
+const sliceStep = 256 << 10
+
+// slicedRows is Rows for hopping and cumulative windows. A query reads all shards at once, so each may take only its part of the memory.
+func (s *Snapshot) slicedRows(g *Generation, span job.Span, each func(*job.Row) error) (err error) {
+	span.Horizon, span.Overflowed = g.Horizon, s.noteOverflow(g)
+	from, to := g.Job.SlotTimes(span)
+	var origins []rows.Cursor
+	for _, c := range g.copies() {
+		it, failed := s.view.Iter(c, from, to)
+		if failed != nil {
+			return fmt.Errorf("read rows of %s: %w", g.Name, failed)
+		}
+		defer func() { err = cmp.Or(err, it.Close()) }()
+		origins = append(origins, it)
+	}
+	var taken int64
+	defer func() { s.memory.Give(taken) }()
+	fits := func(bytes int) bool {
+		for int64(bytes) > taken+sliceStep {
+			if taken >= s.memory.Most()/int64(s.cfg.Shards) || s.memory.Take(sliceStep) != nil {
+				return false
+			}
+			taken += sliceStep
+		}
+		return true
+	}
+	return g.Job.Maker().RowsWithin(span, origins, fits, g.markComplete(each))
+}
