@@ -147,6 +147,8 @@ kafka:
 #  flush_interval: 40ms        # how long records gather before they go to the shards; longer with many jobs, shards or partitions, or a backlog,
                               # shorter if they close a window or are being read (docs/reference/jobs.md). Not set: 40ms, or 200ms while nobody would notice
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s
+#  tasks: 0                    # how many tasks divide a job's partitions on this node. Each uses up to one core, and flushes by itself.
+                              # Default: 0, which is one task, and up to one for each core while a job needs them
 
 # Programs with functions that jobs call (`process` in a job's source). Put them on every node of every region, in one build: use
 # the same image everywhere. Entries may have the same functions in different versions, so that old and new jobs run side by side.

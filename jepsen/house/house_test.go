@@ -26,6 +26,7 @@ var may = map[string][]string{
 	"crdt/table":        {"crdt", "crdt/wire"},
 	"keyspace":          {"crdt"},
 	"internal/clock":    {},
+	"internal/cputime":  {},
 	"internal/durable":  {},
 	"internal/flush":    {"crdt"},
 	"internal/lists":    {},
@@ -222,7 +223,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/aggregate", "internal/long", "internal/leftout", "internal/clock", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack", "internal/transaction"}
+var everywhere = []string{"internal/aggregate", "internal/long", "internal/leftout", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -280,11 +280,6 @@ func TestAFunctionHoldsUpItsInputAlone(t *testing.T) {
 			s.points[id] = crdt.FirstPoint(id, 0)
 		}
 	}
-	j, err := job.Parse("job", []byte(b.file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.region.schema = j.Schema()
 	b.region.down[1] = true
 	b.start()
 	b.produce(12_000, event)

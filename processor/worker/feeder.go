@@ -19,7 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// feeder works the sources of one region in one generation. It runs the main task, and one task for each shard that was left
+// feeder works the sources of one region in one generation. It runs a crew of main tasks, and one task for each shard that was left
 // behind.
 type feeder struct {
 	w      *Worker
@@ -33,7 +33,7 @@ type feeder struct {
 	done   context.CancelFunc
 	ctx    context.Context // ends when the feeder is stopped; set by run, before any task begins
 	tasks  sync.WaitGroup
-	// rejoined gets a value when the main task has one more shard to feed, and is to begin again for that.
+	// rejoined gets a value when the main tasks have one more shard to feed, and are to begin again for that.
 	rejoined chan struct{}
 	sides    atomic.Pointer[Sides] // as last assigned
 	// omissions limits the log's lines about records that are left out.
@@ -43,9 +43,9 @@ type feeder struct {
 	mu struct {
 		sync.Mutex
 		sources   map[crdt.Source]Source
-		changed   chan struct{} // closed when the main task has to begin again
+		changed   chan struct{} // closed when the tasks have to begin again
 		parked    map[int]bool
-		at        map[crdt.Source]sourceProgress // the main task's progress in each source
+		at        map[crdt.Source]sourceProgress // the main tasks' progress in each source
 		read      map[crdt.Source]EmptyRange     // how far others have read the logs
 		reads     map[crdt.Source]bool           // sources whose logs are being read
 		stopped   map[crdt.Source]string         // why a source is stopped: its log does not fit, or no shard takes its records
@@ -63,7 +63,7 @@ type feeder struct {
 	}
 }
 
-// sourceProgress is the main task's progress in a source when it last looked.
+// sourceProgress is a main task's progress in a source when it last looked.
 type sourceProgress struct {
 	offset int64
 	read   EmptyRange
@@ -202,7 +202,7 @@ func (f *feeder) run(ctx context.Context) {
 		f.runPipe(ctx)
 		return
 	}
-	f.repeat(ctx, func() error { return newTask(f, -1).run(ctx) })
+	f.runCrews(ctx)
 }
 
 func (f *feeder) stop() {
@@ -286,7 +286,7 @@ func (f *feeder) caughtUp(at map[crdt.Source]int64, takes bool) bool {
 	return true
 }
 
-// rejoin makes the main task resume feeding a shard that was left behind.
+// rejoin makes the main tasks resume feeding a shard that was left behind.
 func (f *feeder) rejoin(shard int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -44,7 +44,7 @@ func (t *task) watchEnds(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if n%5 == 4 && t.only < 0 {
+		if n%5 == 4 && t.only < 0 && t.number == 0 {
 			t.f.commitLag(ctx)
 		}
 	}

@@ -14,6 +14,11 @@ func (w *Worker) memory() flush.Memory {
 	return flush.Memory{Limit: w.config.Memory, Tasks: w.tasks.Load(), Used: w.used.Load(), Over: w.over.Load()}
 }
 
+func (w *Worker) countTask(n int64) {
+	w.tasks.Add(n)
+	w.metrics.tasks.Add(float64(n))
+}
+
 // updateMemory updates the memory that the feed and the Advances in progress use.
 func (t *task) updateMemory() {
 	bytes := int64(t.feed.Size()) + t.side.bytes.Load()

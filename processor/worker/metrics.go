@@ -18,6 +18,7 @@ type Metrics struct {
 	stopped     prometheus.Gauge
 	sideRecords prometheus.Counter
 	memory      prometheus.Gauge
+	tasks       prometheus.Gauge
 
 	schemaWaits *prometheus.GaugeVec // by topic
 
@@ -52,6 +53,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "Late, implausible and invalid records written to side outputs."}),
 		memory: prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_worker_memory_bytes",
 			Help: "Bytes of batches and of flushes under way."}),
+		tasks: prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_worker_tasks",
+			Help: "Tasks that read sources, over all jobs. Each can use one core."}),
 		schemaWaits: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_schema_waits",
 			Help: "Readers of a topic that wait for a schema that the schema registry does not return."}, []string{"topic"}),
 		answered: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_records_total",
@@ -81,7 +84,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		m.records[o] = records.WithLabelValues(crdt.Outcome(o).String())
 	}
 	if r != nil {
-		r.MustRegister(records, m.doubtful, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.sideRecords, m.memory, m.schemaWaits,
+		r.MustRegister(records, m.doubtful, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.sideRecords, m.memory, m.tasks, m.schemaWaits,
 			m.answered, m.polls, m.refusals, m.calls, m.asking, m.unanswered, m.waiting, m.piped, m.retried, m.pipeWaits)
 	}
 	return m

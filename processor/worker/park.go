@@ -71,3 +71,17 @@ func (t *task) abandonSlowFlushes(now time.Time) {
 		}
 	}
 }
+
+// followParking leaves behind the shards that another task of the crew has left behind: their catch-up tasks feed them with all sources.
+func (t *task) followParking() {
+	for _, to := range t.targets {
+		switch {
+		case t.feed.Parked(to.shard) || !t.f.isParked(to.shard):
+		case to.inFlight != nil:
+			to.abandon()
+		default:
+			t.feed.Park(to.shard)
+			t.updateMemory()
+		}
+	}
+}

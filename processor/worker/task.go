@@ -19,8 +19,8 @@ import (
 )
 
 var (
-	// errDone ends a catch-up task: the main task feeds its shard again.
-	errDone = errors.New("shard caught up")
+	// errDone ends a task for good: the next crew takes over its work.
+	errDone = errors.New("done")
 	// errRestart makes a task begin again at the shards' points.
 	errRestart = errors.New("begin again")
 )
@@ -28,11 +28,13 @@ var (
 // tickInterval is how often a task looks for idle sources and notes how far it has come.
 const tickInterval = time.Second
 
-// task reads sources and feeds shards: the main task feeds all that are not parked, a catch-up task feeds a single parked one.
-// It runs in one goroutine.
+// task reads sources and feeds shards: a main task feeds all that are not parked, with its part of the sources. A catch-up task
+// feeds a single parked shard, with all sources. It runs in one goroutine.
 type task struct {
 	f      *feeder
-	only   int // the parked shard that this task catches up; -1 for the main task
+	only   int   // the parked shard that this task catches up; -1 for a main task
+	crew   *crew // of a main task
+	number int   // in its crew
 	logger hclog.Logger
 
 	feed        *processor.Feed
@@ -124,8 +126,13 @@ func newTask(f *feeder, only int) *task {
 // run works until ctx ends or the task has to begin again. The error says why.
 func (t *task) run(ctx context.Context) error {
 	list, changed := t.f.work()
+	var ended <-chan struct{}
+	if t.only < 0 {
+		list, ended = t.crew.part(list, t.number), t.crew.ended
+	}
 	if len(list) == 0 {
 		select {
+		case <-ended:
 		case <-ctx.Done():
 		case <-changed:
 		}
@@ -133,7 +140,7 @@ func (t *task) run(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	group, ctx := errgroup.WithContext(ctx)
-	t.f.w.tasks.Add(1)
+	t.f.w.countTask(1)
 	defer func() {
 		cancel()
 		_ = group.Wait() // the goroutines return nil
@@ -141,7 +148,7 @@ func (t *task) run(ctx context.Context) error {
 			r.Close()
 		}
 		t.account(0)
-		t.f.w.tasks.Add(-1)
+		t.f.w.countTask(-1)
 	}()
 	if err := t.begin(ctx, list); err != nil {
 		return err
@@ -158,7 +165,7 @@ func (t *task) run(ctx context.Context) error {
 	if len(t.waiting) > 0 {
 		group.Go(func() error { t.fail(t.awaitPeers(ctx)); return nil })
 	}
-	return t.loop(ctx, group, changed)
+	return t.loop(ctx, group, changed, ended)
 }
 
 // fail makes the task begin again. Only the first error counts.
@@ -173,7 +180,7 @@ func (t *task) fail(err error) {
 
 // loop handles everything that the task's other goroutines send. While its memory is full, it takes nothing from the
 // inputs.
-func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan struct{}) error {
+func (t *task) loop(ctx context.Context, group *errgroup.Group, changed, ended <-chan struct{}) error {
 	t.flush = time.NewTimer(time.Hour)
 	defer t.flush.Stop()
 	slow := time.NewTicker(min(t.f.w.config.EmptyInterval, tickInterval))
@@ -189,10 +196,6 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 			in = nil
 		}
 		var written <-chan struct{}
-		var rejoined <-chan struct{}
-		if t.only < 0 {
-			rejoined = t.f.rejoined
-		}
 		if size := t.side.bytes.Load(); t.side.gathered >= sideBatch || size > 0 && t.full() {
 			written = t.side.flush(ctx, group)
 		}
@@ -204,8 +207,9 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 			t.updateMemory()
 		case <-changed:
 			return nil
-		case <-rejoined:
-			t.end(errRestart)
+		case <-ended:
+			ended = nil
+			t.end(errDone)
 		case d := <-t.demands:
 			if !t.demanded(d, time.Now()) {
 				continue
@@ -260,7 +264,7 @@ func (t *task) finish() error {
 	for _, h := range t.broken {
 		t.f.stopSource(h.source, h.why)
 	}
-	if t.ending == errDone {
+	if t.ending == errDone && t.only >= 0 {
 		t.f.rejoin(t.only)
 	}
 	return t.ending
@@ -378,12 +382,15 @@ func (t *task) moved(s *source, now time.Time) {
 	}
 }
 
-// took notes that n records were folded.
+// took notes that n records were folded from now on.
 func (t *task) took(n int, now time.Time) {
 	if n == 0 {
 		return
 	}
 	t.earned += n
+	if t.crew != nil {
+		t.crew.busy.Add(int64(time.Since(now)))
+	}
 	for _, to := range t.targets {
 		to.moved = true
 	}
@@ -412,6 +419,7 @@ func (t *task) tick(ctx context.Context, group *errgroup.Group) {
 		return
 	}
 	t.note(offsets)
+	t.followParking()
 	for _, to := range t.targets {
 		t.flagIdle(ctx, group, to)
 	}

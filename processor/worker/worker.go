@@ -1,11 +1,11 @@
 // Package worker reads the sources that the region's coordinator assigned to it, folds their records, and feeds the region's
 // shards. It keeps nothing that can't be read again, and resumes from the shards' points, never from committed offsets.
 //
-// A worker runs one feeder per generation and origin. A feeder runs a main task over all shards. A shard that takes no writes
-// gets a task of its own, which catches it up when it is back, so that no shard holds up a source. A task is one goroutine
-// that owns a processor.Feed; the goroutines around it read inputs and wait for shards. Whenever a shard refuses, an
-// assignment changes or a log does not fit, the task drops what it holds and begins again at the shards' points. There is only
-// this one way to resume, and it is used often.
+// A worker runs one feeder per generation and origin. A feeder runs a main task over all shards, or several that divide its sources
+// if one core is too few. A shard that takes no writes gets a task of its own, which catches it up when it is back, so that no shard
+// holds up a source. A task is one goroutine that owns a processor.Feed; the goroutines around it read inputs and wait for shards.
+// Whenever a shard refuses, an assignment changes or a log does not fit, the task drops what it holds and begins again at the
+// shards' points. There is only this one way to resume, and it is used often.
 package worker
 
 import (
@@ -13,12 +13,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/cputime"
 	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
@@ -153,6 +155,8 @@ type Config struct {
 	FlushInterval time.Duration // how long records gather, at least, for those who watch or follow them (default 40 ms)
 	EmptyInterval time.Duration // how often a shard hears of progress that touched none of its keys (default 1 s)
 	ParkAfter     time.Duration // how long reading waits, at least, for a shard that takes no writes before it leaves the shard behind (default 2 s)
+	// Tasks is how many tasks divide the sources of each job. Default: one, and up to one for each core while a job needs them.
+	Tasks int
 	// RecheckEvery is how often logs that did not fit are checked again (default 30 s).
 	RecheckEvery time.Duration
 
@@ -167,6 +171,10 @@ type Config struct {
 	Tracer  Tracer // nil: no record is traced
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: counted, but not exported
+
+	// The machine's, unless a test sets them.
+	cores         int
+	processorTime func() time.Duration
 }
 
 // RegionConfig says which region the worker works for.
@@ -187,6 +195,9 @@ func (c Config) withDefaults() Config {
 		if *d.field <= 0 {
 			*d.field = d.fallback
 		}
+	}
+	if c.cores == 0 {
+		c.cores, c.processorTime = runtime.GOMAXPROCS(0), cputime.Used
 	}
 	if c.Followed == nil {
 		c.Followed = func() bool { return true }

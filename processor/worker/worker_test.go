@@ -52,8 +52,7 @@ type fakeShard struct {
 }
 
 type fakeRegion struct {
-	schema *crdt.Schema
-	take   chan []Assigned
+	take chan []Assigned
 
 	mu      sync.Mutex
 	shards  []*fakeShard
@@ -197,24 +196,26 @@ func (r *fakeRegion) Awake(_ context.Context, shard int, _ crdt.GenerationID, at
 }
 
 type bench struct {
-	sides   Sides
-	t       *testing.T
-	region  *fakeRegion
-	broker  *kfake.Cluster
-	client  *kafka.Client
-	sources []Source
-	read    map[crdt.Source]EmptyRange // how far others have read their logs
-	worker  *Worker
-	stop    func()
-	copies  log.Readable // of other regions' logs
-	fed     *feeder      // see feed
-	file    string
-	pinned  bool // the job has the newest built-ins
+	sides      Sides
+	t          testing.TB
+	region     *fakeRegion
+	broker     *kfake.Cluster
+	client     *kafka.Client
+	sources    []Source
+	partitions int                        // of the topic
+	read       map[crdt.Source]EmptyRange // how far others have read their logs
+	worker     *Worker
+	stop       func()
+	copies     log.Readable // of other regions' logs
+	fed        *feeder      // see feed
+	file       string
+	pinned     bool // the job has the newest built-ins
 	// Of the worker's configuration.
 	catalogs            processor.Catalogs
 	flush, empty, again time.Duration
 	memory              int64
 	functions           processor.Functions
+	configure           func(*Config) // nil, or changes the rest
 }
 
 // await waits until a condition holds, and checks it whenever something may have changed.
@@ -238,9 +239,11 @@ func (b *bench) await(what string, ok func() bool) {
 	}
 }
 
-func newBench(t *testing.T, shards int) *bench {
+func newBench(t *testing.T, shards int) *bench { return newBenchOf(t, 2, shards) }
+
+func newBenchOf(t testing.TB, partitions, shards int) *bench {
 	t.Helper()
-	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, "events"), kfake.SeedTopics(1, "broken"))
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(int32(partitions), "events"), kfake.SeedTopics(1, "broken"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -251,33 +254,36 @@ func newBench(t *testing.T, shards int) *bench {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	j, err := job.Parse("job", []byte(jobFile))
-	if err != nil {
-		t.Fatal(err)
+	b := &bench{t: t, partitions: partitions, broker: cluster, client: client, copies: client, file: jobFile, empty: 100 * time.Millisecond}
+	for p := range int32(partitions) {
+		id := crdt.Source{Region: "here", Topic: "events", Partition: p}
+		b.sources = append(b.sources, Source{ID: id, First: crdt.FirstPoint(id, 0)})
 	}
-	b := &bench{t: t, broker: cluster, client: client, copies: client, file: jobFile, empty: 100 * time.Millisecond}
-	b.region = &fakeRegion{schema: j.Schema(), take: make(chan []Assigned), down: map[int]bool{},
-		random: rand.New(rand.NewPCG(1, 2))}
+	b.region = newFakeRegion(shards, b.sources)
+	return b
+}
+
+func newFakeRegion(shards int, sources []Source) *fakeRegion {
+	r := &fakeRegion{take: make(chan []Assigned), down: map[int]bool{}, random: rand.New(rand.NewPCG(1, 2))}
 	for range shards {
 		s := &fakeShard{points: crdt.Frontier{}, count: map[string]uint64{}, idle: map[crdt.Source]crdt.Mark{}, horizon: crdt.MinTime}
-		b.region.shards = append(b.region.shards, s)
-	}
-	for p := range int32(2) {
-		id := crdt.Source{Region: "here", Topic: "events", Partition: p}
-		first := crdt.FirstPoint(id, 0)
-		b.sources = append(b.sources, Source{ID: id, First: first})
-		for _, s := range b.region.shards {
-			s.points[id] = first
+		for _, source := range sources {
+			s.points[source.ID] = source.First
 		}
+		r.shards = append(r.shards, s)
 	}
-	return b
+	return r
 }
 
 func (b *bench) start(changes ...func(*Assigned)) {
 	b.t.Helper()
-	w, err := New(Config{Region: RegionConfig{"here", b.region}, Cluster: b.client, Shards: len(b.region.shards),
+	config := Config{Region: RegionConfig{"here", b.region}, Cluster: b.client, Shards: len(b.region.shards),
 		Copies: func(crdt.RegionID) log.Readable { return b.copies }, Group: "lag", ParkAfter: 200 * time.Millisecond, FlushInterval: b.flush,
-		EmptyInterval: b.empty, RecheckEvery: b.again, Memory: b.memory, Functions: b.functions, Catalogs: b.catalogs})
+		EmptyInterval: b.empty, RecheckEvery: b.again, Memory: b.memory, Functions: b.functions, Catalogs: b.catalogs}
+	if b.configure != nil {
+		b.configure(&config)
+	}
+	w, err := New(config)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -314,7 +320,7 @@ func (b *bench) produce(n int, value func(i int) string) {
 	defer p.Close()
 	var ms []log.Message
 	for i := range n {
-		ms = append(ms, log.Message{Topic: "events", Partition: int32(i % 2), Timestamp: 1000, Value: []byte(value(i))})
+		ms = append(ms, log.Message{Topic: "events", Partition: int32(i % b.partitions), Timestamp: 1000, Value: []byte(value(i))})
 	}
 	if err := p.Produce(context.Background(), ms); err != nil {
 		b.t.Fatal(err)
@@ -379,7 +385,14 @@ func (b *bench) withoutOne(offset int64) func() bool {
 
 func TestAShardThatIsDownHoldsUpNobodyAndIsCaughtUp(t *testing.T) {
 	t.Parallel()
+	for _, tasks := range []int{1, 3} { // one more than there are sources
+		t.Run(fmt.Sprint(tasks, " tasks"), func(t *testing.T) { leaveAShardBehind(t, tasks) })
+	}
+}
+
+func leaveAShardBehind(t *testing.T, tasks int) {
 	b := newBench(t, 3)
+	b.configure = func(c *Config) { c.Tasks = tasks }
 	b.memory = 1024 // so that reading soon waits for it
 	b.start()
 	b.await("all are at work", func() bool { return b.region.asked >= 3 })

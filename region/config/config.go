@@ -126,6 +126,8 @@ type Worker struct {
 	FlushInterval Duration `yaml:"flush_interval,omitempty"`
 	// EmptyInterval is how often points that moved without a contribution are sent.
 	EmptyInterval Duration `yaml:"empty_interval,omitempty"`
+	// Tasks is how many tasks divide the sources of each job. Zero leaves that to the load.
+	Tasks int `yaml:"tasks,omitempty"`
 }
 
 // Processor is a program with functions that jobs call.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/cputime"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
@@ -111,7 +112,7 @@ func (r *Reporter) report(ctx context.Context, in *reportv1.ReportRequest) (*rep
 // counts reads all counters, and forgets those of dropped tables.
 func (r *Reporter) counts() map[history.Counter]float64 {
 	counts, registry := r.o.Gauges.Counts(), r.o.Router.State(0).Registry()
-	counts[history.Counter{Figure: summary.Cores}] = processorTime().Seconds()
+	counts[history.Counter{Figure: summary.Cores}] = cputime.Used().Seconds()
 	for _, l := range r.o.Bounds.Uses() {
 		counts[history.Counter{Figure: summary.Refusals, Of: l.Name}] = float64(l.Refused)
 	}

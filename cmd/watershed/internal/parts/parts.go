@@ -87,7 +87,8 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(client, of) },
 		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
-		EmptyInterval: n.config.Worker.EmptyInterval.D(), Followed: func() bool { return alwaysFollowed(&n.config, env.Router.State(0).Registry().RegionAt()) },
+		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks,
+		Followed:  func() bool { return alwaysFollowed(&n.config, env.Router.State(0).Registry().RegionAt()) },
 		Catalogs:  n.catalogs.Of,
 		Functions: n.processors, Logger: env.Logger, Metrics: worker.NewMetrics(env.Registerer),
 	})
