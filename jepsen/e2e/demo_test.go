@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/jepsen/child"
 )
 
+// The demo has seven nodes, so it runs beside no other test.
 func TestAVisitorCutsHealsAndFlipsTheDemoFromItsPage(t *testing.T) {
-	t.Parallel()
 	cmd, output, folder := exec.Command(binary(t), "demo", "--keep", "--duration", "0", "--rate", "200"), new(child.Tail), t.TempDir()
 	cmd.Stdout, cmd.Stderr, cmd.Env = output, output, append(environment(), "TMPDIR="+folder)
 	demo, err := child.Start(cmd)
