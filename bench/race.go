@@ -26,6 +26,8 @@ const (
 	countedRounds = 2
 	// The first system's turn ends when its new rows have stood for standFor. Rows that change are sent each second.
 	standFor = 2500 * time.Millisecond
+	// nodeMemory gives the three nodes together about what a Flink's JVM has.
+	nodeMemory = "1536MiB"
 )
 
 // system runs one query, on topics of its own.
@@ -154,7 +156,7 @@ func (r *race) prefix(system string) string { return r.query.Name + "-" + system
 var sourceOptions = regexp.MustCompile(`(?s)CREATE (?:SOURCE|TABLE) (\w+).*?WITH \(`)
 
 func (r *race) startWatershed(ctx context.Context) error {
-	d, err := deploy(ctx, r.watershed, usualShards, "--kafka", region+"="+r.broker)
+	d, err := deploy(ctx, r.watershed, usualShards, "--kafka", region+"="+r.broker, "--memory", nodeMemory)
 	if err != nil {
 		return err
 	}
