@@ -39,6 +39,7 @@ var may = map[string][]string{
 	"internal/leftout":  {},
 	"internal/long":     {},
 	"internal/redial":   {},
+	"internal/lease":    {},
 
 	"log/archive": {"crdt", "log", "internal/objects"},
 
@@ -223,7 +224,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/aggregate", "internal/long", "internal/leftout", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack", "internal/transaction"}
+var everywhere = []string{"internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

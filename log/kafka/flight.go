@@ -219,13 +219,12 @@ func (f *flight) deliver(waits, requests context.Context, broker int32, batches 
 		return batches, fmt.Errorf("produce to %s: %w", batches[0].Partition, kerr.LeaderNotAvailable)
 	}
 	req, topics := f.request(batches)
-	connections := f.shared.poolOf(broker)
-	leased, err := connections.acquire(waits, topics)
+	leased, err := f.shared.poolOf(broker).Acquire(waits, topics)
 	if err != nil {
 		return batches, fmt.Errorf("produce to %s: earlier requests to broker %d are still under way: %w", topics, broker, err)
 	}
-	defer func() { connections.release(leased, err != nil) }()
-	cl, err := f.shared.numbered(leased.connection)
+	defer func() { leased.Release(err != nil) }()
+	cl, err := f.shared.numbered(leased.Connection)
 	if err != nil {
 		return batches, fmt.Errorf("produce to %s: %w", topics, err)
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/watershed-db/watershed/internal/lease"
 )
 
 // sharedClients is how many clients of the library the Transactors of a Client share. Each has one connection to a broker for records,
@@ -22,14 +24,14 @@ type shared struct {
 	implicit bool // version 2: the cluster adds partitions and groups to a transaction by itself
 
 	mu      sync.Mutex
-	clients []*kgo.Client             // nil where none was needed yet
-	pools   map[int32]*connectionPool // by broker
-	turn    int                       // the client that the next Transactor gets
+	clients []*kgo.Client         // nil where none was needed yet
+	pools   map[int32]*lease.Pool // by broker
+	turn    int                   // the client that the next Transactor gets
 	closed  bool
 }
 
 func newShared(client *Client, implicit bool, clients int) *shared {
-	return &shared{client: client, implicit: implicit, clients: make([]*kgo.Client, clients), pools: make(map[int32]*connectionPool)}
+	return &shared{client: client, implicit: implicit, clients: make([]*kgo.Client, clients), pools: make(map[int32]*lease.Pool)}
 }
 
 // shared returns the connections for the newest transaction protocol that the cluster has. Version 2 (KIP-890) saves a writer two requests in
@@ -56,12 +58,13 @@ func (s *shared) next() (*kgo.Client, error) {
 	return s.numbered(i)
 }
 
-// poolOf returns the pool of connections for records to a broker.
-func (s *shared) poolOf(broker int32) *connectionPool {
+// poolOf returns the pool of connections for records to a broker. Each is leased for one produce request: a broker answers a connection's
+// requests in order, so one that hangs would hold up all behind it.
+func (s *shared) poolOf(broker int32) *lease.Pool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.pools[broker] == nil {
-		s.pools[broker] = newConnectionPool(len(s.clients))
+		s.pools[broker] = lease.NewPool(len(s.clients), len(s.clients))
 	}
 	return s.pools[broker]
 }

@@ -26,8 +26,10 @@ import (
 const (
 	// stepTimeout bounds one step at the database, including the wait for a connection.
 	stepTimeout = 30 * time.Second
-	// connections is how many a node has for one table, unless the DSN has pool_max_conns.
+	// connections is how many a node uses for one table, unless the DSN has pool_max_conns.
 	connections = 4
+	// busyTables is how many tables of a database can have that many at once. All others share the same connections.
+	busyTables = 4
 )
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
@@ -36,22 +38,12 @@ type Opener struct {
 	rejects *emit.Rejects
 
 	mu    sync.Mutex
-	pools map[poolKey]*pool
-}
-
-// poolKey gives each table its own connections, so that a locked table blocks no other. It includes the DSN itself, so that
-// outlets that open after a secret has changed use the new one.
-type poolKey struct{ dsn, target string }
-
-type pool struct {
-	*pgxpool.Pool
-	key   poolKey
-	users int
+	pools map[string]*pool // by the DSN itself, so that outlets that open after a secret has changed use the new one
 }
 
 // New returns an opener. The dsn of a target names the secret that holds it.
 func New(targets sinks.Targets, rejects *emit.Rejects) *Opener {
-	return &Opener{targets: targets, rejects: rejects, pools: map[poolKey]*pool{}}
+	return &Opener{targets: targets, rejects: rejects, pools: map[string]*pool{}}
 }
 
 // Check returns why this node can't write to a sink, as far as it knows without asking the database.
@@ -79,7 +71,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	out := &outlet{opener: o, pool: p, spec: spec, sink: sink}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := out.open(ctx); err != nil {
+	if err := p.use(ctx, sink, func() error { return out.open(ctx) }); err != nil {
 		p.dropReadOnly(err)
 		out.Close()
 		return nil, explain(err)
@@ -114,49 +106,6 @@ func (o *Opener) configure(sink job.PostgresSink) (dsn string, c *pgxpool.Config
 		return "", nil, fmt.Errorf("%s %w", secret, err)
 	}
 	return dsn, c, nil
-}
-
-func (o *Opener) acquire(sink job.PostgresSink) (*pool, error) {
-	dsn, c, err := o.configure(sink)
-	if err != nil {
-		return nil, err
-	}
-	key := poolKey{dsn, sink.Target()}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.pools[key] == nil {
-		p, err := pgxpool.NewWithConfig(context.Background(), c) // connects when it is asked for a connection
-		if err != nil {
-			return nil, err
-		}
-		o.pools[key] = &pool{Pool: p, key: key}
-	}
-	o.pools[key].users++
-	return o.pools[key], nil
-}
-
-func (o *Opener) release(p *pool) {
-	o.mu.Lock()
-	p.users--
-	last := p.users == 0
-	if last {
-		delete(o.pools, p.key)
-	}
-	o.mu.Unlock()
-	if last {
-		p.Close()
-	}
-}
-
-// readOnly is the SQLSTATE of a write to a server that takes none.
-const readOnly = "25006"
-
-// dropReadOnly closes the pool's connections if an error says that they are read-only. They stay so when another host has become the
-// primary, and idle outlets keep the pool open.
-func (p *pool) dropReadOnly(err error) {
-	if refusal := new(pgconn.PgError); errors.As(err, &refusal) && refusal.Code == readOnly {
-		p.Reset()
-	}
 }
 
 // advice says what to do about the server's errors, by SQLSTATE.

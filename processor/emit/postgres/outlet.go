@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/watershed-db/watershed/internal/lease"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -38,9 +39,10 @@ type outlet struct {
 	token  string
 	cursor *string // nil: none was written
 
-	tx       pgx.Tx // nil between transactions
-	rejected int    // rows in this transaction
-	reason   string // for the last of them
+	tx       pgx.Tx       // nil between transactions
+	leased   *lease.Lease // for the connection of that
+	rejected int          // rows in this transaction
+	reason   string       // for the last of them
 }
 
 func (o *outlet) open(ctx context.Context) error {
@@ -78,6 +80,10 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
+	o.leased, err = o.pool.lease(ctx, o.sink)
+	if err != nil {
+		return err
+	}
 	o.tx, err = o.pool.BeginTx(ctx, begin)
 	if err != nil {
 		return err
@@ -166,6 +172,7 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 	}
 	o.opener.rejects.Add(o.spec, o.rejected, o.table.siblingName(rejectedTable), o.reason)
 	o.tx, o.cursor, o.rejected = nil, &cursor, 0
+	o.release(false)
 	return nil
 }
 
@@ -187,7 +194,11 @@ func (o *outlet) failed(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
+	if o.leased == nil { // it has got no connection
+		return explain(err)
+	}
 	o.rollback()
+	defer o.release(true)
 	defer o.pool.dropReadOnly(err)
 	ctx, cancel := context.WithTimeout(ctx, briefly)
 	defer cancel()
@@ -206,10 +217,19 @@ func (o *outlet) rollback() {
 	}
 }
 
+// release ends the lease, if there is one.
+func (o *outlet) release(failed bool) {
+	if o.leased != nil {
+		o.leased.Release(failed)
+		o.leased = nil
+	}
+}
+
 // Close implements emit.Outlet.
 func (o *outlet) Close() {
 	if o.pool != nil {
 		o.rollback()
+		o.release(false)
 		o.opener.release(o.pool)
 		o.pool = nil
 	}

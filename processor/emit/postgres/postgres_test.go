@@ -134,6 +134,7 @@ func TestTheSinkCopesWithOddRowsWrongTablesAndServerRefusals(t *testing.T) {
 		"names and values": namesAndValues, "null keys": nullKeys, "wrong shape": wrongShape, "rows that do not fit": misfits,
 		"errors that are not a row's": holds, "rights and passwords": rights, "TLS": encrypted, "a job applied again": appliedAgain,
 		"all shards at once": allAtOnce, "sessions": sessions, "read-only for a while": readOnlyForAWhile,
+		"many tables, and a locked one": manyTables,
 	} {
 		t.Run(name, func(t *testing.T) { test(empty(t, s)) })
 	}

@@ -23,8 +23,10 @@ func (o *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 		return err
 	}
 	defer o.release(p)
-	return explain(pgx.BeginTxFunc(ctx, p, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		return newTable(spec, sink).fit(ctx, tx, spec.Others())
+	return explain(p.use(ctx, sink, func() error {
+		return pgx.BeginTxFunc(ctx, p, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+			return newTable(spec, sink).fit(ctx, tx, spec.Others())
+		})
 	}))
 }
 

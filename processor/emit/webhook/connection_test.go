@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -10,6 +11,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lease"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 )
 
@@ -39,5 +45,43 @@ func TestATryWithoutAnAnswerIsFollowedByOneOnANewConnection(t *testing.T) {
 			t.Fatalf("row %d: %v, and %d dead letters", i, err, len(r.letters))
 		}
 		dead.Store(opened.Load())
+	}
+}
+
+func TestOutletsShareConnectionsAndATargetThatHangsLeavesSome(t *testing.T) {
+	const shared, outlets = 8, 20
+	var hanging atomic.Int32
+	half, healed := make(chan struct{}), make(chan struct{})
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/hangs" {
+			if hanging.Add(1) == shared/2 {
+				close(half)
+			}
+			<-healed
+		}
+	}))
+	defer server.Close()
+	r := receive(t)
+	node := New(sinks.Targets{"hangs": {"url": server.URL + "/hangs"}, "works": {"url": server.URL + "/works"}}, r, r.rejects)
+	defer node.Close()
+	node.leases = lease.NewPool(shared, shared)
+	send := func(target string) *errgroup.Group {
+		all := new(errgroup.Group)
+		for shard := range uint32(outlets) {
+			spec := emittest.Spec(t, "key: [k], aggregates: {n: count()}", "{webhook: {target: "+target+"}}")
+			spec.Shard = shard
+			all.Go(func() error {
+				return emittest.Send(t, node, spec, "", emittest.Typed(0, 1, crdt.Text("k"), crdt.Int(1)))
+			})
+		}
+		return all
+	}
+	waiting := send("hangs")
+	<-half
+	err := send("works").Wait()
+	inProgress := hanging.Load()
+	close(healed)
+	if err = errors.Join(err, waiting.Wait()); err != nil || inProgress != shared/2 {
+		t.Errorf("%d requests have hung at once; %v", inProgress, err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lease"
 	"github.com/watershed-db/watershed/internal/redial"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
@@ -27,6 +28,9 @@ type DeadLetters interface {
 	Close()
 }
 
+// connections is how many requests a node has in progress to all its targets. That many connections stay open for the next window.
+const connections = 512
+
 // forgetAfter is how long the progress of an abandoned batch is kept.
 const forgetAfter = time.Hour
 
@@ -36,6 +40,7 @@ type Opener struct {
 	letters    DeadLetters
 	rejects    *emit.Rejects
 	client     *redial.Client
+	leases     *lease.Pool // one for each request in progress
 	firstPause time.Duration
 
 	mu    sync.Mutex
@@ -45,9 +50,9 @@ type Opener struct {
 // New returns an opener.
 func New(targets sinks.Targets, letters DeadLetters, rejects *emit.Rejects) *Opener {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
+	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = connections, connections
 	return &Opener{targets: targets, letters: letters, rejects: rejects, firstPause: firstPause, saved: map[string]*progress{},
-		client: &redial.Client{Transport: transport, Timeout: requestTimeout}}
+		client: &redial.Client{Transport: transport, Timeout: requestTimeout}, leases: lease.NewPool(connections, connections)}
 }
 
 // Check implements emit.Checker.

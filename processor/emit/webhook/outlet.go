@@ -131,11 +131,23 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	return cmp.Or(errs[:]...)
 }
 
+// post makes a request when its turn has come. The wait is no try, and has no time limit.
+func (o *outlet) post(ctx context.Context, id idempotencyKey, body []byte) error {
+	l, err := o.opener.leases.Acquire(ctx, o.sink.Target())
+	if err != nil {
+		return err
+	}
+	err = o.endpoint.post(ctx, o.spec.Job.Name, id.String(), body)
+	_, answered := errors.AsType[*statusError](err)
+	l.Release(err != nil && !answered)
+	return err
+}
+
 func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 	body := o.spec.AppendRanked(nil, row)
 	id := keyOf(o.spec.Job.Name, body)
 	for !o.isDone(id) {
-		err := o.endpoint.post(ctx, o.spec.Job.Name, id.String(), body)
+		err := o.post(ctx, id, body)
 		if err == nil {
 			o.finish(id)
 			break

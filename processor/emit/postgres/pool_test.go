@@ -1,0 +1,62 @@
+package postgres
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/emit/emittest"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// manyTables closes a window of more tables than the node has connections, beside a locked table with as many shards.
+func manyTables(d *database) {
+	const shared, many = busyTables * connections, busyTables*connections + 4
+	d.connectAs(d.server.DSN() + "?application_name=many")
+	node := d.opener()
+	open := func(table string, shard int) emit.Outlet {
+		spec := emittest.Spec(d.T, counts, "{postgres: {target: db, table: "+table+"}}")
+		spec.Shard = uint32(shard)
+		o, err := node.Open(d.Context(), spec)
+		d.must(err)
+		d.Cleanup(o.Close)
+		return o
+	}
+	var locked, others []emit.Outlet
+	for i := range many {
+		locked, others = append(locked, open("locked", i)), append(others, open(fmt.Sprint("t", i), 0))
+	}
+	send := func(outlets []emit.Outlet) *errgroup.Group {
+		all := new(errgroup.Group)
+		for i, o := range outlets {
+			all.Go(func() error {
+				if err := o.Write(d.Context(), []job.Row{count(fmt.Sprint("k", i), 1)}); err != nil {
+					return err
+				}
+				return o.Commit(d.Context(), "1")
+			})
+		}
+		return all
+	}
+	holder, err := pgx.Connect(d.Context(), d.server.DSN())
+	d.must(err)
+	defer holder.Close(d.Context())
+	_, err = holder.Exec(d.Context(), "BEGIN; LOCK locked")
+	d.must(err)
+	waiting := send(locked)
+	for d.query(fmt.Sprintf("SELECT count(*) >= %d FROM pg_locks WHERE NOT granted", connections)) != "t" {
+		clock.Sleep(d.Context(), 10*time.Millisecond)
+	}
+	d.must(send(others).Wait())
+	d.want("SELECT count(*) FROM pg_locks WHERE NOT granted", strconv.Itoa(connections))
+	_, err = holder.Exec(d.Context(), "COMMIT")
+	d.must(err)
+	d.must(waiting.Wait())
+	d.want(fmt.Sprintf("SELECT count(*) BETWEEN %d AND %d FROM pg_stat_activity WHERE application_name = 'many'", connections, shared), "t")
+	d.want("SELECT count(*) FROM locked", strconv.Itoa(many))
+}
