@@ -34,6 +34,7 @@ type runOptions struct {
 	registry                      registryFlags
 	file                          *sqljob.File // once config has read it
 	flat                          bool         // the file is that of a pipe
+	bounds                        memoryFlags
 	outputFlags
 }
 
@@ -52,7 +53,8 @@ func newRun() *cobra.Command {
 			"  watershed run --job rides.yaml --input us-east/rides=east.csv --input eu-west/rides=west.csv",
 		Args: exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return run(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			err := run(cmd.Context(), &o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return o.bounds.withAdvice(err)
 		},
 	}
 	f := cmd.Flags()
@@ -66,6 +68,7 @@ func newRun() *cobra.Command {
 	f.BoolVar(&o.once, "once", false, "call functions once: faster, but does not detect a function that depends on more than its record")
 	f.BoolVar(&o.strict, "strict", false, "exit 1 if any event is late, implausible or invalid, or a stage leaves out a row")
 	f.BoolVar(&o.anyOrder, "any-order", false, "hold back the watermark until the end, so that no event is late")
+	o.bounds.flags(f)
 	o.registry.flags(cmd, true)
 	o.csv = true
 	o.outputFlags.flags(cmd)
@@ -78,7 +81,7 @@ func newRun() *cobra.Command {
 	return cmd
 }
 
-func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
+func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 	format, err := output.ParseRowFormat(cmp.Or(o.output, "jsonl"), stdout)
 	if err != nil {
 		return usageError{err}
@@ -90,6 +93,11 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	if err := o.checkStats(); err != nil {
 		return err
 	}
+	restore, err := o.bounds.limit(&cfg)
+	if err != nil {
+		return err
+	}
+	defer restore()
 	catalogs, err := o.registry.catalogs(regionsOf(cfg.Inputs))
 	if err != nil {
 		return err
@@ -116,6 +124,7 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+	defer r.Close()
 	stats, err := readAll(ctx, r, stderr)
 	if err != nil {
 		return withRegistryAdvice(err)
@@ -129,6 +138,11 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+	return o.report(r, res, stats, rows, time.Since(start), stderr)
+}
+
+// report tells what is missing from the rows that were printed, and fails if --strict forbids that.
+func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, rows uint64, took time.Duration, stderr io.Writer) error {
 	left := append(r.LeftOut(), res.left...)
 	for _, w := range append(r.Warnings(), res.warnings...) {
 		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(o.file.Reword(w)))
@@ -137,7 +151,7 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 		left[i].Advice = o.file.Reword(left[i].Advice)
 		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(describeLeftOut(&left[i], stats.Events)))
 	}
-	if err := o.writeStats(stats, left, rows, time.Since(start)); err != nil {
+	if err := o.writeStats(stats, left, rows, took); err != nil {
 		return err
 	}
 	if n := stats.Late + stats.Implausible + stats.Invalid; o.strict && n > 0 {

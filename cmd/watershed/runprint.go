@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -31,10 +33,10 @@ func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f
 	if err == nil {
 		err = end()
 	}
-	if err != nil {
-		return rows, fmt.Errorf("print rows: %w", err)
+	if err != nil && !errors.Is(err, bounded.ErrMemory) {
+		err = fmt.Errorf("print rows: %w", err)
 	}
-	return rows, nil
+	return rows, err
 }
 
 // jsonPrinter prints rows as objects: one on each line, or in an array.

@@ -54,7 +54,7 @@ var may = map[string][]string{
 	"internal/times":    {"crdt"},
 	"internal/zone":     {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
-	"processor/bounded": {"internal/plan", "internal/rows", "internal/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
+	"processor/bounded": {"crdt/wire", "keyspace", "internal/plan", "internal/rows", "internal/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
 	"processor/worker":  {"internal/flush", "internal/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
 	"processor/emit":    {"internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
 

@@ -7,6 +7,7 @@ package file
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -53,6 +54,8 @@ type Options struct {
 	// MaxRecord bounds a record, in bytes; 0 is DefaultMaxRecord. A longer one is returned as Oversized, with its
 	// beginning alone, and takes no more memory than that bound.
 	MaxRecord int
+	// MaxWindow lowers the memory that a zstd file can ask for, in bytes; 0 leaves it at 512 MiB.
+	MaxWindow int
 	// Encoding is that of a file without a byte order mark; nil is UTF-8.
 	Encoding encoding.Encoding
 	// Recognize determines a CSV file's framing from its beginning. Open fails with its error. Without it, the first line
@@ -150,7 +153,7 @@ func newReader(path string, f io.ReadCloser, options Options) (*Reader, error) {
 	if options.unpacked {
 		name = ""
 	}
-	src, unpacker, err := unpack(name, f)
+	src, unpacker, err := unpack(name, f, min(cmp.Or(options.MaxWindow, maxFrame), maxFrame))
 	if err != nil {
 		return nil, &Error{Path: path, Line: 1, Err: err}
 	}

@@ -53,14 +53,14 @@ func (f failed) Read([]byte) (int, error) { return 0, f.err }
 
 // unpack returns what f holds, unpacked if it is gzip or zstd: by its name or by its first bytes, with which neither JSON nor CSV
 // begins. The closer, if there is one, is to be closed before f. It fails with ErrNotText for what holds no text.
-func unpack(path string, f io.Reader) (io.Reader, io.Closer, error) {
+func unpack(path string, f io.Reader, window int) (io.Reader, io.Closer, error) {
 	magic, whole := peek(f)
 	for _, x := range foreign {
 		if bytes.HasPrefix(magic, []byte(x.magic)) {
 			return nil, nil, fmt.Errorf("%w: %s", ErrNotText, x.what)
 		}
 	}
-	return uncompress(path, magic, whole)
+	return uncompress(path, magic, whole, window)
 }
 
 // OpenBytes opens a file of any content, or standard input, and unpacks it as Open does.
@@ -74,7 +74,7 @@ func OpenBytes(path string) (io.ReadCloser, error) {
 		closers = append(closers, f)
 	}
 	magic, whole := peek(f)
-	src, unpacker, err := uncompress(path, magic, whole)
+	src, unpacker, err := uncompress(path, magic, whole, maxFrame)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("read %s: %w", path, err), closers.Close())
 	}
@@ -98,13 +98,13 @@ func (c *closers) Close() (err error) {
 	return err
 }
 
-func uncompress(path string, magic []byte, whole io.Reader) (io.Reader, io.Closer, error) {
+func uncompress(path string, magic []byte, whole io.Reader, window int) (io.Reader, io.Closer, error) {
 	var open func(io.Reader) (io.Reader, func(), error)
 	switch {
 	case strings.HasSuffix(strings.ToLower(path), ".gz"), bytes.HasPrefix(magic, []byte("\x1f\x8b")):
 		open = openGzip
 	case strings.HasSuffix(strings.ToLower(path), ".zst"), bytes.HasPrefix(magic, []byte("\x28\xb5\x2f\xfd")):
-		open = openZstd
+		open = func(r io.Reader) (io.Reader, func(), error) { return openZstd(r, window) }
 	default:
 		return whole, nil, nil
 	}
@@ -115,7 +115,7 @@ func uncompress(path string, magic []byte, whole io.Reader) (io.Reader, io.Close
 	case err != nil:
 		return nil, nil, fmt.Errorf("unpack: %w", err)
 	}
-	a := readAhead(unpacked{z}, done)
+	a := readAhead(unpacked{z, window}, done)
 	a.abandon = path == Stdin
 	return a, a, nil
 }
@@ -128,8 +128,8 @@ func openGzip(r io.Reader) (io.Reader, func(), error) {
 // maxFrame bounds the memory that a zstd file can ask for.
 const maxFrame = 512 << 20
 
-func openZstd(r io.Reader) (io.Reader, func(), error) {
-	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxFrame))
+func openZstd(r io.Reader, window int) (io.Reader, func(), error) {
+	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(uint64(window)))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -137,7 +137,10 @@ func openZstd(r io.Reader) (io.Reader, func(), error) {
 }
 
 // unpacked names the errors of compressed data.
-type unpacked struct{ z io.Reader }
+type unpacked struct {
+	z      io.Reader
+	window int
+}
 
 // Read implements io.Reader.
 func (u unpacked) Read(p []byte) (int, error) {
@@ -148,7 +151,7 @@ func (u unpacked) Read(p []byte) (int, error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return n, ErrTruncated
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return n, fmt.Errorf("unpack: %w: at most %d MiB are allowed; unpack the file first (zstd -d --long=31)", err, maxFrame>>20)
+		return n, fmt.Errorf("unpack: %w: at most %d MiB are allowed; unpack the file first (zstd -d --long=31)", err, u.window>>20)
 	}
 	return n, fmt.Errorf("unpack: %w", err)
 }

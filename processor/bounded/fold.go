@@ -1,12 +1,17 @@
 package bounded
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -25,7 +30,8 @@ type Folded struct {
 	Warnings []string
 
 	job    *job.Job
-	rows   []fold.Row
+	rows   *spill.Store // by time, and by key, number and the order of their making
+	made   uint64
 	timers struct {
 		refused, set int
 		first        fold.Refusal
@@ -35,9 +41,14 @@ type Folded struct {
 // Fold folds everything that was read, instead of Rows. Time ends with the latest event, filtered ones included: later
 // timers don't fire, as they would not in a region until more comes.
 func (r *Run) Fold(ctx context.Context, functions fold.Functions) (*Folded, error) {
+	out, err := r.fold(ctx, functions)
+	return out, r.explain(r.cfg.Job, err)
+}
+
+func (r *Run) fold(ctx context.Context, functions fold.Functions) (*Folded, error) {
 	j := r.cfg.Job
-	out := &Folded{job: j, Refused: LeftOut{Outcome: crdt.Invalid.String()}}
-	folder, held := &fold.Folder{Job: j, Functions: functions, Warn: out.warn}, make(map[string]fold.Held)
+	out := &Folded{job: j, rows: spill.New(r.budget.limits), Refused: LeftOut{Outcome: crdt.Invalid.String()}}
+	folder, held := &fold.Folder{Job: j, Functions: functions, Warn: out.warn, MaxBytes: int(r.budget.heap / 4)}, make(map[string]fold.Held)
 	all := r.progress()
 	step := &fold.Step{From: fold.Start(), To: all}
 	cut := func(end int64) error {
@@ -52,12 +63,15 @@ func (r *Run) Fold(ctx context.Context, functions fold.Functions) (*Folded, erro
 			if held[string(w.Key)] = w.Held; w.Empty() {
 				delete(held, string(w.Key))
 			}
+			if err := out.keep(ctx, w.Rows); err != nil {
+				return err
+			}
 			out.take(r, w)
 		}
 		step = &fold.Step{From: fold.Start(), To: all}
 		return nil
 	}
-	slots, time := r.shard.Slots(), crdt.MinTime
+	slots, time := r.watch(ctx, r.shard.Slots()), crdt.MinTime
 	for slots.Next() {
 		if slots.Slot().Time > time && step.Events >= stepEvents {
 			if err := cut(time); err != nil { // the timers of other keys fire with their next event, or at the end
@@ -98,9 +112,22 @@ func (r *Run) progress() fold.Progress {
 	return fold.Start().To(r.mu.points, end)
 }
 
-// take keeps a key's output in a step.
+// keep stores a key's rows of a step.
+func (f *Folded) keep(ctx context.Context, rows []fold.Row) error {
+	var key, cell []byte
+	for _, row := range rows {
+		f.made++
+		key = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(append(key[:0], row.Key...), row.Number), f.made)
+		cell = row.Append(cell[:0])
+		if err := f.rows.Put(ctx, crdt.Slot{Time: row.Time, Key: key}, cell); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// take counts what the fold has refused of a key in a step.
 func (f *Folded) take(r *Run, w *fold.Work) {
-	f.rows = append(f.rows, w.Rows...)
 	for _, x := range w.Refusals {
 		if x.Event == nil {
 			f.timers.refused++
@@ -129,7 +156,6 @@ func (f *Folded) warn(what string) {
 }
 
 func (f *Folded) finish() {
-	slices.SortFunc(f.rows, fold.CompareRows)
 	if n := f.timers.refused; n > 0 {
 		f.Warnings = append(f.Warnings, fmt.Sprintf("timers for which %s raised an error: %d, such as %s", f.job.Fold.Call(), n, f.timers.first))
 	}
@@ -141,14 +167,20 @@ func (f *Folded) finish() {
 
 // Rows calls emit for each row, by time, key and number. It returns emit's error unchanged.
 func (f *Folded) Rows(emit func(*job.Row) error) error {
-	for i := range f.rows {
-		row, err := f.rows[i].Open(f.job)
-		if err == nil {
+	if f.rows == nil {
+		return nil
+	}
+	all := f.rows.Walk(context.Background())
+	for all.Next() {
+		r := wire.Reader{B: bytes.Clone(all.Cell())} // values are immutable
+		made := fold.ReadRow(&r)
+		row, err := made.Open(f.job)
+		if err = cmp.Or(r.Done(), err); err == nil {
 			err = emit(&row)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return all.Err()
 }

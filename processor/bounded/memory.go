@@ -2,11 +2,12 @@ package bounded
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -21,17 +22,20 @@ type Shard interface {
 
 // Memory is a Shard that keeps a run's state in memory only.
 type Memory struct {
-	mu struct {
+	limits spill.Limits // only a run's own shard has any
+	mu     struct {
 		sync.Mutex
 		points crdt.Frontier
-		runs   [][]crdt.Delta // each in slot order, and at most half as long as the one before
+		store  *spill.Store
 	}
 }
 
 // NewMemory returns an empty shard, where every source starts at its first point.
-func NewMemory() *Memory {
-	m := new(Memory)
-	m.mu.points = make(crdt.Frontier)
+func NewMemory() *Memory { return newMemory(spill.Limits{}) }
+
+func newMemory(limits spill.Limits) *Memory {
+	m := &Memory{limits: limits}
+	m.mu.points, m.mu.store = make(crdt.Frontier), spill.New(limits)
 	return m
 }
 
@@ -51,118 +55,49 @@ func (m *Memory) Apply(a *crdt.Advance) error {
 	for _, r := range a.Ranges {
 		m.mu.points[r.Source] = r.To
 	}
-	return m.addLocked(a.Deltas)
-}
-
-// add takes slots that no source accounts for: those of a later stage.
-func (m *Memory) add(deltas []crdt.Delta) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.addLocked(deltas)
-}
-
-func (m *Memory) addLocked(deltas []crdt.Delta) error {
-	if len(deltas) > 0 {
-		m.mu.runs = append(m.mu.runs, deltas)
-	}
-	for n := len(m.mu.runs); n > 1 && len(m.mu.runs[n-2]) < 2*len(m.mu.runs[n-1]); n-- {
-		if err := m.mergeLastLocked(); err != nil {
-			return fmt.Errorf("apply: %w", err)
-		}
+	if err := m.mu.store.Add(context.Background(), a.Deltas); err != nil {
+		return fmt.Errorf("apply: %w", err)
 	}
 	return nil
-}
-
-// mergeLastLocked makes one run of the last two.
-func (m *Memory) mergeLastLocked() error {
-	n := len(m.mu.runs)
-	run, err := mergeRuns(m.mu.runs[n-2], m.mu.runs[n-1])
-	m.mu.runs = append(m.mu.runs[:n-2], run)
-	return err
-}
-
-// runBlock is the size of the pieces of memory that merged runs are stored in.
-const runBlock = 256 << 10
-
-// mergeRuns returns the deltas of two runs as one, which shares no memory with them: of theirs much may be out of date.
-func mergeRuns(a, b []crdt.Delta) ([]crdt.Delta, error) {
-	out, block := make([]crdt.Delta, 0, max(len(a), len(b))), []byte(nil)
-	for len(a) > 0 || len(b) > 0 {
-		var d crdt.Delta
-		var other []byte // the cell of the same slot in b
-		switch order := compareFirst(a, b); {
-		case order < 0:
-			d, a = a[0], a[1:]
-		case order > 0:
-			d, b = b[0], b[1:]
-		default:
-			d, other, a, b = a[0], b[0].Cell, a[1:], b[1:]
-		}
-		if size := len(d.Slot.Key) + len(d.Cell) + len(other); cap(block)-len(block) < size {
-			block = make([]byte, 0, max(runBlock, size))
-		}
-		start := len(block)
-		block = append(block, d.Slot.Key...)
-		middle := len(block)
-		if other == nil {
-			block = append(block, d.Cell...)
-		} else {
-			var err error
-			if block, err = crdt.MergeCells(block, d.Cell, other); err != nil {
-				return nil, err
-			}
-		}
-		d.Slot.Key, d.Cell = block[start:middle:middle], block[middle:len(block):len(block)]
-		out = append(out, d)
-	}
-	return out, nil
-}
-
-// compareFirst compares the first slots of two runs. An empty one comes last.
-func compareFirst(a, b []crdt.Delta) int {
-	switch {
-	case len(a) == 0:
-		return 1
-	case len(b) == 0:
-		return -1
-	}
-	return crdt.CompareSlots(a[0].Slot, b[0].Slot)
 }
 
 // Slots implements Shard. It empties the shard.
 func (m *Memory) Slots() job.Stream {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := new(slots)
-	for len(m.mu.runs) > 1 && s.err == nil {
-		s.err = m.mergeLastLocked()
-	}
-	if len(m.mu.runs) > 0 && s.err == nil {
-		s.deltas = m.mu.runs[0]
-	}
-	m.mu.runs, s.Sorted = nil, rows.NewSorted(s.deltas)
-	return s
+	store := m.mu.store
+	m.mu.store = spill.New(m.limits)
+	return slotsOf(context.Background(), store)
 }
 
-// slots streams deltas that are in slot order.
+// slots is a walk over a store, which can be walked again.
 type slots struct {
-	*rows.Sorted
-	deltas []crdt.Delta
-	err    error
+	job.Stream
+	store *spill.Store
 }
 
-// Err implements job.Stream.
-func (s *slots) Err() error { return s.err }
+func slotsOf(ctx context.Context, store *spill.Store) *slots { return &slots{store.Walk(ctx), store} }
 
-// deltasOf returns all that a Shard's Slots has.
-func deltasOf(s job.Stream) (deltas []crdt.Delta, err error) {
+// storeOf returns a store with all that a Shard's Slots has.
+func (r *Run) storeOf(ctx context.Context, s job.Stream) (*spill.Store, error) {
 	if own, ok := s.(*slots); ok {
-		return own.deltas, own.err
+		return own.store, nil
 	}
-	for s.Next() {
-		d := crdt.Delta{Slot: s.Slot(), Cell: bytes.Clone(s.Cell())}
-		d.Slot.Key = bytes.Clone(d.Slot.Key)
-		deltas = append(deltas, d)
+	store := spill.New(r.budget.limits)
+	var last crdt.Slot // a slot may come more than once, and only Add merges its cells
+	for first := true; s.Next(); first = false {
+		slot := s.Slot()
+		var err error
+		if first || crdt.CompareSlots(slot, last) != 0 {
+			last.Time, last.Class, last.Key = slot.Time, slot.Class, append(last.Key[:0], slot.Key...)
+			err = store.Put(ctx, slot, s.Cell())
+		} else {
+			slot.Key = bytes.Clone(slot.Key)
+			err = store.Add(ctx, []crdt.Delta{{Slot: slot, Cell: bytes.Clone(s.Cell())}})
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	return deltas, s.Err()
+	return store, s.Err()
 }

@@ -37,11 +37,6 @@ func TestEachSlotInMemoryComesOutOnceInOrderWithItsSum(t *testing.T) {
 			if err := m.Apply(a); err != nil {
 				t.Fatal(err)
 			}
-			for i := 1; i < len(m.mu.runs); i++ {
-				if len(m.mu.runs[i-1]) < 2*len(m.mu.runs[i]) {
-					t.Fatalf("runs of %d and %d slots are kept apart", len(m.mu.runs[i-1]), len(m.mu.runs[i]))
-				}
-			}
 		}
 		s, last := m.Slots(), ""
 		for s.Next() {

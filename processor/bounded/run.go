@@ -36,12 +36,19 @@ type Config struct {
 	AnyOrder bool
 	// Open opens an input's file for sources over one topic. Default: OpenFile.
 	Open func(Input, []*job.Input) (File, error)
-	// Shard takes the Advances. Default: a new Memory.
+	// Shard takes the Advances. Default: a new Memory, which spills if Memory is set.
 	Shard Shard
+	// Memory bounds the heap of the whole process, in bytes; 0 means no bound. The run moves its state to temporary files, and fails with
+	// ErrMemory if what has to stay in memory is too much. It does not change the rows.
+	Memory int64
+	// SpillBytes is the size in memory at which the state goes to a file, if Memory is set. Default, and at most: a sixteenth of Memory.
+	SpillBytes int
+	// TempDir is the folder for those files. Default: os.TempDir. They have no names, so none is left behind however the process ends.
+	TempDir string
 	// FlushRecords is the number of records after which a partition's batch goes to the shard; 0 means no such bound. It does
 	// not change the rows.
 	FlushRecords int
-	// FlushBytes is the size in memory at which a partition's batch goes to the shard. Default: 32 MiB.
+	// FlushBytes is the size in memory at which a partition's batch goes to the shard. Default: 32 MiB, or what Memory allows.
 	FlushBytes int
 	// Functions calls what the job's process members name. It may be nil only if the job has none.
 	Functions processor.Functions
@@ -68,12 +75,15 @@ type openFile struct {
 func (o *openFile) Shape() *decode.Shape { return o.shape }
 
 // OpenFile opens an input's file, or standard input, for the sources that read its topic.
-func OpenFile(in Input, sources []*job.Input) (File, error) {
+func OpenFile(in Input, sources []*job.Input) (File, error) { return openWithin(in, sources, 0) }
+
+// openWithin is OpenFile with a bound on the window of a zstd file.
+func openWithin(in Input, sources []*job.Input, window int) (File, error) {
 	if e := sources[0].Encoding; e != nil {
 		return openDump(in.File, e)
 	}
 	o := new(openFile)
-	options := file.Options{Format: file.JSON, MaxRecord: decode.MaxRecord}
+	options := file.Options{Format: file.JSON, MaxRecord: decode.MaxRecord, MaxWindow: window}
 	if sources[0].Format == job.CSV {
 		known := processor.KnownOfFile(sources)
 		var err error
@@ -121,6 +131,7 @@ type Run struct {
 	processors int
 	spare      chan struct{} // a token for each core that no file uses
 	shard      Shard
+	budget     budget
 	events     atomic.Uint64
 	overflowed atomic.Uint64 // rows
 	mu         struct {
@@ -143,16 +154,27 @@ func New(cfg Config) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{cfg: cfg, parts: parts, processors: runtime.GOMAXPROCS(0), shard: cfg.Shard}
+	r := &Run{cfg: cfg, parts: parts, shard: cfg.Shard, budget: newBudget(&cfg)}
+	r.processors = r.budget.processors(runtime.GOMAXPROCS(0))
 	r.mu.points = make(crdt.Frontier)
 	if r.shard == nil {
-		r.shard = NewMemory()
+		r.shard = newMemory(r.budget.limits)
 	}
+	files := max(min(r.processors, len(parts)), 1) // that are open at once
 	if r.cfg.Open == nil {
-		r.cfg.Open = OpenFile
+		r.cfg.Open = func(in Input, sources []*job.Input) (File, error) {
+			return openWithin(in, sources, r.budget.window(files))
+		}
 	}
-	r.cfg.FlushBytes = cmp.Or(r.cfg.FlushBytes, defaultFlushBytes)
+	r.cfg.FlushBytes = cmp.Or(r.cfg.FlushBytes, r.budget.flushBytes(files))
 	return r, nil
+}
+
+// Close gives the room of the run's temporary files back. A call of another method that still needs them fails.
+func (r *Run) Close() {
+	if folder := r.budget.limits.Folder; folder != nil {
+		folder.Close()
+	}
 }
 
 // Events returns the number of events read so far.
@@ -185,7 +207,7 @@ func (r *Run) Read(ctx context.Context) (Stats, error) {
 		}
 	}
 	if first != nil {
-		return Stats{}, first
+		return Stats{}, r.explain(r.cfg.Job.Stages()[0], first)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -252,10 +274,10 @@ func (r *Run) RowsContext(ctx context.Context, emit func(*job.Row) error) error 
 	for k := range r.cfg.Job.Stage().Number {
 		var err error
 		if slots, err = r.relay(ctx, stages[k], stages[k+1], slots); err != nil {
-			return err
+			return r.explain(stages[k], err)
 		}
 	}
-	return r.rowsOf(r.cfg.Job, slots, emit)
+	return r.explain(r.cfg.Job, r.rowsOf(ctx, r.cfg.Job, slots, emit))
 }
 
 // readPart reads one partition to its end.
@@ -355,7 +377,7 @@ func (t *partitionFolder) take(records []log.Record, lines []file.Lines, looked 
 	}
 	t.feed.FoldWaiting()
 	t.run.events.Add(uint64(len(records) * len(t.readers)))
-	return nil
+	return t.run.budget.check()
 }
 
 func (t *partitionFolder) flush() error {

@@ -8,17 +8,29 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
 // rowsOf calls emit for each row that a stage makes of its slots.
-func (r *Run) rowsOf(stage *job.Job, slots job.Stream, emit func(*job.Row) error) error {
+func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit func(*job.Row) error) error {
+	if own, ok := from.(*slots); ok {
+		defer own.store.Close()
+	}
 	span := job.Everything()
 	span.Horizon = stage.Stage().FirstHorizon()
 	span.Overflowed = func([]byte, int64, int64) { r.overflowed.Add(1) }
-	if !stage.Needs().Pairs {
-		return stage.Rows(span, slots, emit)
+	switch {
+	case stage.Needs().Pairs:
+		return r.pairsOf(ctx, stage, span, from, emit)
+	case r.budget.heap > 0 && assembles(stage):
+		return r.assemble(ctx, stage, span, from, emit)
 	}
+	return stage.Rows(span, r.watch(ctx, from), emit)
+}
+
+// pairsOf is rowsOf for a join, which jumps among its slots.
+func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from job.Stream, emit func(*job.Row) error) error {
 	span.LeftOut = func(key []byte, end int64, why error) {
 		l := LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}
 		if errors.Is(why, rows.ErrCrowded) {
@@ -26,23 +38,28 @@ func (r *Run) rowsOf(stage *job.Job, slots job.Stream, emit func(*job.Row) error
 		}
 		r.leaveOut(l, stage, stage, key, end)
 	}
-	deltas, err := deltasOf(slots)
+	store, err := r.storeOf(ctx, from)
 	if err != nil {
 		return err
 	}
-	store := func() ([]rows.Cursor, error) { return []rows.Cursor{rows.NewSorted(deltas)}, nil }
-	return rows.NewJoinReader(stage.Stage(), store).Rows(span, emit)
+	defer store.Close()
+	cursors, err := store.Cursors(ctx)
+	if err != nil {
+		return err
+	}
+	return rows.NewJoinReader(stage.Stage(), cursors).Rows(span, r.watch(ctx, nil).rows(emit))
 }
 
 // relay returns the slots that the rows of one stage give to the next.
 func (r *Run) relay(ctx context.Context, from, to *job.Job, slots job.Stream) (job.Stream, error) {
-	relay, next := processor.NewRelay(from.Stage(), to.Stage(), 0, 1), NewMemory()
+	relay, next := processor.NewRelay(from.Stage(), to.Stage(), 0, 1), spill.New(r.budget.limits)
 	relay.MaxSession = from.MaxSession
 	relay.LeftOut = func(row *job.Row, why string) {
 		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why}, to, from, row.Key, row.End)
 	}
+	drain := func() error { return r.explain(to, next.Add(ctx, relay.Drain(0))) }
 	pending := 0
-	err := r.rowsOf(from, slots, func(row *job.Row) error {
+	err := r.rowsOf(ctx, from, slots, func(row *job.Row) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -52,12 +69,12 @@ func (r *Run) relay(ctx context.Context, from, to *job.Job, slots job.Stream) (j
 			return nil
 		}
 		pending = 0
-		return next.add(relay.Drain(0))
+		return drain()
 	})
 	if err == nil {
-		err = next.add(relay.Drain(0))
+		err = drain()
 	}
-	return next.Slots(), err
+	return slotsOf(ctx, next), err
 }
 
 // leaveOut counts a row that one stage leaves out. The key and the window are those of the stage that it comes from.
