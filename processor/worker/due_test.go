@@ -54,6 +54,7 @@ func TestASourceIsFlaggedIdleBesideABusyOneButNotBesideOneThatWoke(t *testing.T)
 		}
 		take(0, 1000)
 		k.sources[1].state = idle
+		k.noteIdle()
 		k.flagIdle(t.Context(), new(errgroup.Group), to)
 		if b := k.batchOf(to, time.Now()); to.flagging == woke || b.Watched != woke {
 			t.Errorf("woke is %t: the shard is told of the idle source is %t, and the batch is %+v", woke, to.flagging, b)

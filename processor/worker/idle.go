@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -158,6 +159,23 @@ func (t *task) clearsFlags(ctx context.Context, group *errgroup.Group, to *targe
 	return len(at) > 0
 }
 
+// noteIdle notes which sources are idle, and at which marks. Only if that has changed need flagIdle compare them with each shard's flags.
+func (t *task) noteIdle() {
+	marks := map[crdt.Source]crdt.Mark{}
+	for _, s := range t.sources {
+		if s.state == idle {
+			p, _ := t.feed.Point(s.ID)
+			marks[s.ID] = p.Mark()
+		}
+	}
+	if !maps.Equal(marks, t.idleMarks) {
+		t.idleMarks = marks
+		for _, to := range t.targets {
+			to.flaggedAll = false
+		}
+	}
+}
+
 // flagIdle tells a shard which sources are idle, once the shard has reached their points. It waits while the shard may take a source
 // for idle that has woken: time would pass that one.
 func (t *task) flagIdle(ctx context.Context, group *errgroup.Group, to *target) {
@@ -165,15 +183,17 @@ func (t *task) flagIdle(ctx context.Context, group *errgroup.Group, to *target) 
 		return
 	}
 	again := time.Since(to.flaggedAt) >= reflagAfter
-	at := make(map[crdt.Source]crdt.Mark)
-	for _, s := range t.sources {
-		if s.state != idle {
-			continue
-		}
-		p, _ := t.feed.Point(s.ID)
-		if m := p.Mark(); (again || to.flags[s.ID] != m) && !t.lacks(to, s) {
-			at[s.ID] = m
-		}
+	if to.flaggedAll && !again {
+		return
+	}
+	at, moved := t.idleMarks, t.feed.Moved(to.shard)
+	if to.flaggedAll = true; moved || !again {
+		at = maps.Clone(at)
+		maps.DeleteFunc(at, func(s crdt.Source, m crdt.Mark) bool {
+			sent, _ := t.feed.Sent(to.shard, s)
+			to.flaggedAll = to.flaggedAll && sent >= m.Offset
+			return sent < m.Offset || !again && to.flags[s] == m
+		})
 	}
 	if again {
 		to.flaggedAt = time.Now()
@@ -233,6 +253,7 @@ func (t *task) flagsAnswered(x flagResult) error {
 	case x.idle && (x.done || x.err != nil):
 		return nil
 	}
+	to.flaggedAll = false
 	for s, m := range x.at { // the shard is at another point, or has dropped the flags
 		if to.flags[s] == m {
 			delete(to.flags, s)

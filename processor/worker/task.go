@@ -43,17 +43,18 @@ type task struct {
 	waiting     []crdt.Source // left out for now: another region is ahead in them
 	targets     []*target     // by shard
 	side        side
-	batch       int             // bytes that a shard's batch may grow to
-	remainder   *fetched        // the rest of a poll that filled a batch; nil for none
-	held, over  int64           // bytes that this task holds of the worker's memory, and holds above its share
-	ending      error           // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
-	broken      []stoppedSource // logs that can't be read on: their sources stop when the task ends so
-	idleChecked time.Time       // when idle sources were last looked for
-	passed      int64           // the last window end that all its active sources had passed
-	closed      time.Time       // when shards were last flushed because a window closed
-	acts        bool            // see feeder.actsOnRecords
-	earned      int             // records that the rule has not heard of
-	ready       []*target       // scratch space: those with a batch that could be sent
+	batch       int                       // bytes that a shard's batch may grow to
+	remainder   *fetched                  // the rest of a poll that filled a batch; nil for none
+	held, over  int64                     // bytes that this task holds of the worker's memory, and holds above its share
+	ending      error                     // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
+	broken      []stoppedSource           // logs that can't be read on: their sources stop when the task ends so
+	idleChecked time.Time                 // when idle sources were last looked for
+	idleMarks   map[crdt.Source]crdt.Mark // of the idle sources, as of the last tick; replaced, never changed
+	passed      int64                     // the last window end that all its active sources had passed
+	closed      time.Time                 // when shards were last flushed because a window closed
+	acts        bool                      // see feeder.actsOnRecords
+	earned      int                       // records that the rule has not heard of
+	ready       []*target                 // scratch space: those with a batch that could be sent
 
 	reached atomic.Pointer[time.Time] // when a poll last reached the end of its log; nil before the first
 
@@ -104,10 +105,11 @@ type target struct {
 	watched  time.Time             // until when
 	ranges   int                   // of the last Advance
 	gathering
-	bytes     int64
-	flags     map[crdt.Source]crdt.Mark // idle flags that the shard may hold
-	flaggedAt time.Time                 // when it was last told of all idle sources
-	flagging  bool
+	bytes      int64
+	flags      map[crdt.Source]crdt.Mark // idle flags that the shard may hold
+	flaggedAt  time.Time                 // when it was last told of all idle sources
+	flaggedAll bool                      // it was told of all task.idleMarks
+	flagging   bool
 }
 
 type stoppedSource struct {
@@ -402,8 +404,9 @@ func (t *task) took(n int, now time.Time) {
 func (t *task) tick(ctx context.Context, group *errgroup.Group) {
 	t.updateMemory() // its share may have changed
 	t.detectIdle(time.Now())
+	anyAwake := slices.ContainsFunc(t.sources, func(s *source) bool { return s.state == awake })
 	for _, to := range t.targets {
-		if !t.feed.Parked(to.shard) {
+		if anyAwake && !t.feed.Parked(to.shard) {
 			t.clearsFlags(ctx, group, to)
 		}
 	}
@@ -420,6 +423,7 @@ func (t *task) tick(ctx context.Context, group *errgroup.Group) {
 	}
 	t.note(offsets)
 	t.followParking()
+	t.noteIdle()
 	for _, to := range t.targets {
 		t.flagIdle(ctx, group, to)
 	}

@@ -63,6 +63,7 @@ type Coordinator struct {
 	topics   topics
 	warnings warningLog
 	told     []*registry.Registry // by shard: for a shard without a copy here, the registry it was last told completely; used by Run only
+	level    []upToDate           // by shard; used by Run only
 	wrote    time.Time            // when EmptyRangesNote was written; used by Run only
 
 	mu struct {
@@ -74,12 +75,21 @@ type Coordinator struct {
 		assigned map[Task]string
 		revision uint64
 		registry *registry.Registry // the registry that the assignment is based on
+		away     []crdt.RegionID    // the unreachable regions that it is based on
+		current  time.Time          // until when the assignment needs no look, unless one of those changes; zero once a worker has news
 		reported map[Task]SourceStatus
 		upstream map[Task][]upstream // as the assignment tells it
 		takeover *takeover
 		shares   map[Task]float64 // of the rates of limited generations
 		shared   time.Time        // when they were divided
 	}
+}
+
+// upToDate names a state of a shard that lacked nothing of a registry.
+type upToDate struct {
+	registry *registry.Registry
+	index    uint64
+	chain    crdt.Hash
 }
 
 // New returns a Coordinator that does nothing until Run or Work is called.
@@ -130,7 +140,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	}()
 	c.warnings.clear()
 	c.topics.clear()
-	c.told = make([]*registry.Registry, c.o.Shards.Shards())
+	c.told, c.level = make([]*registry.Registry, c.o.Shards.Shards()), make([]upToDate, c.o.Shards.Shards())
 
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
@@ -162,7 +172,9 @@ func (c *Coordinator) reconcile(ctx context.Context) {
 	c.updateShards(ctx, reg)
 	c.decide(ctx, reg)
 	c.storeEmptyRanges(ctx, reg)
-	c.updateShards(ctx, c.registry())
+	if now := c.registry(); now != reg {
+		c.updateShards(ctx, now)
+	}
 }
 
 // updateShards sends every shard the commands that it lacks, to all shards at once.
@@ -192,7 +204,12 @@ func (c *Coordinator) updateShards(ctx context.Context, reg *registry.Registry) 
 // registry.
 func (c *Coordinator) todo(id keyspace.ShardID, reg *registry.Registry) (list []shard.Command, noCopy bool) {
 	if state := c.o.Shards.State(id); state != nil {
-		return Lacking(reg, state, c.o.Region), false
+		if at := (upToDate{reg, state.Index, state.Chain}); c.level[id] != at {
+			if list = Lacking(reg, state, c.o.Region); len(list) == 0 {
+				c.level[id] = at
+			}
+		}
+		return list, false
 	}
 	if c.told[id] == reg {
 		return nil, true

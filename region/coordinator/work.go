@@ -137,6 +137,7 @@ func (c *Coordinator) join(name string) (context.Context, *session) {
 		before = w.workerFunctions
 	}
 	s := &session{make(chan struct{}, 1)}
+	c.mu.current = time.Time{}
 	c.mu.members[name] = &worker{session: s, heard: time.Now(), workerFunctions: before}
 	return c.mu.lead, s
 }
@@ -159,6 +160,7 @@ func (c *Coordinator) handOver(name string, s *session) {
 		return
 	}
 	delete(c.mu.members, name)
+	c.mu.current = time.Time{}
 	c.mu.Unlock()
 	c.assign()
 }
@@ -196,6 +198,9 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 			c.postpone(task, sr.GetStopped())
 		}
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.current = time.Time{}
 	return nil
 }
 
@@ -304,9 +309,19 @@ func (c *Coordinator) assign() {
 		gone := dead[name] || !slices.Contains(nodes, name) // a node that was removed from the region does not come back
 		if gone && silent || !w.gone.IsZero() && time.Since(w.gone) >= c.o.Grace {
 			delete(c.mu.members, name)
+			c.mu.current = time.Time{}
 			w.session.wake() // if the session still lasts it ends, and the worker begins another
 		}
 	}
+	away := c.o.Shards.State(0).Unreachable
+	if reg != c.mu.registry || !slices.Equal(away, c.mu.away) || !time.Now().Before(c.mu.current) {
+		c.mu.current, c.mu.away = time.Now().Add(c.o.Tick), away
+		c.reassignLocked(reg)
+	}
+}
+
+// reassignLocked spreads all tasks over the workers, and wakes their sessions if that changes anything.
+func (c *Coordinator) reassignLocked(reg *registry.Registry) {
 	state := c.o.Shards.State(0)
 	unfinished, regions := Unfinished(state), state.Members(&shard.Config{Regions: c.o.Members})
 	lost := takeoverCandidates(state, unfinished)

@@ -75,15 +75,10 @@ func (s *Shard) Member() uint16 {
 	return self.Number
 }
 
-// Floors returns, for each generation, the highest horizon that this region allows, as its peers are told. They may be
-// slightly stale.
+// Floors returns, for each generation, the highest horizon that this region allows. They may be slightly stale, and lack a new
+// generation. The caller must not change them.
 func (s *Shard) Floors() (map[crdt.GenerationID]int64, error) {
-	list, _, err := s.summarizer.summarize()
-	floors := make(map[crdt.GenerationID]int64, len(list))
-	for _, st := range list {
-		floors[st.Generation] = st.Floor
-	}
-	return floors, err
+	return s.summarizer.allFloors()
 }
 
 // View is what the shard knows of its peer in one region.

@@ -211,13 +211,14 @@ type summarizer struct {
 	replica Replica
 	every   time.Duration
 
-	mu        sync.Mutex
-	at        time.Time
-	index     uint64
-	list      []*Summary
-	floors    map[crdt.GenerationID]int64
-	floorsAt  time.Time
-	floorsFor uint64
+	mu         sync.Mutex
+	at         time.Time
+	index      uint64
+	list       []*Summary
+	listFloors uint64                      // the index of the floors in list
+	floors     map[crdt.GenerationID]int64 // replaced, never changed
+	floorsAt   time.Time
+	floorsFor  uint64
 }
 
 // floorEvery is the interval between computations of floors, which for sessions read stored cells. While a long session holds the horizon they
@@ -230,14 +231,11 @@ func (t *summarizer) summarize() ([]*Summary, uint64, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now, st := time.Now(), t.replica.State()
-	if now.Sub(t.at) < t.every || st.Index == t.index && t.floorsFor == t.index {
+	if now.Sub(t.at) < t.every || st.Index == t.index && t.listFloors == t.index {
 		return t.list, t.index, nil
 	}
-	if t.floorsFor != st.Index && now.Sub(t.floorsAt) >= floorEvery {
-		if err := t.takeFloors(); err != nil {
-			return nil, 0, err
-		}
-		t.floorsAt = now.Add(max(floorShare*time.Since(now)-floorEvery, 0))
+	if err := t.takeFloors(now, st); err != nil {
+		return nil, 0, err
 	}
 	last := map[crdt.GenerationID]*Summary{}
 	for _, s := range t.list {
@@ -254,7 +252,7 @@ func (t *summarizer) summarize() ([]*Summary, uint64, error) {
 		}
 		t.list = append(t.list, s)
 	}
-	t.at, t.index = now, st.Index
+	t.at, t.index, t.listFloors = now, st.Index, t.floorsFor
 	return t.list, t.index, nil
 }
 
@@ -265,19 +263,31 @@ func (t *summarizer) invalidate() {
 	t.at, t.index = time.Time{}, 0
 }
 
-func (t *summarizer) takeFloors() (err error) {
+// allFloors returns the floors without the work of summaries, which a region without peers never needs.
+func (t *summarizer) allFloors() (map[crdt.GenerationID]int64, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	err := t.takeFloors(time.Now(), t.replica.State())
+	return t.floors, err
+}
+
+// takeFloors computes the floors, if they are due.
+func (t *summarizer) takeFloors(now time.Time, st *shard.State) (err error) {
+	if t.floorsFor == st.Index || now.Sub(t.floorsAt) < floorEvery {
+		return nil
+	}
 	snap, err := t.replica.Snapshot()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
-	t.floors = map[crdt.GenerationID]int64{}
+	floors := map[crdt.GenerationID]int64{}
 	for _, g := range snap.Generations() {
-		t.floors[g.ID], err = snap.Floor(g)
+		floors[g.ID], err = snap.Floor(g)
 		if err != nil {
 			return fmt.Errorf("floor of %s: %w", g.Name, err)
 		}
 	}
-	t.floorsFor = snap.Index
+	t.floors, t.floorsFor, t.floorsAt = floors, snap.Index, now.Add(max(floorShare*time.Since(now)-floorEvery, 0))
 	return nil
 }
