@@ -61,3 +61,13 @@ func TestASourceIsFlaggedIdleBesideABusyOneButNotBesideOneThatWoke(t *testing.T)
 		}
 	}
 }
+
+func TestTheBatchOfAShardThatIsLeftBehindIsFreedAtOnce(t *testing.T) {
+	k, take := stillTask(t)
+	take(0, 1000)
+	before := k.f.w.Used()
+	k.f.mu.parked[0] = true // so that no task begins for it
+	if err := k.park(0, errParked); err != nil || before == 0 || k.f.w.Used() != 0 {
+		t.Errorf("%d bytes were used, and %d are: %v", before, k.f.w.Used(), err)
+	}
+}
