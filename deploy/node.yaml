@@ -143,7 +143,7 @@ kafka:
 
 # The worker, which reads sources and feeds the shards.
 #worker:
-#  memory: 256MiB              # limit for its memory; near it, the worker fetches less. 16MiB or more. Default: 256MiB
+#  memory: 256MiB              # limit for its memory; near it, the worker reads less. Fetched records take up to as much again. 16MiB or more. Default: 256MiB
 #  flush_interval: 40ms        # how long records gather before they go to the shards; longer with many jobs, shards or partitions, or a backlog,
                               # shorter if they close a window or are being read (docs/reference/jobs.md). Not set: 40ms, or 200ms while nobody would notice
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
@@ -25,6 +26,9 @@ const (
 	// atFetchBytes is the limit for the answer. It must not take effect first: kfake then leaves out which transactions were
 	// aborted.
 	atBytes, atFetchBytes = 1, 64 << 20
+	// atOnce bounds the fetches from one broker that are under way or being decoded. Each holds a batch, and jobs that begin together check
+	// all their partitions at once.
+	atOnce = 4
 )
 
 var (
@@ -118,6 +122,11 @@ func (c *Client) fetchOnce(ctx context.Context, p log.Partition, offset int64, b
 	if part.Err != nil {
 		return fp, 0, part.Err
 	}
+	places, _ := c.fetching.LoadOrStore(part.Leader, semaphore.NewWeighted(atOnce))
+	if err := places.(*semaphore.Weighted).Acquire(ctx, 1); err != nil {
+		return fp, 0, err
+	}
+	defer places.(*semaphore.Weighted).Release(1)
 	resp, err := c.cl.Broker(int(part.Leader)).RetriableRequest(ctx, fetchRequest(p, topic.ID, offset, bytes))
 	if err != nil {
 		return fp, 0, err

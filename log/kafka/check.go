@@ -42,6 +42,19 @@ func (c *Client) Check(ctx context.Context, pos log.Position) (log.TopicID, erro
 	}
 }
 
+// begin checks a position, and returns the topic's id and the offset to read from.
+func (c *Client) begin(ctx context.Context, pos log.Position) (log.TopicID, int64, error) {
+	id, err := c.Check(ctx, pos)
+	if err != nil || pos.Read <= pos.Offset {
+		return id, pos.Offset, err
+	}
+	start, err := c.checkBounds(ctx, pos) // the log may begin later than at the last check
+	if log.Unfit(err) {                   // one answer proves nothing: the next Check asks again
+		err = fmt.Errorf("%w: %v", log.ErrDoubtful, err)
+	}
+	return id, max(pos.Offset, start), err
+}
+
 func (c *Client) check(ctx context.Context, pos log.Position) (log.TopicID, error) {
 	if mutant.On("markers-read-forgotten") {
 		pos.Read = 0

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,7 @@ type Client struct {
 	cl              *kgo.Client
 	adm             *kadm.Client
 	usesCursorTopic atomic.Bool // cursors lie beside CursorTopic
+	fetching        sync.Map    // a semaphore for each broker; see atOnce
 
 	library            *clientLogger
 	explicit, implicit *shared // the connections of Transactors, with versions 1 and 2 of the transaction protocol

@@ -41,6 +41,8 @@ const (
 	maxRetryPause = time.Second
 	// lookupTimeout bounds a request to the cluster that is made while polling.
 	lookupTimeout = 5 * time.Second
+	// missingAfter is the default of ConsumerConfig.MissingAfter.
+	missingAfter = 15 * time.Second
 )
 
 func (c ConsumerConfig) withDefaults() ConsumerConfig {
@@ -51,7 +53,7 @@ func (c ConsumerConfig) withDefaults() ConsumerConfig {
 		c.MaxWait = 500 * time.Millisecond
 	}
 	if c.MissingAfter <= 0 {
-		c.MissingAfter = 15 * time.Second
+		c.MissingAfter = missingAfter
 	}
 	return c
 }
@@ -120,7 +122,7 @@ func NewConsumer(client *Client, config ConsumerConfig, logger hclog.Logger) (*C
 			return min(firstBackoff<<min(max(fails-1, 0), 8), maxRetryPause)
 		}),
 		kgo.BrokerMaxReadBytes(bypass.MaxResponse),
-		kgo.Dialer(r.dial),
+		kgo.Dialer(client.config.dialBypassed(r.bypass)),
 		kgo.WithHooks(r.bypass),
 		kgo.KeepRetryableFetchErrors(), // within a fetch session, a deleted topic gets only such an error
 		kgo.WithPools(r.pool),
@@ -134,12 +136,15 @@ func NewConsumer(client *Client, config ConsumerConfig, logger hclog.Logger) (*C
 	return r, nil
 }
 
-func (r *Consumer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := r.client.config.dialThrottled(ctx, network, address)
-	if err != nil || r.client.config.DisableBypass {
-		return conn, err
+// dialBypassed returns a dialer of connections for fetches.
+func (c Config) dialBypassed(b *bypass.Bypass) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := c.dialThrottled(ctx, network, address)
+		if err != nil || c.DisableBypass {
+			return conn, err
+		}
+		return b.Wrap(conn, address), nil
 	}
-	return r.bypass.Wrap(conn, address), nil
 }
 
 // Assign checks positions (see Client.Check) and begins to read from those that fit. Its result is parallel to positions:
@@ -152,15 +157,7 @@ func (r *Consumer) Assign(ctx context.Context, positions ...log.Position) []erro
 	g.SetLimit(checkers)
 	for i, pos := range positions {
 		g.Go(func() error {
-			ids[i], errs[i] = r.client.Check(ctx, pos)
-			begin[i] = pos.Offset
-			if errs[i] == nil && pos.Read > pos.Offset { // the log may begin later than at the last check
-				start, err := r.client.checkBounds(ctx, pos)
-				if log.Unfit(err) { // one answer proves nothing: the next Check asks again
-					err = fmt.Errorf("%w: %v", log.ErrDoubtful, err)
-				}
-				begin[i], errs[i] = max(pos.Offset, start), err
-			}
+			ids[i], begin[i], errs[i] = r.client.begin(ctx, pos)
 			return nil
 		})
 	}

@@ -72,6 +72,17 @@ func testLargeBatches(t *testing.T, c *cluster) {
 	if !slices.EqualFunc(got, want, func(a, b log.Record) bool { return reflect.DeepEqual(a, b) }) {
 		t.Errorf("the reader's %d records differ from the library's %d", len(got), len(want))
 	}
+
+	// The cache gives the same, lent or copied, also if a response is more than its memory allows.
+	for _, memory := range []int64{64 << 10, 16 << 20} {
+		cached := c.cached(t, kafka.CacheConfig{Memory: memory})
+		for _, r := range []log.Consumer{open(t, cached, c.position(t, topic, from, true)), slow{open(t, cached, c.position(t, topic, from, true))}} {
+			if got := logtest.Read(t, r, len(want)); !reflect.DeepEqual(got, want) {
+				t.Errorf("the %d records of a %T in %d bytes differ from the library's %d", len(got), r, memory, len(want))
+			}
+			r.Close()
+		}
+	}
 }
 
 func anyRecord(rng *rand.Rand) *kgo.Record {

@@ -30,8 +30,18 @@ func connect(addrs []string) func(*testing.T) logtest.Fixture {
 	}
 }
 
-// Open is the client's, but believes sooner that a topic is missing.
+func connectCached(addrs []string) func(*testing.T) logtest.Fixture {
+	return func(t *testing.T) logtest.Fixture {
+		c := newCluster(t, addrs)
+		return fixture{c.cached(t, kafka.CacheConfig{MissingAfter: time.Second}), c}
+	}
+}
+
+// Open is the cluster's, but believes sooner that a topic is missing.
 func (f fixture) Open(logger hclog.Logger) (log.Consumer, error) {
+	if cached, ok := f.Cluster.(*kafka.Cached); ok {
+		return cached.Open(logger)
+	}
 	return kafka.NewConsumer(f.c.client, kafka.ConsumerConfig{MissingAfter: time.Second}, logger)
 }
 
@@ -101,6 +111,8 @@ var kafkaOnly = []struct {
 	{"records that go while reading stop the partition", testRecordsGoWhileReading},
 	{"large batches are read as the library reads them", testLargeBatches},
 	{"polls and buffers are bounded", testBounds},
+	{"many readers fetch each record once", testFetchedOnce},
+	{"readers of backlogs stay within the memory", testBacklogsWithinMemory},
 	{"a search finds the first record at or after a time", testSeek},
 	{"small polls take turns among partitions", testSmallPollsTakeTurns},
 	{"compaction is told, and lag is shown", testAdmin},
@@ -115,6 +127,10 @@ var kafkaOnly = []struct {
 
 func testContract(t *testing.T, addrs []string) {
 	logtest.Run(t, connect(addrs))
+	t.Run("cached", func(t *testing.T) {
+		t.Parallel()
+		logtest.RunReaders(t, connectCached(addrs))
+	})
 	for _, c := range kafkaOnly {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

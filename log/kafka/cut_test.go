@@ -89,6 +89,8 @@ func testCutLog(t *testing.T, broker restartable) {
 		t.Fatal(err)
 	}
 	logtest.Read(t, r, 20)
+	shared := open(t, c.cached(t, kafka.CacheConfig{}), c.position(t, topic, 0, false))
+	logtest.Read(t, shared, 20)
 
 	broker.stop(t)
 	if err := os.RemoveAll(broker.dir); err != nil {
@@ -99,6 +101,7 @@ func testCutLog(t *testing.T, broker restartable) {
 	}
 	broker.start(t)
 	logtest.WantStop(t, r, log.ErrDoubtful)
+	logtest.WantStop(t, shared, log.ErrDoubtful)
 	wantErr(t, r.Assign(t.Context(), pos)[0], log.ErrTruncated)
 
 	// Even when new records reach the position again, the log does not fit.

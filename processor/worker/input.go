@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/watershed-db/watershed/internal/loan"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 )
@@ -32,6 +33,9 @@ func recordsIn(batches []log.Batch) (n int) {
 func readInput(ctx context.Context, r log.Consumer, input int, calls *caller, rate *limiter, out chan<- fetched) error {
 	if !calls.awaitResume(ctx) {
 		return nil
+	}
+	if calls != nil && calls.process != nil { // the function may hang
+		ctx = loan.Long(ctx)
 	}
 	for {
 		batches, err := r.Poll(ctx, rate.pollSize(calls.pollSize(), limitedPoll))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/loan"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/pipe"
@@ -205,6 +206,9 @@ func (p *pipeTask) committed(at crdt.Point, read int64, goesOn bool) {
 func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, w *pipe.Writer) error {
 	at, read, messages := w.Point(), int64(0), 0 // messages counts those of the open transaction
 	var records []log.Record
+	if p.f.job.Inputs[0].Process != nil { // the function may hang
+		ctx = loan.Long(ctx)
+	}
 	for {
 		polling, cancel := context.WithTimeout(ctx, cursorEvery)
 		batches, err := r.Poll(polling, p.f.limiter.pollSize(p.limit, pipePace/4))

@@ -28,6 +28,9 @@ func (c *Config) fitMemory() {
 	or(&c.Store.Table, c.share(32*c.Shards, 64<<10, 16<<20))
 }
 
+// FetchMemory returns the bound on the records that were fetched for all jobs. The worker's own memory is for what it makes of them.
+func (c Config) FetchMemory() Size { return min(c.Worker.Memory, c.share(16, 16<<20, 256<<20)) }
+
 // LogMemory returns the size of the cache of the Raft log's database, and of each of its tables in memory.
 func (c Config) LogMemory() Size { return c.share(64, 1<<20, 16<<20) }
 

@@ -11,6 +11,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"strconv"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,7 +32,7 @@ type Bypass struct {
 
 // response is a fetch response whose batches have placeholders.
 type response struct {
-	buffer  *[]byte
+	buffer  []byte
 	broker  string
 	batches [][]byte
 }
@@ -76,9 +77,44 @@ func (b *Bypass) Release() {
 	for n, r := range b.responses {
 		if b.newest[r.broker] != n {
 			delete(b.responses, n)
-			buffers.Put(r.buffer)
+			Recycle(r.buffer)
 		}
 	}
+}
+
+// Claimed is a response whose buffer the caller has taken over.
+type Claimed struct {
+	// Buffer holds the response's large batches. It is nil for a response that has passed unchanged.
+	Buffer []byte
+
+	number  uint64
+	batches [][]byte
+}
+
+// Claim takes over the response that a broker has just sent. It is for a caller that sends its own requests, one at a time to each broker,
+// and never calls Release. It also drops what earlier requests have left.
+func (b *Bypass) Claim(broker int32) (c Claimed) {
+	name := strconv.Itoa(int(broker))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for n, r := range b.responses {
+		if r.broker != name {
+			continue
+		}
+		if delete(b.responses, n); b.newest[name] == n {
+			c = Claimed{r.buffer, n, r.batches}
+		}
+	}
+	return c
+}
+
+// Find returns the batch that a placeholder stands for.
+func (c Claimed) Find(placeholder *kgo.Record) (Batch, error) {
+	key := placeholder.Key[keySize-8-4:]
+	if binary.BigEndian.Uint64(key) != c.number {
+		return nil, ErrReleased
+	}
+	return c.batches[binary.BigEndian.Uint32(key[8:])], nil
 }
 
 // Held returns the bytes of the responses that are held.
@@ -86,7 +122,7 @@ func (b *Bypass) Held() (n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, r := range b.responses {
-		n += int64(len(*r.buffer))
+		n += int64(len(r.buffer))
 	}
 	return n
 }
@@ -110,15 +146,4 @@ func (b *Bypass) fetches(broker string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.newest, broker)
-}
-
-var buffers sync.Pool
-
-// takeBuffer returns a buffer of a size. A new one has some room to spare, since a backlog's responses are of about the same size.
-func takeBuffer(size int) *[]byte {
-	if b, ok := buffers.Get().(*[]byte); ok && cap(*b) >= size {
-		*b = (*b)[:size]
-		return b
-	}
-	return new(make([]byte, size, size+size/8))
 }

@@ -101,8 +101,8 @@ func (c *conn) next() error {
 		c.plain = size
 		return nil
 	}
-	r := &response{buffer: takeBuffer(size), broker: c.broker}
-	if _, err := io.ReadFull(c.in, *r.buffer); err != nil {
+	r := &response{buffer: Buffer(size), broker: c.broker}
+	if _, err := io.ReadFull(c.in, r.buffer); err != nil {
 		return err // the client closes the connection
 	}
 	c.ready = c.bypass.rewrite(r, fetch.version)
@@ -111,7 +111,7 @@ func (c *conn) next() error {
 
 // rewrite returns the response that the client gets. What is not understood here stays as it is, for the client to judge.
 func (b *Bypass) rewrite(r *response, version int16) []byte {
-	raw, fetched, head := *r.buffer, kmsg.FetchResponse{Version: version}, 8
+	raw, fetched, head := r.buffer, kmsg.FetchResponse{Version: version}, 8
 	if fetched.IsFlexible() {
 		if head++; raw[8] != 0 { // tagged fields in the header
 			return raw

@@ -17,7 +17,7 @@ const ahead = 2 << 10
 
 // Records reads the records of one batch. They are the same as the client would make of it, since their hashes are stored.
 type Records struct {
-	batch Batch
+	head  [atRecords]byte // of the batch, whose buffer may be in other use once it is decompressed
 	rest  []byte
 	left  int32
 	names []string // of the last record's headers, which the next one mostly repeats
@@ -25,7 +25,7 @@ type Records struct {
 
 // Records returns a reader of the batch's records. plain is its Payload after decompression.
 func (b Batch) Records(plain []byte) Records {
-	return Records{batch: b, rest: plain, left: b.int32(atCount)}
+	return Records{head: [atRecords]byte(b), rest: plain, left: b.int32(atCount)}
 }
 
 // More reports whether any records are left.
@@ -34,9 +34,10 @@ func (r *Records) More() bool { return r.left > 0 }
 // Append appends records to out until it has limit, and their headers to headers. It skips those below offset from. They share their
 // bytes with the batch. If a record is malformed, Append returns the ones before it and an error.
 func (r *Records) Append(out []log.Record, headers *[]crdt.Header, from int64, limit int) ([]log.Record, error) {
-	first, began, relative := r.batch.First(), r.batch.int64(atFirstTimestamp), int64(1)
-	if r.batch.attributes()&logAppendTimeBit != 0 {
-		began, relative = r.batch.int64(atMaxTimestamp), 0
+	batch := Batch(r.head[:])
+	first, began, relative := batch.First(), batch.int64(atFirstTimestamp), int64(1)
+	if batch.attributes()&logAppendTimeBit != 0 {
+		began, relative = batch.int64(atMaxTimestamp), 0
 	}
 	for ; r.left > 0 && len(out) < limit; r.left-- {
 		size, at := varint(r.rest, 0)
@@ -70,8 +71,9 @@ func (r *Records) Append(out []log.Record, headers *[]crdt.Header, from int64, l
 }
 
 func (r *Records) malformed() error {
-	count := r.batch.int32(atCount)
-	return fmt.Errorf("record %d of %d in the batch at offset %d is malformed", count-r.left+1, count, r.batch.First())
+	batch := Batch(r.head[:])
+	count := batch.int32(atCount)
+	return fmt.Errorf("record %d of %d in the batch at offset %d is malformed", count-r.left+1, count, batch.First())
 }
 
 // headers reads a record's headers into arena.

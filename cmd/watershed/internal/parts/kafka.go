@@ -36,13 +36,15 @@ type cluster struct {
 	schemas *catalog.Catalog // the schema registry of its topics, or nil
 	archive string           // the URL of its topics' archive, or ""
 	region  crdt.RegionID
+	memory  int64 // for fetched records; 0 for the default
 	logger  hclog.Logger
 	every   time.Duration // pause between refused logins; 0 means loginEvery
 	up      chan struct{} // closed when client and outlets are set
 
 	mu      sync.Mutex
 	client  *kafka.Client
-	own     ownLog // the client, with the archive if there is one
+	cached  *kafka.Cached // the client as sources read it
+	own     ownLog        // that, with the archive if there is one
 	files   *archive.Archive
 	outlets *topic.Opener
 	lastErr error // error of the last login or request; nil if it succeeded
@@ -89,9 +91,10 @@ func (k *cluster) connect(ctx context.Context) error {
 		k.lastErr = err
 		if err == nil {
 			k.client, k.outlets = client, topic.NewOpener(client, k.logger)
-			k.outlets.Registry, k.own = k.schemas, client
+			k.cached = kafka.NewCached(client, kafka.CacheConfig{Memory: k.memory})
+			k.outlets.Registry, k.own = k.schemas, k.cached
 			if k.files != nil {
-				k.own = archive.NewLog(client, k.files)
+				k.own = archive.NewLog(k.cached, k.files)
 			}
 		}
 		k.mu.Unlock()
@@ -160,6 +163,7 @@ func (k *cluster) close() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.client != nil {
+		k.cached.Close()
 		k.client.Close()
 	}
 	if k.files != nil {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/link"
 	"github.com/watershed-db/watershed/crdt"
@@ -34,7 +35,8 @@ type Node struct {
 // New returns the parts of a node. They are not connected yet; its processors start, and follow the file unless that is nil.
 func New(c config.Config, file *File, logger hclog.Logger) *Node {
 	n := &Node{config: c, file: file, processors: newProcessors(logger.Named("processor")),
-		kafka: &cluster{config: KafkaConfig(c.Kafka), archive: c.Archive.URL, region: c.RegionID(), logger: logger.Named("kafka"), up: make(chan struct{})}}
+		kafka: &cluster{config: KafkaConfig(c.Kafka), archive: c.Archive.URL, region: c.RegionID(), memory: int64(c.FetchMemory()),
+			logger: logger.Named("kafka"), up: make(chan struct{})}}
 	n.listProcessors()
 	var err error
 	n.catalogs, err = NewCatalogs(c.SchemaRegistries, c.Region)
@@ -73,7 +75,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 	if err := n.kafka.connect(ctx); err != nil {
 		return nil // ctx has ended
 	}
-	client := n.kafka.client
+	cached := n.kafka.cached
 	var tracer worker.Tracer
 	if env.Tracer != nil {
 		tracer = env.Tracer
@@ -84,7 +86,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 			Deployment: n.config.Deployment, Node: n.config.Node, Router: env.Router, Conns: env.Conns,
 			Logger: env.Logger.Named("link"), Functions: n.processors.Functions,
 		}},
-		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(client, of) },
+		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(cached, of) },
 		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
 		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks,
@@ -96,6 +98,10 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		return err
 	}
 	env.Bounds.Show("worker_memory_bytes", w.Memory, w.Used, nil)
+	env.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "watershed_fetch_memory_bytes",
+		Help: "Memory of the records that were fetched for all jobs."}, func() float64 { return float64(cached.Used()) }))
+	env.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "watershed_fetched_bytes_total",
+		Help: "Bytes of records that were fetched for all jobs, as Kafka stores them."}, func() float64 { return float64(cached.Fetched()) }))
 	env.Registerer.MustRegister(w)
 	env.Router.SetWorker(w)
 	return w.Run(ctx)

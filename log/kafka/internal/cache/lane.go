@@ -1,0 +1,283 @@
+package cache
+
+import (
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+)
+
+// The lanes of a broker. One follows the logs' ends. Its request may be held back for long, and takes in no further run meanwhile, so a
+// second lane fetches those that wait to be followed. All others fetch what readers ask for.
+const (
+	following = iota
+	joining
+	firstAsked
+)
+
+const (
+	// longWait is how long a broker may hold back a fetch while there are no records. shortWait is that for the joining lane.
+	longWait, shortWait = 500 * time.Millisecond, 20 * time.Millisecond
+	// emptyPause follows a fetch that brought nothing though the logs have more, as under a quota.
+	emptyPause = 50 * time.Millisecond
+	// smallFetch is a size that is not worth waiting for room. A run's first fetch asks for so much, since it may meet a backlog.
+	smallFetch = 64 << 10
+	// maxShare bounds one partition's part of a fetch.
+	maxShare = 4 << 20
+)
+
+// broker is what its lanes have to do.
+type broker struct {
+	live  map[*run]struct{}
+	asked []*run
+	wake  [firstAsked + 1]chan struct{} // by lane; the last is for all from firstAsked on
+}
+
+// brokerOf returns the leader of a checked run, whose lanes are running.
+func (c *Cache) brokerOf(u *run) *broker {
+	id := u.route.Leader
+	if b := c.brokers[id]; b != nil {
+		return b
+	}
+	b := &broker{live: make(map[*run]struct{})}
+	for i := range b.wake {
+		b.wake[i] = make(chan struct{}, 1)
+	}
+	c.brokers[id] = b
+	// A broker that hangs keeps the room of its fetches, which must leave most to the others.
+	lanes := min(c.config.Lanes, int(c.config.Memory/c.fetchBytes/4))
+	for lane := range firstAsked + lanes {
+		c.start(func() {
+			if line := c.cluster.Line(id, lane); lane < firstAsked {
+				c.serveLive(b, lane, line)
+			} else {
+				c.serveAsked(b, line)
+			}
+		})
+	}
+	return b
+}
+
+// setLive says whether a run is fetched without being asked for.
+func (c *Cache) setLive(u *run, live bool) {
+	switch {
+	case live && !u.followed():
+		b := c.brokerOf(u)
+		b.live[u] = struct{}{}
+		clock.Wake(b.wake[following])
+		clock.Wake(b.wake[joining])
+	case !live && u.live:
+		delete(c.brokerOf(u).live, u)
+		if u.followed() {
+			u.of.followed = nil
+		}
+	}
+	u.live = live
+}
+
+// queue has a run fetched once.
+func (c *Cache) queue(u *run, share int64, now time.Time) {
+	b := c.brokerOf(u)
+	u.asked, u.share, b.asked = now, share, append(b.asked, u)
+	clock.Wake(b.wake[firstAsked])
+}
+
+// trip is a request, with the run of each of its asks.
+type trip struct {
+	Request
+	runs []*run
+}
+
+func (t *trip) add(u *run, bytes int64) {
+	t.runs, t.Asks = append(t.runs, u), append(t.Asks, Ask{u.of.Partition, u.route, u.head, bytes})
+}
+
+func (t *trip) has(p *partition) bool {
+	return slices.ContainsFunc(t.runs, func(u *run) bool { return u.of == p })
+}
+
+// serveLive is the following or the joining lane. It never waits for room.
+func (c *Cache) serveLive(b *broker, lane int, line Line) {
+	t := trip{Request: Request{Wait: shortWait, Bytes: c.fetchBytes, Live: true}}
+	if lane == following {
+		t.Wait, t.Session = longWait, true
+	}
+	for c.ctx.Err() == nil {
+		clear(t.runs)
+		t.runs, t.Asks = t.runs[:0], t.Asks[:0]
+		c.mu.Lock()
+		for u := range b.live {
+			if lane == following && u.of.followed == nil && u.end != unknownEnd {
+				u.of.followed = u
+			}
+			switch {
+			case u.followed() != (lane == following), lane == joining && len(u.of.runs) > 1 && t.has(u.of):
+			case u.end == unknownEnd:
+				t.add(u, smallFetch)
+			default:
+				t.add(u, min(c.fetchBytes, maxShare))
+			}
+		}
+		c.mu.Unlock()
+		if len(t.runs) == 0 {
+			_ = clock.Await(c.ctx, b.wake[lane]) // the loop ends with the context
+			continue
+		}
+		response, err := line(c.ctx, t.Request)
+		c.mu.Lock()
+		c.arrive(&t, response, err)
+		c.mu.Unlock()
+	}
+}
+
+// serveAsked is a lane for runs that are behind their logs' ends.
+func (c *Cache) serveAsked(b *broker, line Line) {
+	for clock.Await(c.ctx, b.wake[firstAsked]) == nil {
+		t := c.reserve(b)
+		if len(t.runs) == 0 {
+			continue
+		}
+		response, err := line(c.ctx, t.Request)
+		c.mu.Lock()
+		c.stats.Used -= t.Bytes
+		clock.Wake(c.freed)
+		brought := c.arrive(&t, response, err)
+		var unserved []*run // they come first next time, since the first partition always gets a batch
+		for i, u := range t.runs {
+			if brought && u.head == t.Asks[i].Offset && u.head < u.end {
+				unserved = append(unserved, u)
+				continue
+			}
+			u.asked = time.Time{}
+			for _, k := range u.cursors {
+				k.reader.unsettle()
+			}
+		}
+		b.asked = append(unserved, b.asked...)
+		if len(b.asked) > 0 {
+			clock.Wake(b.wake[firstAsked])
+		}
+		c.mu.Unlock()
+		if !brought && t.Wait > 0 {
+			clock.Sleep(c.ctx, emptyPause)
+		}
+	}
+}
+
+// reserve waits for room, and takes the first runs that were asked for. A quarter of the memory is left to the logs' ends.
+func (c *Cache) reserve(b *broker) trip {
+	select {
+	case c.turnstile <- struct{}{}:
+		defer func() { <-c.turnstile }()
+	case <-c.ctx.Done():
+		return trip{}
+	}
+	for {
+		c.mu.Lock()
+		t, wait := c.nextTrip(b), time.Duration(0)
+		if len(t.runs) > 0 {
+			wait = c.makeRoom(c.config.Memory*3/4-t.Bytes, time.Now())
+		}
+		if wait == 0 {
+			c.stats.Used += t.Bytes
+			b.asked = slices.DeleteFunc(b.asked, func(u *run) bool { return slices.Contains(t.runs, u) })
+			if len(b.asked) > 0 {
+				clock.Wake(b.wake[firstAsked])
+			}
+			c.mu.Unlock()
+			return t
+		}
+		c.mu.Unlock()
+		select {
+		case <-c.freed:
+		case <-time.After(wait):
+		case <-c.ctx.Done():
+			return trip{}
+		}
+	}
+}
+
+// nextTrip returns the request for the first runs that were asked for.
+func (c *Cache) nextTrip(b *broker) trip {
+	b.asked = slices.DeleteFunc(b.asked, func(u *run) bool {
+		if u.live || u.gone() {
+			u.asked = time.Time{}
+		}
+		return u.asked.IsZero()
+	})
+	t := trip{Request: Request{Wait: longWait}} // remote storage needs the time
+	for _, u := range b.asked {
+		if t.Bytes+u.share > c.fetchBytes {
+			break
+		}
+		if t.has(u.of) {
+			continue
+		}
+		t.add(u, max(int64(float64(u.share)/u.of.expansion), 1))
+		t.Bytes += u.share
+		if u.head >= u.end {
+			t.Wait = 0
+		}
+	}
+	return t
+}
+
+// arrive gives the runs of a trip what it has brought. It reports whether any of them has grown.
+func (c *Cache) arrive(t *trip, response Response, err error) bool {
+	if err != nil {
+		c.config.Logger.Debug("fetch failed", "broker", t.Asks[0].Leader, "error", err)
+		for _, u := range t.runs {
+			c.fail(u, err, !c.cluster.Refuses(err))
+		}
+		return false
+	}
+	now := time.Now()
+	for c.evictSpare(now.Add(-keepFor)) {
+	}
+	// A live lane has reserved nothing. What finds no room is asked for again, in its turn, except for a trickle at the logs' ends.
+	fits := c.makeRoom(c.config.Memory-response.Size, now) == 0 || !t.Live || t.Session && response.Size <= smallFetch
+	f := &fetch{size: response.Size, free: response.Free, came: now}
+	c.stats.Used += f.size
+	for _, a := range response.Answers {
+		c.stats.Fetched += a.Stored
+		switch u := t.runs[a.Ask]; {
+		case u.gone() || u.head != t.Asks[a.Ask].Offset: // another lane was faster
+		case a.Err != nil:
+			c.fail(u, a.Err, a.Moved)
+		default:
+			if a.Stored > 0 {
+				u.of.expansion = max(float64(a.Plain)/float64(a.Stored), 1)
+			}
+			if a.Next > u.head && fits {
+				c.extend(u, a, f)
+			}
+			c.answered(u, a.End)
+		}
+	}
+	if f.held == 0 {
+		c.release(f)
+		return false
+	}
+	f.listed = c.fetches.PushBack(f)
+	return true
+}
+
+// answered notes where a run's log ends. A run is live while it is at the end, and some reader keeps up.
+func (c *Cache) answered(u *run, end int64) {
+	u.end = max(end, 0)
+	c.setLive(u, u.head >= u.end && slices.ContainsFunc(u.cursors, func(k *cursor) bool { return k.unread() <= 2*c.fetchBytes }))
+	if !u.live || !u.followed() && len(u.of.runs) > 1 {
+		for _, k := range u.cursors {
+			k.reader.unsettle()
+		}
+	}
+}
+
+// fail ends a run whose fetch has failed. If the cause passes, its readers go on.
+func (c *Cache) fail(u *run, err error, passes bool) {
+	if passes {
+		c.doubt(u)
+	} else {
+		c.stop(u, err)
+	}
+}
