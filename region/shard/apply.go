@@ -163,7 +163,8 @@ func (a *applier) edit(id crdt.GenerationID) *Generation {
 }
 
 func (a *applier) enterGeneration(g *Generation) {
-	a.edited[g.ID], a.st.generations[g.ID] = g, g
+	a.edited[g.ID] = g
+	a.st.setGeneration(g.ID, g)
 	a.change.Generation = g.ID
 }
 

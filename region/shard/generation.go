@@ -87,7 +87,7 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 		a.end(Duplicate, "")
 		return
 	}
-	delete(a.st.generations, c.ID)
+	a.st.setGeneration(c.ID, nil)
 	a.Drops = append(a.Drops, Drop{Generation: c.ID, All: true})
 	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID)...) {
 		a.Clear(keyspace.PrefixRange(prefix))

@@ -130,7 +130,7 @@ func (l *loader) generation(name, value *registry.Reader) {
 	if err != nil {
 		value.Fail("file of generation %x: %v", g.ID, err)
 	}
-	l.st.generations[g.ID] = g
+	l.st.setGeneration(g.ID, g)
 }
 
 // of returns the generation that a name begins with.

@@ -28,6 +28,7 @@ type State struct {
 	restored    bool // the record is of another incarnation than the configuration: it owns nothing
 	removed     bool // the shard was told that its own region was removed
 	generations map[crdt.GenerationID]*Generation
+	ids         []crdt.GenerationID // of the generations, in order; replaced, never changed
 	registry    *registry.Registry
 	regions     *members.State
 	seals       *seals.State
@@ -101,7 +102,20 @@ func newState() *State {
 }
 
 // Generations lists the live generations in order of their ids.
-func (s *State) Generations() []*Generation { return byID(s.generations) }
+func (s *State) Generations() []*Generation { return lists.Map(s.ids, s.Generation) }
+
+// setGeneration adds a generation or replaces it, or with nil removes it.
+func (s *State) setGeneration(id crdt.GenerationID, g *Generation) {
+	i, known := slices.BinarySearchFunc(s.ids, id, func(a, b crdt.GenerationID) int { return bytes.Compare(a[:], b[:]) })
+	s.generations[id] = g
+	switch {
+	case g == nil:
+		delete(s.generations, id)
+		s.ids = slices.DeleteFunc(slices.Clone(s.ids), func(other crdt.GenerationID) bool { return other == id })
+	case !known:
+		s.ids = slices.Insert(slices.Clip(s.ids), i, id)
+	}
+}
 
 func byID(generations map[crdt.GenerationID]*Generation) []*Generation {
 	list := slices.AppendSeq(slices.Grow([]*Generation(nil), len(generations)), maps.Values(generations))
