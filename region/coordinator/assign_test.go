@@ -3,6 +3,7 @@ package coordinator
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -79,4 +80,52 @@ func TestAssignMovesOnlyWhatALostWorkerHad(t *testing.T) {
 			t.Errorf("%v moved from %s to %s though its worker lives", x.Source, first[x], second[x])
 		}
 	}
+}
+
+// fetches counts the workers that read each log, over all logs.
+func fetches(assigned map[Task]string) int {
+	type fetch struct {
+		log    crdt.Source
+		worker string
+	}
+	all := map[fetch]bool{}
+	for t, w := range assigned {
+		all[fetch{t.Source, w}] = true
+	}
+	return len(all)
+}
+
+func TestTheJobsOfALogGoToOneWorkerWhereBalanceAllows(t *testing.T) {
+	const jobs, partitions = 30, 13
+	workers := []string{"a", "b", "c", "d"}
+	var tasks []Task
+	var assigned map[Task]string
+	look := func(when string, most int) {
+		t.Helper()
+		assigned = Assign(tasks, workers, assigned, nil)
+		load := map[string]int{}
+		for _, w := range assigned {
+			load[w]++
+		}
+		loads := slices.Collect(maps.Values(load))
+		if n := fetches(assigned); n > most || slices.Max(loads) > slices.Min(loads)*11/10 {
+			t.Errorf("%s: %d logs are fetched %d times, and the workers have %v", when, partitions, n, load)
+		}
+	}
+	for g := range jobs {
+		for p := range partitions {
+			tasks = append(tasks, task(g, p))
+		}
+		assigned = Assign(tasks, workers, assigned, nil)
+	}
+	look("job by job", partitions+len(workers)) // what is left over goes round
+	workers = workers[1:]
+	look("without a worker", 2*partitions)
+	workers = append(workers, "e", "f")
+	for g := jobs; g < 2*jobs; g++ {
+		for p := range partitions {
+			tasks = append(tasks, task(g, p))
+		}
+	}
+	look("with more workers and jobs", 2*partitions+len(workers))
 }

@@ -81,13 +81,18 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		c.warnings.warn(crdt.GenerationID{}, "the log did not describe its topics; retrying", "error", err)
 		return
 	}
-	var read []registry.Decided // by any job
+	var read []registry.Decided // by any job: one source of each topic and id
+	seen, begun := map[[2]string]bool{}, map[crdt.GenerationID]bool{}
 	for id := range jobs {
-		read = append(read, liveSources(reg, id)...)
+		for _, d := range liveSources(reg, id) {
+			if begun[id] = true; !seen[[2]string{d.Source.Topic, d.TopicID}] {
+				seen[[2]string{d.Source.Topic, d.TopicID}], read = true, append(read, d)
+			}
+		}
 	}
 	for id, g := range jobs {
 		j := g.Job
-		if !fresh && len(liveSources(reg, id)) > 0 {
+		if !fresh && begun[id] {
 			continue // a new job does not wait for the next look, new partitions do
 		}
 		c.warnings.set(id, slices.Concat(problems(j, known, read, c.o.Region), tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region),
@@ -150,7 +155,7 @@ func replaced(name string, t log.Topic, decided []registry.Decided) bool {
 
 // decideJob decides the first points of a job's sources that have none: see firstOffsets. While any of the job's
 // topics can't be read it decides nothing, since the region's sources would be declared without that topic. A sealed log is an
-// exception: its source is declared already, and continues. read are the decided sources of all jobs whose logs are still read.
+// exception: its source is declared already, and continues. read has a decided source of each topic and id that is still read.
 func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *shard.Generation,
 	known map[string]log.Topic, read []registry.Decided,
 ) error {

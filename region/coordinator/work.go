@@ -384,7 +384,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 	}
 	out := &regionv1.Assignment{Revision: c.mu.revision, LeaseMs: c.o.Lease.Milliseconds()}
 	state := c.o.Shards.State(0)
-	read := emptyRanges(state)
+	read, copied := emptyRanges(state), c.copiedLocked(name)
 	for _, e := range c.mu.registry.Jobs() {
 		part := &regionv1.JobAssignment{Generation: e.Generation[:], File: e.File, Suffix: e.Tag.Suffix()}
 		part.Name = c.mu.registry.LineageOf(e).NameOf(e.Generation)
@@ -408,19 +408,28 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 				part.Sources = append(part.Sources, s)
 			}
 		}
-		for _, t := range slices.SortedFunc(maps.Keys(c.mu.assigned), CompareTasks) {
-			if t.Generation == e.Generation && t.Source.Region != c.o.Region && c.mu.assigned[t] == name {
-				part.Sources = append(part.Sources, &regionv1.AssignedSource{
-					Source: crdt.AppendSource(nil, t.Source), First: crdt.AppendPoint(nil, crdt.Point{}),
-					Passed: c.mu.registry.Passed(e.Generation, t.Source), Rate: c.mu.shares[t],
-				})
-			}
+		for _, t := range slices.SortedFunc(slices.Values(copied[e.Generation]), CompareTasks) {
+			part.Sources = append(part.Sources, &regionv1.AssignedSource{
+				Source: crdt.AppendSource(nil, t.Source), First: crdt.AppendPoint(nil, crdt.Point{}),
+				Passed: c.mu.registry.Passed(e.Generation, t.Source), Rate: c.mu.shares[t],
+			})
 		}
 		if len(part.Sources) > 0 {
 			out.Jobs = append(out.Jobs, part)
 		}
 	}
 	return out, true
+}
+
+// copiedLocked returns a worker's sources of other regions, by generation.
+func (c *Coordinator) copiedLocked(name string) map[crdt.GenerationID][]Task {
+	out := map[crdt.GenerationID][]Task{}
+	for t, w := range c.mu.assigned {
+		if w == name && t.Source.Region != c.o.Region {
+			out[t.Generation] = append(out[t.Generation], t)
+		}
+	}
+	return out
 }
 
 // Status returns the last report about a source on the leader of shard 0, and the zero SourceStatus elsewhere.
