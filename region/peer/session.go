@@ -78,7 +78,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	var receiving sync.WaitGroup
 	defer receiving.Wait()
 	defer cancel()
-	s.wake, s.reported, s.teller = make(chan struct{}, 1), newPeerSummaries(), teller{wholeAfter: s.timing.Whole}
+	s.wake, s.reported = make(chan struct{}, 1), newPeerSummaries()
 	watch := s.conn.watch(s.timing.Silence, func() {
 		s.silent.Store(true)
 		cancel()

@@ -30,7 +30,7 @@ const (
 // handed out.
 type Summary struct {
 	Generation         crdt.GenerationID
-	Frontier           crdt.Frontier // in another region's summary, a point that has just moved may have only its offset and watermark
+	Frontier           crdt.Frontier // in another region's summary, a point may have only its watermark and mark, or just after a move its offset
 	Horizon, Watermark int64
 	Floor              int64           // the highest horizon that the region allows
 	Sent               int64           // window end up to which it has sent all rows, as the shard's owner; else crdt.MinTime

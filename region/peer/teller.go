@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // teller turns a shard's summaries into what one stream has yet to tell of them. It has no clock.
@@ -19,7 +20,7 @@ import (
 // sources in the last Standing without moves.
 type teller struct {
 	short      bool          // the other end takes short Standings
-	wholeAfter time.Duration // how long a source stands before its whole point follows
+	wholeAfter time.Duration // how long a source stands before its hashes follow; 0 for never
 	told       map[crdt.GenerationID]*toldSummary
 }
 
@@ -27,7 +28,7 @@ type teller struct {
 type toldSummary struct {
 	*Summary
 	numbered []crdt.Source // nil unless the last Standing without moves was complete
-	wholeAt  []time.Time   // by number: when the whole point is due; zero if the other end has it
+	wholeAt  []time.Time   // by number: when the hashes are due; zero if they are not
 	due      time.Time     // the earliest of those
 }
 
@@ -41,6 +42,8 @@ func (t *teller) changes(now time.Time, summaries []*Summary) (list []*peerv1.St
 		case told != nil && told.Summary == s && (told.due.IsZero() || now.Before(told.due)):
 		case told == nil || t.short && !told.numbers(s.Frontier):
 			m, told = s.encode(s.Frontier), &toldSummary{numbered: s.Frontier.Sources(), wholeAt: make([]time.Time, len(s.Frontier))}
+		case t.short && t.wholeAfter == 0:
+			m = told.shortStanding(s, now, time.Time{})
 		case t.short:
 			m = told.shortStanding(s, now, now.Add(t.wholeAfter))
 		default:
@@ -74,7 +77,8 @@ func (t *toldSummary) longStanding(s *Summary) *peerv1.Standing {
 	return s.encode(moved)
 }
 
-// shortStanding returns nil if nothing has changed and no whole point is due. Those of sources that move now are due at later.
+// shortStanding returns nil if nothing has changed and no hashes are due. Those of sources that move now are due at later, unless it is zero.
+// A move is a source's number, its step and its watermark. After a step of 0 comes its mark.
 func (t *toldSummary) shortStanding(s *Summary, now, later time.Time) *peerv1.Standing {
 	moves, whole, idle := []byte{}, crdt.Frontier{}, bitsOf(s.Idle, t.numbered)
 	next, watermark := 0, s.Watermark
@@ -83,9 +87,12 @@ func (t *toldSummary) shortStanding(s *Summary, now, later time.Time) *peerv1.St
 		p, was, at := s.Frontier[src], t.Frontier[src], &t.wholeAt[n]
 		switch {
 		case p == was && at.IsZero():
-		case hasBit(idle, n) && !mutant.On("idle-point-told-short"), p != was && p.Offset <= was.Offset,
-			p == was && !now.Before(*at) && !mutant.On("whole-point-never-follows"):
+		case p != was && p.Offset <= was.Offset:
 			whole[src], *at = p, time.Time{}
+		case hasBit(idle, n) && !later.IsZero() && !mutant.On("idle-point-told-short"),
+			p == was && !now.Before(*at) && !mutant.On("whole-point-never-follows"):
+			moves = registry.AppendMark(binary.AppendVarint(wire.AppendNumbers(moves, n-next, 0), p.Watermark-watermark), p.Mark())
+			next, watermark, *at = n+1, p.Watermark, time.Time{}
 		case p != was:
 			moves = binary.AppendVarint(wire.AppendNumbers(moves, int64(n-next), p.Offset-was.Offset), p.Watermark-watermark)
 			next, watermark, *at = n+1, p.Watermark, later
@@ -129,14 +136,22 @@ func (s *Summary) takeShort(m *peerv1.Standing, old *Summary, numbered []crdt.So
 	if old == nil || m.IdleBits != nil && len(m.IdleBits) != (len(numbered)+7)/8 {
 		return fmt.Errorf("%w: a short summary with %d bytes of idle flags follows %d sources", ErrProtocol, len(m.IdleBits), len(numbered))
 	}
-	r, next, watermark := wire.Reader{B: m.Moves, Base: ErrProtocol}, uint64(0), s.Watermark
+	r, next, watermark := registry.Reader{Reader: wire.Reader{B: m.Moves, Base: ErrProtocol}}, uint64(0), s.Watermark
 	for len(r.B) > 0 {
 		n, step := next+r.UvarintTo(maxSources), int64(r.UvarintTo(1<<63-1))
-		if watermark += r.Varint(); n >= uint64(len(numbered)) || old.Frontier[numbered[n]].Offset+step < 0 {
-			r.Fail("source %d of %d moves by %d", n, len(numbered), step)
+		if watermark += r.Varint(); n >= uint64(len(numbered)) {
+			r.Fail("source %d of %d", n, len(numbered))
 			break
 		}
-		s.Frontier[numbered[n]], next = crdt.Point{Offset: old.Frontier[numbered[n]].Offset + step, Watermark: watermark}, n+1
+		was := old.Frontier[numbered[n]].Offset
+		p := crdt.Point{Offset: was + step}
+		if step == 0 {
+			p = pointAt(r.Mark())
+		}
+		if p.Watermark = watermark; p.Offset < was {
+			r.Fail("%v goes from offset %d to %d", numbered[n], was, p.Offset)
+		}
+		s.Frontier[numbered[n]], next = p, n+1
 	}
 	if s.Idle = old.Idle; m.IdleBits != nil {
 		s.Idle = nil

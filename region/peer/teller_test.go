@@ -49,7 +49,7 @@ func changed(t *rapid.T, old *Summary) *Summary {
 	return s
 }
 
-func TestShortSummariesTellOffsetsAtOnceAndWholePointsSoon(t *testing.T) {
+func TestShortSummariesTellOffsetsAtOnceAndHashesSoon(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from, to, now := &teller{wholeAfter: 3 * time.Second}, newPeerSummaries(), time.Unix(1, 0)
 		s, moved := &Summary{Frontier: crdt.Frontier{}}, map[crdt.Source]time.Time{}
@@ -70,7 +70,7 @@ func TestShortSummariesTellOffsetsAtOnceAndWholePointsSoon(t *testing.T) {
 			got := to.told[s.Generation]
 			for src, want := range s.Frontier {
 				mayBeShort := from.short && now.Sub(moved[src]) < from.wholeAfter && !slices.Contains(s.Idle, src)
-				if p := got.Frontier[src]; p != want && (!mayBeShort || p != crdt.Point{Offset: want.Offset, Watermark: want.Watermark}) {
+				if p := got.Frontier[src]; p.Offset != want.Offset || p.Watermark != want.Watermark || p.Mark() != want.Mark() && !(mayBeShort && isShort(p)) {
 					t.Fatalf("%v is told as %+v, want %+v", src, p, want)
 				}
 			}
@@ -102,7 +102,7 @@ func TestASourceThatMovesTakesThreeBytesOfAShortSummary(t *testing.T) {
 }
 
 func FuzzShortSummary(f *testing.F) {
-	first, from := busyAndIdle(3, 1), &teller{short: true}
+	first, from := busyAndIdle(3, 1), &teller{short: true, wholeAfter: time.Second}
 	whole := from.changes(time.Unix(1, 0), []*Summary{first})
 	f.Add(from.changes(time.Unix(1, 0), []*Summary{busyAndIdle(3, 2)})[0].Moves, []byte{0x38})
 	f.Fuzz(func(t *testing.T, moves, idle []byte) {
@@ -125,7 +125,7 @@ func FuzzShortSummary(f *testing.F) {
 
 // Otherwise each region would send every Advance back to where it came from.
 func TestAPullerHasWhatItHasToldShort(t *testing.T) {
-	from, to, now, s := &teller{short: true, wholeAfter: time.Second}, newPeerSummaries(), time.Unix(1, 0), busyAndIdle(1, 2)
+	from, to, now, s := &teller{short: true}, newPeerSummaries(), time.Unix(1, 0), busyAndIdle(1, 2)
 	tell(t, from, to, now, busyAndIdle(1, 1))
 	tell(t, from, to, now, s)
 	a := source("a", 0)
