@@ -35,6 +35,7 @@ type tableJSON struct {
 	Durability *string `json:"durability"` // null: not an owned table
 	TTL        *string `json:"ttl"`        // null: values don't expire
 	MaxBytes   uint32  `json:"max_bytes"`
+	Parts      uint32  `json:"parts,omitempty"`
 }
 
 // shownTableJSON is a table with its file.
@@ -44,7 +45,7 @@ type shownTableJSON struct {
 }
 
 func newTableJSON(t *watershedv1.Table) tableJSON {
-	out := tableJSON{Table: t.GetName(), ID: jobview.ID(t.GetId()), Type: t.GetType(), MaxBytes: t.GetMaxBytes()}
+	out := tableJSON{Table: t.GetName(), ID: jobview.ID(t.GetId()), Type: t.GetType(), MaxBytes: t.GetMaxBytes(), Parts: t.GetParts()}
 	if d := t.GetDurability(); d != "" {
 		out.Durability = &d
 	}
@@ -57,7 +58,11 @@ func newTableJSON(t *watershedv1.Table) tableJSON {
 
 // cells returns the columns of tableHeader.
 func (t tableJSON) cells() []any {
-	return []any{t.Table, t.Type, t.Durability, t.TTL, t.MaxBytes, t.ID}
+	var most any = t.MaxBytes
+	if t.Parts > 0 {
+		most = fmt.Sprintf("%d x %d parts", t.MaxBytes, t.Parts)
+	}
+	return []any{t.Table, t.Type, t.Durability, t.TTL, most, t.ID}
 }
 
 var tableHeader = []string{"TABLE", "TYPE", "DURABILITY", "TTL", "MAX BYTES", "ID"}

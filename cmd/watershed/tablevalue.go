@@ -195,8 +195,21 @@ func count(v *watershedv1.Value) string {
 	return strconv.FormatInt(v.GetInt(), 10)
 }
 
+// getElement returns a set of one element if the set of a key has it.
+func getElement(ctx context.Context, t *client.Table, key, element string) (*watershedv1.TableValue, error) {
+	in, err := t.Contains(ctx, key, []byte(element))
+	if err == nil && !in {
+		err = fmt.Errorf("there is no element %q", element)
+	}
+	return &watershedv1.TableValue{
+		Key:  &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: key}},
+		Kind: &watershedv1.TableValue_Elements{Elements: &watershedv1.Elements{Elements: [][]byte{[]byte(element)}}},
+	}, err
+}
+
 func newTableGet() *cobra.Command {
 	var o connection
+	var element string
 	cmd := &cobra.Command{
 		Use:   "get TABLE KEY",
 		Short: "Print the value of a key",
@@ -207,8 +220,14 @@ func newTableGet() *cobra.Command {
 		Args:              exactArgs(2),
 		ValidArgsFunction: completeTables,
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
-		v, err := c.Table(args[0]).Get(ctx, args[1])
+	cmd.Flags().StringVar(&element, "element", "", "of a set, print only the element `TEXT`; the exit status is 1 if the set lacks it")
+	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) (err error) {
+		var v *watershedv1.TableValue
+		if cmd.Flags().Changed("element") {
+			v, err = getElement(ctx, c.Table(args[0]), args[1], element)
+		} else {
+			v, err = c.Table(args[0]).Get(ctx, args[1])
+		}
 		if err == nil && v == nil {
 			err = errNoValue
 		}

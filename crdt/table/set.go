@@ -140,8 +140,18 @@ func (s *Set) Append(b []byte) []byte {
 func (r *reader) set() *Set {
 	r.head(version, kindSet)
 	s := &Set{seen: r.ids()}
+	var spare []ID // most elements have one insert, and share an allocation
 	s.elements = readElements(r, func() []ID {
-		inserts := r.idList(len(r.B))
+		var inserts []ID
+		if len(r.B) > 0 && r.B[0] == 1 {
+			if r.Byte(); len(spare) == 0 {
+				spare = make([]ID, 1+min(len(r.B)/leastElement, 255))
+			}
+			spare[0] = r.id()
+			inserts, spare = spare[:1:1], spare[1:]
+		} else {
+			inserts = r.idList(len(r.B))
+		}
 		if len(inserts) == 0 {
 			r.Fail("an element that nothing inserted")
 		}
@@ -155,13 +165,19 @@ func (r *reader) set() *Set {
 	return s
 }
 
+// leastElement is the fewest bytes that an encoded element takes.
+const leastElement = 10
+
 // readElements reads a sorted list of elements, each followed by a value.
 func readElements[V any](r *reader, value func() V) list[element, V] {
 	n := r.Size()
-	l := make(list[element, V], 0, min(n, len(r.B)/10)) // each takes at least 10 bytes
+	l := make(list[element, V], 0, min(n, len(r.B)/leastElement)+1) // and room for an insert
+	text := string(r.B)                                             // one copy for all elements
 	var last element
 	for i := 0; i < n && !r.Failed(); i++ {
-		e := element(r.Text(MaxElement))
+		size := len(r.Bytes(MaxElement))
+		end := len(text) - len(r.B)
+		e := element(text[end-size : end])
 		if i > 0 && last >= e {
 			r.Fail("elements out of order")
 			break

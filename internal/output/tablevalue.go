@@ -11,14 +11,15 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// TableValue is a key and its value in the  It has one of value, base64, count and elements.
+// TableValue is a key and its value in the output. It has one of value, base64, count and elements.
 type TableValue struct {
 	Key      json.RawMessage `json:"key"`
 	Value    *string         `json:"value,omitempty"`
 	Base64   []byte          `json:"base64,omitempty"` // a value that is not UTF-8
 	Count    json.RawMessage `json:"count,omitempty"`
 	Elements []string        `json:"elements,omitempty"`
-	Version  string          `json:"version,omitempty"` // EPOCH.POSITION
+	NextPage uint32          `json:"next_page,omitempty"` // of a set that goes on
+	Version  string          `json:"version,omitempty"`   // EPOCH.POSITION
 	Epoch    uint64          `json:"epoch,omitempty"`
 	Expires  *string         `json:"expires,omitempty"`
 }
@@ -40,6 +41,7 @@ func NewTableValue(v *watershedv1.TableValue) (out TableValue, err error) {
 		out.Count, err = Value(kind.Count)
 	case *watershedv1.TableValue_Elements:
 		out.Elements = lists.Map(kind.Elements.GetElements(), func(e []byte) string { return string(e) })
+		out.NextPage = kind.Elements.GetNextPage()
 	}
 	if x := v.GetVersion(); x != nil {
 		out.Version, out.Epoch = Version(x), x.GetEpoch()

@@ -41,7 +41,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{summaryTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{replacedTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{stagesTrial}},
-	{},
+	{trials: []func(*upgradeRun) upgradeJob{partsTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -262,6 +262,28 @@ func stagesTrial(u *upgradeRun) upgradeJob {
 	return comparedJob{name: "staged", source: "format: json, time: {field: n, unit: ms}, unique: n, key: [who], aggregates: {total: sum(n)}",
 		next: "key: {odd: total % 2}, aggregates: {keys: count(), all: sum(total)}", more: "retention: forever\n",
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n/2, n/2%7) }}.trial(u)
+}
+
+// partsTrial has a set with parts, to which both regions add.
+func partsTrial(u *upgradeRun) upgradeJob {
+	var added []string
+	return upgradeJob{func(step int) {
+		if step == 0 {
+			u.applyTo("table", "{name: followers, type: set, parts: 4}")
+		}
+		for _, region := range []string{east, west} {
+			added = append(added, fmt.Sprint(region, step))
+			u.ok(u.old, region, "table", "add", "followers", "k", added[len(added)-1])
+		}
+		slices.Sort(added)
+	}, func(int) {
+		for _, region := range u.regions() {
+			await(u.t, settleWithin, "the set with parts in "+region, func() (bool, string) {
+				r := watershed(u.t, nil, append([]string{"table", "get", "followers", "k"}, u.endpoint(region)...)...)
+				return slices.Equal(strings.Fields(string(r.stdout)), added), fmt.Sprintf("%s%s", r.stdout, r.stderr)
+			})
+		}
+	}}
 }
 
 func avroTrial(u *upgradeRun) upgradeJob {

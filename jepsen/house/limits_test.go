@@ -91,6 +91,7 @@ var limitConstants = [][2]string{
 	{"a table's name", "keyspace/table/MaxName"},
 	{"a table's key, encoded", "keyspace/table/MaxKey"},
 	{"a value, or a whole set", "MaxValueBytes"},
+	{"`parts` of a set", "keyspace/table/MaxParts"},
 	{"an element of a set", "MaxElement"},
 	{"additions of one element that a write has `observed`", "MaxObserved"},
 	{"a shard's writes to owned tables that other regions have not confirmed", "defaultTail"},

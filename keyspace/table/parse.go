@@ -36,7 +36,7 @@ type parser struct {
 }
 
 func (p *parser) root(root *yaml.Node) {
-	m := p.Fields(root, "the table", "name", "type", "durability", "ttl", "value")
+	m := p.Fields(root, "the table", "name", "type", "durability", "ttl", "value", "parts")
 	if root.Kind != yaml.MappingNode {
 		return
 	}
@@ -53,6 +53,18 @@ func (p *parser) root(root *yaml.Node) {
 	if v := m["value"]; v.Given() {
 		p.value(v.Value)
 	}
+	if f := m["parts"]; f.Given() {
+		p.parts(f)
+	}
+}
+
+func (p *parser) parts(f strict.Pair) {
+	if p.def.Type.Valid() && !p.def.Type.set() {
+		p.Fail(f.Key, "parts with type set or lww-set only", "a table of type %s has no %q", p.def.Type, "parts")
+		return
+	}
+	n, _ := p.Whole(f.Value, "parts", 2, MaxParts)
+	p.def.Parts = int(n)
 }
 
 // owned reads what only an owned table has.

@@ -17,13 +17,14 @@ value: {max_bytes: 1024}
 
 func TestValidTableFilesParseWithTheirDefaults(t *testing.T) {
 	for src, want := range map[string]Def{
-		drivers: {"drivers", Owned, Quorum, 86_400_000, 1024},
-		"\ufeffname: a\ntype: owned\ndurability: region\n":    {"a", Owned, Region, 0, 65536},
-		"{name: '7', type: counter}":                          {"7", Counter, 0, 0, 65536},
-		"name: a\ntype: updown\n":                             {"a", UpDown, 0, 0, 65536},
-		"name: a\ntype: register\nvalue: {max_bytes: 262144}": {"a", Register, 0, 0, 256 << 10},
-		"name: a\ntype: set\n":                                {"a", Set, 0, 0, 65536},
-		"name: a\ntype: lww-set\n":                            {"a", LWWSet, 0, 0, 65536},
+		drivers: {"drivers", Owned, Quorum, 86_400_000, 1024, 0},
+		"\ufeffname: a\ntype: owned\ndurability: region\n":    {"a", Owned, Region, 0, 65536, 0},
+		"{name: '7', type: counter}":                          {"7", Counter, 0, 0, 65536, 0},
+		"name: a\ntype: updown\n":                             {"a", UpDown, 0, 0, 65536, 0},
+		"name: a\ntype: register\nvalue: {max_bytes: 262144}": {"a", Register, 0, 0, 256 << 10, 0},
+		"name: a\ntype: set\n":                                {"a", Set, 0, 0, 65536, 0},
+		"name: a\ntype: lww-set\n":                            {"a", LWWSet, 0, 0, 65536, 0},
+		"name: a\ntype: lww-set\nparts: 65536\n":              {"a", LWWSet, 0, 0, 65536, 65536},
 	} {
 		got, err := Parse("t.yaml", []byte(src))
 		if err != nil || got != want {
@@ -58,6 +59,8 @@ func TestAMistakeInATableFileIsReportedAtItsPlace(t *testing.T) {
 		{"max_bytes: 1024", "max_bytes: 262145", `5:20: value.max_bytes is 262145; expected a whole number`},
 		{"max_bytes: 1024", "max_bytes: 99999999999999999999", `5:20: value.max_bytes is a number; expected a whole number from 1 to 262144`},
 		{"max_bytes: 1024", "max_bytes: 1k", `5:20: value.max_bytes is the text "1k"; expected a whole number`},
+		{"ttl: 24h", "parts: 8", `4:1: a table of type owned has no "parts"; expected parts with type set or lww-set only`},
+		{drivers, "{name: a, type: set, parts: 1}", `1:29: parts is 1; expected a whole number from 2 to 65536`},
 		{drivers, "", `1:1: the file is empty; expected name and type`},
 		{drivers, "- a", `1:1: the table is a list; expected a mapping with name`},
 		{"name: drivers", "name: [", `3:1: did not find expected ',' or ']'; expected YAML`},

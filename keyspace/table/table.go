@@ -63,6 +63,8 @@ func (t Type) Valid() bool { return t == Owned || t >= Counter && t <= LWWSet }
 // CRDT returns the type of values that all regions write, and whether the table is of such a type.
 func (t Type) CRDT() (table.Type, bool) { return table.Type(t), t.Valid() && t != Owned }
 
+func (t Type) set() bool { return t == Set || t == LWWSet }
+
 // Durability says when a write to an owned table is acknowledged. Its number is stored.
 type Durability uint8
 
@@ -89,7 +91,8 @@ type Def struct {
 	Type       Type
 	Durability Durability // of an owned table, else 0
 	TTL        int64      // owned tables: ms from the last put until a value expires; 0 for never
-	MaxBytes   int        // of a value as it was put or, for types that all regions write, as it is stored
+	MaxBytes   int        // of a value as it was put or, for types that all regions write, as it is stored; with Parts, of each part
+	Parts      int        // into which each set is split; 0 for sets in one row
 }
 
 // Check fails if d could not have come from a valid file.
@@ -105,14 +108,16 @@ func (d Def) Check() error {
 		return fmt.Errorf("table %s: a ttl of %d ms in type %s", d.Name, d.TTL, d.Type)
 	case d.MaxBytes < 1 || d.MaxBytes > MaxValueBytes:
 		return fmt.Errorf("table %s: values of %d bytes", d.Name, d.MaxBytes)
+	case d.Parts != 0 && (!d.Type.set() || d.Parts < 2 || d.Parts > MaxParts):
+		return fmt.Errorf("table %s: %d parts in type %s", d.Name, d.Parts, d.Type)
 	}
 	return nil
 }
 
 // items returns everything that can change what a write or a read of the table gives.
-func (d Def) items() [4][2]string {
+func (d Def) items() [5][2]string {
 	return [...][2]string{{"type", d.Type.String()}, {"durability", d.Durability.String()}, {"ttl", fmt.Sprint(d.TTL)},
-		{"value.max_bytes", fmt.Sprint(d.MaxBytes)}}
+		{"value.max_bytes", fmt.Sprint(d.MaxBytes)}, {"parts", fmt.Sprint(d.Parts)}}
 }
 
 // Meaning returns the hash of what the file means: everything but the table's name, comments and spelling.
@@ -120,7 +125,9 @@ func (d Def) Meaning() [32]byte {
 	h := sha256.New()
 	fmt.Fprintln(h, "watershed table 1")
 	for _, it := range d.items() {
-		fmt.Fprintf(h, "%q %q\n", it[0], it[1])
+		if it != [2]string{"parts", "0"} { // a table without parts keeps its hash
+			fmt.Fprintf(h, "%q %q\n", it[0], it[1])
+		}
 	}
 	return [32]byte(h.Sum(nil))
 }
@@ -156,7 +163,8 @@ func (id ID) String() string {
 }
 
 // ShardOf returns the shard that holds a key of a table, given as crdt.Value.AppendKey wrote it. shards is the number of
-// shards.
+// shards. A part's key is on the shard of its set.
 func ShardOf(id ID, key []byte, shards int) keyspace.ShardID {
+	key, _, _ = CutPart(key)
 	return keyspace.ShardID(table.ShardOf(id, key, shards))
 }

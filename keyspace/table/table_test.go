@@ -9,9 +9,9 @@ import (
 
 func TestInvalidTableDefinitionsAreRefused(t *testing.T) {
 	for _, bad := range []Def{
-		{}, {"a", Owned, 0, 0, 1}, {"a", Owned, 3, 0, 1}, {"a", Set, Quorum, 0, 1}, {"a", Set, 0, 1000, 1}, {"a", 6, 0, 0, 1},
-		{"a", Owned, Quorum, 999, 1}, {"a", Owned, Quorum, maxTTL + 1, 1}, {"a", Set, 0, 0, 0}, {"a", Set, 0, 0, MaxValueBytes + 1},
-		{"A", Set, 0, 0, 1}, {"", Set, 0, 0, 1},
+		{}, {"a", Owned, 0, 0, 1, 0}, {"a", Owned, 3, 0, 1, 0}, {"a", Set, Quorum, 0, 1, 0}, {"a", Set, 0, 1000, 1, 0}, {"a", 6, 0, 0, 1, 0},
+		{"a", Owned, Quorum, 999, 1, 0}, {"a", Owned, Quorum, maxTTL + 1, 1, 0}, {"a", Set, 0, 0, 0, 0}, {"a", Set, 0, 0, MaxValueBytes + 1, 0},
+		{"A", Set, 0, 0, 1, 0}, {"", Set, 0, 0, 1, 0}, {"a", Counter, 0, 0, 1, 2}, {"a", Set, 0, 0, 1, 1}, {"a", Set, 0, 0, 1, MaxParts + 1},
 	} {
 		if bad.Check() == nil {
 			t.Errorf("%+v", bad)

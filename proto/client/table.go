@@ -1,11 +1,15 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -82,10 +86,54 @@ func textKey(key string) *watershedv1.Value {
 	return &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: key}}
 }
 
-// Get returns the value of a key, nil if it has none.
+// Get returns the value of a key, nil if it has none. It reads all pages of a set.
 func (t *Table) Get(ctx context.Context, key string) (*watershedv1.TableValue, error) {
-	out, err := t.c.getValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: textKey(key)})
+	v, err := t.Page(ctx, key, 0)
+	if err == nil {
+		err = t.complete(ctx, v)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return v, nil
+}
+
+// Page is Get for one page of a large set: 0 is the first, and the NextPage of its Elements names the next, or is 0. An element that
+// is in the set all the while is on exactly one page. Any other value is one page.
+func (t *Table) Page(ctx context.Context, key string, page uint32) (*watershedv1.TableValue, error) {
+	return t.page(ctx, textKey(key), page)
+}
+
+func (t *Table) page(ctx context.Context, key *watershedv1.Value, page uint32) (*watershedv1.TableValue, error) {
+	out, err := t.c.getValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: key, Page: &page})
 	return out.GetValue(), err
+}
+
+// complete adds the later pages to the first page of a set.
+func (t *Table) complete(ctx context.Context, v *watershedv1.TableValue) error {
+	all := v.GetElements()
+	if all.GetNextPage() == 0 {
+		return nil
+	}
+	for all.GetNextPage() > 0 {
+		more, err := t.page(ctx, v.GetKey(), all.GetNextPage())
+		if err != nil {
+			return err
+		}
+		all.Elements, all.NextPage = append(all.Elements, more.GetElements().GetElements()...), more.GetElements().GetNextPage()
+	}
+	slices.SortFunc(all.GetElements(), bytes.Compare)
+	return nil
+}
+
+// Contains reports whether a set has an element. In a table with parts it reads only one part.
+func (t *Table) Contains(ctx context.Context, key string, element []byte) (bool, error) {
+	out, err := t.c.getValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: textKey(key), Element: append([]byte{}, element...)})
+	if v := out.GetValue(); v != nil && v.GetElements() == nil {
+		return false, status.Errorf(codes.InvalidArgument, "table %s holds no sets", t.name)
+	}
+	_, in := slices.BinarySearchFunc(out.GetValue().GetElements().GetElements(), element, bytes.Compare)
+	return in, err
 }
 
 func (c *Client) getValue(ctx context.Context, in *watershedv1.GetValueRequest) (*watershedv1.GetValueResponse, error) {
@@ -93,10 +141,10 @@ func (c *Client) getValue(ctx context.Context, in *watershedv1.GetValueRequest) 
 }
 
 // Scan calls each with the table's keys and values in key order, starting at a key: at most limit of them, or all for 0.
-// Each value is from some moment during the call. It fails with ErrCutShort if the answer broke off midway, and returns an
+// Each value, or page of a set, is from some moment during the call. It fails with ErrCutShort if the answer broke off midway, and returns an
 // error from each unchanged. each may keep its arguments.
 func (t *Table) Scan(ctx context.Context, from string, limit int, each func(*watershedv1.TableValue) error) error {
-	in := &watershedv1.ScanTableRequest{Table: t.name, Limit: uint32(limit)}
+	in := &watershedv1.ScanTableRequest{Table: t.name, Limit: uint32(limit), Paged: true}
 	if from != "" {
 		in.From = textKey(from)
 	}
@@ -122,6 +170,9 @@ func (t *Table) Scan(ctx context.Context, from string, limit int, each func(*wat
 	})
 	for m := first; err == nil; {
 		for _, v := range m.GetValues() {
+			if err := t.complete(ctx, v); err != nil {
+				return fmt.Errorf("%w: %w", ErrCutShort, err)
+			}
 			if err := each(v); err != nil {
 				return err
 			}

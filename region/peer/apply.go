@@ -262,7 +262,7 @@ func (s *session) rewind(st *shard.State) (rewound bool) {
 	if s.awaited > 0 && !st.Seals().AwaitsSeal() {
 		s.cursor, s.awaited, rewound = min(s.cursor, s.awaited-1), 0, true
 	}
-	if s.higher > 0 && st.Format >= drawnFormat {
+	if s.higher > 0 && st.Format >= s.needed {
 		s.cursor, s.higher, rewound = min(s.cursor, s.higher-1), 0, true
 	}
 	for id, index := range s.unknown {

@@ -39,6 +39,7 @@ type puller struct {
 	cursor  uint64                       // the peer has told everything up to here of its log
 	unknown map[crdt.GenerationID]uint64 // generations that are not known here: the first index passed over
 	higher  uint64                       // the first index passed over for its format; 0 for none
+	needed  uint32                       // that format
 	awaited uint64                       // the first index refused while a log was to be sealed; 0 for none
 	behind  map[originKey]*laggingOrigin
 	goals   map[originKey]*goal

@@ -42,9 +42,9 @@ func (s *session) wantedEntry(a *projectedPoints, c *tables.Forward, index uint6
 		at = t.Tips[c.Actor].Position
 	}
 	switch {
-	case c.Actor.Drawn() && a.st.Format < drawnFormat: // this region follows soon
+	case a.st.Format < shard.FormatOf(c): // this region follows soon
 		if s.higher == 0 {
-			s.higher = index
+			s.higher, s.needed = index, shard.FormatOf(c)
 		}
 		return false
 	case c.Tip.Position <= at, t.Tips.Holds(c.Actor, c.Tip, t.Floor):
@@ -87,7 +87,7 @@ func (s *session) rewindEarly() bool {
 // compareTables compares what the peer holds of tables with what the shard holds, and fetches the state if entries can't
 // close the gap. It reports whether nothing is missing.
 func (s *session) compareTables(ctx context.Context, st *shard.State, b *peerSummaries) (level bool, err error) {
-	if b.tips.Drawn() && st.Format < drawnFormat {
+	if b.tips.Drawn() && st.Format < drawnFormat || s.higher > 0 {
 		return false, nil
 	}
 	g, t := &s.tables, st.Tables()

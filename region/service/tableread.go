@@ -18,9 +18,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
-	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
@@ -40,8 +40,11 @@ func (s stateService) GetValue(ctx context.Context, in *watershedv1.GetValueRequ
 	id := e.TableID()
 	out, err := s.readTable(ctx, e.Table, &regionv1.ReadTableRequest{
 		Deployment: s.o.Deployment, Shard: uint32(table.ShardOf(id, key, s.o.Router.Shards())), Table: id[:], Key: key,
-		Local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL, Element: in.Element,
+		Local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL, Element: in.Element, Page: in.GetPage(),
 	})
+	if err == nil && in.Page == nil {
+		err = wholeSet(e.Name, out.GetAnswer().GetValue())
+	}
 	return out.GetAnswer(), err
 }
 
@@ -113,7 +116,11 @@ func (s *Server) readTableHere(ctx context.Context, r *replica.Replica, d table.
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	id := table.ID(in.GetTable())
 	if len(in.GetKey()) > 0 {
-		return s.readKey(r, snap, id, of, in)
+		answer := &watershedv1.GetValueResponse{Region: s.o.Region, AppliedIndex: snap.Index, StalenessMs: r.Staleness().Milliseconds()}
+		return &regionv1.ReadTableResponse{Answer: answer}, readKey(snap.Tables(), d, in, answer)
+	}
+	if d.Parts > 0 {
+		return scanSets(snap.Tables(), id, of, in.GetFrom())
 	}
 	out = &regionv1.ReadTableResponse{}
 	size := 0
@@ -142,19 +149,22 @@ func (s *Server) readTableHere(ctx context.Context, r *replica.Replica, d table.
 // errPageFull ends the reading of a page.
 var errPageFull = errors.New("the page is full")
 
-func (s *Server) readKey(r *replica.Replica, snap *shard.Snapshot, id table.ID, of crdttable.Type, in *regionv1.ReadTableRequest) (
-	*regionv1.ReadTableResponse, error,
-) {
-	v, err := snap.Tables().Value(id, of, in.GetKey())
-	if err != nil {
-		return nil, err
+// readKey fills in what an answer says of one key.
+func readKey(view tables.View, d table.Def, in *regionv1.ReadTableRequest, answer *watershedv1.GetValueResponse) (err error) {
+	id, key := table.ID(in.GetTable()), in.GetKey()
+	of, _ := d.Type.CRDT()
+	if d.Parts > 0 && in.Element == nil {
+		answer.Value, err = setPage(view, id, of, key, in.GetPage())
+		return err
 	}
-	answer := &watershedv1.GetValueResponse{
-		Region: s.o.Region, AppliedIndex: snap.Index, StalenessMs: r.Staleness().Milliseconds(),
-	}
-	answer.Value, err = toTableValue(in.GetKey(), v)
+	v, err := view.Value(id, of, d.RowKey(key, in.GetElement()))
 	if err != nil {
-		return nil, err
+		return err
+	}
+	if d.Parts > 0 {
+		answer.Value, err = onlyElement(key, v, in.GetElement())
+	} else {
+		answer.Value, err = toTableValue(key, v)
 	}
 	switch v := v.(type) {
 	case *crdttable.Register:
@@ -169,7 +179,16 @@ func (s *Server) readKey(r *replica.Replica, snap *shard.Snapshot, id table.ID, 
 			answer.Observed = lists.Map(v.Inserts(in.GetElement()), fromID)
 		}
 	}
-	return &regionv1.ReadTableResponse{Answer: answer}, nil
+	return err
+}
+
+// elementSet is a value of either type of set.
+type elementSet interface{ Elements() []string }
+
+func setValue(key []byte, elements []string, nextPage uint32) (*watershedv1.TableValue, error) {
+	name, err := keyValue(key)
+	page := &watershedv1.Elements{Elements: lists.Map(elements, func(e string) []byte { return []byte(e) }), NextPage: nextPage}
+	return &watershedv1.TableValue{Key: name, Kind: &watershedv1.TableValue_Elements{Elements: page}}, err
 }
 
 // toTableValue returns a key's value for callers, or nil if there is none. A counter without operations is 0.
@@ -188,13 +207,11 @@ func toTableValue(key []byte, v crdttable.Value) (*watershedv1.TableValue, error
 			return nil, nil
 		}
 		out.Kind = &watershedv1.TableValue_Bytes{Bytes: b}
-	case interface{ Elements() []string }:
-		elements := &watershedv1.Elements{}
-		elements.Elements = lists.Map(v.Elements(), func(e string) []byte { return []byte(e) })
-		if len(elements.GetElements()) == 0 {
-			return nil, nil
+	case elementSet:
+		if elements := v.Elements(); len(elements) > 0 {
+			return setValue(key, elements, 0)
 		}
-		out.Kind = &watershedv1.TableValue_Elements{Elements: elements}
+		return nil, nil
 	default:
 		return nil, status.Errorf(codes.Internal, "a value of %T", v)
 	}
@@ -265,12 +282,14 @@ func (s stateService) ScanTable(in *watershedv1.ScanTableRequest, stream watersh
 	if err := filling.Wait(); err != nil {
 		return err
 	}
-	return s.mergeTables(ctx, e.Table, cursors, int(in.GetLimit()), stream)
+	return s.mergeTables(ctx, e.Table, cursors, in, stream)
 }
 
-// mergeTables sends the cursors' values in order of keys, at most limit of them. 0 means no limit.
-func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableCursor, limit int, stream watershedv1.StateService_ScanTableServer) error {
-	out := &watershedv1.ScanTableResponse{}
+// mergeTables sends the cursors' values in order of keys.
+func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableCursor, in *watershedv1.ScanTableRequest,
+	stream watershedv1.StateService_ScanTableServer,
+) error {
+	out, limit := &watershedv1.ScanTableResponse{}, int(in.GetLimit())
 	for sent, size := 0, 0; limit == 0 || sent < limit; sent++ {
 		var least *tableCursor
 		for i := 0; i < len(cursors); i++ {
@@ -290,6 +309,11 @@ func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableC
 			break
 		}
 		v := least.page.GetValues()[0]
+		if !in.GetPaged() {
+			if err := wholeSet(d.Name, v); err != nil {
+				return err
+			}
+		}
 		least.page.Keys, least.page.Values = least.page.GetKeys()[1:], least.page.GetValues()[1:]
 		out.Values = append(out.Values, v)
 		if size += proto.Size(v); size >= pageBytes || len(out.GetValues()) >= batchRows {

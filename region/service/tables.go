@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -20,24 +21,26 @@ type tableService struct {
 	*Server
 }
 
-func parseTable(name string, file []byte) (d table.Def, problems []string) {
+func (s tableService) parse(ctx context.Context, name string, file []byte) (d table.Def, problems []string) {
 	name = cmp.Or(name, "table.yaml")
 	d, err := table.Parse(name, file)
 	if err != nil {
 		problems = strings.Split(err.Error(), "\n")
+	} else if d.Parts > 0 && s.Workflows.CommonFormat(ctx) < registry.PartsFormat {
+		problems = []string{fmt.Sprintf("%s: parts need format %d, which is not in force in every region: run watershed upgrade", name, registry.PartsFormat)}
 	}
 	return d, problems
 }
 
 // Validate implements the service.
-func (s tableService) Validate(_ context.Context, in *watershedv1.ValidateTableRequest) (*watershedv1.ValidateTableResponse, error) {
-	d, problems := parseTable(in.GetFileName(), in.GetFile())
+func (s tableService) Validate(ctx context.Context, in *watershedv1.ValidateTableRequest) (*watershedv1.ValidateTableResponse, error) {
+	d, problems := s.parse(ctx, in.GetFileName(), in.GetFile())
 	return &watershedv1.ValidateTableResponse{Name: d.Name, Problems: problems}, nil
 }
 
 // Apply implements the service.
 func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableRequest) (*watershedv1.ApplyTableResponse, error) {
-	d, problems := parseTable(in.GetFileName(), in.GetFile())
+	d, problems := s.parse(ctx, in.GetFileName(), in.GetFile())
 	if problems != nil {
 		return nil, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
 	}
@@ -122,6 +125,6 @@ func toTable(e registry.Entry) *watershedv1.Table {
 	id := e.TableID()
 	return &watershedv1.Table{
 		Name: e.Name, Id: id[:], Type: e.Table.Type.String(), Durability: e.Table.Durability.String(), TtlMs: e.Table.TTL,
-		MaxBytes: uint32(e.Table.MaxBytes), File: e.File,
+		MaxBytes: uint32(e.Table.MaxBytes), Parts: uint32(e.Table.Parts), File: e.File,
 	}
 }

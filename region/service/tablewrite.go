@@ -90,8 +90,8 @@ func (s stateService) Write(ctx context.Context, in *watershedv1.WriteRequest) (
 	}
 	self, _ := s.o.Member(s.o.Region)
 	result, err := s.o.Router.Propose(ctx, table.ShardOf(e.TableID(), key, s.o.Router.Shards()), &tables.Write{
-		Actor: crdttable.Actor(self.Member), Table: e.TableID(), Type: of, Key: key, Op: op, Now: time.Now().UnixMilli(),
-		Limits: clientLimits,
+		Actor: crdttable.Actor(self.Member), Table: e.TableID(), Type: of, Key: e.Table.RowKey(key, op.Data), Op: op,
+		Now: time.Now().UnixMilli(), Limits: clientLimits,
 	})
 	switch {
 	case err != nil:
@@ -99,13 +99,14 @@ func (s stateService) Write(ctx context.Context, in *watershedv1.WriteRequest) (
 	case result.Code.Accepted():
 		return &watershedv1.WriteResponse{Region: s.o.Region, Again: result.Code == shard.Duplicate}, nil
 	case result.Code == shard.Refused:
-		return nil, s.refusedWrite(e.Name, result)
+		return nil, refusedWrite(e.Table, result)
 	}
 	return nil, status.Errorf(codes.Internal, "the shard says %v: %s", result.Code, result.Reason)
 }
 
 // refusedWrite says why a shard refused an operation, which had no effect.
-func (s *Server) refusedWrite(name string, result shard.Result) error {
+func refusedWrite(d table.Def, result shard.Result) error {
+	name := d.Name
 	switch result.Refusal {
 	case tables.RefusedActor, tables.RefusedUnknown:
 		return router.WithReason(codes.Unavailable, router.ReasonNotBegun, "%s", result.Reason)
@@ -115,10 +116,23 @@ func (s *Server) refusedWrite(name string, result shard.Result) error {
 		return router.Exhausted(&limit.Exhausted{What: result.Reason, Wait: streamWait})
 	case tables.RefusedDropped:
 		return status.Errorf(codes.NotFound, "there is no table %q", name)
-	case tables.RefusedAhead, tables.RefusedSize:
+	case tables.RefusedSize:
+		return status.Errorf(codes.FailedPrecondition, "table %s: %s%s", name, result.Reason, moreRoom(d))
+	case tables.RefusedAhead:
 		return status.Errorf(codes.FailedPrecondition, "table %s: %s", name, result.Reason)
 	}
 	return status.Errorf(codes.InvalidArgument, "table %s: %s", name, result.Reason)
+}
+
+// moreRoom says what to do about a set that is full.
+func moreRoom(d table.Def) string {
+	switch {
+	case d.Parts > 0:
+		return fmt.Sprintf(" in each of its %d parts: remove elements, or copy the set to a new table with more `parts` or a higher `value.max_bytes`", d.Parts)
+	case d.Type == table.Set, d.Type == table.LWWSet:
+		return ": remove elements, or copy the set to a new table with `parts: 4096`, which holds millions"
+	}
+	return ""
 }
 
 // toOp converts a client's operation.

@@ -19,8 +19,14 @@ import (
 // newest is the format that this code introduces. docs/upgrade.md says what each format holds.
 const newest = 11
 
+// FormatOf returns the format that must be in force for a command.
+func FormatOf(c Command) uint32 { return uint32(commandFormat(c)) }
+
 // commandFormat is the first format that has a command: its kind, and what its body holds.
 func commandFormat(c Command) byte {
+	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
+		return registry.PartsFormat
+	}
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
 		return ExpiryFormat
 	}

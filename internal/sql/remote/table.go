@@ -69,20 +69,20 @@ func (t table) scan(ctx context.Context, s query.Scan) error {
 }
 
 func (t table) get(ctx context.Context, key crdt.Value, s query.Scan) error {
-	answer, err := t.state.GetValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: message(key)}, largeAnswers)
+	answer, err := t.state.GetValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: message(key), Page: new(uint32)}, largeAnswers)
 	v := answer.GetValue()
 	if err != nil || v == nil {
 		return err
 	}
 	if count := v.GetCount(); count == nil || count.GetInt() != 0 || count.GetBig() != "" || mutant.On("sql-unwritten-counter") {
-		return t.pass(v, s)
+		return t.pass(ctx, v, s)
 	}
 	// A counter that was never written is 0 too, but has no row. Only a scan tells them apart.
 	return t.stream(ctx, &watershedv1.ScanTableRequest{Table: t.name, From: message(key), Limit: 1}, func(next *watershedv1.TableValue) error {
 		if k, err := read(next.GetKey(), scalar.Type{Kind: scalar.Any}); err != nil || crdt.Compare(k, key) != 0 {
 			return err
 		}
-		return t.pass(next, s)
+		return t.pass(ctx, next, s)
 	})
 }
 
@@ -97,7 +97,7 @@ func (t table) between(ctx context.Context, low, high crdt.Value, s query.Scan) 
 		case isText && key.Text > high.Text() && !high.IsNull():
 			return errAbove
 		}
-		return t.pass(v, s)
+		return t.pass(ctx, v, s)
 	}
 	err := t.stream(ctx, &watershedv1.ScanTableRequest{Table: t.name}, each)
 	if errors.Is(err, errBelow) {
@@ -112,6 +112,7 @@ func (t table) between(ctx context.Context, low, high crdt.Value, s query.Scan) 
 func (t table) stream(ctx context.Context, in *watershedv1.ScanTableRequest, each func(*watershedv1.TableValue) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	in.Paged = true
 	stream, err := t.state.ScanTable(ctx, in, largeAnswers)
 	for err == nil {
 		var m *watershedv1.ScanTableResponse
@@ -130,7 +131,7 @@ func (t table) stream(ctx context.Context, in *watershedv1.ScanTableRequest, eac
 }
 
 // pass gives the rows of one key to the query.
-func (t table) pass(v *watershedv1.TableValue, s query.Scan) error {
+func (t table) pass(ctx context.Context, v *watershedv1.TableValue, s query.Scan) error {
 	key, err := read(v.GetKey(), textType)
 	if err != nil {
 		return err
@@ -154,12 +155,21 @@ func (t table) pass(v *watershedv1.TableValue, s query.Scan) error {
 	case register:
 		return s.Row([]crdt.Value{key, textOf(v.GetBytes())})
 	}
-	for _, element := range v.GetElements().GetElements() {
-		if err := s.Row([]crdt.Value{key, textOf(element)}); err != nil {
+	for page := v.GetElements(); ; {
+		for _, element := range page.GetElements() {
+			if err := s.Row([]crdt.Value{key, textOf(element)}); err != nil {
+				return err
+			}
+		}
+		if page.GetNextPage() == 0 {
+			return nil
+		}
+		answer, err := t.state.GetValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: v.GetKey(), Page: &page.NextPage}, largeAnswers)
+		if err != nil {
 			return err
 		}
+		page = answer.GetValue().GetElements()
 	}
-	return nil
 }
 
 func shapeOf(v *watershedv1.TableValue) shape {

@@ -93,3 +93,17 @@ def test_writes_follow_a_table_that_is_created_again(client: Client) -> None:
         assert client.tables.drop("again").existed
     with pytest.raises(NotFound):
         table.increment("k")
+
+
+def test_a_set_with_parts_is_read_whole_by_pages_and_by_element(client: Client) -> None:
+    client.tables.apply("large.yaml", text="{name: large, type: set, parts: 256, value: {max_bytes: 262144}}")
+    table, elements = client.table("large"), {b"%016000d" % i for i in range(80)}  # more than a page
+    for element in elements:
+        table.add("k", element)
+    assert sorted(table.elements("k")) == sorted(elements)
+    assert table.get("k") == Entry("k", frozenset(elements))
+    assert list(table.scan()) == [Entry("k", frozenset(elements))]
+    assert (table.contains("k", min(elements)), table.contains("k", "other")) == (True, False)
+    with pytest.raises(Error, match="holds no sets"):
+        client.table("counter").contains("k", "other")
+    client.tables.drop("large")

@@ -44,13 +44,21 @@ class Table:
 
     def get(self, key: str) -> Entry | None:
         """Returns the entry of a key, or None if it has no value."""
-        request = pb.GetValueRequest(table=self.name, key=pb.Value(text=key))
-        answer = self._nodes.ask("StateService/GetValue", request, pb.GetValueResponse)
-        return entry_of(answer.value) if answer.HasField("value") else None
+        answer = self._read(pb.GetValueRequest(key=pb.Value(text=key), page=0))
+        return self._entry(answer.value) if answer.HasField("value") else None
+
+    def elements(self, key: str) -> Iterator[bytes]:
+        """Yields the elements of a set in no order. It holds one page of a large set at a time."""
+        return self._elements(self._read_set(pb.GetValueRequest(key=pb.Value(text=key), page=0)))
+
+    def contains(self, key: str, element: bytes | str) -> bool:
+        """Whether a set has an element. In a table with parts it reads only one part."""
+        request = pb.GetValueRequest(key=pb.Value(text=key), element=bytes_of(element))
+        return request.element in self._read_set(request).elements.elements
 
     def scan(self, start: str = "", limit: int = 0) -> Iterator[Entry]:
         """Yields the entries in the order of their keys, from start on: all, or at most limit. May raise CutShort."""
-        request = pb.ScanTableRequest(table=self.name, limit=limit)
+        request = pb.ScanTableRequest(table=self.name, limit=limit, paged=True)
         if start:
             getattr(request, "from").text = start
 
@@ -62,9 +70,9 @@ class Table:
         stream, message = self._nodes.search(open_at, slow=True)
         try:
             while not message.end:
-                yield from map(entry_of, message.values)
+                yield from map(self._entry, message.values)
                 message = stream.receive()
-            yield from map(entry_of, message.values)
+            yield from map(self._entry, message.values)
         except Error as error:
             raise cut_short(error) from None
         finally:
@@ -105,6 +113,33 @@ class Table:
         """Removes an element from a set, as far as the answering region knows of it."""
         self._write(key, pb.WriteRequest(remove=bytes_of(element)))
 
+    def _read(self, request: pb.GetValueRequest) -> pb.GetValueResponse:
+        request.table = self.name
+        return self._nodes.ask("StateService/GetValue", request, pb.GetValueResponse)
+
+    def _read_set(self, request: pb.GetValueRequest) -> pb.TableValue:
+        value = self._read(request).value
+        if value.WhichOneof("kind") not in (None, "elements"):
+            raise Error(f"table {self.name} holds no sets", StatusCode.INVALID_ARGUMENT)
+        return value
+
+    def _elements(self, page: pb.TableValue) -> Iterator[bytes]:
+        """Yields the elements of a set's page and of the later ones."""
+        yield from page.elements.elements
+        while page.elements.next_page:
+            page = self._read(pb.GetValueRequest(key=page.key, page=page.elements.next_page)).value
+            yield from page.elements.elements
+
+    def _entry(self, message: pb.TableValue) -> Entry:
+        value: bytes | int | frozenset[bytes] = message.bytes
+        if message.HasField("count"):
+            value = decode(message.count)
+        elif message.HasField("elements"):
+            value = frozenset(self._elements(message))
+        version = version_of(message.version) if message.HasField("version") else None
+        expires = time_of(message.expires_ms) if message.HasField("expires_ms") else None
+        return Entry(decode(message.key), value, version, expires)
+
     def _write(self, key: str, request: pb.WriteRequest) -> pb.WriteResponse:
         request.table, request.key.text = self.name, key
         return self._writer.write(request)
@@ -116,14 +151,3 @@ def bytes_of(value: bytes | str) -> bytes:
 
 def version_of(version: pb.Version) -> Version:
     return Version(version.epoch, version.position)
-
-
-def entry_of(message: pb.TableValue) -> Entry:
-    value: bytes | int | frozenset[bytes] = message.bytes
-    if message.HasField("count"):
-        value = decode(message.count)
-    elif message.HasField("elements"):
-        value = frozenset(message.elements.elements)
-    version = version_of(message.version) if message.HasField("version") else None
-    expires = time_of(message.expires_ms) if message.HasField("expires_ms") else None
-    return Entry(decode(message.key), value, version, expires)

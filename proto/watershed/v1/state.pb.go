@@ -2509,6 +2509,7 @@ type WriteResponse struct {
 	Again         bool                   `protobuf:"varint,2,opt,name=again,proto3" json:"again,omitempty"`    // an earlier attempt applied it
 	Failed        bool                   `protobuf:"varint,3,opt,name=failed,proto3" json:"failed,omitempty"`  // the comparison of a compare-and-set failed: nothing changed, and version is the current one, if any
 	Version       *Version               `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"` // of an owned table
+	Leader        string                 `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`   // of an owned table: the address of the node that leads the key's shard, unless that is the answering one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2571,12 +2572,24 @@ func (x *WriteResponse) GetVersion() *Version {
 	return nil
 }
 
+func (x *WriteResponse) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
+}
+
 type GetValueRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Table         string                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
-	Key           *Value                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Consistency   Consistency            `protobuf:"varint,3,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
-	Element       []byte                 `protobuf:"bytes,4,opt,name=element,proto3,oneof" json:"element,omitempty"` // a set's element that is about to be added or removed: the response lists its observed inserts
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Table       string                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
+	Key         *Value                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Consistency Consistency            `protobuf:"varint,3,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
+	// A set's element that is about to be added or removed: the response lists its observed inserts. In a table with parts, the
+	// value then has this element alone, and is unset if the set lacks it.
+	Element []byte `protobuf:"bytes,4,opt,name=element,proto3,oneof" json:"element,omitempty"`
+	// For a table with parts: 0 for a set's first page, then the next_page of each answer. Unset: a set that needs several pages
+	// is RESOURCE_EXHAUSTED.
+	Page          *uint32 `protobuf:"varint,5,opt,name=page,proto3,oneof" json:"page,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2637,6 +2650,13 @@ func (x *GetValueRequest) GetElement() []byte {
 		return x.Element
 	}
 	return nil
+}
+
+func (x *GetValueRequest) GetPage() uint32 {
+	if x != nil && x.Page != nil {
+		return *x.Page
+	}
+	return 0
 }
 
 type GetValueResponse struct {
@@ -2847,7 +2867,8 @@ func (*TableValue_Elements) isTableValue_Kind() {}
 
 type Elements struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Elements      [][]byte               `protobuf:"bytes,1,rep,name=elements,proto3" json:"elements,omitempty"`
+	Elements      [][]byte               `protobuf:"bytes,1,rep,name=elements,proto3" json:"elements,omitempty"`                  // in byte order
+	NextPage      uint32                 `protobuf:"varint,2,opt,name=next_page,json=nextPage,proto3" json:"next_page,omitempty"` // the page of GetValue that has more of the set; 0: there is no more
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2889,12 +2910,20 @@ func (x *Elements) GetElements() [][]byte {
 	return nil
 }
 
+func (x *Elements) GetNextPage() uint32 {
+	if x != nil {
+		return x.NextPage
+	}
+	return 0
+}
+
 type ScanTableRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Table         string                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
 	From          *Value                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`    // the first key; unset: all keys
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"` // 0: all
 	Consistency   Consistency            `protobuf:"varint,4,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
+	Paged         bool                   `protobuf:"varint,5,opt,name=paged,proto3" json:"paged,omitempty"` // a set may come as its first page; otherwise one that needs several is RESOURCE_EXHAUSTED
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2955,6 +2984,13 @@ func (x *ScanTableRequest) GetConsistency() Consistency {
 		return x.Consistency
 	}
 	return Consistency_CONSISTENCY_UNSPECIFIED
+}
+
+func (x *ScanTableRequest) GetPaged() bool {
+	if x != nil {
+		return x.Paged
+	}
+	return false
 }
 
 type ScanTableResponse struct {
@@ -3217,19 +3253,22 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x06absent\x18\x03 \x01(\bH\x00R\x06absent\x12\x10\n" +
 	"\x03put\x18\x04 \x01(\fR\x03putB\b\n" +
 	"\x06expect\"\b\n" +
-	"\x06Delete\"\x86\x01\n" +
+	"\x06Delete\"\x9e\x01\n" +
 	"\rWriteResponse\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x14\n" +
 	"\x05again\x18\x02 \x01(\bR\x05again\x12\x16\n" +
 	"\x06failed\x18\x03 \x01(\bR\x06failed\x12/\n" +
-	"\aversion\x18\x04 \x01(\v2\x15.watershed.v1.VersionR\aversion\"\xb6\x01\n" +
+	"\aversion\x18\x04 \x01(\v2\x15.watershed.v1.VersionR\aversion\x12\x16\n" +
+	"\x06leader\x18\x05 \x01(\tR\x06leader\"\xd8\x01\n" +
 	"\x0fGetValueRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\tR\x05table\x12%\n" +
 	"\x03key\x18\x02 \x01(\v2\x13.watershed.v1.ValueR\x03key\x12;\n" +
 	"\vconsistency\x18\x03 \x01(\x0e2\x19.watershed.v1.ConsistencyR\vconsistency\x12\x1d\n" +
-	"\aelement\x18\x04 \x01(\fH\x00R\aelement\x88\x01\x01B\n" +
+	"\aelement\x18\x04 \x01(\fH\x00R\aelement\x88\x01\x01\x12\x17\n" +
+	"\x04page\x18\x05 \x01(\rH\x01R\x04page\x88\x01\x01B\n" +
 	"\n" +
-	"\b_element\"\xed\x01\n" +
+	"\b_elementB\a\n" +
+	"\x05_page\"\xed\x01\n" +
 	"\x10GetValueResponse\x12.\n" +
 	"\x05value\x18\x01 \x01(\v2\x18.watershed.v1.TableValueR\x05value\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12#\n" +
@@ -3247,14 +3286,16 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\n" +
 	"expires_ms\x18\x06 \x01(\x03H\x01R\texpiresMs\x88\x01\x01B\x06\n" +
 	"\x04kindB\r\n" +
-	"\v_expires_ms\"&\n" +
+	"\v_expires_ms\"C\n" +
 	"\bElements\x12\x1a\n" +
-	"\belements\x18\x01 \x03(\fR\belements\"\xa4\x01\n" +
+	"\belements\x18\x01 \x03(\fR\belements\x12\x1b\n" +
+	"\tnext_page\x18\x02 \x01(\rR\bnextPage\"\xba\x01\n" +
 	"\x10ScanTableRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\tR\x05table\x12'\n" +
 	"\x04from\x18\x02 \x01(\v2\x13.watershed.v1.ValueR\x04from\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12;\n" +
-	"\vconsistency\x18\x04 \x01(\x0e2\x19.watershed.v1.ConsistencyR\vconsistency\"W\n" +
+	"\vconsistency\x18\x04 \x01(\x0e2\x19.watershed.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05paged\x18\x05 \x01(\bR\x05paged\"W\n" +
 	"\x11ScanTableResponse\x120\n" +
 	"\x06values\x18\x01 \x03(\v2\x18.watershed.v1.TableValueR\x06values\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end*_\n" +

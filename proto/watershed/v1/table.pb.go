@@ -252,8 +252,9 @@ type Table struct {
 	Type          string                 `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`                          // owned, counter, updown, register, set or lww-set
 	Durability    string                 `protobuf:"bytes,4,opt,name=durability,proto3" json:"durability,omitempty"`              // quorum or region, of an owned table
 	TtlMs         int64                  `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`          // of an owned table; 0: values never expire
-	MaxBytes      uint32                 `protobuf:"varint,6,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"` // of a value
+	MaxBytes      uint32                 `protobuf:"varint,6,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"` // of a value, or of each part of a set
 	File          []byte                 `protobuf:"bytes,7,opt,name=file,proto3" json:"file,omitempty"`
+	Parts         uint32                 `protobuf:"varint,8,opt,name=parts,proto3" json:"parts,omitempty"` // into which each set is split; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -335,6 +336,13 @@ func (x *Table) GetFile() []byte {
 		return x.File
 	}
 	return nil
+}
+
+func (x *Table) GetParts() uint32 {
+	if x != nil {
+		return x.Parts
+	}
+	return 0
 }
 
 type ListTablesRequest struct {
@@ -619,7 +627,7 @@ const file_watershed_v1_table_proto_rawDesc = "" +
 	"\x05table\x18\x01 \x01(\v2\x13.watershed.v1.TableR\x05table\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
-	"\amissing\x18\x04 \x03(\tR\amissing\"\xa7\x01\n" +
+	"\amissing\x18\x04 \x03(\tR\amissing\"\xbd\x01\n" +
 	"\x05Table\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x12\n" +
@@ -629,7 +637,8 @@ const file_watershed_v1_table_proto_rawDesc = "" +
 	"durability\x12\x15\n" +
 	"\x06ttl_ms\x18\x05 \x01(\x03R\x05ttlMs\x12\x1b\n" +
 	"\tmax_bytes\x18\x06 \x01(\rR\bmaxBytes\x12\x12\n" +
-	"\x04file\x18\a \x01(\fR\x04file\"\x13\n" +
+	"\x04file\x18\a \x01(\fR\x04file\x12\x14\n" +
+	"\x05parts\x18\b \x01(\rR\x05parts\"\x13\n" +
 	"\x11ListTablesRequest\"A\n" +
 	"\x12ListTablesResponse\x12+\n" +
 	"\x06tables\x18\x01 \x03(\v2\x13.watershed.v1.TableR\x06tables\"&\n" +

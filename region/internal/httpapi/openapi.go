@@ -38,7 +38,7 @@ var plainSchemas = object{
 	}),
 	"Value": record(object{
 		"key": text, "value": text, "base64": text, "count": object{"type": "integer"}, "elements": listOf(text), "version": text,
-		"epoch": object{"type": "integer"}, "expires": text,
+		"epoch": object{"type": "integer"}, "expires": text, "next_page": object{"type": "integer"},
 	}),
 	"Change":  record(object{"increment": object{"type": "integer", "format": "int64"}, "add": text, "remove": text}),
 	"Written": record(object{"version": text}),

@@ -44,7 +44,7 @@ func (a *API) routes() []route {
 		method: watershedv1.StateService_Watch_FullMethodName, parameters: new(rowquery.Filter), gives: content(eventsType, text),
 	}, {
 		verb: "GET", path: keyPath, handler: a.serveValue, id: "getValue", summary: "The value of a key",
-		method: watershedv1.StateService_GetValue_FullMethodName, gives: content(jsonType, ref("Value")),
+		method: watershedv1.StateService_GetValue_FullMethodName, parameters: new(valueQuery), gives: content(jsonType, ref("Value")),
 	}, {
 		verb: "PUT", path: keyPath, handler: a.write(readPut), id: "putValue", summary: "Set the value of a key to the body",
 		method: write, headers: []header{idempotencyKey, ifMatch, ifNoneMatch}, takes: content("application/octet-stream", object{}), gives: written,

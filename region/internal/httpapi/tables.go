@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/spf13/pflag"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -24,12 +25,28 @@ var (
 	ifNoneMatch = header{"If-None-Match", "with *, write only if the key has no value; for owned tables"}
 )
 
+// valueQuery holds the parameters of a read of one key.
+type valueQuery struct {
+	page    uint32
+	element string
+}
+
+// Flags implements flagged.
+func (q *valueQuery) Flags(flags *pflag.FlagSet) {
+	flags.Uint32Var(&q.page, "page", 0, "of a large set: the next_page of the answer before")
+	flags.StringVar(&q.element, "element", "", "of a set: answer with this element alone, or with 404")
+}
+
 func (a *API) serveValue(w http.ResponseWriter, r *http.Request) error {
-	if err := readURL(r.URL, nil); err != nil {
+	var q valueQuery
+	if err := readURL(r.URL, &q); err != nil {
 		return err
 	}
 	table, key := r.PathValue("table"), r.PathValue("key")
-	v, err := a.tables.Table(table).Get(r.Context(), key)
+	if r.URL.Query().Has("element") {
+		return a.serveElement(w, r, q.element)
+	}
+	v, err := a.tables.Table(table).Page(r.Context(), key, q.page) // the node never holds all of a large set
 	if err != nil {
 		return err
 	}
@@ -42,6 +59,19 @@ func (a *API) serveValue(w http.ResponseWriter, r *http.Request) error {
 	}
 	setETag(w, v.GetVersion())
 	sendJSON(w, shown)
+	return nil
+}
+
+func (a *API) serveElement(w http.ResponseWriter, r *http.Request, element string) error {
+	table, key := r.PathValue("table"), r.PathValue("key")
+	in, err := a.tables.Table(table).Contains(r.Context(), key, []byte(element))
+	if err != nil {
+		return err
+	}
+	if !in {
+		return status.Errorf(codes.NotFound, "key %.100q of table %s has no element %.100q", key, table, element)
+	}
+	sendJSON(w, object{"key": key, "elements": []string{element}})
 	return nil
 }
 

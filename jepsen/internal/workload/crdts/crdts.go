@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,7 +24,7 @@ import (
 var Kind = stage.Kind{Name: "crdts", About: "counters, registers and sets, written in all regions",
 	New: func(s *stage.Stage) (stage.Workload, error) { return &workload{stage: s}, nil }}
 
-// The types of tables. The workload has one table of each.
+// The types of tables. The workload has one table of each, and one more with parts of each set.
 const (
 	counter  = "counter"
 	updown   = "updown"
@@ -33,6 +35,13 @@ const (
 
 var types = []string{counter, updown, register, set, lwwSet}
 
+// withParts follows the type in the name of a table with parts. They are few, so that elements share them.
+const (
+	withParts   = "-parts"
+	parts       = "parts: 4\n"
+	partsFormat = 11
+)
+
 const (
 	// subjectLife is how long all callers write one register, or one element of a set. Only the last writes show in the end, so there
 	// are many subjects with few writes each.
@@ -41,11 +50,12 @@ const (
 	elementsPerKey = 8
 )
 
-func tableOf(typ string) string { return "crdts-" + typ }
+func tableOf(name string) string { return "crdts-" + name }
 
 type workload struct {
 	stage   *stage.Stage
 	callers []tables.Caller
+	names   []string // of the tables, as op.table gives them
 
 	mu    sync.Mutex
 	begun map[string]int // operations, by type
@@ -54,8 +64,17 @@ type workload struct {
 
 func (w *workload) Setup(ctx context.Context) (err error) {
 	w.begun = map[string]int{}
-	for _, typ := range types {
-		if _, err := tables.Create(ctx, w.stage, tableOf(typ), "type: "+typ+"\n"); err != nil {
+	w.names = slices.Clone(types)
+	if w.parted() {
+		w.names = append(w.names, set+withParts, lwwSet+withParts)
+	}
+	for _, name := range w.names {
+		typ, parted := strings.CutSuffix(name, withParts)
+		fields := "type: " + typ + "\n"
+		if parted {
+			fields += parts
+		}
+		if _, err := tables.Create(ctx, w.stage, tableOf(name), fields); err != nil {
 			return err
 		}
 	}
@@ -63,12 +82,14 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	return err
 }
 
+func (w *workload) parted() bool { return w.stage.Formats[0] >= partsFormat }
+
 func (w *workload) Load(ctx context.Context) {
 	j := w.stage.Journal
 	tables.Work(ctx, w.stage, "crdts", len(w.callers), func(ctx context.Context, i int, random *rand.Rand) {
 		c, o := w.callers[i], w.next(random, j.Now())
 		o.Write = c.Write(ctx, j, "writes of counters, registers and sets", o.Key, func(ctx context.Context) error {
-			return o.send(ctx, c.Table(tableOf(o.typ)))
+			return o.send(ctx, c.Table(tableOf(o.table())))
 		})
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -93,6 +114,7 @@ func (w *workload) next(random *rand.Rand, now time.Duration) op {
 		o.Key, o.text = fmt.Sprint(subject), fmt.Sprint("v", n)
 	default:
 		o.Key, o.text = fmt.Sprint(subject/elementsPerKey), fmt.Sprint("e", subject)
+		o.parted = w.parted() && subject/elementsPerKey%2 == 0
 	}
 	return o
 }
@@ -118,7 +140,7 @@ func (w *workload) Check(ctx context.Context) {
 	if !w.checkEachRegion(ctx) {
 		return
 	}
-	values, ok := tables.Agree(ctx, s, "counters, registers and sets", readAll)
+	values, ok := tables.Agree(ctx, s, "counters, registers and sets", w.readAll)
 	if !ok {
 		return
 	}
@@ -138,7 +160,7 @@ func (w *workload) checkEachRegion(ctx context.Context) bool {
 	return lists.All(lists.Filter(w.callers, tables.Caller.Stays), func(c tables.Caller) bool {
 		var flaws tables.Flaws
 		read := w.stage.Eventually(ctx, verdict.Drain, "read counters, registers and sets in "+c.Place, func(ctx context.Context) error {
-			values, err := readAll(ctx, c.Client)
+			values, err := w.readAll(ctx, c.Client)
 			if err == nil {
 				flaws = judge(seenFrom(c.Place, w.ops), values)
 			}
@@ -150,15 +172,15 @@ func (w *workload) checkEachRegion(ctx context.Context) bool {
 }
 
 // readAll returns the values of all tables, by op.path.
-func readAll(ctx context.Context, c *client.Client) (map[string]*watershedv1.TableValue, error) {
+func (w *workload) readAll(ctx context.Context, c *client.Client) (map[string]*watershedv1.TableValue, error) {
 	all := map[string]*watershedv1.TableValue{}
-	for _, typ := range types {
-		values, err := tables.Scan(ctx, c.Table(tableOf(typ)))
+	for _, name := range w.names {
+		values, err := tables.Scan(ctx, c.Table(tableOf(name)))
 		if err != nil {
 			return nil, err
 		}
 		for key, v := range values {
-			all[typ+" "+key] = v
+			all[name+" "+key] = v
 		}
 	}
 	return all, nil

@@ -20,12 +20,20 @@ const digits = 24
 type op struct {
 	tables.Write
 	typ     string
+	parted  bool   // the table has parts
 	removes bool   // it decrements, deletes or removes
 	digit   int    // of an increment
 	text    string // a register's value, or a set's element
 }
 
-func (o op) path() string { return o.typ + " " + o.Key }
+func (o op) table() string {
+	if o.parted {
+		return o.typ + withParts
+	}
+	return o.typ
+}
+
+func (o op) path() string { return o.table() + " " + o.Key }
 
 func (o op) amount() int64 {
 	if o.removes {

@@ -1174,12 +1174,15 @@ class WriteResponse(_message.Message):
     AGAIN_FIELD_NUMBER: _builtins.int
     FAILED_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
+    LEADER_FIELD_NUMBER: _builtins.int
     region: _builtins.str
     """the region that applied it, now or earlier"""
     again: _builtins.bool
     """an earlier attempt applied it"""
     failed: _builtins.bool
     """the comparison of a compare-and-set failed: nothing changed, and version is the current one, if any"""
+    leader: _builtins.str
+    """of an owned table: the address of the node that leads the key's shard, unless that is the answering one"""
     @_builtins.property
     def version(self) -> Global___Version:
         """of an owned table"""
@@ -1191,10 +1194,11 @@ class WriteResponse(_message.Message):
         again: _builtins.bool = ...,
         failed: _builtins.bool = ...,
         version: Global___Version | None = ...,
+        leader: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["version", b"version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["again", b"again", "failed", b"failed", "region", b"region", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["again", b"again", "failed", b"failed", "leader", b"leader", "region", b"region", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1208,10 +1212,17 @@ class GetValueRequest(_message.Message):
     KEY_FIELD_NUMBER: _builtins.int
     CONSISTENCY_FIELD_NUMBER: _builtins.int
     ELEMENT_FIELD_NUMBER: _builtins.int
+    PAGE_FIELD_NUMBER: _builtins.int
     table: _builtins.str
     consistency: Global___Consistency.ValueType
     element: _builtins.bytes
-    """a set's element that is about to be added or removed: the response lists its observed inserts"""
+    """A set's element that is about to be added or removed: the response lists its observed inserts. In a table with parts, the
+    value then has this element alone, and is unset if the set lacks it.
+    """
+    page: _builtins.int
+    """For a table with parts: 0 for a set's first page, then the next_page of each answer. Unset: a set that needs several pages
+    is RESOURCE_EXHAUSTED.
+    """
     @_builtins.property
     def key(self) -> Global___Value: ...
     def __init__(
@@ -1221,14 +1232,20 @@ class GetValueRequest(_message.Message):
         key: Global___Value | None = ...,
         consistency: Global___Consistency.ValueType = ...,
         element: _builtins.bytes | None = ...,
+        page: _builtins.int | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_element", b"_element", "element", b"element", "key", b"key"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_element", b"_element", "_page", b"_page", "element", b"element", "key", b"key", "page", b"page"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_element", b"_element", "consistency", b"consistency", "element", b"element", "key", b"key", "table", b"table"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_element", b"_element", "_page", b"_page", "consistency", b"consistency", "element", b"element", "key", b"key", "page", b"page", "table", b"table"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__element: _TypeAlias = _typing.Literal["element"]  # noqa: Y015
     _WhichOneofArgType__element: _TypeAlias = _typing.Literal["_element", b"_element"]  # noqa: Y015
+    _WhichOneofReturnType__page: _TypeAlias = _typing.Literal["page"]  # noqa: Y015
+    _WhichOneofArgType__page: _TypeAlias = _typing.Literal["_page", b"_page"]  # noqa: Y015
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__element) -> _WhichOneofReturnType__element | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__page) -> _WhichOneofReturnType__page | None: ...
 
 Global___GetValueRequest: _TypeAlias = GetValueRequest  # noqa: Y015
 
@@ -1330,16 +1347,22 @@ class Elements(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     ELEMENTS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_FIELD_NUMBER: _builtins.int
+    next_page: _builtins.int
+    """the page of GetValue that has more of the set; 0: there is no more"""
     @_builtins.property
-    def elements(self) -> _containers.RepeatedScalarFieldContainer[_builtins.bytes]: ...
+    def elements(self) -> _containers.RepeatedScalarFieldContainer[_builtins.bytes]:
+        """in byte order"""
+
     def __init__(
         self,
         *,
         elements: _abc.Iterable[_builtins.bytes] | None = ...,
+        next_page: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["elements", b"elements"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["elements", b"elements", "next_page", b"next_page"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1353,20 +1376,24 @@ class ScanTableRequest(_message.Message):
     FROM_FIELD_NUMBER: _builtins.int
     LIMIT_FIELD_NUMBER: _builtins.int
     CONSISTENCY_FIELD_NUMBER: _builtins.int
+    PAGED_FIELD_NUMBER: _builtins.int
     table: _builtins.str
     limit: _builtins.int
     """0: all"""
     consistency: Global___Consistency.ValueType
+    paged: _builtins.bool
+    """a set may come as its first page; otherwise one that needs several is RESOURCE_EXHAUSTED"""
     def __init__(
         self,
         *,
         table: _builtins.str = ...,
         limit: _builtins.int = ...,
         consistency: Global___Consistency.ValueType = ...,
+        paged: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["from", b"from"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["consistency", b"consistency", "from", b"from", "limit", b"limit", "table", b"table"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["consistency", b"consistency", "from", b"from", "limit", b"limit", "paged", b"paged", "table", b"table"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

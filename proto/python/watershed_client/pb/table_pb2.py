@@ -13,7 +13,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1fwatershed_client/pb/table.proto\x12\x13watershed_client.pb\"7\n\x14ValidateTableRequest\x12\x11\n\tfile_name\x18\x01 \x01(\t\x12\x0c\n\x04\x66ile\x18\x02 \x01(\x0c\"7\n\x15ValidateTableResponse\x12\x10\n\x08problems\x18\x01 \x03(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\"4\n\x11\x41pplyTableRequest\x12\x11\n\tfile_name\x18\x01 \x01(\t\x12\x0c\n\x04\x66ile\x18\x02 \x01(\x0c\"r\n\x12\x41pplyTableResponse\x12)\n\x05table\x18\x01 \x01(\x0b\x32\x1a.watershed_client.pb.Table\x12\x0f\n\x07\x63hanged\x18\x02 \x01(\x08\x12\x0f\n\x07regions\x18\x03 \x03(\t\x12\x0f\n\x07missing\x18\x04 \x03(\t\"t\n\x05Table\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\n\n\x02id\x18\x02 \x01(\x0c\x12\x0c\n\x04type\x18\x03 \x01(\t\x12\x12\n\ndurability\x18\x04 \x01(\t\x12\x0e\n\x06ttl_ms\x18\x05 \x01(\x03\x12\x11\n\tmax_bytes\x18\x06 \x01(\r\x12\x0c\n\x04\x66ile\x18\x07 \x01(\x0c\"\x13\n\x11ListTablesRequest\"@\n\x12ListTablesResponse\x12*\n\x06tables\x18\x01 \x03(\x0b\x32\x1a.watershed_client.pb.Table\" \n\x10ShowTableRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\">\n\x11ShowTableResponse\x12)\n\x05table\x18\x01 \x01(\x0b\x32\x1a.watershed_client.pb.Table\" \n\x10\x44ropTableRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"5\n\x11\x44ropTableResponse\x12\x0f\n\x07\x65xisted\x18\x01 \x01(\x08\x12\x0f\n\x07missing\x18\x02 \x03(\tb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1fwatershed_client/pb/table.proto\x12\x13watershed_client.pb\"7\n\x14ValidateTableRequest\x12\x11\n\tfile_name\x18\x01 \x01(\t\x12\x0c\n\x04\x66ile\x18\x02 \x01(\x0c\"7\n\x15ValidateTableResponse\x12\x10\n\x08problems\x18\x01 \x03(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\"4\n\x11\x41pplyTableRequest\x12\x11\n\tfile_name\x18\x01 \x01(\t\x12\x0c\n\x04\x66ile\x18\x02 \x01(\x0c\"r\n\x12\x41pplyTableResponse\x12)\n\x05table\x18\x01 \x01(\x0b\x32\x1a.watershed_client.pb.Table\x12\x0f\n\x07\x63hanged\x18\x02 \x01(\x08\x12\x0f\n\x07regions\x18\x03 \x03(\t\x12\x0f\n\x07missing\x18\x04 \x03(\t\"\x83\x01\n\x05Table\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\n\n\x02id\x18\x02 \x01(\x0c\x12\x0c\n\x04type\x18\x03 \x01(\t\x12\x12\n\ndurability\x18\x04 \x01(\t\x12\x0e\n\x06ttl_ms\x18\x05 \x01(\x03\x12\x11\n\tmax_bytes\x18\x06 \x01(\r\x12\x0c\n\x04\x66ile\x18\x07 \x01(\x0c\x12\r\n\x05parts\x18\x08 \x01(\r\"\x13\n\x11ListTablesRequest\"@\n\x12ListTablesResponse\x12*\n\x06tables\x18\x01 \x03(\x0b\x32\x1a.watershed_client.pb.Table\" \n\x10ShowTableRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\">\n\x11ShowTableResponse\x12)\n\x05table\x18\x01 \x01(\x0b\x32\x1a.watershed_client.pb.Table\" \n\x10\x44ropTableRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"5\n\x11\x44ropTableResponse\x12\x0f\n\x07\x65xisted\x18\x01 \x01(\x08\x12\x0f\n\x07missing\x18\x02 \x03(\tb\x06proto3')
 
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'watershed_client.pb.table_pb2', globals())
@@ -28,18 +28,18 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _APPLYTABLEREQUEST._serialized_end=222
   _APPLYTABLERESPONSE._serialized_start=224
   _APPLYTABLERESPONSE._serialized_end=338
-  _TABLE._serialized_start=340
-  _TABLE._serialized_end=456
-  _LISTTABLESREQUEST._serialized_start=458
-  _LISTTABLESREQUEST._serialized_end=477
-  _LISTTABLESRESPONSE._serialized_start=479
-  _LISTTABLESRESPONSE._serialized_end=543
-  _SHOWTABLEREQUEST._serialized_start=545
-  _SHOWTABLEREQUEST._serialized_end=577
-  _SHOWTABLERESPONSE._serialized_start=579
-  _SHOWTABLERESPONSE._serialized_end=641
-  _DROPTABLEREQUEST._serialized_start=643
-  _DROPTABLEREQUEST._serialized_end=675
-  _DROPTABLERESPONSE._serialized_start=677
-  _DROPTABLERESPONSE._serialized_end=730
+  _TABLE._serialized_start=341
+  _TABLE._serialized_end=472
+  _LISTTABLESREQUEST._serialized_start=474
+  _LISTTABLESREQUEST._serialized_end=493
+  _LISTTABLESRESPONSE._serialized_start=495
+  _LISTTABLESRESPONSE._serialized_end=559
+  _SHOWTABLEREQUEST._serialized_start=561
+  _SHOWTABLEREQUEST._serialized_end=593
+  _SHOWTABLERESPONSE._serialized_start=595
+  _SHOWTABLERESPONSE._serialized_end=657
+  _DROPTABLEREQUEST._serialized_start=659
+  _DROPTABLEREQUEST._serialized_end=691
+  _DROPTABLERESPONSE._serialized_start=693
+  _DROPTABLERESPONSE._serialized_end=746
 # @@protoc_insertion_point(module_scope)

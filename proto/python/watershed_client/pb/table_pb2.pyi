@@ -138,6 +138,7 @@ class Table(_message.Message):
     TTL_MS_FIELD_NUMBER: _builtins.int
     MAX_BYTES_FIELD_NUMBER: _builtins.int
     FILE_FIELD_NUMBER: _builtins.int
+    PARTS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     id: _builtins.bytes
     """(epoch, position), 16 bytes"""
@@ -148,8 +149,10 @@ class Table(_message.Message):
     ttl_ms: _builtins.int
     """of an owned table; 0: values never expire"""
     max_bytes: _builtins.int
-    """of a value"""
+    """of a value, or of each part of a set"""
     file: _builtins.bytes
+    parts: _builtins.int
+    """into which each set is split; 0: none"""
     def __init__(
         self,
         *,
@@ -160,10 +163,11 @@ class Table(_message.Message):
         ttl_ms: _builtins.int = ...,
         max_bytes: _builtins.int = ...,
         file: _builtins.bytes = ...,
+        parts: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["durability", b"durability", "file", b"file", "id", b"id", "max_bytes", b"max_bytes", "name", b"name", "ttl_ms", b"ttl_ms", "type", b"type"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["durability", b"durability", "file", b"file", "id", b"id", "max_bytes", b"max_bytes", "name", b"name", "parts", b"parts", "ttl_ms", b"ttl_ms", "type", b"type"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

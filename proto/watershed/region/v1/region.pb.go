@@ -1321,6 +1321,7 @@ type ReadTableRequest struct {
 	From          []byte                 `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`             // for a page: the lowest encoded key
 	Local         bool                   `protobuf:"varint,6,opt,name=local,proto3" json:"local,omitempty"`          // any replica
 	Element       []byte                 `protobuf:"bytes,7,opt,name=element,proto3,oneof" json:"element,omitempty"` // see GetValueRequest
+	Page          uint32                 `protobuf:"varint,8,opt,name=page,proto3" json:"page,omitempty"`            // of a key's set; see GetValueRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1402,6 +1403,13 @@ func (x *ReadTableRequest) GetElement() []byte {
 		return x.Element
 	}
 	return nil
+}
+
+func (x *ReadTableRequest) GetPage() uint32 {
+	if x != nil {
+		return x.Page
+	}
+	return 0
 }
 
 type ReadTableResponse struct {
@@ -3456,7 +3464,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12%\n" +
 	"\x04rows\x18\x02 \x03(\v2\x11.watershed.v1.RowR\x04rows\x12\x12\n" +
 	"\x04keys\x18\x03 \x03(\fR\x04keys\x12\x10\n" +
-	"\x03end\x18\x04 \x01(\bR\x03end\"\xc5\x01\n" +
+	"\x03end\x18\x04 \x01(\bR\x03end\"\xd9\x01\n" +
 	"\x10ReadTableRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3466,7 +3474,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x03key\x18\x04 \x01(\fR\x03key\x12\x12\n" +
 	"\x04from\x18\x05 \x01(\fR\x04from\x12\x14\n" +
 	"\x05local\x18\x06 \x01(\bR\x05local\x12\x1d\n" +
-	"\aelement\x18\a \x01(\fH\x00R\aelement\x88\x01\x01B\n" +
+	"\aelement\x18\a \x01(\fH\x00R\aelement\x88\x01\x01\x12\x12\n" +
+	"\x04page\x18\b \x01(\rR\x04pageB\n" +
 	"\n" +
 	"\b_element\"\xa5\x01\n" +
 	"\x11ReadTableResponse\x120\n" +

@@ -24,10 +24,13 @@ type opRule struct {
 	value  func(*Reader)          // if set, reads the value that an entry's File encodes, to check it
 }
 
-// CheckFormat fails if a shard may not store the entry's op or Lineage while a format is in force.
+// CheckFormat fails if a shard may not store the entry's op, Lineage or Table while a format is in force.
 func (e Entry) CheckFormat(inForce uint32) error {
 	if e.Lineage != nil && inForce < LineageFormat {
 		return fmt.Errorf("a pause, start or replay of job %s, which format %d brings, in force is %d", e.Lineage.Job, LineageFormat, inForce)
+	}
+	if e.Table.Parts > 0 && inForce < PartsFormat {
+		return fmt.Errorf("table %s has parts, which format %d brings, in force is %d", e.Name, PartsFormat, inForce)
 	}
 	if rule := ops[e.Op]; inForce < rule.format {
 		return fmt.Errorf("%s, which format %d brings, in force is %d", rule.noun, rule.format, inForce)

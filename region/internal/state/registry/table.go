@@ -40,15 +40,31 @@ func (r *Registry) enterTable(e Entry) {
 	}
 }
 
+// PartsFormat is the first format of shards that has sets with parts.
+const PartsFormat = 11
+
+// hasParts is added to the type of a table with parts, which builds that know none refuse.
+const hasParts = 0x80
+
 // AppendTable appends a table's definition.
 func AppendTable(b []byte, d table.Def) []byte {
-	b = append(wire.AppendBytes(b, d.Name), byte(d.Type), byte(d.Durability))
+	b = wire.AppendBytes(b, d.Name)
+	if d.Parts > 0 {
+		b = binary.AppendUvarint(append(b, byte(d.Type)|hasParts), uint64(d.Parts-1))
+	} else {
+		b = append(b, byte(d.Type))
+	}
+	b = append(b, byte(d.Durability))
 	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(d.TTL)), uint64(d.MaxBytes))
 }
 
 // Table decodes what AppendTable wrote.
 func (r *Reader) Table() (d table.Def) {
-	d.Name, d.Type, d.Durability = r.Text(table.MaxName), table.Type(r.Byte()), table.Durability(r.Byte())
+	d.Name, d.Type = r.Text(table.MaxName), table.Type(r.Byte())
+	if d.Type&hasParts != 0 {
+		d.Type, d.Parts = d.Type&^hasParts, 1+int(r.UvarintTo(table.MaxParts-1))
+	}
+	d.Durability = table.Durability(r.Byte())
 	d.TTL, d.MaxBytes = int64(r.UvarintTo(1<<63-1)), int(r.UvarintTo(table.MaxValueBytes))
 	if r.Err != nil {
 		return table.Def{}
@@ -74,6 +90,9 @@ func (c *RegisterTable) AppendBody(b []byte) []byte {
 func (c *RegisterTable) ReadBody(r *Reader) {
 	c.Epoch, c.File, c.Def = r.Uvarint(), r.Bytes(table.MaxFileBytes), r.Table()
 }
+
+// Parted reports whether the command needs PartsFormat.
+func (c *RegisterTable) Parted() bool { return c.Def.Parts > 0 }
 
 // Prepare checks the table's file.
 func (c *RegisterTable) Prepare(o Owner) (Command, error) {

@@ -214,7 +214,7 @@ func readType(r *registry.Reader) table.Type {
 	return t
 }
 
-// readRowKey reads the encoded key of a row: one value.
+// readRowKey reads the encoded key of a row: one value, and maybe a part.
 func readRowKey(r *registry.Reader) []byte {
 	b := r.Bytes(keyspace.MaxUserKey)
 	r.Check(checkRowKey(b))
@@ -222,7 +222,8 @@ func readRowKey(r *registry.Reader) []byte {
 }
 
 func checkRowKey(b []byte) error {
-	_, rest, err := crdt.CutKey(b)
+	key, _, _ := tabledef.CutPart(b)
+	_, rest, err := crdt.CutKey(key)
 	if err != nil || len(rest) > 0 {
 		return fmt.Errorf("a key that is not one value: %x", b)
 	}

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,7 +23,7 @@ type Write struct {
 	Actor  table.Actor // under which it is numbered: refused where the shard writes under another one
 	Table  tabledef.ID
 	Type   table.Type
-	Key    []byte // one value as crdt.Value.AppendKey writes it
+	Key    []byte // of the row: one value as crdt.Value.AppendKey writes it, and its part (tabledef.Def.RowKey)
 	Op     table.Op
 	Now    int64 // the region's time, in ms
 	Limits table.Limits
@@ -40,7 +41,7 @@ type Forward struct {
 type Op struct {
 	Table tabledef.ID
 	Type  table.Type
-	Key   []byte
+	Key   []byte // with its part, since a peer's operation may arrive before its table
 	Op    table.Op
 }
 
@@ -134,6 +135,7 @@ func (s *Step) Write(c *Write) {
 		return
 	}
 	def, live := s.Told.Get(c.Table)
+	key, _, _ := tabledef.CutPart(c.Key)
 	switch of, _ := def.Type.CRDT(); {
 	case s.Told.Dropped(c.Table):
 		s.refuse(RefusedDropped, "the table was dropped")
@@ -143,6 +145,9 @@ func (s *Step) Write(c *Write) {
 		return
 	case of != c.Type:
 		s.refuse(RefusedOperation, "table %s holds values of type %s, not %s", def.Name, def.Type, c.Type)
+		return
+	case !bytes.Equal(def.RowKey(key, c.Op.Data), c.Key):
+		s.refuse(RefusedOperation, "table %s has %d parts, and the element is not in row %x", def.Name, def.Parts, c.Key)
 		return
 	}
 	o := &Op{c.Table, c.Type, c.Key, c.Op}
