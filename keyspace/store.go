@@ -243,7 +243,11 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 		return value, ok, nil
 	}
 	for _, t := range slices.Backward(frozen) {
-		if value, ok, known := t.meta.lookUp(key); known {
+		find := t.meta.lookUp
+		if t.meta.latest == nil { // readers merge tables all the time, and each result would need another index
+			find = t.meta.search
+		}
+		if value, ok, known := find(key); known {
 			return value, ok, nil
 		}
 	}

@@ -82,7 +82,9 @@ func TestASetWithPartsIsReadInPagesByEveryKindOfClient(t *testing.T) {
 
 func expectLargeSet(t *testing.T, large *client.Table, want [][]byte) {
 	t.Helper()
-	whole := func(v *watershedv1.TableValue) bool { return slices.EqualFunc(v.GetElements().GetElements(), want, bytes.Equal) }
+	whole := func(v *watershedv1.TableValue) bool {
+		return slices.EqualFunc(v.GetElements().GetElements(), want, bytes.Equal)
+	}
 	if v, err := large.Get(t.Context(), "k"); err != nil || !whole(v) {
 		t.Errorf("%d elements, %v", len(v.GetElements().GetElements()), err)
 	}

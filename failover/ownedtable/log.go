@@ -1,13 +1,13 @@
 package ownedtable
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
@@ -17,12 +17,13 @@ import (
 // ErrState says that what is stored contradicts itself, or what is asked of it. That means a bug or corruption.
 var ErrState = errors.New("owned rows contradict themselves")
 
-// Getter reads stored values by key, nil for none. What it returns is not changed and need not last beyond the command.
+// Getter reads stored values by key, nil for none. The key is valid during the call. What it returns is not changed, and need not last
+// beyond the command.
 type Getter interface {
 	Get(key []byte) ([]byte, error)
 }
 
-// Writes receives a command's changes. All clears apply before all sets. It takes ownership of keys and values.
+// Writes receives a command's changes. All clears apply before all sets. It takes ownership of all but the key of a Set.
 type Writes interface {
 	Clear(from, to []byte) // removes the keys in [from, to)
 	Set(key, value []byte) // nil removes the key
@@ -36,6 +37,7 @@ type Log struct {
 	err     error
 	own     map[string][]byte // keys this command has set; nil if removed
 	cleared []string          // prefixes cleared before what own holds
+	key     []byte            // of the Get or Set in progress
 
 	local, wasLocal local
 	head            Head
@@ -50,9 +52,15 @@ type change struct {
 	value []byte // nil for nothing
 }
 
+// spareMaps holds emptied maps for Log.own, since growing a new one is much of what a small command costs.
+var spareMaps = sync.Pool{New: func() any { return map[string][]byte{} }}
+
+// maxSpare bounds the keys that a spare map has held. A larger one is slow to empty.
+const maxSpare = 512
+
 // Open begins a command.
 func Open(rows Getter) *Log {
-	l := &Log{rows: rows, own: map[string][]byte{}}
+	l := &Log{rows: rows, own: spareMaps.Get().(map[string][]byte), key: make([]byte, 0, 64)}
 	local, err := decodeLocal(l.get(string(keyLocal)))
 	l.fail(err)
 	l.local, l.wasLocal = local, local
@@ -85,9 +93,17 @@ func (l *Log) Close(w Writes) error {
 	for _, prefix := range l.cleared {
 		w.Clear([]byte(prefix), successor(prefix))
 	}
-	for _, k := range slices.Sorted(maps.Keys(l.own)) {
-		w.Set([]byte(k), l.own[k])
+	keys := slices.AppendSeq(make([]string, 0, len(l.own)), maps.Keys(l.own))
+	slices.Sort(keys)
+	for _, k := range keys {
+		l.key = append(l.key[:0], k...)
+		w.Set(l.key, l.own[k])
 	}
+	if len(keys) <= maxSpare {
+		clear(l.own)
+		spareMaps.Put(l.own)
+	}
+	l.own = nil
 	return nil
 }
 
@@ -102,7 +118,8 @@ func (l *Log) get(key string) []byte {
 	if l.err != nil || slices.ContainsFunc(l.cleared, func(p string) bool { return strings.HasPrefix(key, p) }) {
 		return nil
 	}
-	v, err := l.rows.Get([]byte(key))
+	l.key = append(l.key[:0], key...)
+	v, err := l.rows.Get(l.key)
 	if err != nil {
 		l.fail(fmt.Errorf("read owned row: %w", err))
 	}
@@ -120,12 +137,17 @@ func (l *Log) clear(prefix string) {
 // change sets a key of the state and notes what it was.
 func (l *Log) change(key string, value []byte) {
 	full := l.state(key)
-	old := l.get(full)
+	l.replace(full, l.get(full), value)
+}
+
+// replace is change for a caller that has read the old value, by the full key.
+func (l *Log) replace(full string, old, value []byte) {
+	key := full[copySize:]
 	if old == nil && value == nil {
 		return
 	}
 	if key[0] != keyRow || !mutant.On("before-image-missing") || len(l.before) > 0 {
-		l.before = append(l.before, change{key, bytes.Clone(old)})
+		l.before = append(l.before, change{key, old})
 	}
 	l.head.count(key, old, -1)
 	l.head.count(key, value, 1)
@@ -150,7 +172,7 @@ type local struct {
 const founded = 1
 
 func (l local) encode() []byte {
-	b := wire.AppendNumbers([]byte{Version}, uint64(l.copy), uint64(l.next), uint64(l.last), uint64(l.dropped), l.bytes, l.gone,
+	b := wire.AppendNumbers(append(make([]byte, 0, 48), Version), uint64(l.copy), uint64(l.next), uint64(l.last), uint64(l.dropped), l.bytes, l.gone,
 		l.turns, l.ids, l.kept, l.unsettled)
 	return l.staged.append(b)
 }
@@ -183,7 +205,8 @@ type logged struct {
 const flagControl = 1
 
 func (e logged) encode() []byte {
-	return append(wire.AppendNumbers([]byte{Version, wire.Flag(e.control, flagControl)}, uint64(e.epoch), e.size), e.payload...)
+	b := append(make([]byte, 0, 24+len(e.payload)), Version, wire.Flag(e.control, flagControl))
+	return append(wire.AppendNumbers(b, uint64(e.epoch), e.size), e.payload...)
 }
 
 func decodeLogged(b []byte) (logged, error) {
@@ -215,7 +238,11 @@ type undoRecord struct {
 }
 
 func (i undoRecord) encode() []byte {
-	b := wire.AppendNumbers([]byte{Version, wire.Flag(i.applied, flagApplied)}, uint64(len(i.changes)))
+	size := 8
+	for _, c := range i.changes {
+		size += 6 + len(c.key) + len(c.value)
+	}
+	b := wire.AppendNumbers(append(make([]byte, 0, size), Version, wire.Flag(i.applied, flagApplied)), uint64(len(i.changes)))
 	for _, c := range i.changes {
 		if b = wire.AppendBool(wire.AppendBytes(b, c.key), c.value != nil); c.value != nil {
 			b = wire.AppendBytes(b, c.value)

@@ -3,6 +3,7 @@ package ownedtable
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -111,6 +112,7 @@ func (o *Op) Names() ID {
 
 // Append appends the operation's bytes.
 func (o *Op) Append(b []byte) []byte {
+	b = slices.Grow(b, 80+len(o.Key)+len(o.Expect.Value)+len(o.Value))
 	b = binary.AppendUvarint(append(b, Version, byte(o.Kind)), uint64(o.Time))
 	if o.Kind == Step {
 		return o.appendStep(b)
@@ -132,6 +134,9 @@ func (o *Op) Append(b []byte) []byte {
 	}
 	return b
 }
+
+// isPut reports whether an encoded operation is a Put.
+func isPut(b []byte) bool { return len(b) > 1 && b[0] == Version && Kind(b[1]) == Put }
 
 // DecodeOp decodes an operation, which aliases the bytes. It fails with election.ErrEncoding, or election.ErrVersion.
 func DecodeOp(b []byte) (Op, error) {

@@ -47,7 +47,7 @@ const (
 )
 
 func numbered(kind byte, n uint64) string {
-	return string(binary.BigEndian.AppendUint64([]byte{kind}, n))
+	return string(binary.BigEndian.AppendUint64(append(make([]byte, 0, 9), kind), n))
 }
 
 func logKey(p election.Position) string    { return numbered(keyLog, uint64(p)) }
@@ -55,7 +55,7 @@ func beforeKey(p election.Position) string { return numbered(keyBefore, uint64(p
 func ledgerKey(id uint64) string           { return numbered(keyLedger, id) }
 
 func copyKey(n uint32) string {
-	return string(binary.BigEndian.AppendUint32([]byte{keyState}, n))
+	return string(binary.BigEndian.AppendUint32(append(make([]byte, 0, copySize), keyState), n))
 }
 
 func rowKey(t TableID, key []byte) string { return string(keyRow) + string(t[:]) + string(key) }
@@ -63,7 +63,7 @@ func rowKey(t TableID, key []byte) string { return string(keyRow) + string(t[:])
 func expiryKey(at int64, row string) string { return numbered(keyExpiry, uint64(at)) + row[1:] }
 
 func sessionSuffix(s Session) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(s.Born)), s.Nonce)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(make([]byte, 0, 24), uint64(s.Born)), s.Nonce)
 }
 
 func sessionKey(s Session) string { return string(keySession) + string(sessionSuffix(s)) }
@@ -156,7 +156,7 @@ type Head struct {
 }
 
 func (h Head) encode() []byte {
-	b := wire.AppendNumbers([]byte{Version}, uint64(h.Time), uint64(h.Closed), h.Rows, h.Bytes, h.Sessions)
+	b := wire.AppendNumbers(append(make([]byte, 0, 48), Version), uint64(h.Time), uint64(h.Closed), h.Rows, h.Bytes, h.Sessions)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, h.sum[0]), h.sum[1])
 }
 
@@ -192,7 +192,8 @@ func (h *Head) count(key string, value []byte, sign int64) {
 	case keySession:
 		h.Sessions += uint64(sign)
 	}
-	x := xxh3.Hash128(append(wire.AppendBytes(make([]byte, 0, len(key)+len(value)+3), key), value...))
+	var room [256]byte // most rows fit
+	x := xxh3.Hash128(append(wire.AppendBytes(room[:0], key), value...))
 	h.sum[0] += uint64(sign) * x.Hi
 	h.sum[1] += uint64(sign) * x.Lo
 }

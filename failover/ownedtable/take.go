@@ -33,7 +33,7 @@ func (l *Log) Take(e LogEntry) Result {
 		return Result{Code: Malformed, At: e.EntryID}
 	}
 	old := l.head
-	l.before = nil
+	l.before = l.before[:0]
 	l.head.Time = max(l.head.Time, op.Time)
 	res := l.do(op, e.EntryID)
 	if l.head != old {
@@ -83,14 +83,18 @@ func (l *Log) do(op Op, at election.EntryID) Result {
 
 // admit reports whether an operation should be applied, or returns its earlier result.
 func (l *Log) admit(id ID) (Code, *Result) {
+	last, _ := l.session(id.Session)
+	closed := id.Session.Born < l.head.Closed
+	if id.Sequence > last && id.Sequence+Window > last && !closed { // it has no result, and looking for one would go through the whole database
+		return Applied, nil
+	}
 	if b := l.get(l.state(resultKey(id))); b != nil && !mutant.On("retry-doubled") {
 		r, err := DecodeResult(b)
 		l.fail(err)
 		return 0, &r
 	}
-	last, _ := l.session(id.Session)
 	switch {
-	case id.Session.Born < l.head.Closed:
+	case closed:
 		return Expired, nil
 	case id.Sequence+Window <= last:
 		return Forgotten, nil
@@ -98,14 +102,16 @@ func (l *Log) admit(id ID) (Code, *Result) {
 	return Applied, nil
 }
 
-// record keeps an operation's result for retries, and drops results that nobody can ask for any more.
+// record keeps the result of an admitted operation for retries, and drops results that nobody can ask for any more.
 func (l *Log) record(id ID, r Result) {
-	l.change(resultKey(id), r.Append(nil))
-	last, _ := l.session(id.Session)
-	if id.Sequence <= last {
+	l.replace(l.state(resultKey(id)), nil, r.Append(make([]byte, 0, 24)))
+	session := l.state(sessionKey(id.Session))
+	old := l.get(session)
+	last, _, err := decodeSession(old)
+	if l.fail(err); id.Sequence <= last {
 		return
 	}
-	l.change(sessionKey(id.Session), wire.AppendNumbers([]byte{Version}, id.Sequence))
+	l.replace(session, old, wire.AppendNumbers(append(make([]byte, 0, 8), Version), id.Sequence))
 	for s := last - min(last, Window-1); s <= last && s+Window <= id.Sequence; s++ {
 		l.change(resultKey(ID{Session: id.Session, Sequence: s}), nil)
 	}
@@ -129,7 +135,10 @@ func decodeSession(b []byte) (last uint64, known bool, err error) {
 
 // row returns a row as it is stored.
 func (l *Log) row(key string) (r Row, stored bool) {
-	b := l.get(l.state(key))
+	return l.rowOf(l.get(l.state(key)))
+}
+
+func (l *Log) rowOf(b []byte) (r Row, stored bool) {
 	if b == nil {
 		return Row{}, false
 	}
@@ -144,7 +153,9 @@ var expires = []byte{1}
 // write is a client's operation.
 func (l *Log) write(op Op, at election.EntryID) Result {
 	key := rowKey(op.Table, op.Key)
-	old, stored := l.row(key)
+	full := l.state(key)
+	was := l.get(full)
+	old, stored := l.rowOf(was)
 	there := stored && old.live(l.head.Time)
 	if !op.Expect.met(old, there) {
 		r := Result{Code: CompareFailed, At: at, Stands: there}
@@ -163,7 +174,7 @@ func (l *Log) write(op Op, at election.EntryID) Result {
 		row.Expires = l.head.Time + op.TTL
 		l.change(expiryKey(row.Expires, key), expires)
 	}
-	l.change(key, row.encode())
+	l.replace(full, was, row.encode())
 	return Result{Code: Applied, At: at, Stands: true, Version: at}
 }
 
@@ -245,18 +256,26 @@ const dropStep = 4096
 func (l *Log) Drop(base election.Position) {
 	end := min(base, l.local.last, l.local.dropped+dropStep)
 	for p := l.local.dropped + 1; p <= end && l.err == nil; p++ {
-		for _, c := range l.undoRecord(p).changes {
-			if c.key[0] != keyRow {
-				continue
-			}
-			if r, stored := l.row(c.key); stored && r.deleted && r.Version.Position <= p {
-				l.set(l.state(c.key), nil)
-			}
+		e := l.entry(p)
+		if !isPut(e.payload) { // a put leaves no tombstone
+			l.dropTombstones(p)
 		}
-		l.local.gone = l.entry(p).size
+		l.local.gone = e.size
 		l.local.dropped = p
 		l.set(logKey(p), nil)
 		l.set(beforeKey(p), nil)
+	}
+}
+
+// dropTombstones deletes the rows that an entry has removed, unless they were written again.
+func (l *Log) dropTombstones(p election.Position) {
+	for _, c := range l.undoRecord(p).changes {
+		if c.key[0] != keyRow {
+			continue
+		}
+		if r, stored := l.row(c.key); stored && r.deleted && r.Version.Position <= p {
+			l.set(l.state(c.key), nil)
+		}
 	}
 }
 

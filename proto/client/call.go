@@ -25,9 +25,14 @@ const leastTry = time.Second
 // call makes a unary call until a node answers it, but no longer than the Client's patience. Each node gets only a share of
 // the time, unless whole is set, which is for slow calls.
 func (c *Client) call(ctx context.Context, whole bool, try func(ctx context.Context, cc *grpc.ClientConn) error) error {
+	return c.callAt(ctx, "", whole, try)
+}
+
+// callAt is call that asks one node before the endpoints, unless first is "".
+func (c *Client) callAt(ctx context.Context, first string, whole bool, try func(ctx context.Context, cc *grpc.ClientConn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.o.patience)
 	defer cancel()
-	return c.each(ctx, func(ctx context.Context, part time.Duration, cc *grpc.ClientConn) error {
+	return c.eachAfter(ctx, first, func(ctx context.Context, part time.Duration, cc *grpc.ClientConn) error {
 		if len(c.endpoints) > 1 && !whole {
 			bounded, cancel := context.WithTimeout(ctx, part)
 			defer cancel()
@@ -72,10 +77,14 @@ type search struct {
 // each tries the endpoints in turn until one answers, an error shows that retrying is useless, or ctx ends. Each try is
 // told its share of the time.
 func (c *Client) each(ctx context.Context, try func(ctx context.Context, part time.Duration, cc *grpc.ClientConn) error) error {
+	return c.eachAfter(ctx, "", try)
+}
+
+func (c *Client) eachAfter(ctx context.Context, first string, try func(ctx context.Context, part time.Duration, cc *grpc.ClientConn) error) error {
 	if c.o.slow != nil {
 		defer time.AfterFunc(slowAfter, c.o.slow).Stop()
 	}
-	s := search{turn: c.firstTurn()}
+	s := search{turn: c.firstTurn(), hint: first}
 	backoff := clock.Backoff{First: c.o.minPause, Last: c.o.maxPause}
 	var last error
 	for ctx.Err() == nil {
@@ -96,7 +105,9 @@ func (c *Client) each(ctx context.Context, try func(ctx context.Context, part ti
 			last = fmt.Errorf("%s, which has to do it, takes longer: %w", address, err)
 		}
 		told, _ := RetryAfter(err)
-		if s.failed(err, address, len(c.endpoints)) {
+		if s.tries == 1 && first != "" && first != c.endpoints[s.turn] { // that endpoint has not failed, and keeps its turn
+			s.hint = ""
+		} else if s.failed(err, address, len(c.endpoints)) {
 			rest(ctx, max(backoff.Next(), told))
 		}
 	}

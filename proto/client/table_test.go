@@ -380,3 +380,39 @@ func TestAWriteIsStampedAboveWhatWasReadAndAlikeInEveryTry(t *testing.T) {
 		})
 	}
 }
+
+func TestAWriteGoesToTheEndpointThatWasNamedAsLeaderUntilThatFails(t *testing.T) {
+	w, leader := world{}, c
+	var all []*fakeTables
+	var nodes []*node
+	for _, address := range []string{a, b, c, "stranger:1"} {
+		x := &fakeTables{region: "east", kind: "owned", shards: 1}
+		x.answer = func(int, *watershedv1.WriteRequest) (*watershedv1.WriteResponse, error) {
+			x.mu.Lock()
+			defer x.mu.Unlock()
+			if address == leader {
+				return &watershedv1.WriteResponse{}, nil
+			}
+			return &watershedv1.WriteResponse{Leader: leader}, nil
+		}
+		all, nodes = append(all, x), append(nodes, w.tabled(t, address, x))
+	}
+	owned := w.client(t, []string{a, b, c}).Table("t")
+	put := func(times int) {
+		for range times {
+			if _, err := owned.Put(t.Context(), "k", nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	put(3)
+	all[0].mu.Lock()
+	leader = "stranger:1"
+	all[0].mu.Unlock()
+	nodes[2].change(func(x *answers) { x.gone = true })
+	put(2)
+	expectNames(t, all[0], "1/1", "1/4", "1/5")
+	expectNames(t, all[1])
+	expectNames(t, all[2], "1/2", "1/3")
+	expectNames(t, all[3])
+}

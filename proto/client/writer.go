@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,6 +35,7 @@ type writer struct {
 	mu      sync.Mutex
 	tables  map[string]tableInfo
 	session *writeSession // nil: to be opened
+	leaders sync.Map      // by sequenceKey: the endpoint that answers have named as the shard's leader
 }
 
 // tableInfo is what a client must know of a table to number what it writes to it.
@@ -242,21 +244,29 @@ func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element 
 	}
 	defer s.done(k, in.GetSequence())
 	in.Session = &watershedv1.WriteSession{BornMs: s.id.Born, Nonce: s.id.Nonce}
-	out, err := t.send(ctx, in)
+	out, err := t.send(ctx, k, in)
 	if err != nil || !info.owned() && out.GetRegion() != s.region { // operations on owned tables are numbered for all regions
 		t.c.writer.retire(s, t.name)
 	}
 	return out, err
 }
 
-// send sends an operation until it is answered, the same in every try.
-func (t *Table) send(ctx context.Context, in *watershedv1.WriteRequest) (out *watershedv1.WriteResponse, err error) {
-	maybe := false
-	err = t.c.call(ctx, quick, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+// send sends an operation until it is answered, the same in every try. It tries the shard's leader first: any other node would have to
+// pass the operation on, which costs as much as carrying it out.
+func (t *Table) send(ctx context.Context, k sequenceKey, in *watershedv1.WriteRequest) (out *watershedv1.WriteResponse, err error) {
+	maybe, leaders := false, &t.c.writer.leaders
+	known, _ := leaders.Load(k)
+	first, _ := known.(string)
+	err = t.c.callAt(ctx, first, quick, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
 		var at peer.Peer
 		out, err = watershedv1.NewStateServiceClient(cc).Write(ctx, in, grpc.Peer(&at))
 		if at.Addr != nil && !untaken(err) {
 			maybe = true
+		}
+		if leader := out.GetLeader(); slices.Contains(t.c.endpoints, leader) {
+			leaders.Store(k, leader)
+		} else if err != nil || leader != "" {
+			leaders.Delete(k)
 		}
 		return err
 	})

@@ -16,9 +16,8 @@ const (
 
 // Hops returns how often nodes have forwarded the call of ctx.
 func Hops(ctx context.Context) int {
-	incoming, _ := metadata.FromIncomingContext(ctx)
 	n := 0
-	if v := incoming.Get(sentOn); len(v) > 0 {
+	if v := metadata.ValueFromIncomingContext(ctx, sentOn); len(v) > 0 {
 		n, _ = strconv.Atoi(v[0])
 	}
 	return n

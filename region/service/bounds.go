@@ -26,7 +26,7 @@ const (
 	maxStreams = 1000
 	// callWorkers is the number of goroutines that answer calls. They are kept, since the stack of a new goroutine would have
 	// to grow for each call. When all are busy, a call gets a goroutine of its own.
-	callWorkers = 32
+	callWorkers = 128
 )
 
 // bounds limit what the gRPC port accepts at the same time.

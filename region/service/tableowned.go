@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/table"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -30,6 +31,11 @@ func (s stateService) writeOwned(ctx context.Context, e registry.Entry, key []by
 		return nil, err
 	}
 	id := table.ShardOf(e.TableID(), key, s.o.Router.Shards())
+	defer func() {
+		if out != nil {
+			out.Leader = s.otherLeader(id)
+		}
+	}()
 	refuse := in.GetRefuse()
 	in.Refuse = true // the region asked names the owner instead of forwarding, and this node goes there
 	var doubt router.Ambiguity
@@ -65,6 +71,15 @@ func (s stateService) writeOwned(ctx context.Context, e registry.Entry, key []by
 		return s.AtRegion(ctx, region, send)
 	})
 	return out, doubt.Outcome(err)
+}
+
+// otherLeader returns the address of the node that leads a shard, or "" if that is this node or unknown.
+func (s *Server) otherLeader(id keyspace.ShardID) string {
+	if here := s.o.Router.Replica(id); here != nil && here.IsLeader() {
+		return ""
+	}
+	leader, _ := s.o.Router.Leader(id)
+	return leader.GRPC
 }
 
 // toOwnedOp converts a client's operation on an owned table. Its time is set when it is appended.

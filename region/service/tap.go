@@ -46,8 +46,11 @@ func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, erro
 		context.AfterFunc(ctx, cancel)
 	}
 	leave := sync.OnceFunc(func() { bound.Give(1) })
-	context.AfterFunc(ctx, leave) // for a call whose message never arrives completely
-	return context.WithValue(ctx, callSlot{}, leave), nil
+	stop := context.AfterFunc(ctx, leave) // for a call whose message never arrives completely
+	return context.WithValue(ctx, callSlot{}, func() {
+		stop() // or each call would end with a goroutine of its own
+		leave()
+	}), nil
 }
 
 // releaseSlot gives back a call's place before the caller gets its answer, since the next call may come at once.

@@ -2,6 +2,7 @@ package ownedlog
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
@@ -60,7 +61,11 @@ type Discard struct {
 }
 
 func (c *Change) AppendBody(b []byte) []byte {
-	b = wire.AppendBytes(binary.AppendUvarint(b, c.Revision), c.Command.Encode())
+	size := 64
+	for _, e := range c.Entries {
+		size += 3 + len(e)
+	}
+	b = wire.AppendBytes(binary.AppendUvarint(slices.Grow(b, size), c.Revision), c.Command.Encode())
 	return wire.AppendParts(b, c.Entries)
 }
 

@@ -50,10 +50,13 @@ func (s *Step) setRecord(r election.Record, incarnation election.MemberID) {
 }
 
 // values gives a command the values of failover/ownedtable, and takes what it writes.
-type values struct{ Shard }
+type values struct {
+	Shard
+	prefix []byte // of all keys, with room for the rest of one that is read
+}
 
 func (v values) Get(key []byte) ([]byte, error) {
-	value, ok := v.Shard.Get(rowKey(key))
+	value, ok := v.Shard.Get(append(v.prefix, key...))
 	if !ok {
 		return nil, nil
 	}
@@ -66,9 +69,10 @@ func (v values) Set(key, value []byte) { v.Shard.Set(rowKey(key), value) }
 
 // log lets a command change what the owned log did.
 func (s *Step) log(f func(l *ownedtable.Log)) {
-	l := ownedtable.Open(values{s.Shard})
+	v := &values{s.Shard, append(make([]byte, 0, 96), rowKey(nil)...)}
+	l := ownedtable.Open(v)
 	f(l)
-	if err := l.Close(values{s.Shard}); err != nil {
+	if err := l.Close(v); err != nil {
 		s.Fail(fmt.Errorf("owned log: %w", err))
 	}
 }
@@ -163,7 +167,7 @@ func (s *Step) take(l *ownedtable.Log, c *Change, out election.Result) {
 		}
 		e.EntryID = election.EntryID{Epoch: epoch, Position: p}
 		if res := l.Take(e); !e.Control {
-			s.Answers = append(s.Answers, res.Append(nil))
+			s.Answers = append(s.Answers, res.Append(make([]byte, 0, 24)))
 		}
 	}
 }
