@@ -23,7 +23,7 @@ import (
 const Note = "placement"
 
 const (
-	// atOnce is how many groups are changed at a time: each may have a node to bring up to date.
+	// atOnce is how many replicas a node sends or takes at a time; see placement.Table.Next.
 	atOnce = 2
 	// busy and calm are the intervals between checks, with and without a plan in progress.
 	busy = 50 * time.Millisecond

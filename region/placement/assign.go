@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrTooFew says that fewer nodes are left than a shard has replicas.
@@ -16,15 +17,14 @@ var ErrTooFew = errors.New("too few nodes")
 type layout struct {
 	t       *Table
 	nodes   []Node // that may hold replicas, by id
-	load    map[string]int
-	leads   map[string]int
+	load    map[string]int // replicas, until all have a place
 	perZone int // replicas of one shard that a zone may hold
 }
 
 // assign recomputes every shard's voters. It makes only the moves needed to leave inactive nodes, spread replicas over
 // zones, and balance by weight. It depends only on the table.
 func (t *Table) assign() error {
-	l := &layout{t: t, load: map[string]int{}, leads: map[string]int{}}
+	l := &layout{t: t, load: map[string]int{}}
 	zones := map[string]bool{}
 	for _, n := range t.Nodes {
 		if n.State == Active {
@@ -44,13 +44,8 @@ func (t *Table) assign() error {
 			l.fill(i)
 		}
 	}
-	for l.level() {
-	}
-	for i := range t.Shards {
-		l.leads[t.Shards[i][0]]++
-	}
-	for l.levelLeads() {
-	}
+	l.level()
+	l.levelLeads()
 	return nil
 }
 
@@ -124,60 +119,118 @@ func (l *layout) fuller(a, b Node) int {
 	return cmp.Compare((2*l.load[a.ID]+1)*b.Weight, (2*l.load[b.ID]+1)*a.Weight)
 }
 
-// gain says by how much, times both weights, the sum of load²/weight falls when one goes from a to b. Every move that has
-// a gain brings loads nearer to the weights, and there are only so many such moves.
-func gain(load map[string]int, a, b Node) int {
-	return (2*load[a.ID]-1)*b.Weight - (2*load[b.ID]+1)*a.Weight
+// gain says by how much, times both weights, the sum of load²/weight falls when one goes from a, which has from, to b, which has to. Every
+// move that has a gain brings loads nearer to the weights, and there are only so many such moves.
+func gain(from int, a *Node, to int, b *Node) int { return (2*from-1)*b.Weight - (2*to+1)*a.Weight }
+
+// level moves replicas, each time the one whose move gains most, until none gains. It reports whether it has moved any.
+func (l *layout) level() (moved bool) {
+	held, zones := make([][]int, len(l.nodes)), make([]int, len(l.nodes)) // by node: its shards in order; the first node of its zone
+	for i, n := range l.nodes {
+		held[i], zones[i] = l.t.Of(n.ID), slices.IndexFunc(l.nodes, func(o Node) bool { return l.zone(o) == l.zone(n) })
+	}
+	// With no room to spare in any zone, replicas move only within theirs. That saves a search of all shards for most pairs.
+	bound := len(slices.Compact(slices.Sorted(slices.Values(zones))))*l.perZone == l.t.Replication
+	for ; ; moved = true {
+		var best struct{ gain, from, to, at int }
+		for from := range l.nodes {
+			for to := range l.nodes {
+				g := gain(len(held[from]), &l.nodes[from], len(held[to]), &l.nodes[to])
+				if g <= best.gain || bound && zones[from] != zones[to] {
+					continue
+				}
+				if at := slices.IndexFunc(held[from], func(shard int) bool { return l.fits(shard, l.nodes[to], l.nodes[from].ID) }); at >= 0 {
+					best.gain, best.from, best.to, best.at = g, from, to, at
+				}
+			}
+		}
+		if best.gain == 0 {
+			return moved
+		}
+		shard, from := held[best.from][best.at], l.nodes[best.from].ID
+		l.t.Shards[shard] = append(slices.DeleteFunc(l.t.Shards[shard], func(id string) bool { return id == from }), l.nodes[best.to].ID)
+		at, _ := slices.BinarySearch(held[best.to], shard)
+		held[best.from], held[best.to] = slices.Delete(held[best.from], best.at, best.at+1), slices.Insert(held[best.to], at, shard)
+	}
 }
 
-// level moves the one replica whose move gains most; false if none gains.
-func (l *layout) level() bool {
-	type move struct {
-		from, to Node
-		gain     int
+// levelLeads moves leaderships to other voters of their shards, until no such move helps, and no chain of them.
+func (l *layout) levelLeads() {
+	number := map[string]int{}
+	for i, n := range l.nodes {
+		number[n.ID] = i
 	}
-	var moves []move
-	for _, from := range l.nodes {
-		for _, to := range l.nodes {
-			if g := gain(l.load, from, to); g > 0 && from.ID != to.ID {
-				moves = append(moves, move{from, to, g})
+	ls := leads{nodes: l.nodes, led: make([][]int, len(l.nodes))}
+	for shard, voters := range l.t.Shards {
+		ls.voters = append(ls.voters, lists.Map(voters, func(id string) int { return number[id] }))
+		ls.led[number[voters[0]]] = append(ls.led[number[voters[0]]], shard)
+	}
+	for ls.moveOne() || !mutant.On("leaders-move-one-at-a-time") && ls.moveChain() {
+	}
+	for shard, voters := range ls.voters {
+		l.t.Shards[shard] = lists.Map(voters, func(i int) string { return l.nodes[i].ID })
+	}
+}
+
+// leads says which nodes lead which shards. It names nodes by their places in nodes.
+type leads struct {
+	nodes  []Node
+	voters [][]int // by shard; the first one leads
+	led    [][]int // by node
+}
+
+// handover names a shard, and one of its voters by its place.
+type handover struct{ shard, voter int }
+
+func (l *leads) gain(from, to int) int {
+	return gain(len(l.led[from]), &l.nodes[from], len(l.led[to]), &l.nodes[to])
+}
+
+// move returns the node that has led the shard before.
+func (l *leads) move(h handover) (from int) {
+	voters := l.voters[h.shard]
+	from, to := voters[0], voters[h.voter]
+	voters[0], voters[h.voter] = to, from
+	l.led[from], l.led[to] = slices.DeleteFunc(l.led[from], func(shard int) bool { return shard == h.shard }), append(l.led[to], h.shard)
+	return from
+}
+
+// moveOne makes the one move that gains most; false if none gains.
+func (l *leads) moveOne() bool {
+	most, best := 0, handover{}
+	for shard, voters := range l.voters {
+		for i := 1; i < len(voters); i++ {
+			if g := l.gain(voters[0], voters[i]); g > most {
+				most, best = g, handover{shard, i}
 			}
 		}
 	}
-	slices.SortStableFunc(moves, func(a, b move) int { return cmp.Compare(b.gain, a.gain) })
-	for _, m := range moves {
-		for i, voters := range l.t.Shards {
-			at := slices.Index(voters, m.from.ID)
-			if at < 0 || !l.fits(i, m.to, m.from.ID) {
-				continue
+	if most > 0 {
+		l.move(best)
+	}
+	return most > 0
+}
+
+// moveChain makes a chain of moves in which each node in between takes one shard and gives another; false if none gains. In a large
+// region, a node that leads too many seldom shares a shard with one that leads too few.
+func (l *leads) moveChain() bool {
+	for first := range l.nodes {
+		reached := map[int]handover{first: {}}
+		for queue := []int{first}; len(queue) > 0; queue = queue[1:] {
+			if last := queue[0]; l.gain(first, last) > 0 {
+				for last != first {
+					last = l.move(reached[last])
+				}
+				return true
 			}
-			l.t.Shards[i] = append(slices.Delete(voters, at, at+1), m.to.ID)
-			l.load[m.from.ID]--
-			l.load[m.to.ID]++
-			return true
+			for _, shard := range l.led[queue[0]] {
+				for i, to := range l.voters[shard] {
+					if _, ok := reached[to]; !ok {
+						reached[to], queue = handover{shard, i}, append(queue, to)
+					}
+				}
+			}
 		}
 	}
 	return false
-}
-
-// levelLeads moves one shard's leadership to another of its voters. It returns false if no such move helps.
-func (l *layout) levelLeads() bool {
-	best, shard, voter := 0, 0, 0
-	for i, voters := range l.t.Shards {
-		from, _ := l.t.Node(voters[0])
-		for j, id := range voters[1:] {
-			to, _ := l.t.Node(id)
-			if g := gain(l.leads, from, to); g > best {
-				best, shard, voter = g, i, j+1
-			}
-		}
-	}
-	if best == 0 {
-		return false
-	}
-	voters := l.t.Shards[shard]
-	l.leads[voters[0]]--
-	l.leads[voters[voter]]++
-	voters[0], voters[voter] = voters[voter], voters[0]
-	return true
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Op is a change of one group.
@@ -65,29 +66,43 @@ type Step struct {
 // String tells the step.
 func (s Step) String() string { return fmt.Sprintf("shard %d: %v %s", s.Shard, s.Op, s.Node) }
 
-// Next returns what to do now to bring the groups in line with the table: at most one step a group, for at most limit
-// groups, those with a node that is catching up among them, in order of shards. No step leaves a group without a majority
-// of voters that are up. When it returns nothing, either it is waiting for something or the groups match the table
-// (Settled).
+// nodesPerLimit is how many nodes share one limit of Next.
+const nodesPerLimit = 16
+
+// Next returns what to do now to bring the groups in line with the table: at most one step a group, in order of shards. For every 16 nodes
+// it changes at most limit groups, those with a node that is catching up among them, and no node sends or takes more than limit
+// replicas at once. No step leaves a group without a majority of voters that are up. When it returns nothing, either it is waiting for
+// something or the groups match the table (Settled).
 func (t *Table) Next(o Observed, limit int) []Step {
-	var steps []Step
-	for i := range t.Shards {
-		if len(steps) >= limit {
-			break
+	copies := map[string]int{}
+	for i := range min(len(t.Shards), len(o.Groups)) {
+		for _, m := range t.behind(i, o) {
+			copies[m.ID]++
+			copies[o.Groups[i].Leader]++
 		}
-		switch s, ok := t.next(i, o); {
-		case ok:
+	}
+	var steps []Step
+	groups := limit * ((len(t.Present()) + nodesPerLimit - 1) / nodesPerLimit)
+	for i := 0; i < min(len(t.Shards), len(o.Groups)) && len(steps) < groups; i++ {
+		s, ok := t.next(i, o)
+		if leader := o.Groups[i].Leader; ok && s.Op == AddNonvoter && slices.Contains(t.Shards[i], s.Node) {
+			if ok = max(copies[s.Node], copies[leader]) < limit || mutant.On("all-copies-to-one-node"); ok {
+				copies[s.Node]++
+				copies[leader]++
+			}
+		}
+		if ok {
 			steps = append(steps, s)
-		case i < len(o.Groups) && t.behind(i, o):
-			limit--
+		} else if len(t.behind(i, o)) > 0 {
+			groups--
 		}
 	}
 	return steps
 }
 
-// behind reports whether a node is being brought up to date with a shard, which costs as much as any step.
-func (t *Table) behind(shard int, o Observed) bool {
-	return slices.ContainsFunc(o.Groups[shard].Members, func(m Member) bool {
+// behind lists the nodes that are being brought up to date with a shard, which costs as much as any step.
+func (t *Table) behind(shard int, o Observed) []Member {
+	return lists.Filter(o.Groups[shard].Members, func(m Member) bool {
 		return !m.Voter && !m.Caught && o.Up[m.ID] && slices.Contains(t.Shards[shard], m.ID)
 	})
 }
@@ -248,20 +263,19 @@ func (t *Table) Turn(o Observed) *Table {
 		return nil
 	}
 	c := t.Clone()
-	changed := false
+	changed, joined, admitting := false, "", t.admitting(o)
 	for i, n := range c.Nodes {
 		m, ok := o.Groups[0].member(n.ID)
 		switch {
-		case n.State == Joining && ok && m.Caught && o.Up[n.ID]:
-			c.Nodes[i].State = Active
-			if c.plan("node %s joined", n.ID) != nil {
-				return nil
-			}
-			changed = true
+		case n.State == Joining && ok && m.Caught && o.Up[n.ID] && !admitting:
+			c.Nodes[i].State, joined, changed = Active, n.ID, true
 		case n.State == Draining && n.Leave && !ok && t.clear(n.ID, o):
 			c.Nodes[i].State = Removed
 			changed = true
 		}
+	}
+	if joined != "" && c.plan("node %s joined", joined) != nil {
+		return nil
 	}
 	if !changed && t.Done < t.Plan && t.Moving(o) == 0 {
 		c.Done, changed = t.Plan, true
@@ -270,6 +284,14 @@ func (t *Table) Turn(o Observed) *Table {
 		return nil
 	}
 	return c
+}
+
+// admitting reports whether shard 0 is about to take in a further node that joins. Those before it wait for that, so that all get their
+// shares in one plan. Otherwise each one's plan would move replicas that the next one moves again.
+func (t *Table) admitting(o Observed) bool {
+	s, ok := t.next(0, o)
+	n, _ := t.Node(s.Node)
+	return ok && s.Op == AddNonvoter && n.State == Joining && !mutant.On("a-plan-for-each-newcomer")
 }
 
 // plan assigns afresh.
