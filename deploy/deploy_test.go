@@ -48,7 +48,7 @@ func TestAlertsAndDashboardUseOnlyDocumentedMetricsThatAreNotOld(t *testing.T) {
 	table, _, _ := strings.Cut(read(t, "../docs/reference/metrics.md"), "\n## Old names\n")
 	metric := regexp.MustCompile(`watershed_[a-z_]+`)
 	known := metric.FindAllString(table, -1)
-	for _, name := range []string{"prometheus/alerts.yaml", "grafana/watershed.json"} {
+	for _, name := range []string{"prometheus/alerts.yaml", "grafana/watershed.json", "kubernetes/autoscaled/autoscaler.yaml"} {
 		for _, m := range metric.FindAllString(read(t, name), -1) {
 			if !slices.Contains(known, strings.TrimSuffix(m, "_bucket")) {
 				t.Errorf("%s: %s is not among the current metrics of docs/reference/metrics.md", name, m)
@@ -74,5 +74,13 @@ func TestOnlyServicesForNodesHaveUnreadyPods(t *testing.T) {
 		if strings.Contains(object, "publishNotReadyAddresses: true") != forNodes {
 			t.Error(object)
 		}
+	}
+}
+
+// Kubernetes removes pods without asking, and six nodes have shards with two of their three replicas on the last three.
+func TestTheAutoscalerRemovesNoPod(t *testing.T) {
+	if !regexp.MustCompile(`scaleDown:\s+selectPolicy: Disabled`).MatchString(read(t, "kubernetes/autoscaled/autoscaler.yaml")) ||
+		!strings.Contains(read(t, "kubernetes/autoscaled/kustomization.yaml"), "{op: remove, path: /spec/replicas}") {
+		t.Error("the autoscaler or an apply may scale down")
 	}
 }

@@ -4,14 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/admission"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/metrics"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
@@ -19,6 +22,30 @@ import (
 
 // RemovedError is what Run returns when the node was removed from its region.
 type RemovedError = admission.RemovedError
+
+// Rejoin has the region take a removed node back, before it is opened, if the node's folder is empty. A node that still has its folder was only
+// restarted, and stays removed. It does nothing for the nodes that found the region.
+func Rejoin(ctx context.Context, c config.Config, logger hclog.Logger) error {
+	if c.Join != config.JoinAuto {
+		return errors.New("--rejoin needs join: auto in the node's file")
+	}
+	found, err := datadir.ReadIdentity(c.Data)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return datadir.Wrap(c.Data, err)
+	}
+	if found != nil && !mutant.On("restarted-node-rejoins") || !c.Joins() {
+		return nil
+	}
+	guard, err := access.OfNode(c, logger.Named("access"))
+	if err != nil {
+		return err
+	}
+	defer guard.Close()
+	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
+	defer conns.Close()
+	admission.Rejoin(ctx, c, conns, logger)
+	return nil
+}
 
 // AwaitReturn stands in for a closed node that was removed, until an operator has taken it back or ctx ends. It serves only the HTTP
 // port, as alive and not ready: Kubernetes would restart a process that ends, again and again.

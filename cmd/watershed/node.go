@@ -24,6 +24,7 @@ import (
 
 func newNode() *cobra.Command {
 	var file nodeFile
+	var rejoin bool
 	cmd := &cobra.Command{
 		Use:   "node --config FILE",
 		Short: "Run one node of a region",
@@ -34,16 +35,19 @@ func newNode() *cobra.Command {
 		Example: "  watershed node --config /etc/watershed/node.yaml\n" +
 			"  watershed node --config /etc/watershed/node.yaml --node watershed-0 --zone us-east-1a",
 		Args: exactArgs(0),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runNode(cmd.Context(), file, cmd.ErrOrStderr()) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return runNode(cmd.Context(), file, rejoin, cmd.ErrOrStderr())
+		},
 	}
 	file.flags(cmd)
 	cmd.Flags().StringVar(&file.Zone, "zone", "", "this node's zone, instead of the one in the file; the node tells its region")
+	cmd.Flags().BoolVar(&rejoin, "rejoin", false, "with join: auto and an empty data folder, join again although the region has removed this node")
 	cmd.AddCommand(newNodeAdd(), newNodeDrain(), newNodeRemove())
 	return cmd
 }
 
 // runNode runs a node until ctx ends.
-func runNode(ctx context.Context, file nodeFile, stderr io.Writer) error {
+func runNode(ctx context.Context, file nodeFile, rejoin bool, stderr io.Writer) error {
 	c, watched, err := file.watch()
 	if err != nil {
 		return err
@@ -52,6 +56,11 @@ func runNode(ctx context.Context, file nodeFile, stderr io.Writer) error {
 	setPrivateUmask()
 	logger := newLogger(c.Node, c.Log, stderr)
 	awaitNames(ctx, c.Listen, namedWithin, logger, net.DefaultResolver.LookupHost)
+	if rejoin {
+		if err := region.Rejoin(ctx, c, logger); err != nil {
+			return err
+		}
+	}
 	if ctx.Err() != nil {
 		return nil // stopped before it was ready
 	}

@@ -29,9 +29,10 @@ func NewRegistries(version string) *Registries {
 	return r
 }
 
-// Page serves Now and Old, or Now alone if the query says old=no.
+// Page serves Now and Old, or Now alone if the query says old=no. Either way it adds how many nodes are needed.
 func (r *Registries) Page() http.Handler {
-	all, now := page(prometheus.Gatherers{r.Now, r.Old}), page(r.Now)
+	current := &needed{others: r.Now}
+	all, now := page(prometheus.Gatherers{current, r.Old}), page(current)
 	return http.HandlerFunc(func(w http.ResponseWriter, in *http.Request) {
 		if in.URL.Query().Get("old") == "no" {
 			now.ServeHTTP(w, in)

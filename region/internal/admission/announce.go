@@ -12,6 +12,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/placement"
+	"github.com/watershed-db/watershed/region/router"
 )
 
 const (
@@ -62,15 +63,7 @@ func (n *Node) announceAtAny(ctx context.Context, self placement.Node) error {
 	in := &watershedv1.AddNodeRequest{
 		Id: self.ID, Raft: self.Raft, Grpc: self.GRPC, Http: self.HTTP, Zone: self.Zone, Weight: uint32(self.Weight), BySelf: true,
 	}
-	at := func(address string) error {
-		ctx, cancel := context.WithTimeout(ctx, announceWithin)
-		defer cancel()
-		conn, err := n.o.Conns.To(address)
-		if err == nil {
-			_, err = watershedv1.NewClusterServiceClient(conn).AddNode(ctx, in)
-		}
-		return err
-	}
+	at := func(address string) error { return addAt(ctx, n.o.Conns, address, in) }
 	others := n.others()
 	if len(others) == 0 {
 		return at(self.GRPC)
@@ -80,6 +73,16 @@ func (n *Node) announceAtAny(ctx context.Context, self placement.Node) error {
 		if err = at(address); err == nil || refused(err) {
 			return err
 		}
+	}
+	return err
+}
+
+func addAt(ctx context.Context, conns *router.Conns, address string, in *watershedv1.AddNodeRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, announceWithin)
+	defer cancel()
+	conn, err := conns.To(address)
+	if err == nil {
+		_, err = watershedv1.NewClusterServiceClient(conn).AddNode(ctx, in)
 	}
 	return err
 }
