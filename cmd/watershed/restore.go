@@ -1,17 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/region/backup"
+	"github.com/watershed-db/watershed/region/config"
 )
 
 func newCheckpointRestore() *cobra.Command {
 	var file nodeFile
 	var replace bool
+	var split int
+	var from string
 	cmd := &cobra.Command{
 		Use:   "restore ID|NAME|latest --config FILE",
 		Short: "Start a stopped node from a checkpoint",
@@ -19,13 +23,28 @@ func newCheckpointRestore() *cobra.Command {
 			"node of the region, with the same checkpoint. The number of nodes and their names may differ from before. The\n" +
 			"region needs a new member number in every region's configuration. A node whose configuration has\n" +
 			"checkpoints.restore does the same at its first start. A node that has data is refused, unless --replace moves\n" +
-			"the data aside.",
-		Example: "  watershed checkpoint restore latest --config /etc/watershed/node.yaml",
-		Args:    exactArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return restore(cmd, file, args[0], replace) },
+			"the data aside.\n\n" +
+			"With --split the deployment goes on with more shards. Every region must be stopped and restored so. The file\n" +
+			"has the new number of shards and a new prefix in checkpoints.url, and --from names the old one.",
+		Example: "  watershed checkpoint restore latest --config /etc/watershed/node.yaml\n" +
+			"  watershed checkpoint restore grow --split 4 --from s3://checkpoints/prod --replace --config /etc/watershed/node.yaml",
+		Args: exactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := file.read()
+			if err != nil {
+				return err
+			}
+			if c.Checkpoints.URL == "" {
+				return fmt.Errorf("%s lacks checkpoints.url: there is no place to restore from", file.name)
+			}
+			c.Checkpoints.Restore, c.Checkpoints.Split, c.Checkpoints.From = args[0], cmp.Or(split, c.Checkpoints.Split), cmp.Or(from, c.Checkpoints.From)
+			return restore(cmd, c, replace)
+		},
 	}
 	file.flags(cmd)
 	cmd.Flags().BoolVar(&replace, "replace", false, "move existing data aside")
+	cmd.Flags().IntVar(&split, "split", 0, "divide each shard of the checkpoint into `N`, as checkpoints.split does")
+	cmd.Flags().StringVar(&from, "from", "", "the `URL` of the checkpoints to split, as checkpoints.from")
 	return cmd
 }
 
@@ -53,18 +72,11 @@ func newCheckpointFollow() *cobra.Command {
 	return cmd
 }
 
-func restore(cmd *cobra.Command, file nodeFile, which string, replace bool) error {
-	c, err := file.read()
-	if err != nil {
-		return err
-	}
-	if c.Checkpoints.URL == "" {
-		return fmt.Errorf("%s lacks checkpoints.url: there is no place to restore from", file.name)
-	}
-	c.Checkpoints.Restore = which
+func restore(cmd *cobra.Command, c config.Config, replace bool) error {
 	setPrivateUmask()
 	logger := newLogger(c.Node, c.Log, cmd.ErrOrStderr())
-	if err = backup.Restore(cmd.Context(), c, logger); replace && errors.Is(err, backup.ErrNotEmpty) {
+	err := backup.Restore(cmd.Context(), c, logger)
+	if replace && errors.Is(err, backup.ErrNotEmpty) {
 		err = backup.Replace(cmd.Context(), c, logger)
 	}
 	if errors.Is(err, backup.ErrNotEmpty) {

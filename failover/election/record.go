@@ -58,6 +58,12 @@ func (r Record) Rejoin(as MemberID) Record {
 	return r
 }
 
+// Rebased returns the record of a log whose entries are all gone: only the state reflects them.
+func (r Record) Rebased() Record {
+	r.Base, r.Control = r.Last, r.Control[max(len(r.Control)-1, 0):]
+	return r
+}
+
 // Ends returns the last entry of the log, and the last one that only the state reflects.
 func (r Record) Ends() []EntryID { return []EntryID{r.LastID(), r.entryIDAt(r.Base)} }
 

@@ -92,7 +92,7 @@ var may = map[string][]string{
 	"region/owner":                   {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/internal/state/ownedlog", "region/internal/state/registry", "region/shard", "region/staging"},
 	"region/staging":                 {"region/shard"},
 	"region/internal/state/registry": {"internal/plan", "crdt", "crdt/wire", "keyspace", "keyspace/table", "processor/job"},
-	"region/shard": {"internal/plan", "internal/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/job",
+	"region/shard": {"internal/plan", "internal/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job",
 		"region/internal/state/foldlog", "region/internal/state/ownedlog", "region/internal/state/outbox", "region/internal/state/registry",
 		"region/internal/state/tables", "region/internal/state/members", "region/internal/state/seals", "region/internal/state/verdict"},
 	"region/internal/state/members":  {"crdt", "crdt/wire", "keyspace", "region/internal/state/registry"},
@@ -107,7 +107,7 @@ var may = map[string][]string{
 	"region/peer":                    {"region/internal/stall", "crdt", "crdt/table", "keyspace", "processor/job", "proto", "region/group", "region/limit", "region/router", "region/internal/state/registry", "region/internal/state/outbox", "region/shard", "region/staging", "region/internal/state/tables", "region/internal/state/members"},
 	"region/peer/peertest":           {"crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/internal/state/registry", "region/router", "region/shard"},
 	"region/metrics": {"internal/plan", "crdt", "failover/election", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard",
-		"region/internal/state/tables", "region/group"},
+		"region/internal/state/tables", "region/group", "region/internal/demand"},
 	"region/trace":    {"crdt", "internal/redial", "log", "processor"},
 	"region/upkeep":   {"crdt", "crdt/table", "region/peer", "region/internal/state/outbox", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
 	"region/emission": {"internal/plan", "region/internal/backlog", "region/internal/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/internal/state/outbox", "region/shard"},
@@ -130,8 +130,9 @@ var may = map[string][]string{
 		"region/internal/datadir", "region/internal/state/registry", "region/limit", "region/metrics", "region/peer", "region/replica",
 		"region/router", "region/shard"},
 	"region/backup": {"crdt", "internal/objects", "keyspace", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config",
-		"region/internal/datadir", "region/internal/peering", "region/router", "region/workflow"},
+		"region/internal/datadir", "region/internal/peering", "region/router", "region/shard", "region/workflow"},
 	"region/internal/digest": {"crdt"},
+	"region/internal/demand": {},
 	"region/internal/audit": {"internal/rows", "crdt", "internal/plan", "keyspace", "processor/job", "proto", "region/internal/digest", "region/internal/state/registry",
 		"region/peer", "region/replica", "region/router", "region/shard", "region/workflow"},
 	"region/internal/integrity": {"crdt", "keyspace", "proto", "region/group", "region/replica", "region/router", "region/shard", "region/upkeep"},
@@ -384,7 +385,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"region/internal/summary", "region/internal/history", "region/internal/switching", "internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "processor/sqljob", "internal/decimal", "internal/expr", "internal/plan", "internal/record", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
+	pure := []string{"region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "internal/times", "internal/sinks", "internal/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "processor/sqljob", "internal/decimal", "internal/expr", "internal/plan", "internal/record", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

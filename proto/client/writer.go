@@ -40,9 +40,8 @@ type writer struct {
 
 // tableInfo is what a client must know of a table to number what it writes to it.
 type tableInfo struct {
-	id     [16]byte
-	kind   string
-	shards int
+	id   [16]byte
+	kind string
 }
 
 func (i tableInfo) owned() bool   { return i.kind == "owned" }
@@ -54,6 +53,7 @@ func (i tableInfo) set() bool     { return i.kind == "set" || i.kind == "lww-set
 type writeSession struct {
 	id      table.SessionID
 	region  string
+	shards  int // as at its birth: after a split, numbering by both counts would give two operations one id
 	began   time.Time
 	life    time.Duration
 	retired bool // under writer.mu
@@ -87,13 +87,13 @@ func (c *Client) open(ctx context.Context, name string) (tableInfo, *writeSessio
 	if err != nil {
 		return tableInfo{}, nil, err
 	}
-	info := tableInfo{kind: out.GetType(), shards: int(out.GetShards())}
-	if copy(info.id[:], out.GetTableId()) != len(info.id) || info.shards < 1 {
+	info := tableInfo{kind: out.GetType()}
+	if copy(info.id[:], out.GetTableId()) != len(info.id) || out.GetShards() < 1 {
 		return tableInfo{}, nil, status.Error(codes.Internal, "the node's answer names no table")
 	}
 	s := &writeSession{
 		id:     table.SessionID{Born: out.GetSession().GetBornMs(), Nonce: out.GetSession().GetNonce()},
-		region: out.GetRegion(), began: began, life: time.Duration(out.GetLifeMs()) * time.Millisecond,
+		region: out.GetRegion(), shards: int(out.GetShards()), began: began, life: time.Duration(out.GetLifeMs()) * time.Millisecond,
 		sequences: map[sequenceKey]*sequence{}, clock: table.Clock{MaxAhead: maxAhead},
 	}
 	return info, s, nil
@@ -237,7 +237,7 @@ func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element 
 			}
 		}
 	}
-	k := sequenceKey{table.ShardOf(info.id, crdt.Text(in.GetKey().GetText()).AppendKey(nil), info.shards), info.owned()}
+	k := sequenceKey{table.ShardOf(info.id, crdt.Text(in.GetKey().GetText()).AppendKey(nil), s.shards), info.owned()}
 	in.Sequence, err = s.next(ctx, k)
 	if err != nil {
 		return nil, err

@@ -15,12 +15,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // ErrNotEmpty says that a node that is to be restored has data.
@@ -135,7 +135,8 @@ func startRestore(ctx context.Context, c config.Config, which string, logger hcl
 
 // fetch marks the folder, makes it the node's, and fills it.
 func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logger) (err error) {
-	store, location, err := OpenStore(c.Checkpoints)
+	from, scope, parts := origin(c)
+	store, location, err := OpenStore(from)
 	if err != nil {
 		return err
 	}
@@ -150,8 +151,10 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 			return datadir.Wrap(c.Data, err)
 		}
 	}
-	scope := ScopeOf(c)
 	plan, err := checkpoint.Choose(ctx, store, &scope, which)
+	if errors.Is(err, checkpoint.ErrForeign) && parts > 1 {
+		return fmt.Errorf("restore %s from %s, to split %d shards into %d: %w", which, location, scope.Shards, c.Shards, err)
+	}
 	if err != nil {
 		return fmt.Errorf("restore %s from %s: %w", which, location, err)
 	}
@@ -181,7 +184,12 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return datadir.Wrap(c.Data, err)
 	}
-	if err := checkpoint.Fetch(ctx, store, plan, dir, logger); err != nil {
+	if parts > 1 {
+		err = fetchSplit(ctx, store, plan, dir, parts, logger)
+	} else {
+		err = checkpoint.Fetch(ctx, store, plan, dir, logger)
+	}
+	if err != nil {
 		return fmt.Errorf("restore from %s: %w", location, err)
 	}
 	lineage, err := checkpoint.OpenLineage(filepath.Join(c.Data, datadir.LineageFile))
@@ -192,7 +200,9 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 		return err
 	}
 	mark.Cut = plan.Cut.ID
-	mark.Indexes = lists.Map(plan.Cut.Parts, func(p checkpoint.Part) uint64 { return p.Index })
+	for _, p := range plan.Cut.Parts {
+		mark.Indexes = append(mark.Indexes, slices.Repeat([]uint64{p.Index}, parts)...)
+	}
 	return datadir.Wrap(c.Data, mark.Write(c.Data))
 }
 
@@ -203,6 +213,9 @@ func Replace(ctx context.Context, c config.Config, logger hclog.Logger) error {
 		return err
 	}
 	err = Restore(ctx, c, logger)
+	if errors.Is(err, shard.ErrUnsplittable) { // the old deployment has to run again
+		err = errors.Join(err, os.RemoveAll(c.Data))
+	}
 	if _, begun := os.Stat(c.Data); err != nil && errors.Is(begun, fs.ErrNotExist) {
 		return errors.Join(err, datadir.Wrap(c.Data, os.Rename(aside, c.Data)))
 	}

@@ -76,7 +76,7 @@ func Choose(ctx context.Context, store objects.Store, s *Scope, which string) (*
 	if err := checkComplete(ctx, store, cut, ""); err != nil {
 		return nil, errors.Join(err, suggestEarlier(ctx, store, cut, ""))
 	}
-	p := pin{FormatVersion, s.Member, key, sum}
+	p := pin{FormatVersion, s.Member, key, sum, s.Split}
 	_, err = store.Create(ctx, keyLayout(s.Region).restore(s.Member), encode(p))
 	if errors.Is(err, objects.ErrExists) && which == Latest {
 		return Choose(ctx, store, s, Latest) // another node decided first, when another cut was the latest
@@ -128,10 +128,15 @@ func open(ctx context.Context, store objects.Store, s *Scope) (*regionIdentity, 
 func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regionIdentity, which string) (string, error) {
 	at := keyLayout(s.Region)
 	body, _, err := store.Get(ctx, at.restore(s.Member), maxSmall)
-	if err == nil && which == Latest {
+	if err == nil {
 		var p pin
-		err = decode(body, &p)
-		return p.Cut, err
+		switch err := decode(body, &p); {
+		case err == nil && p.Split != s.Split:
+			return "", fmt.Errorf("%w: member %d begins with %d shards already; to begin with %d, give the region a number above %d", ErrMember,
+				s.Member, s.Shards*max(p.Split, 1), s.Shards*max(s.Split, 1), s.Member)
+		case which == Latest:
+			return p.Cut, err
+		}
 	}
 	if err != nil && !errors.Is(err, objects.ErrNotFound) {
 		return "", err

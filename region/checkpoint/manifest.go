@@ -114,6 +114,8 @@ type pin struct {
 	Member  uint16 `json:"member"`
 	Cut     string `json:"cut"` // key of the cut
 	SHA256  string `json:"sha256"`
+	// Split is that of the Scope. A deployment that goes back to fewer shards must take a new number, or its epochs would repeat.
+	Split int `json:"split,omitempty"`
 }
 
 func sumOf(b []byte) string {

@@ -43,6 +43,7 @@ type Scope struct {
 	Member     uint16
 	Regions    []string // of the deployment, sorted
 	Shards     int
+	Split      int // only for Choose: into how many parts the restore divides each of these shards; 0 for none
 	Node       string
 	Nodes      []string // of the region, including this one
 }

@@ -68,6 +68,7 @@ func (c Config) problems() []problem {
 	k.tuning(c)
 	k.memory(c)
 	k.checkpoints(c.Checkpoints)
+	k.split(c.Checkpoints, c.Shards)
 	if c.Archive.URL != "" {
 		k.setting("archive.url", sinks.Location, c.Archive.URL)
 	}
@@ -245,6 +246,25 @@ func (k *checker) checkpoints(c Checkpoints) {
 	between(k, "checkpoints.keep", c.Keep, 1, maxKept)
 	k.refuse(c.Rate != 0 && c.Rate < 64<<10, "checkpoints.rate", "64KiB or more a second, or 0B for no bound", "is %s", c.Rate)
 	k.refuse(c.Restore != "" && c.URL == "", "checkpoints.restore", "checkpoints.url as well", "is given without it")
+}
+
+// split checks the settings of a restore that divides shards.
+func (k *checker) split(c Checkpoints, shards int) {
+	if c.Split == 0 {
+		k.refuse(c.From != "", "checkpoints.from", "checkpoints.split as well", "is given without it")
+		return
+	}
+	k.refuse(c.Split < 2 || shards%c.Split != 0, "checkpoints.split", "2 or more, with shards that many times those of the checkpoint",
+		"is %d, with %d shards", c.Split, shards)
+	const want = "the place of the checkpoint to split, and a new prefix in checkpoints.url"
+	if c.From == "" {
+		k.refuse(true, "checkpoints.from", want, "is missing")
+		return
+	}
+	from, err := objects.ParseLocation(c.From)
+	k.refuse(err != nil, "checkpoints.from", want, "is not the place of checkpoints: %v", err)
+	to, _ := objects.ParseLocation(c.URL)
+	k.refuse(err == nil && from == to, "checkpoints.from", want, "is the same as checkpoints.url")
 }
 
 // maxKept bounds how many checkpoints stay.

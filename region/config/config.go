@@ -205,6 +205,10 @@ type Checkpoints struct {
 	Rate     Size     `yaml:"rate,omitempty"`     // a node's uploads, in bytes a second; 0: no bound
 	// Restore names the checkpoint that a node without data begins with: an id, a savepoint or latest.
 	Restore string `yaml:"restore,omitempty"`
+	// Split says into how many shards a restore divides each one of the checkpoint, and From where that checkpoint is. A prefix holds
+	// checkpoints of one number of shards, so URL is a new one then.
+	Split int    `yaml:"split,omitempty"`
+	From  string `yaml:"from,omitempty"`
 	// Alone is the operator's declaration that no other region is left, so the restored region owns its shards at once.
 	Alone bool `yaml:"alone,omitempty"`
 }

@@ -27,6 +27,7 @@ class WriteSession:
 
     def __init__(self, opened: pb.OpenSessionResponse, began: float) -> None:
         self.id, self.region = opened.session, opened.region
+        self._shards = opened.shards  # after a split, numbering by both counts would give two writes one id
         self.tables: dict[str, pb.OpenSessionResponse] = {}
         self._began, self._life = began, opened.life_ms / 1000
         self._process = os.getpid()
@@ -39,7 +40,7 @@ class WriteSession:
         return fresh and self._process == os.getpid() and len(self.tables) < MAX_TABLES
 
     def number(self, table: pb.OpenSessionResponse, key: str) -> int:
-        sequence = shard_of(table.table_id, key, table.shards), table.type == "owned"
+        sequence = shard_of(table.table_id, key, self._shards), table.type == "owned"
         self._sequences[sequence] += 1
         return self._sequences[sequence]
 

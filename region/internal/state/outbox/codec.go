@@ -53,6 +53,9 @@ const (
 // prefix returns what the names of a generation's dirty rows begin with; those of all generations if none is given.
 func prefix(first byte, id ...byte) []byte { return keyspace.MetaKey([]byte{first}, id) }
 
+// IsDirtyRow reports whether the first byte of a small value's name is that of a dirty row.
+func IsDirtyRow(kind byte) bool { return kind == unnamedPrefix || kind == namedPrefix }
+
 // hash stands for the outlet in the names of its dirty rows.
 func (o *State) hash() [16]byte {
 	sum := sha256.Sum256([]byte(o.Outlet))

@@ -96,6 +96,17 @@ func (s *Step) Rewind(t int64) {
 	s.Note()
 }
 
+// Divide makes the outbox one that each part of a split shard can begin with. Everything above the horizon is sent again. No plan stays open
+// and no account is kept or awaited, since a sink's cursor and another region's account are of other keys from here on.
+func (s *Step) Divide() {
+	if s.Feeds > 0 {
+		s.Restart()
+		return
+	}
+	s.Rewind(s.Horizon)
+	s.Open, s.Void, s.From, s.Since, s.Until = nil, false, "", 0, 0
+}
+
 // wipe removes all stored dirty rows.
 func (s *Step) wipe() {
 	_, end := keyspace.PrefixRange(s.key(s.Generation))

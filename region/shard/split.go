@@ -1,0 +1,216 @@
+package shard
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	tabledef "github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/region/internal/state/foldlog"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
+)
+
+// ErrUnsplittable says that a shard holds something that its parts could not go on with.
+var ErrUnsplittable = errors.New("it can't be split")
+
+// Split says what the parts of a shard get of its stored state. With k parts, shard i becomes the shards ki to ki+k-1, which divide its range
+// of hashes. DESIGN.md has the rules. It implements keyspace.Divider.
+type Split struct {
+	cfg   Config
+	st    *State
+	parts int
+	owned *ownedlog.Division
+}
+
+// NewSplit returns the Split of the shard whose state a view has. It fails with ErrUnsplittable.
+func NewSplit(v *keyspace.View, parts int) (*Split, error) {
+	cfg, st, err := loadStored(v)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range st.Generations() {
+		if g.Stages() > 1 && g.Sends() && !mutant.On("split-strands-staged-rows") {
+			return nil, fmt.Errorf("%w: job %s has stages and sinks, and its rows there name shards that would never sweep them: "+
+				"apply it without its sinks", ErrUnsplittable, g.Name)
+		}
+	}
+	s := &Split{cfg: cfg, st: st, parts: parts}
+	owned, err := ownedlog.Read(v)
+	if err != nil {
+		return nil, err
+	}
+	held, err := owned.At(owned.Held())
+	if err != nil {
+		return nil, err
+	}
+	folds := foldlog.Division{View: held, Format: st.Format, Parts: parts, PartOf: s.partOfKey}
+	values, err := owned.Divide(parts, func(t ownedtable.TableID, key []byte, row ownedtable.Row, keep func(int, ownedtable.Row)) error {
+		if _, ok := foldlog.GenerationOf(t); ok {
+			return folds.Spread(t, key, row, keep)
+		}
+		part, err := s.partOfRow(t, key)
+		if err == nil {
+			keep(part, row)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnsplittable, err)
+	}
+	s.owned = st.own.Divide(parts, values)
+	return s, nil
+}
+
+// CheckStored fails if a replica of a shard, one of so many, could not begin with the state in a view.
+func CheckStored(v *keyspace.View, id keyspace.ShardID, shards int) error {
+	cfg, _, err := loadStored(v)
+	if err == nil && (cfg.Shard != id || cfg.Shards != shards) {
+		err = fmt.Errorf("%w: it is of shard %d of %d, not %d of %d", registry.ErrState, cfg.Shard, cfg.Shards, id, shards)
+	}
+	return err
+}
+
+// loadStored is load for the shard that the store itself names.
+func loadStored(v *keyspace.View) (cfg Config, st *State, err error) {
+	id, _, err := v.Get(identityKey())
+	if err != nil {
+		return cfg, nil, err
+	}
+	r := readerOf(id)
+	r.RecordVersion()
+	cfg = Config{Self: r.Region(), Regions: r.Regions(), Shard: keyspace.ShardID(r.Uint32()), Shards: int(r.Uint32())}
+	if err := errors.Join(r.Done(), cfg.Check()); err != nil {
+		return cfg, nil, fmt.Errorf("%w: identity: %w", registry.ErrState, err)
+	}
+	st, err = load(&cfg, v)
+	return cfg, st, err
+}
+
+func (s *Split) partOfKey(key []byte) (int, error) {
+	return s.part(keyspace.ShardOf(key, s.cfg.Shards*s.parts), key)
+}
+
+func (s *Split) partOfRow(t [16]byte, key []byte) (int, error) {
+	return s.part(tabledef.ShardOf(t, key, s.cfg.Shards*s.parts), key)
+}
+
+// part returns which part the new shard of a key is.
+func (s *Split) part(id keyspace.ShardID, key []byte) (int, error) {
+	if int(id)/s.parts != int(s.cfg.Shard) {
+		return 0, fmt.Errorf("%w: key %.40x is not of shard %d", registry.ErrState, key, s.cfg.Shard)
+	}
+	return int(id) % s.parts, nil
+}
+
+// Slot implements keyspace.Divider. Later stages are fed again.
+func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err error) {
+	g := s.st.generations[c.Generation]
+	if g == nil {
+		return 0, false, fmt.Errorf("%w: slots of %v, which is no generation", registry.ErrState, c)
+	}
+	if c.Origin == fedOrigin {
+		return 0, false, nil
+	}
+	part, err = s.partOfKey(g.Job.Stage().Keys().ShardKey(slot.Key))
+	return part, true, err
+}
+
+// Small implements keyspace.Divider. It fails at a kind of value that it has no rule for.
+func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) error {
+	all := func(value func(part int) []byte) error {
+		for part := range s.parts {
+			put(part, key, value(part))
+		}
+		return nil
+	}
+	same := func(int) []byte { return value }
+	if _, err := keyspace.ParsePeerEntryKey(key); err == nil {
+		return all(same)
+	}
+	rest, ok := bytes.CutPrefix(key, keyspace.MetaKey())
+	if !ok || len(rest) == 0 {
+		return fmt.Errorf("%w: a small value without a kind, %.60q", registry.ErrState, key)
+	}
+	switch kind := rest[0]; {
+	case kind == nameIdentity:
+		return all(s.identity)
+	case kind == nameGeneration:
+		return all(func(part int) []byte { return s.head(crdt.GenerationID(rest[1:]), part) })
+	case kind == nameSource:
+		return all(func(part int) []byte { return splitSource(value, part) })
+	case slices.Contains(sameInAllParts, kind) || isTell(key):
+		return all(same)
+	case slices.Contains(ofTheRegistry, kind):
+		put(0, key, value)
+	case kind == namePart || outbox.IsDirtyRow(kind):
+	case ownedlog.Has(key):
+		return s.owned.Take(key, value, put)
+	case tables.Has(key):
+		id, user, err := tables.KeyOf(key)
+		if err == nil && user == nil {
+			return all(same)
+		}
+		part := 0
+		if err == nil {
+			part, err = s.partOfRow(id, user)
+		}
+		if err == nil {
+			put(part, key, value)
+		}
+		return err
+	default:
+		return fmt.Errorf("%w: a small value of an unknown kind, %.60q", registry.ErrState, key)
+	}
+	return nil
+}
+
+// Kinds of small values that a split does not change. 'e' is of the package members, 's' and 'x' of seals.
+var (
+	sameInAllParts = []byte{nameNote, nameFormat, nameReach, nameFile, nameOrigin, nameMark, nameEra, 'e', 's', 'x'}
+	ofTheRegistry  = []byte{nameEntry, nameDecided, nameStopped, nameWhole}
+)
+
+func isTell(key []byte) bool {
+	return slices.ContainsFunc(registry.Tells, func(k registry.TellKind) bool { return bytes.Equal(key, tellKey(k)) })
+}
+
+// Finish implements keyspace.Divider.
+func (s *Split) Finish(put func(part int, key, value []byte)) { s.owned.Finish(put) }
+
+func (s *Split) identity(part int) []byte {
+	cfg := s.cfg
+	cfg.Shard, cfg.Shards = cfg.Shard*keyspace.ShardID(s.parts)+keyspace.ShardID(part), cfg.Shards*s.parts
+	return cfg.identity()
+}
+
+// head returns a part's record of a generation. Readers add up the shards' counts of expired records, so only the first part keeps them.
+func (s *Split) head(id crdt.GenerationID, part int) []byte {
+	g, a := s.st.generations[id].clone(), &applier{cfg: &s.cfg, st: s.st, index: s.st.Index}
+	for box := range a.outboxes(g) {
+		if !mutant.On("split-keeps-the-outbox") {
+			box.Divide()
+		}
+	}
+	if part > 0 {
+		g.Expired = 0
+	}
+	return g.appendHead(nil)
+}
+
+// splitSource returns a part's record of a source, given one that was loaded.
+func splitSource(value []byte, part int) []byte {
+	var st SourceState
+	st.read(readerOf(value))
+	if part > 0 {
+		st.Expired = 0
+	}
+	return st.append(nil)
+}
