@@ -53,6 +53,7 @@ type deployment struct {
 	client         *client.Client
 	shards, nodes  int
 	more           []string // flags
+	region         string   // whose endpoints it has, if not the usual one's
 }
 
 // deploy starts the region with three nodes and so many shards in a new temporary folder, with more flags, and waits until every
@@ -141,7 +142,7 @@ func (d *deployment) endpoints() ([]int, error) {
 	if err := json.Unmarshal(text, &e); err != nil {
 		return nil, fmt.Errorf("endpoints: %w", err)
 	}
-	r := e.Regions[region]
+	r := e.Regions[cmp.Or(d.region, region)]
 	d.kafka, d.grpc, d.http = r.Kafka, r.GRPC, r.HTTP
 	return r.PIDs, nil
 }
@@ -254,9 +255,15 @@ func (d *deployment) bytes() (sum int64, err error) {
 	return sum, err
 }
 
-// bytesAt returns what a node holds on disk; a file that has several names counts once.
-func (d *deployment) bytesAt(node int) (sum int64, err error) {
-	dir := filepath.Join(d.dir, region, fmt.Sprintf("%s-%d", region, node+1), "data")
+// bytesAt returns what a node holds on disk.
+func (d *deployment) bytesAt(node int) (int64, error) { return bytesIn(d.data(node)) }
+
+func (d *deployment) data(node int) string {
+	return filepath.Join(d.dir, region, fmt.Sprintf("%s-%d", region, node+1), "data")
+}
+
+// bytesIn returns the size of the files below a folder; one that has several names counts once.
+func bytesIn(dir string) (sum int64, err error) {
 	seen := map[uint64]bool{}
 	err = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
@@ -280,6 +287,10 @@ func (d *deployment) bytesAt(node int) (sum int64, err error) {
 
 // makeTopics makes topics.
 func (d *deployment) makeTopics(ctx context.Context, topics ...string) error {
+	return d.makeTopicsOf(ctx, partitions, topics...)
+}
+
+func (d *deployment) makeTopicsOf(ctx context.Context, partitions int32, topics ...string) error {
 	k, err := kgo.NewClient(kgo.SeedBrokers(d.kafka...))
 	if err != nil {
 		return err

@@ -32,6 +32,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"reads":      measureReads,
 	"restart":    measureRestart,
 	"replay":     measureReplay,
+	"sizing":     measureSizing,
 	"way":        measureWay,
 	"processor":  measureProcessors,
 	"tls":        measureTLS,

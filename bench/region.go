@@ -130,6 +130,11 @@ func producer(kafka []string) (*kgo.Client, error) {
 
 // produce produces the events from first to below events in turn to the partitions, and waits until all are there.
 func produce(ctx context.Context, kafka []string, topic string, first, events int64, event func(n int64) []byte) error {
+	return produceTo(ctx, kafka, topic, partitions, first, events, event)
+}
+
+// produceTo is produce for a topic of so many partitions.
+func produceTo(ctx context.Context, kafka []string, topic string, partitions, first, events int64, event func(n int64) []byte) error {
 	k, err := producer(kafka)
 	if err != nil {
 		return err
