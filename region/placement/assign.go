@@ -16,9 +16,9 @@ var ErrTooFew = errors.New("too few nodes")
 // layout is an assignment in progress.
 type layout struct {
 	t       *Table
-	nodes   []Node // that may hold replicas, by id
+	nodes   []Node         // that may hold replicas, by id
 	load    map[string]int // replicas, until all have a place
-	perZone int // replicas of one shard that a zone may hold
+	perZone int            // replicas of one shard that a zone may hold
 }
 
 // assign recomputes every shard's voters. It makes only the moves needed to leave inactive nodes, spread replicas over
