@@ -22,8 +22,8 @@ func CompareTasks(a, b Task) int {
 }
 
 // Assign spreads tasks over workers. It is a pure function, and the order of tasks and workers does not matter. Each task goes
-// to one worker. A task moves only away from a worker that is gone, or from one that has at least two more tasks of its
-// generation than another worker. Within this rule, the workers' numbers of tasks per generation, and in total, differ as
+// to one worker. A task moves only away from a worker that is gone, or from one that has at least two more tasks than
+// another worker, of its generation or in all. Within this rule, the workers' numbers of tasks per generation, and in total, differ as
 // little as possible. Where that leaves a choice, the tasks of a log go to one worker, which fetches it once.
 // Without workers, no task is assigned.
 //
@@ -51,6 +51,9 @@ func Assign(tasks []Task, workers []string, now map[Task]string, among map[Task]
 		}
 		s.assign(tasks[from:to], now, out)
 		from = to
+	}
+	if !mutant.On("new-workers-stay-idle") {
+		even(tasks, workers, among, out)
 	}
 	return out
 }
