@@ -109,7 +109,7 @@ func TestRefusalsTellClientsWhatToDo(t *testing.T) {
 		tables.RefusedSize:      {code: codes.FailedPrecondition},
 		tables.RefusedOperation: {code: codes.InvalidArgument},
 	} {
-		err := new(Server).refusedWrite("likes", shard.Result{Refusal: refusal})
+		err := refusedWrite(table.Def{Name: "likes"}, shard.Result{Refusal: refusal})
 		if waits := router.RetryAfter(err) > 0; status.Code(err) != want.code || router.Detail(err).GetReason() != want.reason || waits != (want.code == codes.ResourceExhausted) {
 			t.Errorf("%v: got %v with %v, a wait %t; want %+v", refusal, err, router.Detail(err), waits, want)
 		}
