@@ -88,7 +88,8 @@ func (p *slicePass) add(slot crdt.Slot, cell []byte) error {
 		return err
 	}
 	if held := p.held(); held > p.most && !mutant.On("slices-without-a-bound") {
-		if p.most = held; !p.fits(held) && (p.windows != 1 || p.middleKey() != nil) {
+		p.most = held
+		if !p.fits(held) && (p.windows != 1 || p.middleKey() != nil) {
 			return errNoRoom
 		}
 	}

@@ -104,7 +104,7 @@ var may = map[string][]string{
 	"region/shard/shardtest":         {},
 	"region/replica":                 {"crdt", "crdt/table", "keyspace", "region/group", "region/limit", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
 	"region/router":                  {"internal/flush", "crdt", "keyspace", "proto", "region/group", "region/limit", "region/replica", "region/shard", "region/internal/state/tables"},
-	"region/peer":                    {"region/internal/stall", "crdt", "crdt/table", "keyspace", "processor/job", "proto", "region/group", "region/limit", "region/router", "region/internal/state/registry", "region/internal/state/outbox", "region/shard", "region/staging", "region/internal/state/tables", "region/internal/state/members"},
+	"region/peer":                    {"region/internal/stall", "crdt", "crdt/table", "crdt/wire", "keyspace", "processor/job", "proto", "region/group", "region/limit", "region/router", "region/internal/state/registry", "region/internal/state/outbox", "region/shard", "region/staging", "region/internal/state/tables", "region/internal/state/members"},
 	"region/peer/peertest":           {"crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/internal/state/registry", "region/router", "region/shard"},
 	"region/metrics": {"internal/plan", "crdt", "failover/election", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard",
 		"region/internal/state/tables", "region/group", "region/internal/demand"},

@@ -187,7 +187,8 @@ func (t *task) flagIdle(ctx context.Context, group *errgroup.Group, to *target) 
 		return
 	}
 	at, moved := t.idleMarks, t.feed.Moved(to.shard)
-	if to.flaggedAll = true; moved || !again {
+	to.flaggedAll = true
+	if moved || !again {
 		at = maps.Clone(at)
 		maps.DeleteFunc(at, func(s crdt.Source, m crdt.Mark) bool {
 			sent, _ := t.feed.Sent(to.shard, s)

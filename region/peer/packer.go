@@ -77,7 +77,8 @@ func (k *packer) unpack(e *peerv1.Entry) ([]byte, error) {
 	}
 	r := &registry.Reader{Reader: wire.Reader{B: e.Ranges, Base: ErrProtocol}}
 	key, forget := originKey{x.Generation, x.Origin}, r.Bool()
-	if x.Ranges = readRanges(r, x.Origin, k.points[key]); r.Err == nil && !k.remember(key, x.Ranges, forget) {
+	x.Ranges = readRanges(r, x.Origin, k.points[key])
+	if r.Err == nil && !k.remember(key, x.Ranges, forget) {
 		r.Fail("more than %d sources", maxPacked)
 	}
 	if err := r.Done(); err != nil {

@@ -186,7 +186,8 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.in.heard = now; m.TakesShort {
+	s.in.heard = now
+	if m.TakesShort {
 		s.short.Store(true)
 	}
 	if err := s.reported.take(m.Standings, m.StandingsIndex); err != nil {

@@ -106,9 +106,11 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 		return nil, fmt.Errorf("%w: %d regions, %d idle sources", ErrProtocol, len(m.Declared), len(m.Idle))
 	}
 	s.Generation = crdt.GenerationID(m.Generation)
-	if s.Frontier = (crdt.Frontier{}); m.Moves == nil || len(m.Frontier) > 0 {
+	s.Frontier = (crdt.Frontier{})
+	if m.Moves == nil || len(m.Frontier) > 0 {
 		var err error
-		if s.Frontier, err = crdt.DecodeFrontier(m.Frontier); err != nil {
+		s.Frontier, err = crdt.DecodeFrontier(m.Frontier)
+		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
 		}
 	}

@@ -49,7 +49,8 @@ func (t *teller) changes(now time.Time, summaries []*Summary) (list []*peerv1.St
 		default:
 			m = told.longStanding(s)
 		}
-		if told.Summary, next[s.Generation] = s, told; m != nil {
+		told.Summary, next[s.Generation] = s, told
+		if m != nil {
 			list = append(list, m)
 		}
 	}
@@ -105,7 +106,8 @@ func (t *toldSummary) shortStanding(s *Summary, now, later time.Time) *peerv1.St
 		return nil
 	}
 	m := s.encodeHead()
-	if m.Moves = moves; len(whole) > 0 {
+	m.Moves = moves
+	if len(whole) > 0 {
 		m.Frontier = crdt.AppendFrontier(nil, whole)
 	}
 	if !slices.Equal(s.Idle, t.Idle) {
@@ -148,12 +150,14 @@ func (s *Summary) takeShort(m *peerv1.Standing, old *Summary, numbered []crdt.So
 		if step == 0 {
 			p = pointAt(r.Mark())
 		}
-		if p.Watermark = watermark; p.Offset < was {
+		p.Watermark = watermark
+		if p.Offset < was {
 			r.Fail("%v goes from offset %d to %d", numbered[n], was, p.Offset)
 		}
 		s.Frontier[numbered[n]], next = p, n+1
 	}
-	if s.Idle = old.Idle; m.IdleBits != nil {
+	s.Idle = old.Idle
+	if m.IdleBits != nil {
 		s.Idle = nil
 		for n, src := range numbered {
 			if hasBit(m.IdleBits, n) {

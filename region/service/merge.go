@@ -74,7 +74,8 @@ func inOrder(ctx context.Context, cursors []*cursor, each func(sortedRow) error)
 		if err := each(least.rows[0]); err != nil {
 			return err
 		}
-		if least.rows = least.rows[1:]; least.next() {
+		least.rows = least.rows[1:]
+		if least.next() {
 			heap.Fix(&live, 0)
 		} else {
 			heap.Pop(&live)

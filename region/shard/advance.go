@@ -158,7 +158,8 @@ func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) (before crdt.Point) {
 	st := SourceState{Source: s}
 	var old *SourceState
-	if old, a.near = a.origin(g, s.Region).sources.find(&s, a.near); old != nil {
+	old, a.near = a.origin(g, s.Region).sources.find(&s, a.near)
+	if old != nil {
 		st = *old
 	}
 	if old == nil || st.Point.Mark() != to.Mark() {

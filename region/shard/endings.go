@@ -128,7 +128,8 @@ func (e *endings) keys(c *calendar, s *Snapshot, g *Generation, span job.Span) (
 func (e *endings) renew(c *calendar, next calendar, walked int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.walked += walked; next.since >= c.since {
+	e.walked += walked
+	if next.since >= c.since {
 		next.late = slices.DeleteFunc(c.late, func(x ending) bool { return x.index <= next.since })
 		*c = next
 	}

@@ -62,7 +62,8 @@ type markRow struct {
 }
 
 func (w *markRow) add(s crdt.Source, m crdt.Mark) {
-	if w.last.Partition = s.Partition; w.marks > 0 && w.last == s {
+	w.last.Partition = s.Partition
+	if w.marks > 0 && w.last == s {
 		w.bytes = appendUvarint(w.bytes, uint64(s.Partition)+1)
 	} else {
 		w.bytes, w.last = crdt.AppendSource(append(w.bytes, 0), s), s
@@ -78,8 +79,11 @@ func readMarkRow(row []byte, each func(crdt.Source, crdt.Mark)) error {
 	for len(r.B) > 0 {
 		if n := r.UvarintTo(1 << 31); n == 0 {
 			s = r.Source()
-		} else if s.Partition = int32(n - 1); s.Topic == "" {
-			r.Fail("a partition of no topic")
+		} else {
+			s.Partition = int32(n - 1)
+			if s.Topic == "" {
+				r.Fail("a partition of no topic")
+			}
 		}
 		if m := r.Mark(); r.Err == nil {
 			each(s, m)
@@ -94,10 +98,12 @@ func readMarkRow(row []byte, each func(crdt.Source, crdt.Mark)) error {
 // storeMoved stores the marks that the command has moved an origin's sources to: as a row of the latest era, or by beginning the next.
 func (a *applier) storeMoved(g *Generation, region crdt.RegionID, origin *originState) {
 	moved := origin.moved
-	if origin.moved = (markRow{}); moved.marks == 0 {
+	origin.moved = (markRow{})
+	if moved.marks == 0 {
 		return
 	}
-	if origin.inEra += moved.marks; origin.eras.Kept > 0 && origin.inEra < a.cfg.eraMarks(origin.sources.count) {
+	origin.inEra += moved.marks
+	if origin.eras.Kept > 0 && origin.inEra < a.cfg.eraMarks(origin.sources.count) {
 		a.Set(binary.BigEndian.AppendUint64(eraKey(g.ID, region, origin.eras.Kept-1), origin.inEra), moved.bytes)
 		return
 	}

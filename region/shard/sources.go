@@ -107,7 +107,8 @@ func (l *sourceList) find(s *crdt.Source, near place) (*SourceState, place) {
 		if near.at < len(sources) && sources[near.at].Source == *s {
 			return sources[near.at], near
 		}
-		if near.at++; near.at >= len(sources) {
+		near.at++
+		if near.at >= len(sources) {
 			near = place{near.page + 1, 0}
 		}
 	}
@@ -152,11 +153,13 @@ func (l *sourceList) put(st SourceState, near place) place {
 }
 
 func (l *sourceList) insert(st *SourceState, at place) {
-	if l.count++; l.count == 1 {
+	l.count++
+	if l.count == 1 {
 		l.pages = []*page{{edition: l.edition}}
 	}
 	p := l.edit(at.page)
-	if p.sources = slices.Insert(p.sources, at.at, st); len(p.sources) > pageSources {
+	p.sources = slices.Insert(p.sources, at.at, st)
+	if len(p.sources) > pageSources {
 		const half = pageSources / 2
 		l.pages = slices.Insert(l.pages, at.page+1, &page{sources: slices.Clone(p.sources[half:]), edition: l.edition})
 		p.sources = slices.Clone(p.sources[:half])

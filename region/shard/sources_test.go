@@ -17,7 +17,8 @@ func checkList(t *rapid.T, l *sourceList, model map[crdt.Source]SourceState) {
 	for _, s := range slices.SortedFunc(maps.Keys(model), crdt.CompareSources) {
 		st, next := model[s], s
 		next.Incarnation++
-		if _, st.superseded = model[next]; !st.superseded {
+		_, st.superseded = model[next]
+		if !st.superseded {
 			times.all, times.least, times.most = times.all+1, min(times.least, st.Point.Watermark), max(times.most, st.Point.Watermark)
 		}
 		if !st.superseded && !st.Idle {
