@@ -101,6 +101,8 @@ func TestAReturningRegionsOldIdleFlagsCloseNoWindow(t *testing.T) {
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	close(leave)
 	w.Await("b to be away", func() bool { return len(ra.Replica.State().Unreachable) == 1 })
+	// On a busy machine a may last have heard of b well before b last vouched.
+	w.Await("b's flags to expire", func() bool { return rb.Shard.Timely(idle) != nil })
 	ra.Must(j.Step(a, "x", 50, 90, "k"))
 	w.Between("a", "b", (*peertest.Proxy).Heal)
 	// b leads its shard again and hears of a, and has not looked at its flags yet.
