@@ -67,7 +67,7 @@ func TestOwnedWritesCountOnceThroughAnyNodeOfAnyRegion(t *testing.T) {
 				firsts++
 			}
 			again := from[1-there].write(1-node, in)
-			out.Again = true
+			out.Again, out.Leader = true, again.GetLeader() // the leader is named by nodes that are not it
 			if !proto.Equal(again, out) {
 				t.Errorf("%s, step %d, tried again: %v, was %v", durability, i, again, out)
 			}
