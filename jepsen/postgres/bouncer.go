@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -39,6 +40,11 @@ func (s *Server) Bouncer(t testing.TB) string {
 	if err != nil {
 		leftout.Skip(t, "PgBouncer", "it is not installed")
 	}
+	// The server's user runs a copy, since the program may lie in a home folder that is closed to that user. Another process writes it: a
+	// child of this one could inherit the open file, and keep it from being run.
+	if out, err := exec.Command("install", "-m", "755", program, s.dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
 	at, err := port.Reserve()
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +53,7 @@ func (s *Server) Bouncer(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd, output := exec.Command(program, settings), new(child.Tail)
+	cmd, output := exec.Command(filepath.Join(s.dir, "pgbouncer"), settings), new(child.Tail)
 	cmd.Dir, cmd.SysProcAttr, cmd.Stderr = s.dir, &syscall.SysProcAttr{Credential: s.as}, output
 	process, err := child.Start(cmd)
 	if err != nil {
