@@ -1,9 +1,11 @@
 package kafka_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -46,7 +48,24 @@ func (c *cluster) topic(t *testing.T, partitions int32) string {
 	if err != nil || !made {
 		t.Fatalf("make topic %s: made %v, %v", name, made, err)
 	}
+	c.awaitLeaders(t, name)
 	return name
+}
+
+// awaitLeaders waits until a new topic's partitions answer. A broker describes a topic a moment before it leads them.
+func (c *cluster) awaitLeaders(t *testing.T, topic string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for {
+		_, err := c.client.Spans(ctx, topic)
+		if err == nil {
+			return
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("topic %s has no leaders: %v", topic, err)
+		}
+	}
 }
 
 func (c *cluster) producer(t *testing.T) *kafka.Producer {

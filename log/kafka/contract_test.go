@@ -59,6 +59,7 @@ func (f fixture) CreateTopic(t *testing.T, name string, partitions int32) {
 		found, err := f.c.client.Describe(ctx, name)
 		check(t, "wait for the topic", ctx.Err())
 		if err == nil && found[name].Refused == nil && found[name].ID == log.TopicID(made.ID) {
+			f.c.awaitLeaders(t, name)
 			return
 		}
 	}
