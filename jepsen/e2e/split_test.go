@@ -190,6 +190,16 @@ func TestASplitDeploymentHasTheSameRowsAndTablesAndGoesOn(t *testing.T) {
 	m.folded(east, 2*(mixRounds*mixRound-1))
 	m.until(east, "audit", "sums", "--recount")
 	m.until(east, "checkpoint", "now")
+
+	// A later restore with the split's settings would bring back the old state.
+	for _, n := range regions[0].nodes {
+		n.Kill()
+	}
+	regions[0].Member, regions[0].More = 5, settings("six", "")
+	again := watershed(t, nil, "checkpoint", "restore", "latest", "--split", "3", "--from", proxy.Place("two"), "--replace", "--config", regions[0].nodes[0].config())
+	if !strings.Contains(string(again.stderr), "wrote as member 3. To restore one of those") {
+		t.Errorf("a second split into the prefix: %s", again.stderr)
+	}
 }
 
 // shownTo waits until a fold has taken the events before a time.

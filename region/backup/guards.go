@@ -71,17 +71,26 @@ func checkRestore(ctx context.Context, c config.Config) error {
 	if c.Joins() {
 		return fmt.Errorf("%w: it is not among nodes, and gets everything from those", ErrNoRestore)
 	}
-	store, location, err := OpenStore(c.Checkpoints)
+	member, err := lastWriter(ctx, c)
 	if err != nil {
 		return err
-	}
-	defer store.Close()
-	member, err := checkpoint.LastWriter(ctx, store, c.Region)
-	if err != nil {
-		return fmt.Errorf("restore from %s: %w", location, err)
 	}
 	if self, _ := c.Member(c.Region); member >= self.Member {
 		return fmt.Errorf("%w: region %s has run as member %d. To restore it, give it a higher number", ErrNoRestore, c.Region, member)
 	}
 	return nil
+}
+
+// lastWriter returns the member number under which the region last wrote to checkpoints.url, 0 if it has not.
+func lastWriter(ctx context.Context, c config.Config) (uint16, error) {
+	store, location, err := OpenStore(c.Checkpoints)
+	if err != nil {
+		return 0, err
+	}
+	defer store.Close()
+	member, err := checkpoint.LastWriter(ctx, store, c.Region)
+	if err != nil {
+		return 0, fmt.Errorf("restore from %s: %w", location, err)
+	}
+	return member, nil
 }

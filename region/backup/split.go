@@ -29,6 +29,17 @@ func origin(c config.Config) (from config.Checkpoints, scope checkpoint.Scope, p
 	return from, scope, parts
 }
 
+// checkSplitOnce refuses a split into a prefix that has checkpoints of an earlier member. Those are newer than the one to split, and
+// checkpoints.split has stayed in the file.
+func checkSplitOnce(ctx context.Context, c config.Config) error {
+	member, err := lastWriter(ctx, c)
+	if self, _ := c.Member(c.Region); err != nil || member == 0 || member >= self.Member {
+		return err
+	}
+	return fmt.Errorf("checkpoints.url has checkpoints that region %s wrote as member %d. To restore one of those, remove checkpoints.split and "+
+		"checkpoints.from; to split again, name a new prefix in checkpoints.url", c.Region, member)
+}
+
 // fetchSplit is checkpoint.Fetch for a deployment that has so many parts of each shard. Every node splits all shards by itself, and gets the
 // same rows.
 func fetchSplit(ctx context.Context, store objects.Store, plan *checkpoint.Plan, dir string, parts int, logger hclog.Logger) error {

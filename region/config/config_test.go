@@ -220,6 +220,10 @@ func TestAWrongConfigIsRefusedWithItsPlaceAndReason(t *testing.T) {
 		"checkpoints interval": {small, "shards: 2", "shards: 2\ncheckpoints: {interval: 1ms}", `checkpoints.interval is 1ms`},
 		"checkpoints rate":     {small, "shards: 2", "shards: 2\ncheckpoints: {rate: 1KiB}", `checkpoints.rate is 1KiB`},
 		"restore from nowhere": {small, "shards: 2", "shards: 2\ncheckpoints: {restore: latest}", `checkpoints.restore is given without it`},
+		"split by one":         {small, "shards: 2", "shards: 2\ncheckpoints: {url: \"s3://b/q\", split: 1, from: \"s3://b/p\"}", `checkpoints.split is 1, with 2 shards`},
+		"split unevenly":       {small, "shards: 2", "shards: 3\ncheckpoints: {url: \"s3://b/q\", split: 2, from: \"s3://b/p\"}", `checkpoints.split is 2, with 3 shards`},
+		"split in place":       {small, "shards: 2", "shards: 2\ncheckpoints: {url: \"s3://b/p\", split: 2, from: \"s3://b/p\"}", `is the same as checkpoints.url`},
+		"from without split":   {small, "shards: 2", "shards: 2\ncheckpoints: {url: \"s3://b/q\", from: \"s3://b/p\"}", `checkpoints.from is given without it`},
 		"log level":            {small, "shards: 2", "shards: 2\nlog: {level: loud}", `log.level is "loud"`},
 		"log format":           {small, "shards: 2", "shards: 2\nlog: {format: xml}", `log.format is "xml"`},
 	} {
