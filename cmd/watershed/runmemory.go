@@ -53,7 +53,7 @@ func (o *memoryFlags) limit(cfg *bounded.Config) (restore func(), err error) {
 	}
 	available := availableMemory(os.DirFS("/"), syscall.Getrlimit)
 	if o.memory == 0 {
-		o.memory, cfg.SpillBytes = available/4*3, usualSpill
+		o.memory, cfg.SpillBytes, cfg.Generous = available/4*3, usualSpill, true
 	}
 	o.memory = max(min(o.memory, available)&^(1<<20-1), programMemory+minRunMemory/4)
 	cfg.Memory, cfg.TempDir = int64(o.memory-programMemory), o.tempDir

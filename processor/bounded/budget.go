@@ -49,8 +49,12 @@ func newBudget(cfg *Config) budget {
 		return budget{}
 	}
 	share := max(int(cfg.Memory/heapShares), 1)
+	cell := share
+	if cfg.Generous {
+		cell = 4 * share
+	}
 	return budget{heap: cfg.Memory, mark: cfg.Memory / 4 * 3, full: heapIsFull,
-		limits: spill.Limits{Folder: &spill.Folder{Path: cfg.TempDir}, Held: min(cmp.Or(cfg.SpillBytes, share), share), MaxHeld: 2 * share, Cell: share}}
+		limits: spill.Limits{Folder: &spill.Folder{Path: cfg.TempDir}, Held: min(cmp.Or(cfg.SpillBytes, share), share), MaxHeld: 2 * cell, Cell: cell}}
 }
 
 // processors returns how many of the cores may read.

@@ -43,6 +43,8 @@ type Config struct {
 	Memory int64
 	// SpillBytes is the size in memory at which the state goes to a file, if Memory is set. Default, and at most: a sixteenth of Memory.
 	SpillBytes int
+	// Generous is for a Memory that the user did not choose. A cell may then take a quarter of it, and state that can't be written half.
+	Generous bool
 	// TempDir is the folder for those files. Default: os.TempDir. They have no names, so none is left behind however the process ends.
 	TempDir string
 	// FlushRecords is the number of records after which a partition's batch goes to the shard; 0 means no such bound. It does

@@ -4,6 +4,7 @@ package spill
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"unsafe"
 
@@ -14,7 +15,7 @@ import (
 // Limits bounds a Store, in bytes. With the zero value all stays in memory.
 type Limits struct {
 	Folder *Folder
-	// Held is the size at which the slots in memory go to a file. While no file can be made, they stay until they reach MaxHeld.
+	// Held is the size at which the slots in memory go to a file. While no file can be written, they stay until they reach MaxHeld.
 	Held, MaxHeld int
 	// Cell bounds the sum of a slot's cells, which is always in memory as a whole. Beyond it, the Store fails with a CellError.
 	Cell int
@@ -33,6 +34,7 @@ type Store struct {
 	files  []*file // by falling level
 	loose  run     // what Put has got, in no order
 	block  []byte  // has the last keys and cells of those
+	retry  int     // the size of the runs at which a write that failed is tried again
 }
 
 // run is slots in memory.
@@ -62,14 +64,16 @@ func (s *Store) Add(ctx context.Context, slots []crdt.Delta) error {
 	for _, r := range s.runs {
 		held += r.bytes
 	}
-	if s.limits.Folder != nil && held >= s.limits.Held {
-		f, err := s.newFile(0)
+	if s.limits.Folder != nil && held >= max(s.limits.Held, s.retry) {
+		err := s.mergeInto(ctx, 0, len(s.files))
 		if err == nil {
-			return s.spill(ctx, f)
+			s.retry = 0
+			return s.mergeFiles(ctx)
 		}
-		if held >= s.limits.MaxHeld {
+		if held >= s.limits.MaxHeld || !errors.Is(err, ErrDisk) {
 			return err
 		}
+		s.retry = min(2*held, s.limits.MaxHeld)
 	}
 	for n := len(s.runs); n > 1 && len(s.runs[n-2].slots) < 2*len(s.runs[n-1].slots); n-- {
 		if err := s.mergeLast(); err != nil {
@@ -111,28 +115,30 @@ func (s *Store) mergeLast() error {
 	return err
 }
 
-func (s *Store) newFile(level int) (*file, error) {
-	f, err := s.limits.Folder.create()
-	return &file{File: f, level: level}, err
-}
-
-// spill moves all runs into an empty file. Then it merges files, so that their number grows only with the logarithm of the slots.
-func (s *Store) spill(ctx context.Context, f *file) error {
-	err := s.moveInto(ctx, f, len(s.files))
-	for n := len(s.files); err == nil && n >= fanIn && s.files[n-fanIn].level == f.level; n = len(s.files) {
-		if f, err = s.newFile(f.level + 1); err == nil {
-			err = s.moveInto(ctx, f, n-fanIn)
+// mergeFiles merges files, so that their number grows only with the logarithm of the slots.
+func (s *Store) mergeFiles(ctx context.Context) error {
+	for n := len(s.files); n >= fanIn && s.files[n-fanIn].level == s.files[n-1].level; n = len(s.files) {
+		if err := s.mergeInto(ctx, s.files[n-1].level+1, n-fanIn); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
-// moveInto replaces all runs, and the files from number first on, with a file that is empty so far.
-func (s *Store) moveInto(ctx context.Context, f *file, first int) error {
-	err := f.write(ctx, s.walk(first))
+// mergeInto replaces all runs, and the files from number first on, with a new file of that level. If it fails, they stay.
+func (s *Store) mergeInto(ctx context.Context, level, first int) error {
+	created, err := s.limits.Folder.create()
+	if err != nil {
+		return err
+	}
+	f := &file{File: created, level: level}
+	if err := f.write(ctx, s.walk(first)); err != nil {
+		s.limits.Folder.drop(created)
+		return err
+	}
 	s.drop(first)
 	s.files = append(s.files, f)
-	return err
+	return nil
 }
 
 // walk returns the slots of all runs, and of the files from number first on.
@@ -170,10 +176,7 @@ func (s *Store) Cursors(ctx context.Context) (rows.Store, error) {
 		err = s.mergeLast()
 	}
 	if err == nil && len(s.files)+len(s.runs) > 1 {
-		var f *file
-		if f, err = s.newFile(0); err == nil {
-			err = s.moveInto(ctx, f, 0)
-		}
+		err = s.mergeInto(ctx, 0, 0)
 	}
 	return func() ([]rows.Cursor, error) {
 		switch {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -165,6 +166,23 @@ func TestWithoutAFolderSlotsStayInMemoryUpToABound(t *testing.T) {
 	s.Close()
 	if err := putDown(t.Context(), s, 100); !errors.Is(err, ErrDisk) || !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("beyond the bound: %v", err)
+	}
+}
+
+func TestSlotsThatTheDiskRefusesStayInMemory(t *testing.T) {
+	var limit syscall.Rlimit
+	must(t, syscall.Getrlimit(syscall.RLIMIT_FSIZE, &limit))
+	s := New(Limits{Folder: &Folder{Path: t.TempDir()}, Held: 1, MaxHeld: 100 * slotBytes})
+	defer s.Close()
+	must(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: 1, Max: limit.Max})) // for the whole process, so this test runs alone
+	err := putDown(t.Context(), s, 50)
+	must(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &limit))
+	must(t, err)
+	if files := s.limits.Folder.Files(); files != 0 {
+		t.Errorf("%d files are open", files)
+	}
+	if n, err := count(s.Walk(t.Context())); n != 50 || err != nil {
+		t.Errorf("%d slots, %v", n, err)
 	}
 }
 
