@@ -1,8 +1,11 @@
 package files
 
 import (
+	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/parquet-go/parquet-go"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
@@ -38,6 +41,30 @@ print(open(glob.glob("jsonl/*/*/*.jsonl")[0]).readline().split('"key":')[1].spli
 92233720368547757.78 -`+most+` a -1
 (1,)
 {"id":`+most+`},"total":-0.30,"pair":["a",0.30],"seen":"1969-12-31T23:59:59.999Z","sum":0.3`)
+}
+
+// Readers skip a file by these bounds. As bytes, a negative decimal is the greater one.
+func TestTheBoundsOfDecimalsHeedTheirSigns(t *testing.T) {
+	l := at(t, t.TempDir())
+	spec := emittest.Spec(t, `key: [k], aggregates: {n: "sum(decimal(x, 2))"}`, "{files: {target: lake}}")
+	content := newLayout(spec, spec.Sinks[0].(job.FilesSink)).content()
+	for _, n := range []string{"1.00", "-3.00", "-1.00", "2.00"} {
+		row := emittest.Typed(0, 1, crdt.Text(n), decimal(n))
+		_, err := content.add(&row)
+		l.must(err)
+	}
+	body, err := content.encode()
+	l.must(err)
+	file, err := parquet.OpenFile(bytes.NewReader(body), int64(len(body)))
+	l.must(err)
+	const column = 3
+	whole, pages := file.Metadata().RowGroups[0].Columns[column].MetaData.Statistics, file.ColumnIndexes()[column]
+	least, most := appendUnits(nil, decimal("-3.00")), appendUnits(nil, decimal("2.00"))
+	for _, bounds := range [][2][]byte{{whole.MinValue, whole.MaxValue}, {pages.MinValues[0], pages.MaxValues[0]}} {
+		if !bytes.Equal(bounds[0], least) || !bytes.Equal(bounds[1], most) {
+			t.Errorf("the bounds are %x, want %x and %x", bounds, least, most)
+		}
+	}
 }
 
 func TestParquetRejectsADecimalThatItsColumnCannotHold(t *testing.T) {
