@@ -170,18 +170,19 @@ func TestWithoutAFolderSlotsStayInMemoryUpToABound(t *testing.T) {
 }
 
 func TestSlotsThatTheDiskRefusesStayInMemory(t *testing.T) {
+	const largest = 32 << 20 // far above the files that go test itself writes
 	var limit syscall.Rlimit
 	must(t, syscall.Getrlimit(syscall.RLIMIT_FSIZE, &limit))
-	s := New(Limits{Folder: &Folder{Path: t.TempDir()}, Held: 1, MaxHeld: 100 * slotBytes})
+	s := New(Limits{Folder: &Folder{Path: t.TempDir()}, Held: 1, MaxHeld: 2 * largest})
 	defer s.Close()
-	must(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: 1, Max: limit.Max})) // for the whole process, so this test runs alone
-	err := putDown(t.Context(), s, 50)
+	must(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: largest, Max: limit.Max})) // for the whole process, so this test runs alone
+	err := s.Put(t.Context(), crdt.Slot{Time: 1}, make([]byte, largest))
 	must(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &limit))
 	must(t, err)
 	if files := s.limits.Folder.Files(); files != 0 {
 		t.Errorf("%d files are open", files)
 	}
-	if n, err := count(s.Walk(t.Context())); n != 50 || err != nil {
+	if n, err := count(s.Walk(t.Context())); n != 1 || err != nil {
 		t.Errorf("%d slots, %v", n, err)
 	}
 }
