@@ -45,7 +45,7 @@ type Config struct {
 	SpillBytes int
 	// Generous is for a Memory that the user did not choose. A cell may then take a quarter of it, and state that can't be written half.
 	Generous bool
-	// TempDir is the folder for those files. Default: os.TempDir. They have no names, so none is left behind however the process ends.
+	// TempDir is the folder for temporary files. Default: os.TempDir. They have no names, so none is left behind however the process ends.
 	TempDir string
 	// FlushRecords is the number of records after which a partition's batch goes to the shard; 0 means no such bound. It does
 	// not change the rows.

@@ -106,7 +106,7 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 		return nil, fmt.Errorf("%w: %d regions, %d idle sources", ErrProtocol, len(m.Declared), len(m.Idle))
 	}
 	s.Generation = crdt.GenerationID(m.Generation)
-	s.Frontier = (crdt.Frontier{})
+	s.Frontier = crdt.Frontier{}
 	if m.Moves == nil || len(m.Frontier) > 0 {
 		var err error
 		s.Frontier, err = crdt.DecodeFrontier(m.Frontier)

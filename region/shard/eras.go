@@ -98,7 +98,7 @@ func readMarkRow(row []byte, each func(crdt.Source, crdt.Mark)) error {
 // storeMoved stores the marks that the command has moved an origin's sources to: as a row of the latest era, or by beginning the next.
 func (a *applier) storeMoved(g *Generation, region crdt.RegionID, origin *originState) {
 	moved := origin.moved
-	origin.moved = (markRow{})
+	origin.moved = markRow{}
 	if moved.marks == 0 {
 		return
 	}
