@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
@@ -230,7 +231,7 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 		return shard.Result{}, err
 	}
 	l := r.instance.Load()
-	if err := l.machine.Validate(c); err != nil {
+	if err := r.validate(ctx, l.machine, c); err != nil {
 		return shard.Result{}, err
 	}
 	raw, err := r.admit(c, raw)
@@ -249,6 +250,18 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 	began := time.Now()
 	_, applied, err := propose(ctx, raw)
 	return r.result(c, shard.KindOf(raw), time.Since(began), applied, err)
+}
+
+// validate checks a command. Proposers take a refusal as final, so it must rest on the leader's current state: a replica that is behind
+// may not know yet which format is in force.
+func (r *Replica) validate(ctx context.Context, m *shard.Machine, c shard.Command) error {
+	if err := m.Validate(c); err == nil || mutant.On("refused-by-a-replica-that-is-behind") {
+		return err
+	}
+	if err := r.Linearizable(ctx); err != nil {
+		return err
+	}
+	return m.Validate(c)
 }
 
 // State returns the replica's current state. A damaged replica returns its last state, which may be empty.

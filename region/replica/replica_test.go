@@ -33,6 +33,12 @@ window: {tumbling: 1s}
 // alone opens a region of one node and one shard.
 func alone(t *testing.T, dir string) *Replica {
 	t.Helper()
+	return open(t, dir, true)
+}
+
+// open opens a replica that founds its group, or one that waits to be added to it.
+func open(t *testing.T, dir string, founds bool) *Replica {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -45,11 +51,14 @@ func alone(t *testing.T, dir string) *Replica {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := Open(Options{
+	o := Options{
 		Shard: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true},
 		Dir:   filepath.Join(dir, "shard"), Host: host, Fatal: fatal,
-		Found: []group.Seat{{Member: group.Member{ID: "n", Address: l.Addr().String()}, Voter: true}},
-	})
+	}
+	if founds {
+		o.Found = []group.Seat{{Member: group.Member{ID: "n", Address: l.Addr().String()}, Voter: true}}
+	}
+	r, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,6 +149,18 @@ func TestProposeRefusesWhatIsMalformed(t *testing.T) {
 	}
 	if res := propose(t, r, add(t)); res.Code != shard.Duplicate {
 		t.Fatalf("%+v", res)
+	}
+}
+
+// A new replica is empty, and so in the first format. If it called a newer command invalid, a worker would stop the source for good.
+func TestAReplicaThatIsBehindCallsNoCommandInvalid(t *testing.T) {
+	r := open(t, t.TempDir(), false)
+	c := &shard.Advance{Advance: crdt.Advance{Expiry: new(crdt.Expiry)}}
+	if err := r.Config().Validate(r.State(), c); !errors.Is(err, shard.ErrInvalid) {
+		t.Fatalf("the command fits an empty shard: %v", err)
+	}
+	if _, err := r.Propose(t.Context(), c); !errors.Is(err, group.ErrNotLeader) {
+		t.Fatal(err)
 	}
 }
 
