@@ -154,8 +154,8 @@ func TestNoWriteFailsWhileTLSIsTurnedOnAndTheAuthorityRotated(t *testing.T) {
 	if n := s.logged("a connection was refused"); n > 0 {
 		t.Errorf("%d connections were refused on the way", n)
 	}
-	_, err := s.client(ana, regions[1]).Flip(t.Context(), 0, "b")
-	s.must(err)
+	operator := s.client(ana, regions[1])
+	until(t, "a flip", func(context.Context) error { _, err := operator.Flip(t.Context(), 0, "b"); return err })
 	s.awaitLines(1, "b-n", "audit", "who=ana role=operator", "ClusterService/Flip", "shard=0 to=b", "outcome=OK")
 	s.awaitLines(1, "a-n", "audit", "/b/node/", "for=ana", "ClusterService/Flip")
 	t.Logf("%d and %d writes of each kind", writers[0].acknowledged.Load(), writers[1].acknowledged.Load())

@@ -42,7 +42,7 @@ func TestAnAddedRegionCatchesUpAndAnAddedWitnessVotes(t *testing.T) {
 		return r.status == 0 && strings.Count(out, `"region":"tie","state":"witness"`) == 8 && !strings.Contains(out, "joining") &&
 			strings.Count(out, `"region":"`+south+`","state":"copy"`) == 8, out + string(r.stderr)
 	})
-	must(t, append([]string{"owner", "flip", "--to", south, "--all"}, at(b)...)...)
+	mustFlip(t, append([]string{"--to", south, "--all"}, at(b)...)...)
 	if got := string(must(t, append([]string{"table", "get", "drivers", "k"}, at(c)...)...)); got != "v\n" {
 		t.Errorf("the new owner has %q", got)
 	}

@@ -147,6 +147,23 @@ func must(t testing.TB, args ...string) []byte {
 	return r.stdout
 }
 
+// mustFlip runs `owner flip`. A flip reverts if the new owner is silent for half a lease, as on a busy machine. It is then tried again, twice.
+func mustFlip(t testing.TB, flags ...string) {
+	t.Helper()
+	args := append([]string{"owner", "flip"}, flags...)
+	for range 2 {
+		r := watershed(t, nil, args...)
+		if r.status == 0 {
+			return
+		}
+		if said := string(r.stderr); !strings.Contains(said, "did not take it in time") && !strings.Contains(said, "its owner goes on") {
+			t.Fatalf("watershed %s: status %d: %s", strings.Join(args, " "), r.status, said)
+		}
+		t.Logf("%s", r.stderr)
+	}
+	must(t, args...)
+}
+
 // refused asserts that a command failed with a status and one line on standard error that holds want, and printed
 // nothing else.
 func (r result) refused(t testing.TB, status int, want ...string) {

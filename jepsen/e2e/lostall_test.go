@@ -67,7 +67,7 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 	kept := load.acknowledged()
 	at(a, "checkpoint", "now")
 	for _, to := range []string{west, east, west} {
-		at(a, "owner", "flip", "--to", to, "--all")
+		mustFlip(t, "--to", to, "--all", "--endpoint", a.GRPC)
 	}
 	before := emits(west, "second", first)
 	at(b, "checkpoint", "now")
@@ -98,7 +98,7 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 	page.until("watershed conflicts list", "what only "+west+" had to be kept aside", func(said string) bool {
 		return strings.Contains(said, `"regions":["`+west+`"]`) && strings.Contains(said, `"operation":"state"`)
 	})
-	at(a, "owner", "flip", "--to", west, "--all")
+	mustFlip(t, "--to", west, "--all", "--endpoint", a.GRPC)
 	emits(west, "fourth", before)
 	load.goesOn()
 	load.whole(a.GRPC, b.GRPC)

@@ -25,7 +25,7 @@ func TestOwnedTablesServeThroughAFlipAndRetriesCountOnce(t *testing.T) {
 		d.mustTable([]string{east, west}[i%2], "put", "drivers", fmt.Sprint("k", i), "1")
 	}
 
-	must(t, append([]string{"owner", "flip", "--to", west, "--all"}, d.endpoint(east)...)...)
+	mustFlip(t, append([]string{"--to", west, "--all"}, d.endpoint(east)...)...)
 	if out := d.retry(west, before); !out.GetAgain() {
 		t.Errorf("a write is taken again after the flip: %v", out)
 	}

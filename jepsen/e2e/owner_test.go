@@ -30,7 +30,7 @@ func TestSinksStayRightThroughFlipsAndAForcedTakeover(t *testing.T) {
 	const steps = 5
 	k.owned(east, east, west)
 	k.beside(0, steps, nil)
-	k.beside(1, steps, func() { must(t, append([]string{"owner", "flip", "--to", west, "--all"}, k.endpoint(east)...)...) })
+	k.beside(1, steps, func() { mustFlip(t, append([]string{"--to", west, "--all"}, k.endpoint(east)...)...) })
 	k.owned(west, east, west)
 	k.beside(2, steps, nil) // the old owner may have sent all rows of the step before
 	k.checkEpochs(loads[0].job, map[string]uint64{west: 2})
@@ -74,7 +74,7 @@ func TestPlannedFlipsSendNothingTwice(t *testing.T) {
 	last := map[string]uint64{}
 	for i := 0; i < steps; i += 2 {
 		to := []string{west, east}[i/2%2]
-		k.beside(i, steps, func() { must(t, append([]string{"owner", "flip", "--to", to, "--all"}, k.endpoint(to)...)...) })
+		k.beside(i, steps, func() { mustFlip(t, append([]string{"--to", to, "--all"}, k.endpoint(to)...)...) })
 		k.beside(i+1, steps, nil)
 		var epoch uint64
 		k.consume(to, settleWithin, "rows that "+to+" sends as the new owner", func(rec *kgo.Record) (bool, string) {

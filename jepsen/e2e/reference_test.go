@@ -122,7 +122,7 @@ func TestTheOwnershipPageRunsAsPrinted(t *testing.T) {
 		if forced++; forced > 1 {
 			return true // the transcript has it again
 		}
-		must(t, append([]string{"owner", "flip", "--to", east, "--all"}, d.endpoint(west)...)...)
+		mustFlip(t, append([]string{"--to", east, "--all"}, d.endpoint(west)...)...)
 		signal(syscall.SIGSTOP)
 		defer signal(syscall.SIGCONT)
 		await(t, settleWithin, "the region to be forced", func() (bool, string) {

@@ -27,9 +27,9 @@ func TestARegionIsRemoved(t *testing.T) {
 	}
 	k.beside(0, 2, nil)
 
-	must(t, append([]string{"owner", "flip", "--to", south, "--shard", "1"}, k.endpoint(east)...)...)
+	mustFlip(t, append([]string{"--to", south, "--shard", "1"}, k.endpoint(east)...)...)
 	region("remove", south).refused(t, 1, "it owns shards 1")
-	must(t, append([]string{"owner", "flip", "--to", east, "--shard", "1"}, k.endpoint(east)...)...)
+	mustFlip(t, append([]string{"--to", east, "--shard", "1"}, k.endpoint(east)...)...)
 	c.killAll(south)
 	region("remove", south).refused(t, 1, "ledger of lost writes can't be asked")
 	await(t, settleWithin, "nobody to know any more whether all is held elsewhere", func() (bool, string) { // they were level a moment ago

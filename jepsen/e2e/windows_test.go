@@ -42,7 +42,7 @@ func TestWindowsOfEveryKindAreSent(t *testing.T) {
 		await(t, settleWithin, "the first rows of "+l.job, func() (bool, string) { return len(k.versions()[l.job]) > 0, "there are none" })
 	}
 	k.checkStanding(loads, false)
-	beside(func() { must(t, append([]string{"owner", "flip", "--to", west, "--all"}, k.endpoint(east)...)...) })
+	beside(func() { mustFlip(t, append([]string{"--to", west, "--all"}, k.endpoint(east)...)...) })
 	beside(func() { c.killAll(west); c.restartAll(west) })
 	k.owned(west, east, west)
 	if retracted := k.checkStanding(loads, false); retracted == 0 {

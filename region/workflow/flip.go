@@ -109,7 +109,8 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 		v := here.View()
 		if v.Last.Epoch > note.Epoch {
 			if v.Owner != crdt.RegionID(in.GetTo()) {
-				return nil, status.Errorf(codes.Aborted, "shard %d was given up, and region %s owns it now", in.GetShard(), v.Owner)
+				return nil, status.Errorf(codes.Aborted, "shard %d was given up, and region %s owns it now: %s did not take it in time. Try again",
+					in.GetShard(), v.Owner, in.GetTo())
 			}
 			out.Epoch, out.PauseUs = uint64(v.Epoch), time.Since(note.Since).Microseconds()
 			first := election.EntryID{Epoch: v.Epoch, Position: note.EntryID.Position + 1}
