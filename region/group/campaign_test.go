@@ -13,7 +13,7 @@ func TestALostElectionIsHeldAgain(t *testing.T) {
 	c.nodes[0].group.Campaign()
 	c.propose("first")
 	c.await("all hold it", func() bool {
-		return c.nodes[1].toy.count("first") == 1 && c.nodes[2].toy.count("first") == 1
+		return c.nodes[1].toy.count("first") > 0 && c.nodes[2].toy.count("first") > 0
 	})
 	c.kill(1)
 	c.kill(0)

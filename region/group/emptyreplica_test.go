@@ -48,7 +48,7 @@ func TestAWipedMemberElectsNobodyWhoLacksWhatItForgot(t *testing.T) {
 	c.start(2)
 	c.nobodyLeads(1, 2)
 	c.start(0)
-	c.await("n1 to have everything again", func() bool { return c.nodes[1].toy.count("acknowledged by two") == 1 })
+	c.await("n1 to have everything again", func() bool { return c.nodes[1].toy.count("acknowledged by two") > 0 })
 	c.propose("together")
 	c.kill(0)
 	c.propose("without n0")

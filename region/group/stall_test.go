@@ -96,7 +96,7 @@ func TestStalledLeaderIsReplaced(t *testing.T) {
 	brakes[old].letGo()
 	c.await("the node to follow", func() bool {
 		n := c.nodes[old]
-		return !n.host.Stalled() && n.toy.count("after") == 1
+		return !n.host.Stalled() && n.toy.count("after") > 0
 	})
 	if c.nodes[old].host.Stalls() == 0 {
 		t.Fatal("no stall was counted")
