@@ -87,7 +87,7 @@ func (s *spread) assign(tasks []Task, now, out map[Task]string) {
 		}
 	}
 	s.place(free)
-	for s.moveOne() {
+	for s.balanceBound() || s.balance() {
 	}
 	for w, own := range s.own {
 		s.total[w] += len(own)
@@ -131,7 +131,7 @@ func (s *spread) place(free []Task) {
 	placed := make([]bool, len(free))
 	for i, t := range free {
 		if s.among[t] != nil {
-			w := slices.MinFunc(lists.Map(s.among[t], func(name string) int { return s.number[name] }), fewer)
+			w := s.least(t, fewer)
 			s.own[w], placed[i] = append(s.own[w], t), true
 			continue
 		}
@@ -156,32 +156,117 @@ func (s *spread) place(free []Task) {
 	}
 }
 
-// moveOne moves one task to a worker that has at least two fewer than its own, and reports whether there was such a task. Among workers that
-// have as few, it prefers one that reads a task's log already.
-func (s *spread) moveOne() bool {
-	workers, fewer := s.loads(make([]int, len(s.workers)))
-	slices.SortFunc(workers, fewer)
-	for _, most := range slices.Backward(workers) {
-		for _, least := range workers {
-			if len(s.own[most])-len(s.own[least]) < 2 {
-				break
+// balanceBound moves tasks that may go only to some workers, each to one that has at least two fewer than its own. It reports whether any moved.
+func (s *spread) balanceBound() (moved bool) {
+	_, fewer := s.loads(make([]int, len(s.workers)))
+	for from := range s.own {
+		for i := len(s.own[from]) - 1; i >= 0; i-- {
+			t := s.own[from][i]
+			if s.among[t] == nil {
+				continue
 			}
-			to, at, best := least, -1, -1
-			for i, t := range slices.Backward(s.own[most]) {
-				if best < 0 && s.may(t, least) {
-					at, best = i, 0
-				}
-				for _, r := range s.readers[registry.LogOf(t.Source)] {
-					if r.tasks > best && len(s.own[r.worker]) == len(s.own[least]) && s.total[r.worker] <= s.total[least]+1 && s.may(t, r.worker) {
-						to, at, best = r.worker, i, r.tasks
-					}
-				}
-			}
-			if best >= 0 {
-				s.own[to], s.own[most] = append(s.own[to], s.own[most][at]), slices.Delete(s.own[most], at, at+1)
-				return true
+			if to := s.least(t, fewer); len(s.own[from])-len(s.own[to]) >= 2 {
+				last := len(s.own[from]) - 1
+				s.own[from][i] = s.own[from][last]
+				s.own[from], s.own[to], moved = s.own[from][:last], append(s.own[to], t), true
 			}
 		}
 	}
-	return false
+	return moved
+}
+
+// least returns the first in an order of the workers that are listed for a task.
+func (s *spread) least(t Task, order func(a, b int) int) int {
+	return slices.MinFunc(lists.Map(s.among[t], func(name string) int { return s.number[name] }), order)
+}
+
+// changes returns how many of the tasks that may go anywhere each worker must gain or lose for balance, or nil if none must move.
+func (s *spread) changes() (change []int) {
+	change = make([]int, len(s.workers))
+	all, fewer := s.loads(change)
+	movable := make([]int, len(s.workers))
+	for w, own := range s.own {
+		for _, t := range own {
+			if s.among[t] == nil {
+				movable[w]++
+			}
+		}
+	}
+	for moves := 0; ; moves++ {
+		to := slices.MinFunc(all, fewer)
+		from := to
+		for w := range all {
+			if movable[w]+change[w] > 0 && fewer(w, from) > 0 {
+				from = w
+			}
+		}
+		switch {
+		case len(s.own[from])+change[from]-len(s.own[to])-change[to] >= 2:
+			change[from]--
+			change[to]++
+		case moves == 0:
+			return nil
+		default:
+			return change
+		}
+	}
+}
+
+// balance moves tasks that may go anywhere, and reports whether any moved. As in place, balance alone decides how many, and a worker then gets
+// those whose logs it reads already.
+func (s *spread) balance() bool {
+	change := s.changes()
+	if change == nil {
+		return false
+	}
+	type offer struct {
+		task Task
+		from int
+		readers
+	}
+	var offers, matches []offer
+	for from, own := range s.own {
+		for _, t := range slices.Backward(own) {
+			if change[from] >= 0 || s.among[t] != nil {
+				continue
+			}
+			offers = append(offers, offer{task: t, from: from})
+			for _, r := range s.readers[registry.LogOf(t.Source)] {
+				if change[r.worker] > 0 {
+					matches = append(matches, offer{t, from, r})
+				}
+			}
+		}
+	}
+	goes := map[Task]int{}
+	move := func(o offer, to int) {
+		if _, gone := goes[o.task]; !gone && change[o.from] < 0 && change[to] > 0 {
+			goes[o.task] = to
+			change[o.from]++
+			change[to]--
+		}
+	}
+	slices.SortStableFunc(matches, func(a, b offer) int { return b.tasks - a.tasks })
+	for _, m := range matches {
+		move(m, m.worker)
+	}
+	to := 0
+	for _, o := range offers {
+		for to < len(change)-1 && change[to] <= 0 {
+			to++
+		}
+		move(o, to)
+	}
+	before := s.own
+	s.own = make([][]Task, len(before))
+	for w, own := range before {
+		for _, t := range own {
+			to, gone := goes[t]
+			if !gone {
+				to = w
+			}
+			s.own[to] = append(s.own[to], t)
+		}
+	}
+	return true
 }

@@ -129,3 +129,48 @@ func TestTheJobsOfALogGoToOneWorkerWhereBalanceAllows(t *testing.T) {
 	}
 	look("with more workers and jobs", 2*partitions+len(workers))
 }
+
+func TestNewWorkersGetTheirShareOfManyJobsOnFewPartitions(t *testing.T) {
+	all := []string{"a", "b", "c", "d", "e", "f"}
+	for _, have := range [][]string{nil, all, all[:5]} { // the workers that have the jobs' function
+		var tasks []Task
+		for i := range 20 * 3 {
+			tasks = append(tasks, task(i/3, i%3))
+		}
+		var assigned map[Task]string
+		for _, n := range []int{3, 4, 6, 3} {
+			able, among, load := n, map[Task][]string{}, map[string]int{}
+			for _, x := range tasks {
+				if have != nil {
+					able = min(n, len(have))
+					among[x] = have[:able]
+				}
+			}
+			assigned = Assign(tasks, all[:n], assigned, among)
+			for _, w := range assigned {
+				load[w]++
+			}
+			if loads := slices.Sorted(maps.Values(load)); len(loads) != able || loads[able-1]-loads[0] > 2 {
+				t.Errorf("%d workers, with the function on %v: %v", n, have, load)
+			}
+			if got := fetches(assigned); have == nil && got > 2*n+3 {
+				t.Errorf("%d workers fetch 3 logs %d times", n, got)
+			}
+			if !maps.Equal(Assign(tasks, all[:n], assigned, among), assigned) {
+				t.Errorf("tasks move among %d workers although nothing has changed", n)
+			}
+		}
+	}
+}
+
+// BenchmarkASecondWorkerTakesHalf has the most moves for each worker.
+func BenchmarkASecondWorkerTakesHalf(b *testing.B) {
+	var tasks []Task
+	for i := range 3 * 5000 {
+		tasks = append(tasks, task(i/5000, i%5000))
+	}
+	alone := Assign(tasks, []string{"a"}, nil, nil)
+	for b.Loop() {
+		Assign(tasks, []string{"a", "b"}, alone, nil)
+	}
+}

@@ -76,7 +76,7 @@ type Coordinator struct {
 		revision uint64
 		registry *registry.Registry // the registry that the assignment is based on
 		away     []crdt.RegionID    // the unreachable regions that it is based on
-		current  time.Time          // until when the assignment needs no look, unless one of those changes; zero once a worker has news
+		current  time.Time          // until when the assignment needs no look, unless one of those changes; zero once workers have changed
 		reported map[Task]SourceStatus
 		upstream map[Task][]upstream // as the assignment tells it
 		takeover *takeover

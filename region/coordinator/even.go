@@ -6,41 +6,43 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// even moves tasks from workers that have many to the one that has fewest, as long as each generation stays as balanced as it is. Otherwise
-// a new worker would get nothing of jobs with fewer partitions than there are workers. A worker's tasks of one log move together.
-// tasks and workers are sorted.
+// tolerance says by which part of its tasks a worker must be ahead of another before the jobs of a log part. They then fetch it twice.
+const tolerance = 8
+
+// even moves tasks from workers that have many to those that have few, as long as each generation stays as balanced as it is. Otherwise
+// a new worker would get nothing of jobs with fewer partitions than there are workers. tasks and workers are sorted.
 func even(tasks []Task, workers []string, among map[Task][]string, assigned map[Task]string) {
-	total := make(map[string]int, len(workers))
+	h := holdings{assigned, make(map[string]int, len(workers)), map[string]map[crdt.Source][]Task{}, map[holding]int{}}
 	for _, w := range assigned {
-		total[w]++
+		h.total[w]++
 	}
-	workers = slices.Clone(workers)
-	fewer := func(a, b string) int { return cmp.Or(cmp.Compare(total[a], total[b]), cmp.Compare(a, b)) }
-	if total[slices.MaxFunc(workers, fewer)]-total[slices.MinFunc(workers, fewer)] < 2 {
+	if h.total[slices.MaxFunc(workers, h.fewer)]-h.total[slices.MinFunc(workers, h.fewer)] < 2 {
 		return
 	}
-	h := holdingsOf(tasks, among, assigned)
-	for moved := true; moved; {
-		slices.SortFunc(workers, fewer)
-		moved = false
-		for i := len(workers) - 1; i > 0 && !moved; i-- {
-			from, to := workers[i], workers[0]
-			for _, t := range h.move(from, to, total[from]-total[to]) {
-				assigned[t], moved = to, true
-				total[from]--
-				total[to]++
-			}
+	var bound []Task
+	for _, t := range tasks {
+		h.counts[holding{assigned[t], t.Generation}]++
+		if among[t] == nil {
+			h.list(assigned[t], t)
+		} else {
+			bound = append(bound, t)
 		}
+	}
+	workers = slices.Clone(workers)
+	for h.moveLog(workers) || h.moveBound(bound, among) {
 	}
 }
 
 // holdings says what each worker has.
 type holdings struct {
-	logs   map[string]map[crdt.Source][]Task // by worker and log: the tasks that may go anywhere
-	counts map[holding]int                   // of all tasks
+	assigned map[Task]string
+	total    map[string]int
+	logs     map[string]map[crdt.Source][]Task // by worker and log: the tasks that may go anywhere
+	counts   map[holding]int                   // of all tasks
 }
 
 type holding struct {
@@ -48,55 +50,98 @@ type holding struct {
 	generation crdt.GenerationID
 }
 
-func holdingsOf(tasks []Task, among map[Task][]string, assigned map[Task]string) holdings {
-	h := holdings{map[string]map[crdt.Source][]Task{}, map[holding]int{}}
-	for _, t := range tasks {
-		if w := assigned[t]; among[t] == nil {
-			h.add(w, t)
-		} else {
-			h.counts[holding{w, t.Generation}]++
-		}
-	}
-	return h
-}
+func (h holdings) fewer(a, b string) int { return cmp.Or(h.total[a]-h.total[b], cmp.Compare(a, b)) }
 
-func (h holdings) add(worker string, t Task) {
+func (h holdings) list(worker string, t Task) {
 	if h.logs[worker] == nil {
 		h.logs[worker] = map[crdt.Source][]Task{}
 	}
 	log := registry.LogOf(t.Source)
 	h.logs[worker][log] = append(h.logs[worker][log], t)
-	h.counts[holding{worker, t.Generation}]++
 }
 
-// move moves the tasks of one log, fewer than gap, and returns them. It returns nothing if no log may move.
-func (h holdings) move(from, to string, gap int) []Task {
-	if gap < 2 {
-		return nil
-	}
-	for _, log := range slices.SortedFunc(maps.Keys(h.logs[from]), crdt.CompareSources) {
-		tasks := h.logs[from][log]
-		if len(tasks) >= gap || !h.balanced(tasks, from, to) {
+// ahead returns how many more tasks of a task's generation its worker has than another one.
+func (h holdings) ahead(t Task, of string) int {
+	return h.counts[holding{h.assigned[t], t.Generation}] - h.counts[holding{of, t.Generation}]
+}
+
+func (h holdings) move(t Task, to string) {
+	from := h.assigned[t]
+	h.assigned[t] = to
+	h.total[from]--
+	h.total[to]++
+	h.counts[holding{from, t.Generation}]--
+	h.counts[holding{to, t.Generation}]++
+}
+
+// moveLog moves tasks of one log to the worker that has fewest, and reports whether it did. It sorts workers.
+func (h holdings) moveLog(workers []string) bool {
+	slices.SortFunc(workers, h.fewer)
+	to := workers[0]
+	for _, from := range slices.Backward(workers) {
+		gap := h.total[from] - h.total[to]
+		if gap < 2 {
+			break
+		}
+		logs := slices.SortedFunc(maps.Keys(h.logs[from]), crdt.CompareSources)
+		for _, log := range logs {
+			if tasks := h.logs[from][log]; len(tasks) < gap && len(h.movable(tasks, to)) == len(tasks) {
+				h.hand(tasks, log, from, to)
+				return true
+			}
+		}
+		if gap*tolerance <= h.total[from] || mutant.On("jobs-of-a-log-never-part") {
 			continue
 		}
-		delete(h.logs[from], log)
-		for _, t := range tasks {
-			h.counts[holding{from, t.Generation}]--
-			h.add(to, t)
+		slices.SortStableFunc(logs, func(a, b crdt.Source) int { return len(h.logs[to][b]) - len(h.logs[to][a]) })
+		for _, log := range logs {
+			if tasks := h.movable(h.logs[from][log], to); len(tasks) > 0 {
+				h.hand(tasks[:min(len(tasks), gap/2)], log, from, to)
+				return true
+			}
 		}
-		return tasks
 	}
-	return nil
+	return false
 }
 
-// balanced reports whether no generation is less balanced once tasks have moved.
-func (h holdings) balanced(tasks []Task, from, to string) bool {
+// movable returns those of one worker's tasks that can go to another together, and leave no generation less balanced.
+func (h holdings) movable(tasks []Task, to string) (out []Task) {
 	moving := map[crdt.GenerationID]int{}
 	for _, t := range tasks {
-		moving[t.Generation]++
-		if h.counts[holding{from, t.Generation}]-h.counts[holding{to, t.Generation}] < moving[t.Generation] {
-			return false
+		if moving[t.Generation] < h.ahead(t, to) {
+			moving[t.Generation]++
+			out = append(out, t)
 		}
 	}
-	return true
+	return out
+}
+
+// hand moves tasks of a log that may go anywhere.
+func (h holdings) hand(tasks []Task, log crdt.Source, from, to string) {
+	for _, t := range tasks {
+		h.move(t, to)
+		h.list(to, t)
+	}
+	h.logs[from][log] = slices.DeleteFunc(h.logs[from][log], func(t Task) bool { return h.assigned[t] != from })
+	if len(h.logs[from][log]) == 0 {
+		delete(h.logs[from], log)
+	}
+}
+
+// moveBound moves tasks that may go only to some workers, each by itself, and reports whether it moved any.
+func (h holdings) moveBound(tasks []Task, among map[Task][]string) (moved bool) {
+	for _, t := range tasks {
+		from := h.assigned[t]
+		to := from
+		for _, w := range among[t] {
+			if h.fewer(w, to) < 0 && h.ahead(t, w) > 0 {
+				to = w
+			}
+		}
+		if h.total[from]-h.total[to] >= 2 && !mutant.On("functions-stay-put") {
+			h.move(t, to)
+			moved = true
+		}
+	}
+	return moved
 }

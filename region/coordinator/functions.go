@@ -34,16 +34,18 @@ type workerFunctions struct {
 // wait is from when until when a worker has reported that a source waits for its function.
 type wait struct{ since, last time.Time }
 
-// update records the functions in a worker's report, and forgets old waits.
-func (a *workerFunctions) update(now time.Time, r *regionv1.WorkerReport) {
+// update records the functions in a worker's report, and forgets old waits. It reports whether they are others than before.
+func (a *workerFunctions) update(now time.Time, r *regionv1.WorkerReport) (changed bool) {
 	maps.DeleteFunc(a.waits, func(_ Task, w wait) bool { return now.Sub(w.last) >= avoidFor })
 	if !r.GetTellsFunctions() {
-		return
+		return false
 	}
+	before := a.functions
 	a.functions = make(map[string]string)
 	for _, f := range r.GetFunctions()[:min(len(r.GetFunctions()), maxFunctions)] {
 		a.functions[f.GetSignature()] = strings.ToValidUTF8(f.GetBuild()[:min(len(f.GetBuild()), maxWorker)], "")
 	}
+	return before == nil || !maps.Equal(before, a.functions)
 }
 
 // unanswered notes that a source waits for its function.
@@ -70,7 +72,7 @@ func (a *workerFunctions) failed(now time.Time, t Task) bool {
 }
 
 // candidates returns the workers that each task may go to, for tasks that need a function: those that have it and have not
-// failed at the taskor, failing that, all that have it. If none has it the task is left out, and so may go to any: its
+// failed at the task or, failing that, all that have it. If none has it the task is left out, and so may go to any: its
 // worker keeps it from being idle, and says what it waits for.
 func candidates(now time.Time, needs map[Task]string, workers map[string]*workerFunctions) map[Task][]string {
 	out := make(map[Task][]string, len(needs))

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
 // TestSourcesGoWhereTheirFunctionIs, and away from a worker on which it does not answer.
@@ -74,4 +75,19 @@ func TestTasksAreBalancedAmongTheirCandidatesAndStayPut(t *testing.T) {
 			t.Fatalf("%v, and then %v", got, again)
 		}
 	})
+}
+
+func TestOnlyAReportWithOtherFunctionsHurriesTheNextAssignment(t *testing.T) {
+	c := newFixture(t).c
+	c.mu.members["w1"] = &worker{}
+	for i, x := range []struct {
+		signature string
+		hurries   bool
+	}{{"f 1", true}, {"f 1", false}, {"f 2", true}} {
+		c.mu.current = time.Unix(1, 0)
+		err := c.report(t.Context(), "w1", &regionv1.WorkerReport{TellsFunctions: true, Functions: []*regionv1.WorkerFunction{{Signature: x.signature}}})
+		if err != nil || c.mu.current.IsZero() != x.hurries {
+			t.Errorf("report %d: error %v, and the assignment holds until %v", i, err, c.mu.current)
+		}
+	}
 }

@@ -173,7 +173,9 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	c.mu.Lock()
 	if w := c.mu.members[name]; w != nil {
 		w.heard = time.Now()
-		w.update(w.heard, r)
+		if w.update(w.heard, r) {
+			c.mu.current = time.Time{}
+		}
 	}
 	c.mu.Unlock()
 	for _, sr := range r.GetSources() {
@@ -200,7 +202,9 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.current = time.Time{}
+	if len(c.mu.upstream) > 0 { // jobs wait to hear how far pipes have come; all else in a report can wait for the next Tick
+		c.mu.current = time.Time{}
+	}
 	return nil
 }
 
@@ -222,6 +226,7 @@ func (c *Coordinator) postpone(t Task, reason string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.takeover.postpone(time.Now(), t)
+	c.mu.current = time.Time{}
 }
 
 // take records a report about a source. It returns false if the source is not known.
