@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -103,8 +104,7 @@ type Cache struct {
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
 	tasks     sync.WaitGroup
-	turnstile chan struct{} // holds a value while a lane waits for room, so that lanes get it in order
-	freed     chan struct{} // wakes that lane
+	turnstile chan struct{} // holds a value while a lane for backlogs waits for room, so that they get it in order
 
 	// mu guards what follows, and all runs, pieces, fetches and cursors. Nobody holds it for a request, or to read a poll's records.
 	mu         sync.Mutex
@@ -114,6 +114,7 @@ type Cache struct {
 	runs       uint64    // how many were made
 	unsettled  int       // readers that are
 	stats      Stats
+	freed      clock.Signal // wakes the lanes that wait for room
 }
 
 // Stats are a cache's bytes.
@@ -126,7 +127,7 @@ type Stats struct {
 // New returns an empty cache. It connects to a broker when it first fetches from there.
 func New(cluster Cluster, config Config) *Cache {
 	c := &Cache{cluster: cluster, config: config, fetchBytes: min(config.Memory/8, maxFetch), turnstile: make(chan struct{}, 1),
-		freed: make(chan struct{}, 1), partitions: make(map[log.Partition]*partition), brokers: make(map[int32]*broker)}
+		partitions: make(map[log.Partition]*partition), brokers: make(map[int32]*broker)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.tasks.Go(c.watchRoutes)
 	return c

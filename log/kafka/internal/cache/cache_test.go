@@ -281,11 +281,16 @@ func TestReplaysDelayNoLiveJob(t *testing.T) {
 			})
 		}
 		w.pass(time.Second)
-		for i := range 50 {
-			w.write(p0, "a", backlog+i, 1)
-			if took := live.takes(1); took > 0 {
-				w.Fatalf("record %d took %v", i, took)
+		for i, end := 0, backlog; i < 50; i++ {
+			n := 1
+			if i%10 == 5 {
+				n = memory / recordSize // a burst of many fetches
 			}
+			w.write(p0, "a", end, n)
+			if took := live.takes(n); took > 0 {
+				w.Fatalf("%d records from %d on took %v", n, end, took)
+			}
+			end += n
 			w.pass(130 * time.Millisecond)
 		}
 	})

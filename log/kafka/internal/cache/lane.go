@@ -5,13 +5,16 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // The lanes of a broker. One follows the logs' ends. Its request may be held back for long, and takes in no further run meanwhile, so a
-// second lane fetches those that wait to be followed. All others fetch what readers ask for.
+// second lane fetches those that wait to be followed. All others fetch what readers ask for, and one of them only for runs that a burst
+// has just put behind.
 const (
 	following = iota
 	joining
+	bursts
 	firstAsked
 )
 
@@ -24,6 +27,8 @@ const (
 	smallFetch = 64 << 10
 	// maxShare bounds one partition's part of a fetch.
 	maxShare = 4 << 20
+	// burstFor is how long a run that falls behind its log's end need not queue with backlogs.
+	burstFor = 5 * time.Second
 )
 
 // broker is what its lanes have to do.
@@ -48,10 +53,10 @@ func (c *Cache) brokerOf(u *run) *broker {
 	lanes := min(c.config.Lanes, int(c.config.Memory/c.fetchBytes/4))
 	for lane := range firstAsked + lanes {
 		c.start(func() {
-			if line := c.cluster.Line(id, lane); lane < firstAsked {
+			if line := c.cluster.Line(id, lane); lane < bursts {
 				c.serveLive(b, lane, line)
 			} else {
-				c.serveAsked(b, line)
+				c.serveAsked(b, min(lane, firstAsked), line)
 			}
 		})
 	}
@@ -79,7 +84,15 @@ func (c *Cache) setLive(u *run, live bool) {
 func (c *Cache) queue(u *run, share int64, now time.Time) {
 	b := c.brokerOf(u)
 	u.asked, u.share, b.asked = now, share, append(b.asked, u)
-	clock.Wake(b.wake[firstAsked])
+	b.wakeAsked()
+}
+
+// wakeAsked wakes the lanes for runs that were asked for, if there are any.
+func (b *broker) wakeAsked() {
+	if len(b.asked) > 0 {
+		clock.Wake(b.wake[bursts])
+		clock.Wake(b.wake[firstAsked])
+	}
 }
 
 // trip is a request, with the run of each of its asks.
@@ -131,16 +144,16 @@ func (c *Cache) serveLive(b *broker, lane int, line Line) {
 }
 
 // serveAsked is a lane for runs that are behind their logs' ends.
-func (c *Cache) serveAsked(b *broker, line Line) {
-	for clock.Await(c.ctx, b.wake[firstAsked]) == nil {
-		t := c.reserve(b)
+func (c *Cache) serveAsked(b *broker, lane int, line Line) {
+	for clock.Await(c.ctx, b.wake[lane]) == nil {
+		t := c.reserve(b, lane)
 		if len(t.runs) == 0 {
 			continue
 		}
 		response, err := line(c.ctx, t.Request)
 		c.mu.Lock()
 		c.stats.Used -= t.Bytes
-		clock.Wake(c.freed)
+		c.freed.Send()
 		brought := c.arrive(&t, response, err)
 		var unserved []*run // they come first next time, since the first partition always gets a batch
 		for i, u := range t.runs {
@@ -154,9 +167,7 @@ func (c *Cache) serveAsked(b *broker, line Line) {
 			}
 		}
 		b.asked = append(unserved, b.asked...)
-		if len(b.asked) > 0 {
-			clock.Wake(b.wake[firstAsked])
-		}
+		b.wakeAsked()
 		c.mu.Unlock()
 		if !brought && t.Wait > 0 {
 			clock.Sleep(c.ctx, emptyPause)
@@ -164,32 +175,39 @@ func (c *Cache) serveAsked(b *broker, line Line) {
 	}
 }
 
-// reserve waits for room, and takes the first runs that were asked for. A quarter of the memory is left to the logs' ends.
-func (c *Cache) reserve(b *broker) trip {
-	select {
-	case c.turnstile <- struct{}{}:
-		defer func() { <-c.turnstile }()
-	case <-c.ctx.Done():
-		return trip{}
+// reserve waits for room, and takes the first runs that were asked for. Backlogs wait in order, and leave a quarter of the memory to the
+// logs' ends and their bursts.
+func (c *Cache) reserve(b *broker, lane int) trip {
+	limit := c.config.Memory
+	if lane != bursts {
+		limit = limit * 3 / 4
+		select {
+		case c.turnstile <- struct{}{}:
+			defer func() { <-c.turnstile }()
+		case <-c.ctx.Done():
+			return trip{}
+		}
 	}
 	for {
 		c.mu.Lock()
-		t, wait := c.nextTrip(b), time.Duration(0)
-		if len(t.runs) > 0 {
-			wait = c.makeRoom(c.config.Memory*3/4-t.Bytes, time.Now())
-		}
-		if wait == 0 {
-			c.stats.Used += t.Bytes
-			b.asked = slices.DeleteFunc(b.asked, func(u *run) bool { return slices.Contains(t.runs, u) })
-			if len(b.asked) > 0 {
-				clock.Wake(b.wake[firstAsked])
-			}
+		now := time.Now()
+		t := c.nextTrip(b, lane, now)
+		if len(t.runs) == 0 {
 			c.mu.Unlock()
 			return t
 		}
+		wait := c.makeRoom(limit-t.Bytes, now)
+		if wait == 0 {
+			c.stats.Used += t.Bytes
+			b.asked = slices.DeleteFunc(b.asked, func(u *run) bool { return slices.Contains(t.runs, u) })
+			b.wakeAsked()
+			c.mu.Unlock()
+			return t
+		}
+		freed := c.freed.Next()
 		c.mu.Unlock()
 		select {
-		case <-c.freed:
+		case <-freed:
 		case <-time.After(wait):
 		case <-c.ctx.Done():
 			return trip{}
@@ -198,7 +216,7 @@ func (c *Cache) reserve(b *broker) trip {
 }
 
 // nextTrip returns the request for the first runs that were asked for.
-func (c *Cache) nextTrip(b *broker) trip {
+func (c *Cache) nextTrip(b *broker, lane int, now time.Time) trip {
 	b.asked = slices.DeleteFunc(b.asked, func(u *run) bool {
 		if u.live || u.gone() {
 			u.asked = time.Time{}
@@ -207,6 +225,9 @@ func (c *Cache) nextTrip(b *broker) trip {
 	})
 	t := trip{Request: Request{Wait: longWait}} // remote storage needs the time
 	for _, u := range b.asked {
+		if lane == bursts && (now.Sub(u.kept) > burstFor || mutant.On("bursts-queue-with-backlogs")) {
+			continue
+		}
 		if t.Bytes+u.share > c.fetchBytes {
 			break
 		}
@@ -251,7 +272,7 @@ func (c *Cache) arrive(t *trip, response Response, err error) bool {
 			if a.Next > u.head && fits {
 				c.extend(u, a, f)
 			}
-			c.answered(u, a.End)
+			c.answered(u, a.End, now)
 		}
 	}
 	if f.held == 0 {
@@ -263,7 +284,10 @@ func (c *Cache) arrive(t *trip, response Response, err error) bool {
 }
 
 // answered notes where a run's log ends. A run is live while it is at the end, and some reader keeps up.
-func (c *Cache) answered(u *run, end int64) {
+func (c *Cache) answered(u *run, end int64, now time.Time) {
+	if u.live && u.end != unknownEnd {
+		u.kept = now
+	}
 	u.end = max(end, 0)
 	c.setLive(u, u.head >= u.end && slices.ContainsFunc(u.cursors, func(k *cursor) bool { return k.unread() <= 2*c.fetchBytes }))
 	if !u.live || !u.followed() && len(u.of.runs) > 1 {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
@@ -70,7 +69,7 @@ func (c *Cache) release(f *fetch) {
 	if f.free != nil {
 		f.free()
 	}
-	clock.Wake(c.freed)
+	c.freed.Send()
 }
 
 // evict drops a fetch's pieces.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/loan"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
@@ -135,7 +134,7 @@ func (r *Reader) take(k *cursor) {
 		if k.of.cursors == 1 {
 			c.drop(piece)
 		}
-		clock.Wake(c.freed)
+		c.freed.Send()
 	}
 	if !k.ready && (k.piece != nil || k.err != nil) {
 		k.ready, r.ready = true, append(r.ready, k)

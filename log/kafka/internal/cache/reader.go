@@ -115,7 +115,7 @@ func (r *Reader) remove(k *cursor) {
 	if k.of.cursors == 0 {
 		delete(r.cache.partitions, k.of.Partition)
 	}
-	clock.Wake(r.cache.freed)
+	r.cache.freed.Send()
 }
 
 // Close implements log.Consumer. A Poll in progress returns an error.

@@ -40,6 +40,7 @@ type run struct {
 	cursors     []*cursor
 
 	live      bool      // it is fetched without being asked for
+	kept      time.Time // when it was last at its log's end, or fell behind that
 	asked     time.Time // when it was queued for a fetch that has not ended; zero for none
 	share     int64     // the memory of that fetch
 	stopCheck func()    // nil unless it is being checked
