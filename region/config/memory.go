@@ -8,6 +8,8 @@ const (
 	programMemory Size = 56 << 20
 	// minHeap is the smallest heap that a node works with.
 	minHeap Size = 64 << 20
+	// minFetchMemory holds a few of a producer's batches.
+	minFetchMemory Size = 4 << 20
 	// A database holds at most this many tables in memory: the one that is written, those that are flushed, and one for
 	// reuse.
 	storeTables, logTables = 3, 4
@@ -29,7 +31,14 @@ func (c *Config) fitMemory() {
 }
 
 // FetchMemory returns the bound on the records that were fetched for all jobs. The worker's own memory is for what it makes of them.
-func (c Config) FetchMemory() Size { return min(c.Worker.Memory, c.share(16, 16<<20, 256<<20)) }
+// Where sizes that were given leave less of Memory, it shrinks to that.
+func (c Config) FetchMemory() Size {
+	size := min(c.Worker.Memory, c.share(16, 16<<20, 256<<20))
+	if c.Memory > 0 {
+		size = min(size, max(c.Heap()-c.Worker.Memory, minFetchMemory))
+	}
+	return size
+}
 
 // LogMemory returns the size of the cache of the Raft log's database, and of each of its tables in memory.
 func (c Config) LogMemory() Size { return c.share(64, 1<<20, 16<<20) }

@@ -25,3 +25,13 @@ func TestTheTablesOfAllShardsLeaveTheCacheItsSize(t *testing.T) {
 		}
 	}
 }
+
+func TestFetchesGetNoMoreThanALargeWorkerLeaves(t *testing.T) {
+	c := Config{Memory: 4 << 30, Shards: 8}.Defaults()
+	for _, x := range []struct{ left, want Size }{{1 << 30, 256 << 20}, {32 << 20, 32 << 20}, {0, minFetchMemory}} {
+		c.Worker.Memory = c.Heap() - x.left
+		if got := c.FetchMemory(); got != x.want {
+			t.Errorf("%s are left, and fetches get %s, want %s", x.left, got, x.want)
+		}
+	}
+}
