@@ -42,6 +42,7 @@ var (
 	// errInRange is an offset that the broker calls out of range, though it lies within the log: the leader does not know yet
 	// what its remote storage holds.
 	errInRange = errors.New("the broker does not find the offset, although the log includes it")
+	errUnasked = errors.New("the broker's answer does not match the request")
 )
 
 // At returns the committed record at exactly offset; the caller owns it. If there is none, the error says why: the log begins
@@ -110,11 +111,10 @@ func retriableRead(err error) bool {
 
 // fetchOnce asks the partition's leader for the batch that holds offset, and for the following ones that fit into bytes.
 func (c *Client) fetchOnce(ctx context.Context, p log.Partition, offset int64, bytes int32) (fp kgo.FetchPartition, next int64, err error) {
-	topics, err := c.details(ctx, p.Topic)
+	topic, err := c.topic(ctx, p.Topic)
 	if err != nil {
 		return fp, 0, err
 	}
-	topic := topics[p.Topic]
 	part, ok := topic.Partitions[p.Index]
 	if !ok {
 		return fp, 0, log.ErrUnknownTopic
@@ -139,7 +139,7 @@ func (c *Client) fetchOnce(ctx context.Context, p log.Partition, offset int64, b
 		return fp, 0, errEmptyFetch
 	}
 	if len(fetch.Topics) != 1 || len(fetch.Topics[0].Partitions) != 1 {
-		return fp, 0, errors.New("the broker's answer does not match the request")
+		return fp, 0, errUnasked
 	}
 	rp := &fetch.Topics[0].Partitions[0]
 	if rp.ErrorCode == kerr.OffsetOutOfRange.Code {
@@ -182,25 +182,38 @@ func fetchRequest(p log.Partition, id [16]byte, offset int64, bytes int32) *kmsg
 // lies. The end counts all records, committed or not. A newly elected leader does not tell it until it knows what its
 // followers hold.
 func (c *Client) bounds(ctx context.Context, p log.Partition, offset int64) (start int64, err error) {
-	starts, err := c.adm.ListStartOffsets(ctx, p.Topic)
+	start, err = c.listOffset(ctx, p, listStart)
 	if err != nil {
-		return 0, fmt.Errorf("list starts: %w", err)
+		return 0, fmt.Errorf("list starts: %w", asLogError(err))
 	}
-	ends, err := c.adm.ListEndOffsets(ctx, p.Topic)
-	if err != nil {
-		return 0, fmt.Errorf("list ends: %w", err)
-	}
-	first, known := starts.Lookup(p.Topic, p.Index)
-	last, ended := ends.Lookup(p.Topic, p.Index)
+	end, err := c.listOffset(ctx, p, listEnd)
 	switch {
-	case !known || !ended:
-		return 0, log.ErrUnknownTopic
-	case first.Err != nil || last.Err != nil:
-		return 0, fmt.Errorf("list offsets: %w", errors.Join(first.Err, last.Err))
-	case offset < first.Offset:
-		return first.Offset, fmt.Errorf("%w: it begins at %d", log.ErrRecordsGone, first.Offset)
-	case offset > last.Offset:
-		return first.Offset, fmt.Errorf("%w: it ends at %d", log.ErrTruncated, last.Offset)
+	case err != nil:
+		return 0, fmt.Errorf("list ends: %w", asLogError(err))
+	case offset < start:
+		return start, fmt.Errorf("%w: it begins at %d", log.ErrRecordsGone, start)
+	case offset > end:
+		return start, fmt.Errorf("%w: it ends at %d", log.ErrTruncated, end)
 	}
-	return first.Offset, nil
+	return start, nil
+}
+
+// The times by which Kafka is asked for a log's bounds.
+const listStart, listEnd = -2, -1
+
+// listOffset asks about one partition. The library's own calls ask about all of a topic.
+func (c *Client) listOffset(ctx context.Context, p log.Partition, at int64) (int64, error) {
+	part := kmsg.NewListOffsetsRequestTopicPartition()
+	part.Partition, part.Timestamp = p.Index, at
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: p.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{part}}}
+	resp, err := req.RequestWith(ctx, c.cl)
+	if err != nil {
+		return 0, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return 0, errUnasked
+	}
+	answer := resp.Topics[0].Partitions[0]
+	return answer.Offset, kerr.ErrorForCode(answer.ErrorCode)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/watershed-db/watershed/log"
@@ -72,15 +73,15 @@ func (c *Cached) Close() {
 // Locate implements cache.Cluster.
 func (l *lanes) Locate(ctx context.Context, pos log.Position) (cache.Route, int64, error) {
 	// The route from before the check: if the leader changes during it, the first fetch fails.
-	routes, _ := l.Routes(ctx, pos.Topic)
+	topic, _ := l.client.topic(ctx, pos.Topic)
 	id, offset, err := l.client.begin(ctx, pos)
 	if err != nil {
 		return cache.Route{}, 0, err
 	}
-	route, ok := routes[pos.Index]
+	route, ok := routeOf(topic, pos.Index)
 	if !ok || route.TopicID != id {
-		routes, err = l.Routes(ctx, pos.Topic)
-		route, ok = routes[pos.Index]
+		topic, err = l.client.topic(ctx, pos.Topic)
+		route, ok = routeOf(topic, pos.Index)
 	}
 	if err == nil && (!ok || route.TopicID != id) {
 		err = fmt.Errorf("check %s: %w", pos.Partition, kerr.LeaderNotAvailable)
@@ -89,15 +90,21 @@ func (l *lanes) Locate(ctx context.Context, pos log.Position) (cache.Route, int6
 }
 
 // Routes implements cache.Cluster. It leaves out partitions without a leader.
-func (l *lanes) Routes(ctx context.Context, topic string) (map[int32]cache.Route, error) {
-	found, err := l.client.details(ctx, topic)
-	routes := make(map[int32]cache.Route, len(found[topic].Partitions))
-	for i, p := range found[topic].Partitions {
-		if p.Leader >= 0 {
-			routes[i] = cache.Route{TopicID: log.TopicID(found[topic].ID), Leader: p.Leader, Epoch: p.LeaderEpoch}
+func (l *lanes) Routes(ctx context.Context, name string) (map[int32]cache.Route, error) {
+	topic, err := l.client.topic(ctx, name)
+	routes := make(map[int32]cache.Route, len(topic.Partitions))
+	for i := range topic.Partitions {
+		if route, ok := routeOf(topic, i); ok {
+			routes[i] = route
 		}
 	}
 	return routes, err
+}
+
+// routeOf returns where a partition is served. ok is false if it has no leader.
+func routeOf(topic kadm.TopicDetail, index int32) (_ cache.Route, ok bool) {
+	p, ok := topic.Partitions[index]
+	return cache.Route{TopicID: log.TopicID(topic.ID), Leader: p.Leader, Epoch: p.LeaderEpoch}, ok && p.Leader >= 0
 }
 
 // Refuses implements cache.Cluster.

@@ -250,6 +250,26 @@ func TestCallsForEndsShareQuestionsThatAreAskedAfterThem(t *testing.T) {
 	}
 }
 
+func TestOpeningAPartitionAsksAboutNoOther(t *testing.T) {
+	t.Parallel()
+	broker := fakeCluster(t, kfake.NumBrokers(1))
+	c := newCluster(t, broker.ListenAddrs())
+	const partitions = 64
+	topic := c.topic(t, partitions)
+	var asked atomic.Int64
+	broker.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		broker.KeepControl()
+		for _, of := range r.(*kmsg.ListOffsetsRequest).Topics {
+			asked.Add(int64(len(of.Partitions)))
+		}
+		return nil, nil, false
+	})
+	open(t, c.cached(t, kafka.CacheConfig{}), beginnings(topic, partitions)...)
+	if n := asked.Load(); n < partitions || n > 4*partitions {
+		t.Errorf("%d offsets were asked for to open %d partitions", n, partitions)
+	}
+}
+
 // BenchmarkBacklog has jobs read a backlog of 4 partitions: each with a client of its own, and through a cache of 16 MiB or 256 MiB.
 // The broker's time is included.
 func BenchmarkBacklog(b *testing.B) {

@@ -59,11 +59,10 @@ func (c *Client) check(ctx context.Context, pos log.Position) (log.TopicID, erro
 	if mutant.On("markers-read-forgotten") {
 		pos.Read = 0
 	}
-	topics, err := c.details(ctx, pos.Topic)
+	topic, err := c.topic(ctx, pos.Topic)
 	if err != nil {
 		return log.TopicID{}, err
 	}
-	topic := topics[pos.Topic]
 	if _, ok := topic.Partitions[pos.Index]; !ok {
 		return log.TopicID{}, log.ErrUnknownTopic
 	}

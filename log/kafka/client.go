@@ -35,6 +35,7 @@ type Client struct {
 	adm             *kadm.Client
 	usesCursorTopic atomic.Bool // cursors lie beside CursorTopic
 	fetching        sync.Map    // a semaphore for each broker; see atOnce
+	recent          recentTopics
 
 	library            *clientLogger
 	explicit, implicit *shared // the connections of Transactors, with versions 1 and 2 of the transaction protocol
