@@ -17,12 +17,12 @@ import (
 // Each region copies its own origin by a state join with itself, and the others then take that state as they take any other.
 
 // copyEvery is how often a leader looks for generations that wait for their copy.
-const copyEvery = 100 * time.Millisecond
+const copyEvery = 200 * time.Millisecond
 
 // copyOriginals fills the generations that wait for a copy, until ctx ends.
 func (s *Shard) copyOriginals(ctx context.Context) {
-	for pause := copyEvery; clock.Sleep(ctx, pause); {
-		pause = copyEvery
+	for pause := clock.Next(copyEvery); clock.Sleep(ctx, pause); {
+		pause = clock.Next(copyEvery)
 		st := s.o.Replica.State()
 		for _, id := range st.AwaitingCopy(s.o.Self) {
 			if err := s.copyOriginal(ctx, id); err != nil && ctx.Err() == nil {

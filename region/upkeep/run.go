@@ -73,7 +73,7 @@ func Run(ctx context.Context, o Options) {
 	pins, pinned := &pinner{replica: o.Replica}, time.Time{}
 	defer clock.Beside(ctx, func(ctx context.Context) { // it may read for long, and the rounds below must not pause
 		failures := 0
-		for t := (&trimmer{replica: o.Replica}); clock.Sleep(ctx, pinRounds*o.Every); {
+		for t := (&trimmer{replica: o.Replica}); clock.Sleep(ctx, clock.Next(pinRounds*o.Every)); {
 			if err := t.round(ctx); err == nil || ctx.Err() != nil {
 				failures = 0
 			} else if failures++; failures%warnEvery == 0 {
