@@ -154,7 +154,7 @@ kafka:
 # the same image everywhere. Entries may have the same functions in different versions, so that old and new jobs run side by side.
 # A running node follows changes of this section (docs/guides/processors.md); all other settings need a restart.
 #processors:
-#  - command: [python3, -m, watershed_processor, zones.py]
+#  - command: [python3, -m, watershed_processor, zones.py]   # or [zones.jar]: see docs/guides/java.md
 #    folder: /srv/zones-1      # where the command runs. Default: the node's folder
 #    processes: 2              # each uses one core. Default: 1
 #    memory: 1GiB              # limit for each process's data, on Linux; 16MiB or more. Default: none

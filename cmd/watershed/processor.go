@@ -2,11 +2,13 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/processor/conformance"
+	"github.com/watershed-db/watershed/processor/remote"
 )
 
 func newProcessor() *cobra.Command {
@@ -19,7 +21,7 @@ func newProcessor() *cobra.Command {
 
 func newProcessorTest() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "test FILE.py|FILE.js|COMMAND [ARGUMENT...]",
+		Use:   "test FILE.py|FILE.js|FILE.jar|COMMAND [ARGUMENT...]",
 		Short: "Check that a processor keeps the contract",
 		Long: "Start a processor as a node does, and call each of its functions with nulls, texts of all kinds, the largest\n" +
 			"numbers, empty and large batches, and one record at a time. What the function made of them is printed: records\n" +
@@ -34,14 +36,18 @@ func newProcessorTest() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			program, err := remote.Program(processorCommand(args), os.Environ(), 0)
+			if err != nil {
+				return fmt.Errorf("processor test: %s: %w", args[0], err)
+			}
 			out := cmd.OutOrStdout()
-			err := conformance.Run(cmd.Context(), processorCommand(args), func(r conformance.Result) {
+			err = conformance.Run(cmd.Context(), program, func(r conformance.Result) {
 				word, what := "ok  ", r.Check
 				if r.Function != "" {
 					what = r.Function + ": " + what
 				}
 				if r.Err != nil {
-					word, r.Note = "FAIL", r.Err.Error()
+					word, r.Note = "FAIL", remote.Advise(r.Err).Error()
 				}
 				if r.Note != "" {
 					what += ": " + r.Note
@@ -58,7 +64,8 @@ func newProcessorTest() *cobra.Command {
 	return cmd
 }
 
-// processorCommand returns what starts a processor that is named by its file, or by a command.
+// processorCommand returns what starts a processor that is named by its file, or by a command. A jar stays as it is, since its flags
+// depend on the node: see remote.Program.
 func processorCommand(args []string) []string {
 	if len(args) == 1 {
 		switch filepath.Ext(args[0]) {

@@ -15,7 +15,7 @@ import (
 
 func newProcessorDescribe() *cobra.Command {
 	return &cobra.Command{
-		Use:   "describe FILE.py|FILE.js|COMMAND|unix:PATH",
+		Use:   "describe FILE.py|FILE.js|FILE.jar|COMMAND|unix:PATH",
 		Short: "Print the job file lines that call a processor's functions",
 		Long: "Start a processor, and print for each of its functions the process member of a job's source, and for each\n" +
 			"of its folds the takes of a source and the fold of a job. Where a record's field has another name than the\n" +

@@ -63,7 +63,7 @@ func newRun() *cobra.Command {
 	f.StringArrayVar(&o.inputs, "input", nil, "a partition: [REGION/]TOPIC=FILE")
 	f.StringVar(&o.recordTime, "record-time", "",
 		"the log timestamp of all records (RFC 3339), which max_future and max_past refer to; without it no event is implausible")
-	f.StringArrayVar(&o.processors, "processor", nil, "functions that the job calls: FILE.py, FILE.js, \"COMMAND ARGUMENT...\", or unix:PATH of a process\n"+
+	f.StringArrayVar(&o.processors, "processor", nil, "functions that the job calls: FILE.py, FILE.js, FILE.jar, \"COMMAND ARGUMENT...\", or unix:PATH of a process\n"+
 		"that runs in a debugger; every function is called twice under different conditions, and must answer alike")
 	f.BoolVar(&o.once, "once", false, "call functions once: faster, but does not detect a function that depends on more than its record")
 	f.BoolVar(&o.strict, "strict", false, "exit 1 if any event is late, implausible or invalid, or a stage leaves out a row")

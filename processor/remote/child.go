@@ -39,8 +39,11 @@ type child struct {
 
 // launch starts a child in a process group of its own, so that kill also reaches its descendants.
 func launch(cfg *Config) (*child, error) {
+	program, err := Program(cfg.Command, cfg.Env, cfg.Memory)
+	if err != nil {
+		return nil, err
+	}
 	c := &child{output: &lineWriter{tell: cfg.Output}, ended: make(chan struct{})}
-	var err error
 	c.folder, err = os.MkdirTemp("", "ws")
 	if err == nil && len(c.folder) > maxSocket-2 {
 		os.Remove(c.folder)
@@ -50,7 +53,7 @@ func launch(cfg *Config) (*child, error) {
 		return nil, fmt.Errorf("make a folder for the socket: %w", err)
 	}
 	c.socket = filepath.Join(c.folder, "s")
-	c.cmd = exec.Command(cfg.Command[0], cfg.Command[1:]...)
+	c.cmd = exec.Command(program[0], program[1:]...)
 	c.cmd.Dir, c.cmd.Env = cfg.Folder, append(cfg.Env[:len(cfg.Env):len(cfg.Env)], "WATERSHED_SOCKET="+c.socket)
 	c.cmd.Stdout, c.cmd.Stderr = c.output, c.output
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -23,7 +23,7 @@ import (
 
 // Config says how a processor is started. Exactly one of Command and Socket is set.
 type Config struct {
-	Command []string
+	Command []string // see Program
 	Folder  string   // where the command runs; "": here
 	Env     []string // all of its environment
 	// Socket is the socket path of a process that somebody else runs, such as a debugger. That process is never killed and
@@ -157,11 +157,7 @@ func (p *Processor) Describe(ctx context.Context) (*processorv1.DescribeResponse
 }
 
 func (p *Processor) isDown(why error) error {
-	err := fmt.Errorf("%w: %s: %w", ErrDown, p.Name(), why)
-	if strings.Contains(why.Error(), "No module named watershed_processor") { // as every Python says it
-		err = fmt.Errorf("%w (install it for this Python with pip install ./processor/sdk/python, from Watershed's source)", err)
-	}
-	return err
+	return Advise(fmt.Errorf("%w: %s: %w", ErrDown, p.Name(), why))
 }
 
 // send hands a batch to a process. It fails with ErrDown if no process is serving and the last one failed to start.
