@@ -57,6 +57,29 @@ for (let round = 0; round < rounds; round++) {
 }
 const used = process.cpuUsage(began);
 console.log(((used.user + used.system) * 1e3) / rounds / n);`
+	// A source file can't call what a jar does not export, so this has a copy of the function. A tenth of the rounds warms up.
+	bareJava = `
+import java.util.*;
+class Bare {
+  record Zone(String zone, double net) {}
+  static Zone zone(double lat, double lon, double fare) {
+    return fare <= 0 ? null : new Zone((long) Math.floor(lat * 10) + ":" + (long) Math.floor(lon * 10), Math.floor(fare * 90) / 100);
+  }
+  static List<Zone> rows;
+  static long run(double[] c, long rounds) {
+    for (long round = 0; round < rounds; round++) {
+      rows = new ArrayList<>();
+      for (int i = 0; i < c.length; i += 3) rows.add(zone(c[i], c[i + 1], c[i + 2]));
+    }
+    return ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos();
+  }
+  public static void main(String[] args) {
+    int n = 4000;
+    double[] columns = new Random().doubles(3 * n, -90, 90).toArray();
+    long rounds = Long.parseLong(args[0]) / n, began = run(columns, rounds / 10);
+    System.out.println((run(columns, rounds) - began) / (double) (rounds * n));
+  }
+}`
 )
 
 // measureProcessors compares what a record costs a processor with what it costs the function alone, and measures the delay that it adds.
@@ -65,18 +88,22 @@ func measureProcessors(ctx context.Context, args []string) error {
 	records := f.Int("records", 2_000_000, "records a round")
 	rounds := f.Int("rounds", 5, "")
 	steadily := f.Duration("for", 3*time.Second, "how long a round measures delays")
-	only := f.String("only", "", "Python, TypeScript or Go")
+	only := f.String("only", "", "Python, TypeScript, Java or Go")
 	binary := f.String("go", "", "examples/processors/zones, where it is built already")
 	f.Parse(args)
 	if err := os.Chdir("examples/processors"); err != nil {
 		return fmt.Errorf("to be run from the root of the repository: %w", err)
 	}
+	folder, err := os.MkdirTemp("", "bench")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(folder)
+	javaFile := filepath.Join(folder, "Bare.java")
+	if err := os.WriteFile(javaFile, []byte(bareJava), 0o600); err != nil {
+		return err
+	}
 	if *binary == "" {
-		folder, err := os.MkdirTemp("", "bench")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(folder)
 		*binary = filepath.Join(folder, "zones")
 		if out, err := exec.CommandContext(ctx, "go", "build", "-o", *binary, "./zones").CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: %s", err, out)
@@ -87,6 +114,7 @@ func measureProcessors(ctx context.Context, args []string) error {
 	languages := []language{
 		{"Python", []string{"python3", "-m", "watershed_processor", "zones.py"}, []string{"python3", "-c", barePython, count}},
 		{"TypeScript", []string{"node", "zones.js"}, []string{"node", "--input-type=module", "-e", bareNode, count}},
+		{"Java", []string{"target/zones.jar"}, []string{"java", "-XX:+UseSerialGC", javaFile, count}},
 		{"Go", []string{*binary}, []string{os.Args[0], "zones", count}},
 	}
 	fmt.Printf("load %s, %d records, %d rounds\n", load(), *records, *rounds)

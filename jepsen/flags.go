@@ -47,6 +47,7 @@ func newFlags() *flags {
 	f.BoolVar(&f.print, "print", false, "print the first schedule as a file, and play nothing")
 	f.StringVar(&o.Binary, "watershed", "", "the `binary` to test (default a build of this checkout)")
 	f.StringVar(&o.From, "from", "", "begin with this older `binary`, and upgrade in the middle of each schedule")
+	f.StringVar(&o.Processor, "processor", "", "the `command` that serves the workloads' functions, with absolute paths (default those in Go)")
 	f.BoolVar(&o.Race, "race", false, "build with the race detector, which needs a C compiler; with --watershed, say that the binary has it")
 	f.BoolVar(&o.TLS, "tls", false, "nodes and clients require TLS")
 	f.BoolVar(&o.Proxies, "proxies", false, "break links by proxies on loopback, even where network namespaces can be made")
@@ -193,7 +194,7 @@ func (f *flags) again() string {
 	var args []string
 	f.Visit(func(flag *pflag.Flag) {
 		switch flag.Name {
-		case "watershed", "from":
+		case "watershed", "from", "processor":
 			args = append(args, "--"+flag.Name, flag.Value.String())
 		case "race", "tls", "proxies":
 			args = append(args, "--"+flag.Name)

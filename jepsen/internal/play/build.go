@@ -90,7 +90,11 @@ func (p *Play) configure() (err error) {
 		set("targets", s.Targets)
 	}
 	if workload.HaveFunctions(s.Schedule.Workloads) {
-		set("processors", []any{map[string]any{"command": []string{p.o.Self, ProcessorRole}}})
+		command := p.o.Processor
+		if len(command) == 0 {
+			command = []string{p.o.Self, ProcessorRole}
+		}
+		set("processors", []any{map[string]any{"command": command}})
 	}
 	if p.o.TLS {
 		err = errors.Join(err, s.Cluster.UseTLS())

@@ -30,6 +30,8 @@ type Options struct {
 	Network  network.Mode
 	TLS      bool
 	Race     bool // the nodes have the race detector, which multiplies their memory
+	// Processor is the command that serves the workloads' functions. Default: Self.
+	Processor []string
 }
 
 // setupWithin bounds the start of the servers and nodes, and the workloads' setup, on a busy machine.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,6 +38,7 @@ type Options struct {
 	Shrink    time.Duration // how long the first violation is shrunk
 
 	Binary, From       string // Binary "": this checkout's build
+	Processor          string // see play.Options
 	Race, TLS, Proxies bool
 
 	Command  string // as it was typed
@@ -128,11 +130,14 @@ func open(ctx context.Context, o Options) (*series, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &series{o: o, box: box, play: play.Options{TLS: o.TLS, Race: o.Race}, report: &report.Run{
+	s := &series{o: o, box: box, play: play.Options{TLS: o.TLS, Race: o.Race, Processor: strings.Fields(o.Processor)}, report: &report.Run{
 		Command: o.Command, Machine: fmt.Sprintf("%s/%s, %d cores", runtime.GOOS, runtime.GOARCH, runtime.NumCPU()),
 	}}
 	if o.Race {
 		s.report.Options = append(s.report.Options, "race detector")
+	}
+	if o.Processor != "" {
+		s.report.Options = append(s.report.Options, "another processor")
 	}
 	if o.TLS {
 		s.report.Options = append(s.report.Options, "TLS")
