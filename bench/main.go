@@ -33,6 +33,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"restart":    measureRestart,
 	"replay":     measureReplay,
 	"sizing":     measureSizing,
+	"many":       measureMany,
 	"way":        measureWay,
 	"processor":  measureProcessors,
 	"tls":        measureTLS,
