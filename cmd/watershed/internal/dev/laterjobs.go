@@ -13,14 +13,18 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// followEvery is how often a deployment looks for jobs that were applied after its start. It makes their topics at the second look,
-// so that a script which creates its own topics right after `job apply` comes first.
+// followEvery is how often a deployment looks for jobs that were applied after its start. It makes their topics at the first look
+// that finds no new job, so that a script which creates its own topics right after its last `job apply` comes first.
 const followEvery = 2 * time.Second
 
 // laterJobs remembers which running jobs have been given their topics. Each gets them once: a topic that is deleted stays so.
 type laterJobs struct {
 	sync.Mutex
 	made map[[sha256.Size]byte]bool // by generation and file; false after the first look
+}
+
+func laterID(j *watershedv1.Job) [sha256.Size]byte {
+	return sha256.Sum256(slices.Concat(j.GetGeneration(), j.GetFile()))
 }
 
 // followJobs makes the topics of jobs that are applied later, until ctx ends.
@@ -38,14 +42,14 @@ func (d *Deployment) makeLaterTopics(ctx context.Context, atOnce bool) error {
 	}
 	d.later.Lock()
 	defer d.later.Unlock()
+	waits := !atOnce && slices.ContainsFunc(running, func(r *watershedv1.Job) bool { _, seen := d.later.made[laterID(r)]; return !seen })
 	made := map[[sha256.Size]byte]bool{}
 	var due []jobFile
 	var ids [][sha256.Size]byte
 	for _, r := range running {
-		id := sha256.Sum256(slices.Concat(r.GetGeneration(), r.GetFile()))
-		done, seen := d.later.made[id]
-		made[id] = done
-		if done || !seen && !atOnce {
+		id := laterID(r)
+		made[id] = d.later.made[id]
+		if made[id] || waits {
 			continue
 		}
 		ids = append(ids, id)
