@@ -28,7 +28,7 @@ func TestTheManifestsAreValid(t *testing.T) {
 		said, err := cmd.CombinedOutput()
 		return string(said), err
 	}
-	for folder, objects := range map[string]int{"base": 7, "autoscaled": 8, "two-regions/us-east": 9, "two-regions/eu-west": 9} {
+	for folder, objects := range map[string]int{"base": 7, "autoscaled": 8, "iceberg": 2, "two-regions/us-east": 9, "two-regions/eu-west": 9} {
 		var stderr bytes.Buffer
 		cmd := exec.Command("kustomize", "build", filepath.Join("kubernetes", folder))
 		cmd.Stderr = &stderr
@@ -39,10 +39,10 @@ func TestTheManifestsAreValid(t *testing.T) {
 		if said, err := conform(manifests); err != nil || !strings.Contains(said, fmt.Sprintf("Valid: %d, Invalid: 0, Errors: 0, Skipped: 0", objects)) {
 			t.Errorf("%s: %v: %s", folder, err, said)
 		}
-		if region := "\n    region: " + strings.NewReplacer("base", "us-east", "autoscaled", "us-east").Replace(filepath.Base(folder)) + "\n"; !bytes.Contains(manifests, []byte(region)) {
+		if region := "\n    region: " + strings.NewReplacer("base", "us-east", "autoscaled", "us-east").Replace(filepath.Base(folder)) + "\n"; folder != "iceberg" && !bytes.Contains(manifests, []byte(region)) {
 			t.Errorf("%s lacks its node.yaml", folder)
 		}
-		if said, err := conform(bytes.Replace(manifests, []byte("readinessProbe"), []byte("readynessProbe"), 1)); err == nil {
+		if said, err := conform(bytes.Replace(manifests, []byte("livenessProbe"), []byte("lifenessProbe"), 1)); err == nil {
 			t.Errorf("%s: a misspelt field is accepted: %s", folder, said)
 		}
 	}

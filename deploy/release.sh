@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds a release: static binaries with manual pages and completion, a container image, bills of materials and checksums.
+# Builds a release: static binaries with manual pages and completion, container images, bills of materials and checksums.
 #
 #   deploy/release.sh VERSION [DIR]     for example: deploy/release.sh v1.2.0; DIR is ./dist by default
 #
@@ -27,33 +27,41 @@ export SOURCE_DATE_EPOCH CGO_ENABLED=0
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-build() { # GOOS GOARCH FILE
-  GOOS=$1 GOARCH=$2 go build -trimpath -buildvcs=true -ldflags "-s -w -X main.release=$version" -o "$3" ./cmd/watershed
+programs=(watershed watershed-iceberg)
+build() { # PROGRAM GOOS GOARCH FILE
+  GOOS=$2 GOARCH=$3 go build -C "cmd/$1" -trimpath -buildvcs=true -ldflags "-s -w -X main.release=$version" -o "$4"
 }
 
-build "" "" "$work/here"
+build watershed "" "" "$work/here"
 "$work/here" man "$work/man"
 mkdir "$work/completion"
 for shell in bash zsh fish powershell; do "$work/here" completion "$shell" >"$work/completion/watershed.$shell"; done
 
-images=()
+architectures=() # of Linux
 for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}; do
-  name=watershed_${version}_${platform/\//_}
+  suffix=${version}_${platform/\//_}
+  name=watershed_$suffix
   echo "building $name" >&2
   mkdir "$work/$name"
-  build "${platform%/*}" "${platform#*/}" "$work/$name/watershed"
+  for program in "${programs[@]}"; do
+    build "$program" "${platform%/*}" "${platform#*/}" "$work/$name/$program"
+    GOFLAGS=-trimpath go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 \
+      bin -json -noserial -version "$version" -output "$out/${program}_$suffix.cdx.json" "$work/$name/$program"
+  done
   cp -r LICENSE CHANGELOG.md docs "$work/man" "$work/completion" deploy/node.yaml deploy/mirror.yaml "$work/$name"
   if [[ $platform == linux/* ]]; then
-    cp deploy/watershed.service "$work/$name"
-    images+=("${platform#*/}=$work/$name/watershed")
+    cp deploy/*.service "$work/$name"
+    architectures+=("${platform#*/}")
   fi
   tar --create --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u+rw,go=rX \
     --directory "$work" "$name" | gzip -n >"$out/$name.tar.gz"
-  GOFLAGS=-trimpath go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 \
-    bin -json -noserial -version "$version" -output "$out/$name.cdx.json" "$work/$name/watershed"
 done
-if ((${#images[@]})); then
-  go run ./deploy/image --version "$version" --out "$out/watershed_${version}_image.tar" "${images[@]}"
+if ((${#architectures[@]})); then
+  for program in "${programs[@]}"; do
+    binaries=()
+    for arch in "${architectures[@]}"; do binaries+=("$arch=$work/watershed_${version}_linux_$arch/$program"); done
+    go run ./deploy/image --program "$program" --version "$version" --out "$out/${program}_${version}_image.tar" "${binaries[@]}"
+  done
 fi
 (cd "$out" && sha256sum -- * >"$work/sums" && mv "$work/sums" SHA256SUMS)
 echo "$version is in $out" >&2

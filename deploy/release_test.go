@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -91,7 +92,7 @@ func TestAReleaseHasAStaticBinaryChecksumsAndABillOfMaterials(t *testing.T) {
 
 	t.Run("checksums", func(t *testing.T) { checkSums(t, dist) })
 	t.Run("archive", func(t *testing.T) {
-		for _, want := range []string{"LICENSE", "docs/operations/install.md", "man/watershed-job-apply.1", "completion/watershed.bash", "node.yaml", "watershed.service"} {
+		for _, want := range []string{"LICENSE", "docs/operations/install.md", "man/watershed-job-apply.1", "completion/watershed.bash", "node.yaml", "watershed.service", "watershed-iceberg@.service"} {
 			if !slices.Contains(names, name+"/"+want) {
 				t.Errorf("%s is not in the archive", want)
 			}
@@ -114,6 +115,22 @@ func TestAReleaseHasAStaticBinaryChecksumsAndABillOfMaterials(t *testing.T) {
 	})
 	t.Run("bill of materials", func(t *testing.T) { checkMaterials(t, filepath.Join(dist, name+".cdx.json"), binary) })
 	t.Run("image", func(t *testing.T) { checkImage(t, filepath.Join(dist, "watershed_"+version+"_image.tar"), binary) })
+	t.Run("the committer for Iceberg", func(t *testing.T) {
+		binary += "-iceberg"
+		if out, err := exec.CommandContext(t.Context(), binary, "--version").Output(); err != nil || !strings.Contains(string(out), version) {
+			t.Errorf("%v: %s", err, out)
+		}
+		checkMaterials(t, filepath.Join(dist, strings.Replace(name, "_", "-iceberg_", 1)+".cdx.json"), binary)
+		image, root := imageOf(t, filepath.Join(dist, "watershed-iceberg_"+version+"_image.tar")), t.TempDir()
+		config, err := image.ConfigFile()
+		ok(t, err)
+		content := mutate.Extract(image)
+		defer content.Close()
+		unpack(t, content, root)
+		if read(t, filepath.Join(root, config.Config.Entrypoint[0])) != read(t, binary) {
+			t.Error("the image starts another binary than the archive has")
+		}
+	})
 }
 
 func checkSums(t *testing.T, dist string) {
@@ -267,9 +284,11 @@ func TestTheServiceIsValid(t *testing.T) {
 	if !strings.Contains(unit, "ExecStart=/usr/local/bin/watershed node --config /etc/watershed/node.yaml\n") {
 		t.Error("it starts something else than docs/operations/install.md installs")
 	}
-	file := filepath.Join(t.TempDir(), "watershed.service")
-	ok(t, os.WriteFile(file, []byte(strings.Replace(unit, "/usr/local/bin/watershed", "/bin/true", 1)), 0o644))
-	if out, err := exec.CommandContext(t.Context(), analyze, "verify", file).CombinedOutput(); err != nil || len(out) > 0 { // it succeeds with unknown keys too
-		t.Errorf("%v: %s", err, out)
+	for name, unit := range map[string]string{"watershed.service": unit, "watershed-iceberg@rides.service": read(t, "watershed-iceberg@.service")} {
+		file := filepath.Join(t.TempDir(), name)
+		ok(t, os.WriteFile(file, []byte(regexp.MustCompile(`/usr/local/bin/\S+`).ReplaceAllString(unit, "/bin/true")), 0o644))
+		if out, err := exec.CommandContext(t.Context(), analyze, "verify", file).CombinedOutput(); err != nil || len(out) > 0 { // it succeeds with unknown keys too
+			t.Errorf("%s: %v: %s", name, err, out)
+		}
 	}
 }

@@ -48,7 +48,7 @@ overlay "$bin/overlay" || exit 1
 play() {
   local exe=$bin/${1//\//_}
   if [ ! -e "$exe" ]; then
-    go test -tags mutant -overlay "$bin/overlay/overlay.json" -c -o "$exe" "$1" >"$bin/out" 2>&1 || { cat "$bin/out"; exit 1; }
+    go test -C "$1" -tags mutant -overlay "$bin/overlay/overlay.json" -c -o "$exe" >"$bin/out" 2>&1 || { cat "$bin/out"; exit 1; }
   fi
   local flags=()
   if [[ "$("$exe" -h 2>&1)" == *rapid.nofailfile* ]]; then flags=(-rapid.nofailfile -rapid.shrinktime=1s -rapid.seed=1); fi

@@ -1,4 +1,4 @@
-// Command image makes the container image of a release: an archive in the OCI layout, with an image for each architecture.
+// Command image makes a container image of a release: an archive in the OCI layout, with an image for each architecture.
 // It needs no container engine. An image has the binary, the public root certificates, and folders for data and temporary
 // files: no shell, and nothing else.
 package main
@@ -31,13 +31,14 @@ const nobody = 65532
 
 func main() {
 	out := flag.String("out", "watershed-image.tar", "the `file` to write")
+	program := flag.String("program", "watershed", "the `name` of the binary and of the image")
 	version := flag.String("version", "", "the release's `name`")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "usage: image --version NAME --out FILE ARCHITECTURE=BINARY...")
+		fmt.Fprintln(flag.CommandLine.Output(), "usage: image [--program NAME] --version NAME --out FILE ARCHITECTURE=BINARY...")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
-	if err := build(*out, *version, created(), flag.Args()); err != nil {
+	if err := build(*out, *program, *version, created(), flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "image:", err)
 		os.Exit(1)
 	}
@@ -49,7 +50,7 @@ func created() time.Time {
 	return time.Unix(seconds, 0).UTC()
 }
 
-func build(out, version string, created time.Time, binaries []string) error {
+func build(out, program, version string, created time.Time, binaries []string) error {
 	if version == "" || len(binaries) == 0 {
 		return errors.New("a version and a binary are needed, see --help")
 	}
@@ -59,7 +60,7 @@ func build(out, version string, created time.Time, binaries []string) error {
 		if !ok {
 			return fmt.Errorf("%q: want ARCHITECTURE=BINARY", b)
 		}
-		image, err := imageOf(arch, file, version, created)
+		image, err := imageOf(arch, file, program, version, created)
 		if err != nil {
 			return fmt.Errorf("image for %s: %w", arch, err)
 		}
@@ -75,7 +76,7 @@ func build(out, version string, created time.Time, binaries []string) error {
 	if err != nil {
 		return err
 	}
-	name := map[string]string{"org.opencontainers.image.ref.name": version, "io.containerd.image.name": "docker.io/library/watershed:" + version}
+	name := map[string]string{"org.opencontainers.image.ref.name": version, "io.containerd.image.name": "docker.io/library/" + program + ":" + version}
 	if err := all.AppendIndex(index, layout.WithAnnotations(name)); err != nil {
 		return err
 	}
@@ -83,12 +84,12 @@ func build(out, version string, created time.Time, binaries []string) error {
 }
 
 // imageOf returns the image of a binary.
-func imageOf(arch, binary, version string, created time.Time) (v1.Image, error) {
+func imageOf(arch, binary, program, version string, created time.Time) (v1.Image, error) {
 	content, err := os.ReadFile(binary)
 	if err != nil {
 		return nil, err
 	}
-	files, err := root(content, created)
+	files, err := root(program, content, created)
 	if err != nil {
 		return nil, err
 	}
@@ -102,10 +103,10 @@ func imageOf(arch, binary, version string, created time.Time) (v1.Image, error) 
 	if err != nil {
 		return nil, err
 	}
-	return mutate.ConfigFile(image, configOf(image, arch, version, created))
+	return mutate.ConfigFile(image, configOf(image, arch, program, version, created))
 }
 
-func configOf(image v1.Image, arch, version string, created time.Time) *v1.ConfigFile {
+func configOf(image v1.Image, arch, program, version string, created time.Time) *v1.ConfigFile {
 	c, err := image.ConfigFile()
 	if err != nil {
 		panic(err) // the image was made here, of what was read
@@ -114,22 +115,25 @@ func configOf(image v1.Image, arch, version string, created time.Time) *v1.Confi
 	c.OS, c.Architecture, c.Created = "linux", arch, v1.Time{Time: created}
 	c.Config = v1.Config{
 		User: fmt.Sprintf("%d:%[1]d", nobody), WorkingDir: "/var/lib/watershed",
-		Entrypoint: []string{"/usr/bin/watershed"}, Cmd: []string{"node", "--config", "/etc/watershed/node.yaml"},
-		Env:          []string{"PATH=/usr/bin", "HOME=/var/lib/watershed"},
-		ExposedPorts: map[string]struct{}{"7400/tcp": {}, "7401/tcp": {}, "7402/tcp": {}},
-		Volumes:      map[string]struct{}{"/var/lib/watershed": {}},
+		Entrypoint: []string{"/usr/bin/" + program},
+		Env:        []string{"PATH=/usr/bin", "HOME=/var/lib/watershed"},
 		Labels: map[string]string{
-			"org.opencontainers.image.title":    "watershed",
+			"org.opencontainers.image.title":    program,
 			"org.opencontainers.image.version":  version,
 			"org.opencontainers.image.source":   "https://github.com/watershed-db/watershed",
 			"org.opencontainers.image.licenses": "Apache-2.0",
 		},
 	}
+	if program == "watershed" {
+		c.Config.Cmd = []string{"node", "--config", "/etc/watershed/node.yaml"}
+		c.Config.ExposedPorts = map[string]struct{}{"7400/tcp": {}, "7401/tcp": {}, "7402/tcp": {}}
+		c.Config.Volumes = map[string]struct{}{"/var/lib/watershed": {}}
+	}
 	return c
 }
 
 // root returns the image's files, as a tar archive.
-func root(binary []byte, created time.Time) ([]byte, error) {
+func root(program string, binary []byte, created time.Time) ([]byte, error) {
 	var authorities bytes.Buffer
 	for r := range bundle.Roots() {
 		if r.Constraint != nil {
@@ -155,7 +159,7 @@ func root(binary []byte, created time.Time) ([]byte, error) {
 		{"tmp/", 0o1777, 0, nil},
 		{"usr/", 0o755, 0, nil},
 		{"usr/bin/", 0o755, 0, nil},
-		{"usr/bin/watershed", 0o755, 0, binary},
+		{"usr/bin/" + program, 0o755, 0, binary},
 		{"var/", 0o755, 0, nil},
 		{"var/lib/", 0o755, 0, nil},
 		{"var/lib/watershed/", 0o700, nobody, nil},

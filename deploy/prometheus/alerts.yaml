@@ -155,6 +155,17 @@ groups:
           summary: Kafka in {{ $labels.region }} deleted {{ $value }} offsets of {{ $labels.topic }} before they were archived.
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-archive-has-a-hole
 
+  # This needs the committers of Iceberg tables to be scraped. It suits an --every of up to 10 minutes.
+  - name: watershed-iceberg
+    rules:
+      - alert: WatershedIcebergBehind
+        expr: min by (job, region, table) (watershed_iceberg_behind_seconds) > 900
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The Iceberg table {{ $labels.table }} is {{ $value | humanizeDuration }} behind.
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#an-iceberg-table-is-behind
+
   # These compare regions. Leave the group out if a Prometheus scrapes only some of them.
   - name: watershed-across-regions
     rules:

@@ -264,6 +264,21 @@ tests:
               summary: a-1 can't use its new configuration file, and would not start again.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-nodes-file-cant-be-used
 
+  - name: an Iceberg table that is behind is told of
+    interval: 1m
+    input_series:
+      - {series: 'watershed_iceberg_behind_seconds{job="i", region="a", table="streams.rides"}', values: "0+60x40"}
+      - {series: 'watershed_iceberg_behind_seconds{job="i", region="a", table="streams.pings"}', values: "59x40"}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: WatershedIcebergBehind}
+      - eval_time: 30m
+        alertname: WatershedIcebergBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: i, region: a, table: streams.rides}
+            exp_annotations:
+              summary: The Iceberg table streams.rides is 30m 0s behind.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#an-iceberg-table-is-behind
+
   - name: an archive that is behind, cut off or overtaken is told of
     interval: 1m
     input_series:

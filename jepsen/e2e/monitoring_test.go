@@ -246,6 +246,9 @@ func (w *monitoring) alerts() {
 			if n++; strings.Contains(r.Expr, "(watershed_audit_differing)") {
 				continue // it has no series while all is well; the audit's tests in region change a byte, and find it with its labels
 			}
+			if strings.Contains(r.Expr, "(watershed_iceberg_") {
+				continue // another program serves it, whose own tests find it with its label
+			}
 			var labels []string
 			for _, found := range usedLabel.FindAllStringSubmatch(r.Annotations["summary"], -1) {
 				labels = append(labels, found[1])

@@ -165,6 +165,11 @@ var may = map[string][]string{
 	"cmd/watershed/internal/parts": {"log/archive", "processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
 		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link", "internal/secure"},
 
+	"cmd/watershed-iceberg":                 {"cmd/watershed-iceberg/...", "log"},
+	"cmd/watershed-iceberg/internal/commit": {"cmd/watershed-iceberg/internal/source"},
+	"cmd/watershed-iceberg/internal/source": {"cmd/watershed-iceberg/internal/place", "internal/objects"},
+	"cmd/watershed-iceberg/internal/place":  {"internal/objects"},
+
 	"internal/aggregate": {},
 
 	"internal/rowquery": {"internal/output", "internal/strict", "proto", "proto/client"},

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -20,6 +21,10 @@ type schema struct {
 	Format  string   `json:"format"`           // also the files' extension
 	Columns []column `json:"columns"`          // of the key, then of the values; in JSON Lines those of the first generation
 	Stages  bool     `json:"stages,omitempty"` // rows have shard and sweep
+
+	// These tell readers how to find the current rows. They are those of the first job, and later ones need not match them.
+	Keys     int  `json:"keys"` // how many of the columns are the key
+	Sessions bool `json:"sessions,omitempty"`
 }
 
 type column struct {
@@ -48,6 +53,7 @@ type layout struct {
 func newLayout(spec emit.Spec, sink job.FilesSink) *layout {
 	l := &layout{spec: spec, schema: schema{Version: headVersion, Format: "jsonl", Stages: spec.Staged()}}
 	keys := spec.Job.KeyColumns()
+	l.Keys, l.Sessions = len(keys), spec.Job.Window.Kind == keyspace.Session
 	l.gives = slices.Concat(keys, spec.Job.ValueColumns())
 	for i, c := range l.gives {
 		l.Columns = append(l.Columns, column{Name: c.Name})

@@ -26,7 +26,7 @@ func python(t *testing.T, dir, program, want string) {
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	out, err := cmd.Output()
 	if err != nil && os.Getenv("WATERSHED_PYTHON") == "" && (cmd.Process == nil || strings.Contains(stderr.String(), "ModuleNotFoundError")) {
-		leftout.Skip(t, "readers of Parquet and Iceberg", "set WATERSHED_PYTHON to a Python with duckdb, pyarrow and pyiceberg[sql-sqlite]")
+		leftout.Skip(t, "readers of Parquet", "set WATERSHED_PYTHON to a Python with duckdb and pyarrow")
 	}
 	if got := strings.TrimSpace(string(out)); err != nil || got != want {
 		t.Errorf("%v: %s\n%s\nwant\n%s", err, stderr.Bytes(), got, want)
@@ -70,7 +70,7 @@ timestamp[us, tz=UTC]
 [None]`)
 }
 
-// The queries and the program of the manual run as they are printed.
+// The queries of the manual run as they are printed.
 func TestTheManualsExamplesReadTheFiles(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/guides/files.md")
 	if err != nil {
@@ -95,5 +95,4 @@ func TestTheManualsExamplesReadTheFiles(t *testing.T) {
 	l.must(emittest.Send(t, l.opener(), staged, "2", emit.NewSweep(staged.Job, 0, row("", 0).End, 7)))
 	swept := strings.ReplaceAll(string(regexp.MustCompile("(?s)```sql\n(WITH.*?)```").FindSubmatch(page)[1]), `"row"`, "k")
 	python(t, dir, "import duckdb\nprint(duckdb.sql('''"+swept+"''').select('k').fetchall())", "[('new',)]")
-	python(t, dir, block("python")+block("python")+"print(table.scan().to_arrow().num_rows)", "4") // a second run adds nothing
 }

@@ -1,0 +1,167 @@
+// Package commit adds the files of a source to an Iceberg table, each once.
+//
+// A commit adds files and moves the cursor in the table's properties, if the table's snapshot is still the one that the cursor was read with.
+// A committer keeps nothing between two commits. So it can be killed at any moment, and several can run at once.
+package commit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/catalog"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/source"
+	"github.com/watershed-db/watershed/internal/mutant"
+)
+
+// CursorProperty is the property of a table that has its cursor. Unlike a snapshot's summary, it does not expire.
+const CursorProperty = "watershed.cursor"
+
+// ErrConflict says that someone else changed the table first. Nothing was added, and the next try starts from what is there now.
+var ErrConflict = errors.New("another commit came first")
+
+// Committer commits one source to one table.
+type Committer struct {
+	Source source.Source
+	Table  table.Identifier
+	// Location is where a new table keeps its metadata. If it is empty, the catalog decides.
+	Location string
+}
+
+// Result is what a call of Commit has done.
+type Result struct {
+	Files, Skipped int
+	Rows           int64
+	Snapshot       int64
+	More           bool // further files wait
+}
+
+// Commit makes one commit, if there are new files. With the first ones it creates the table. The result counts also together with an error.
+// After an error, a commit may have taken effect that the result does not show.
+func (c Committer) Commit(ctx context.Context, cat catalog.Catalog, now time.Time) (Result, error) {
+	t, err := cat.LoadTable(ctx, c.Table)
+	if errors.Is(err, catalog.ErrNoSuchTable) {
+		if t, err = c.create(ctx, cat, now); t == nil {
+			return Result{}, err
+		}
+	}
+	if err != nil {
+		return Result{}, fmt.Errorf("load the table: %w", err)
+	}
+	cursor, err := cursorOf(t)
+	if err != nil {
+		return Result{}, err
+	}
+	batch, err := c.Source.Next(ctx, cursor, now)
+	if err != nil {
+		return Result{}, err
+	}
+	files, err := dataFiles(t, batch.Files)
+	if err == nil { // a table that does not fit is not claimed
+		err = c.Source.Claim(ctx, c.name(), t.Metadata().TableUUID().String())
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	var r Result
+	if len(files) > 0 {
+		if t, err = add(ctx, t, files, batch.Cursor); err != nil {
+			return Result{}, err
+		}
+		r, cursor = Result{Files: len(files), Skipped: batch.Skipped, Snapshot: t.CurrentSnapshot().SnapshotID, More: batch.More}, batch.Cursor
+		for _, f := range files {
+			r.Rows += f.Count()
+		}
+	}
+	if errors.Is(batch.Stuck, source.ErrOvertaken) {
+		batch.Stuck = fmt.Errorf("%w: %w", ErrConflict, batch.Stuck)
+	}
+	return r, errors.Join(batch.Stuck, c.Source.Release(ctx, cursor))
+}
+
+func (c Committer) name() string { return strings.Join(c.Table, ".") }
+
+// create creates the table with the columns of the first file. While there is no file, it returns no table.
+func (c Committer) create(ctx context.Context, cat catalog.Catalog, now time.Time) (*table.Table, error) {
+	if err := c.Source.Claim(ctx, c.name(), ""); err != nil {
+		if t, e := cat.LoadTable(ctx, c.Table); e == nil { // another committer has created and claimed it since
+			return t, nil
+		}
+		return nil, err
+	}
+	batch, err := c.Source.Next(ctx, source.Cursor{}, now)
+	if err != nil {
+		return nil, err
+	}
+	if len(batch.Files) == 0 {
+		return nil, batch.Stuck
+	}
+	schema, err := schemaOf(batch.Files[0])
+	if err != nil {
+		return nil, err
+	}
+	properties := iceberg.Properties{table.PropertyFormatVersion: "2", table.ManifestMergeEnabledKey: "true", CursorProperty: source.Cursor{}.String()}
+	if c.Source.Keeps() {
+		properties["gc.enabled"] = "false"
+	}
+	options := []catalog.CreateTableOpt{catalog.WithPartitionSpec(specOf(schema, batch.Files[0])), catalog.WithProperties(properties), catalog.WithLocation(c.Location)}
+	t, err := cat.CreateTable(ctx, c.Table, schema, options...)
+	if errors.Is(err, catalog.ErrNoSuchNamespace) {
+		if err = cat.CreateNamespace(ctx, catalog.NamespaceFromIdent(c.Table), nil); err == nil || errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
+			t, err = cat.CreateTable(ctx, c.Table, schema, options...)
+		}
+	}
+	if errors.Is(err, catalog.ErrTableAlreadyExists) {
+		return nil, ErrConflict
+	}
+	if err != nil {
+		return nil, fmt.Errorf("create the table: %w", err)
+	}
+	return t, nil
+}
+
+// cursorOf returns a table's cursor. Without one, nobody knows which of the files it has.
+func cursorOf(t *table.Table) (source.Cursor, error) {
+	text, ok := t.Properties()[CursorProperty]
+	if !ok && (t.CurrentSnapshot() == nil || mutant.On("iceberg-starts-over")) {
+		return source.Cursor{}, nil
+	}
+	if !ok {
+		return source.Cursor{}, fmt.Errorf("the table has data, but no property %s: name a new table, or restore the property from the last metadata file that has it", CursorProperty)
+	}
+	c, err := source.ParseCursor(text)
+	if err != nil {
+		return c, fmt.Errorf("the table's property %s %w", CursorProperty, err)
+	}
+	return c, nil
+}
+
+// add commits files together with their cursor.
+func add(ctx context.Context, t *table.Table, files []iceberg.DataFile, cursor source.Cursor) (*table.Table, error) {
+	tx := t.NewTransaction()
+	// Without the assertion, the library would repeat the commit on top of another committer's, which has the same files.
+	if !mutant.On("iceberg-commits-on-any-snapshot") {
+		if err := tx.AssertRefSnapshotID(table.MainBranch); err != nil {
+			return nil, err
+		}
+	}
+	if err := tx.AddDataFiles(ctx, files, nil, table.WithoutDuplicateCheck()); err != nil {
+		return nil, fmt.Errorf("write the table's metadata in %s: %w", t.Location(), err)
+	}
+	if err := tx.SetProperties(iceberg.Properties{CursorProperty: cursor.String()}); err != nil {
+		return nil, err
+	}
+	t, err := tx.Commit(ctx)
+	if errors.Is(err, table.ErrCommitFailed) {
+		return nil, fmt.Errorf("%w: %w", ErrConflict, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("commit: %w", err)
+	}
+	return t, nil
+}

@@ -1,0 +1,101 @@
+package source
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/place"
+	"github.com/watershed-db/watershed/internal/objects"
+)
+
+const (
+	// sinkVersion is the version of the sink's manifests and schemas that this build reads.
+	sinkVersion = 1
+	// maxManifest bounds a manifest or a schema, in bytes.
+	maxManifest = 64 << 20
+)
+
+var fileName = regexp.MustCompile(`^(\d+-[0-9a-z]+)-(\d{6,18})$`)
+
+// parseName reads SHARD-WRITER-NUMBER.
+func parseName(name string) (writer string, n uint64, ok bool) {
+	m := fileName.FindStringSubmatch(name)
+	if m == nil {
+		return "", 0, false
+	}
+	n, err := strconv.ParseUint(m[2], 10, 64)
+	return m[1], n, err == nil
+}
+
+func manifestName(writer string, n uint64) string { return fmt.Sprintf("%s-%06d.json", writer, n) }
+
+// listedFile is a file as a manifest names it.
+type listedFile struct {
+	Path  string `json:"path"`
+	Rows  int64  `json:"rows"`
+	Bytes int64  `json:"bytes"`
+	hour  *time.Time
+}
+
+func parseManifest(text []byte) ([]listedFile, error) {
+	var m struct {
+		Version int          `json:"version"`
+		Files   []listedFile `json:"files"`
+	}
+	if err := json.Unmarshal(text, &m); err != nil {
+		return nil, fmt.Errorf("%w: %w", objects.ErrDamaged, err)
+	}
+	if m.Version != sinkVersion {
+		return nil, fmt.Errorf("has version %d, and this build knows %d", m.Version, sinkVersion)
+	}
+	for i, f := range m.Files {
+		hour, err := time.Parse("window_day=2006-01-02/window_hour=15", path.Dir(f.Path))
+		if !fs.ValidPath(f.Path) || err != nil && path.Dir(f.Path) != "." {
+			return nil, fmt.Errorf("%w: no sink writes a file %.200q", objects.ErrDamaged, f.Path)
+		}
+		if err == nil {
+			m.Files[i].hour = &hour
+		}
+	}
+	return m.Files, nil
+}
+
+// Layout is what a files sink says of its rows.
+type Layout struct {
+	Version int    `json:"version"`
+	Format  string `json:"format"`
+	Columns []struct {
+		Name string `json:"name"`
+	} `json:"columns"`
+	Keys     *int `json:"keys"` // how many of the first columns are the key; not every path says that
+	Stages   bool `json:"stages"`
+	Sessions bool `json:"sessions"`
+}
+
+// ReadLayout returns the layout of a sink's path. It refuses one without Parquet files.
+func ReadLayout(ctx context.Context, p place.Place) (l Layout, err error) {
+	const key = "_watershed/schema.json"
+	text, err := p.Read(ctx, key, maxManifest)
+	if errors.Is(err, objects.ErrNotFound) {
+		return l, fmt.Errorf("no files sink has written to %s yet: name the target's url followed by the sink's path, which is the job's name by default", p.URL(""))
+	}
+	if err != nil {
+		return l, err
+	}
+	switch err := json.Unmarshal(text, &l); {
+	case err != nil || l.Keys != nil && (*l.Keys < 0 || *l.Keys > len(l.Columns)):
+		return l, fmt.Errorf("%s %w", p.URL(key), objects.ErrDamaged)
+	case l.Version != sinkVersion:
+		return l, fmt.Errorf("%s has version %d, and this build knows %d", p.URL(key), l.Version, sinkVersion)
+	case l.Format != "parquet":
+		return l, fmt.Errorf("%s has the format %.20q, and a table needs parquet: give the job such a sink, with another path", p.URL(""), l.Format)
+	}
+	return l, nil
+}

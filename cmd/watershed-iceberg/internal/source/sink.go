@@ -1,0 +1,229 @@
+package source
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/objects"
+)
+
+// What lies below the path of a files sink.
+const (
+	manifests = "_manifests/"
+	committed = "_committed/"
+	staged    = "_watershed/staged/"
+	claimKey  = "_watershed/iceberg.json"
+)
+
+// forgetAfter is how long a cursor keeps a writer at least. A store may still be copying a manifest whose staged file has just gone.
+const forgetAfter = 24 * time.Hour
+
+// Sink is the files below one path of a files sink.
+type Sink struct{ Options }
+
+// Keeps implements Source.
+func (Sink) Keeps() bool { return false }
+
+// list returns the numbers of each writer's manifests, in order.
+func (s Sink) list(ctx context.Context) (map[string][]uint64, error) {
+	found := map[string][]uint64{}
+	err := s.Place.List(ctx, manifests, "", func(key string) bool {
+		name := strings.TrimPrefix(key, manifests)
+		if writer, n, ok := parseName(strings.TrimSuffix(name, ".json")); ok && name == manifestName(writer, n) {
+			found[writer] = append(found[writer], n)
+		}
+		return true
+	})
+	for _, numbers := range found {
+		slices.Sort(numbers) // from a million on, names sort differently
+	}
+	return found, err
+}
+
+// Next implements Source.
+func (s Sink) Next(ctx context.Context, c Cursor, now time.Time) (Batch, error) {
+	b := Batch{Cursor: c.clone()}
+	here := crc32.ChecksumIEEE([]byte(s.Place.URL("")))
+	moving, err := s.moving(ctx) // before the manifests, since files move from there to them
+	if err != nil {
+		return b, err
+	}
+	// A listing can miss a manifest that appears meanwhile, and see its successor. A second one has all up to the last of the first.
+	first, err := s.list(ctx)
+	if err != nil {
+		return b, err
+	}
+	second, err := s.list(ctx)
+	if err != nil {
+		return b, err
+	}
+	if mutant.On("iceberg-lists-once") {
+		second = first
+	}
+	maps.DeleteFunc(b.Cursor.Writers, func(name string, w Writer) bool {
+		canReturn := (moving[name] || first[name] != nil) && !mutant.On("iceberg-forgets-by-the-clock")
+		return w.Place == here && !canReturn && now.Sub(time.Unix(w.At, 0)) > forgetAfter
+	})
+	var errs []error
+	for _, writer := range slices.Sorted(maps.Keys(first)) {
+		highest := slices.Max(first[writer])
+		due := slices.DeleteFunc(slices.Clone(second[writer]), func(n uint64) bool {
+			return n <= b.Cursor.Writers[writer].Last && !mutant.On("iceberg-ignores-its-cursor") || n > highest
+		})
+		last, err := s.take(ctx, &b, writer, due)
+		if errs = append(errs, err); last > 0 {
+			b.Cursor.Writers[writer] = Writer{Last: last, At: now.Unix(), Place: here}
+		}
+	}
+	b.Stuck = stuck(errs)
+	return b, nil
+}
+
+// moving returns the writers that have staged files. In a bucket, a move that was interrupted is made again, and brings a manifest back.
+func (s Sink) moving(ctx context.Context) (map[string]bool, error) {
+	writers := map[string]bool{}
+	return writers, s.Place.List(ctx, staged, "", func(key string) bool {
+		if writer, _, ok := parseName(path.Base(key)); ok {
+			writers[writer] = true
+		}
+		return true
+	})
+}
+
+// take adds the files of a writer's manifests to a batch, up to the limit or the first error. It returns the number of the last one.
+func (s Sink) take(ctx context.Context, b *Batch, writer string, numbers []uint64) (last uint64, err error) {
+	type result struct {
+		files   []File
+		skipped int
+		err     error
+	}
+	for some := range slices.Chunk(numbers, atOnce) {
+		if len(b.Files) >= s.Limit {
+			b.More = true
+			break
+		}
+		results := make([]result, len(some))
+		var g errgroup.Group
+		for i, n := range some {
+			g.Go(func() error {
+				r := &results[i]
+				r.files, r.skipped, r.err = s.files(ctx, manifests+manifestName(writer, n))
+				return nil
+			})
+		}
+		_ = g.Wait() // the errors are in results
+		for i, r := range results {
+			if r.err != nil && !mutant.On("iceberg-passes-over-errors") {
+				return last, r.err
+			}
+			b.Files, b.Skipped, last = append(b.Files, r.files...), b.Skipped+r.skipped, some[i]
+		}
+	}
+	return last, nil
+}
+
+// files opens the files of a manifest.
+func (s Sink) files(ctx context.Context, key string) (files []File, skipped int, err error) {
+	text, err := s.Place.Read(ctx, key, maxManifest)
+	if errors.Is(err, objects.ErrNotFound) {
+		return nil, 0, fmt.Errorf("%s: %w", s.Place.URL(key), ErrOvertaken)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	listed, err := parseManifest(text)
+	if err != nil {
+		return nil, 0, fmt.Errorf("%s %w", s.Place.URL(key), err)
+	}
+	for _, l := range listed {
+		f, err := open(ctx, s.Place, l.Path)
+		switch {
+		case errors.Is(err, objects.ErrNotFound):
+			skipped++
+			err = s.missing(s.Place.URL(l.Path))
+		case err == nil && (f.Size != l.Bytes || f.Footer.NumRows != l.Rows):
+			err = fmt.Errorf("%s has %d rows in %d bytes, and its manifest says %d in %d: bring the original back", f.URL, f.Footer.NumRows, f.Size, l.Rows, l.Bytes)
+		case err == nil:
+			f.Hour = l.hour
+			files = append(files, f)
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+	}
+	return files, skipped, nil
+}
+
+// ErrOvertaken says that a manifest was gone after it was listed, as when another committer was faster.
+var ErrOvertaken = errors.New("another program has moved it")
+
+// Release implements Source. It moves manifests out of the way, so that listings stay short and the cursor can forget their writers.
+func (s Sink) Release(ctx context.Context, c Cursor) error {
+	found, err := s.list(ctx)
+	if err != nil {
+		return err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for writer, numbers := range found {
+		for _, n := range numbers {
+			if n > c.Writers[writer].Last && !mutant.On("iceberg-releases-too-much") || ctx.Err() != nil {
+				break
+			}
+			g.Go(func() error {
+				name := manifestName(writer, n)
+				if err := s.Place.Move(ctx, manifests+name, committed+name); !errors.Is(err, objects.ErrNotFound) {
+					return err
+				}
+				return nil
+			})
+		}
+	}
+	return g.Wait()
+}
+
+// claim names the one table of a path. A second one would lack the files whose manifests were released.
+type claim struct {
+	Table string `json:"table"`
+	UUID  string `json:"uuid"`
+}
+
+// Claim implements Source.
+func (s Sink) Claim(ctx context.Context, name, uuid string) error {
+	text, err := s.Place.Read(ctx, claimKey, maxManifest)
+	if errors.Is(err, objects.ErrNotFound) {
+		if _, err := ReadLayout(ctx, s.Place); err != nil || uuid == "" {
+			return err
+		}
+		text, _ = json.Marshal(claim{name, uuid}) // it has only strings
+		if err = s.Place.Create(ctx, claimKey, text); errors.Is(err, objects.ErrExists) {
+			text, err = s.Place.Read(ctx, claimKey, maxManifest)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	var there claim
+	if err := json.Unmarshal(text, &there); err != nil {
+		return fmt.Errorf("%s %w: %w", s.Place.URL(claimKey), objects.ErrDamaged, err)
+	}
+	if there.UUID != uuid && !mutant.On("iceberg-takes-any-table") {
+		return fmt.Errorf("%w: %.200q with the UUID %.40s. To fill a new table, stop all committers, move the files of %s to %s, and delete %s",
+			ErrClaimed, there.Table, there.UUID, s.Place.URL(committed), manifests, claimKey)
+	}
+	return nil
+}
+
+// ErrClaimed says that a source's files go to another table.
+var ErrClaimed = errors.New("the files belong to another table, or to one that was dropped")
