@@ -226,6 +226,15 @@ func equal(read reader, table, view, queried string) error {
 	return err
 }
 
+// program runs a command line in this process.
+func program(t *testing.T, args ...string) (string, error) {
+	var stdout, stderr bytes.Buffer
+	if status := execute(t.Context(), args, &stdout, &stderr); status != 0 {
+		return "", fmt.Errorf("status %d: %s", status, &stderr)
+	}
+	return stdout.String(), nil
+}
+
 // Late records correct and retract rows that are in the tables. In between the node is killed, so that its files have new writers.
 func TestPyIcebergAndDuckDBReadWhatAQueryReturns(t *testing.T) {
 	catalog, s := catalogURL(t), newShell(t)
@@ -244,7 +253,7 @@ func TestPyIcebergAndDuckDBReadWhatAQueryReturns(t *testing.T) {
 		if strings.HasPrefix(at, "s3://") {
 			location = "s3://" + s3.Bucket + "/tables/" + table
 		}
-		_, err := s.try(fmt.Sprintf("watershed-iceberg commit --once %s '%s' --catalog %s --table %s --location=%s", flag, at, catalog, table, location))
+		_, err := program(t, "commit", "--once", flag, at, "--catalog", catalog, "--table", table, "--location", location)
 		return err
 	}
 	random, produced := rand.New(rand.NewPCG(1, 2)), ""
@@ -268,12 +277,13 @@ func TestPyIcebergAndDuckDBReadWhatAQueryReturns(t *testing.T) {
 				}
 				return nil
 			})
-			for table, at := range map[string]string{"folder." + name: "./lake/" + name, "bucket." + name: store.Place("lake/" + name)} {
+			for table, at := range map[string]string{"folder." + name: s.dir + "/lake/" + name, "bucket." + name: store.Place("lake/" + name)} {
 				await(t, func() error {
 					if err := commit("--files", at, table); err != nil {
 						return err
 					}
-					view := s.run("watershed-iceberg view --table t --files '" + at + "'")
+					view, err := program(t, "view", "--table", "t", "--files", at)
+					must(t, err)
 					queried, err := s.try(query)
 					for _, read := range readers {
 						if err == nil {
@@ -287,7 +297,7 @@ func TestPyIcebergAndDuckDBReadWhatAQueryReturns(t *testing.T) {
 	}
 	for _, read := range readers {
 		await(t, func() error {
-			must(t, commit("--files", "./lake/typed", "folder.typed"))
+			must(t, commit("--files", s.dir+"/lake/typed", "folder.typed"))
 			facts, err := read("folder.typed", `SELECT bool_or(retracted), bool_or(net < 0), count(*) = count(DISTINCT (window_start, "a.b", epoch, revision, complete)) FROM t`)
 			if err == nil && !slices.Equal(facts[0], []string{"true", "true", "true"}) {
 				err = fmt.Errorf("there are retractions, there are negative sums, no version is there twice: %v", facts)
@@ -313,7 +323,7 @@ func TestPyIcebergAndDuckDBReadWhatAQueryReturns(t *testing.T) {
 		})
 	}
 	await(t, func() error {
-		if err := commit("--files", "./lake/json", "folder.json"); err == nil || !strings.Contains(err.Error(), `the column "n" is of type json`) {
+		if err := commit("--files", s.dir+"/lake/json", "folder.json"); err == nil || !strings.Contains(err.Error(), `the column "n" is of type json`) {
 			return fmt.Errorf("a column of JSON: %v", err)
 		}
 		return nil

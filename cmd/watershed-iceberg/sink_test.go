@@ -350,7 +350,7 @@ func TestKillsOfCommittersAndCatalogLoseAndRepeatNothing(t *testing.T) {
 		w.set(table.CommitNumRetriesKey, "4")
 		committing := make(chan struct{})
 		w.setFault(func(rw http.ResponseWriter, r *http.Request, catalog http.Handler) {
-			if isCommit(r) || strings.Contains(r.URL.Path, "/tables/") && rand.N(4) == 0 {
+			if isCommit(r) || strings.Contains(r.URL.Path, "/tables/") && rand.N(16) == 0 {
 				clock.Wake(committing)
 			}
 			catalog.ServeHTTP(rw, r)

@@ -192,6 +192,7 @@ func inBoth(t *testing.T, test func(t *testing.T, at string)) {
 	t.Run("folder", func(t *testing.T) { test(t, t.TempDir()) })
 	t.Run("bucket", func(t *testing.T) {
 		_, proxy := s3.Serve(t)
+		t.Setenv("AWS_REGION", "") // another server than AWS needs none
 		test(t, proxy.Place("lake"))
 	})
 }

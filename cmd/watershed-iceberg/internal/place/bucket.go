@@ -1,8 +1,13 @@
 package place
 
 import (
+	"cmp"
 	"context"
+	"os"
 	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/watershed-db/watershed/internal/objects"
 )
@@ -11,6 +16,16 @@ import (
 type bucket struct {
 	*objects.S3
 	at objects.Location
+}
+
+// completed fills in the endpoint and the region that package objects takes by default. Iceberg's library has other defaults.
+func completed(ctx context.Context, at objects.Location) (objects.Location, error) {
+	environment, err := config.LoadDefaultConfig(ctx)
+	at.Endpoint = cmp.Or(at.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), aws.ToString(environment.BaseEndpoint))
+	if at.Endpoint != "" {
+		at.Region = cmp.Or(at.Region, environment.Region, "us-east-1")
+	}
+	return at, err
 }
 
 // page is how many keys one request lists.

@@ -3,6 +3,7 @@ package place
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -42,7 +43,8 @@ func Open(ctx context.Context, url string) (Place, error) {
 		if err != nil {
 			return nil, err
 		}
-		return bucket{s3, at}, plain(at.Prefix)
+		at, err = completed(ctx, at)
+		return bucket{s3, at}, errors.Join(err, plain(at.Prefix))
 	}
 	path, err := filepath.Abs(url)
 	if err != nil {
