@@ -301,7 +301,8 @@ func parquetFile(t testing.TB, column string, unit schema.TimeUnitType, summary 
 	}
 	var out bytes.Buffer
 	w := file.NewParquetWriter(&out, schema.MustGroup(schema.NewGroupNode("row", parquet.Repetitions.Required, fields, -1)))
-	group := w.AppendRowGroup()
+	group, err := w.AppendRowGroupChecked()
+	must(t, err)
 	for range fields {
 		c, err := group.NextColumn()
 		must(t, err)
