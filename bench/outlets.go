@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -14,9 +15,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/jepsen/valkey"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/files"
 	pgoutlet "github.com/watershed-db/watershed/processor/emit/postgres"
+	valkeyoutlet "github.com/watershed-db/watershed/processor/emit/valkey"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -31,21 +34,34 @@ type outletComparison struct {
 	name, sink string
 	opener     emit.Opener
 	alone      func(ctx context.Context, batch []plainRow) error
+	// serverCPU, if set, returns the processor time that the server has used. It then counts too.
+	serverCPU func() time.Duration
 }
 
-// measureOutlets writes batches of rows to PostgreSQL and Parquet, through outlets and through their client libraries alone, in turn.
+// measureOutlets writes batches of rows to PostgreSQL, Parquet and Valkey, through outlets and through their client libraries alone, in turn.
 func measureOutlets(ctx context.Context, args []string) error {
 	f := flags("outlets")
 	rows := f.Int("rows", 10_000, "rows in a batch")
 	batches := f.Int("batches", 20, "batches in a round")
 	rounds := f.Int("rounds", 5, "rounds")
+	only := f.String("only", "", "postgres, parquet or valkey (default all)")
 	_ = f.Parse(args)
 	if min(*rows, *batches, *rounds) < 1 {
 		return errors.New("rows, batches and rounds must be 1 or more")
 	}
+	names := []string{"postgres", "parquet", "valkey"}
+	targets := map[string]func(context.Context, func(outletComparison) error) error{"postgres": withPostgres, "parquet": withFolder, "valkey": withValkey}
+	if *only != "" && targets[*only] == nil {
+		return fmt.Errorf("only is %q; want one of %v", *only, names)
+	}
 	fmt.Println("| sink | outlet, k rows/s | library alone, k rows/s | ratio | outlet, CPU ns a row | library alone, CPU ns a row |\n|---|---|---|---|---|---|")
 	run := func(c outletComparison) error { return c.run(ctx, *rows, *batches, *rounds) }
-	err := errors.Join(withPostgres(ctx, run), withFolder(run))
+	var err error
+	for _, name := range names {
+		if *only == "" || *only == name {
+			err = errors.Join(err, targets[name](ctx, run))
+		}
+	}
 	fmt.Println("\nload:", load())
 	return err
 }
@@ -65,27 +81,63 @@ func withPostgres(ctx context.Context, run func(outletComparison) error) error {
 	}
 	defer alone.Close(ctx)
 	opener := pgoutlet.New(nil, emit.NewRejects(hclog.Default()))
-	return run(outletComparison{"PostgreSQL, upsert", "{postgres: {dsn: 'env:BENCH_DSN', table: rides}}", opener, alone.write})
+	return run(outletComparison{"PostgreSQL, upsert", "{postgres: {dsn: 'env:BENCH_DSN', table: rides}}", opener, alone.write, nil})
 }
 
-func withFolder(run func(outletComparison) error) error {
+func withFolder(_ context.Context, run func(outletComparison) error) error {
 	dir, err := os.MkdirTemp("", "bench-outlets")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	opener := files.New(sinks.Targets{"lake": {"url": dir}}, emit.NewRejects(hclog.Default()))
-	return run(outletComparison{"Parquet, in a folder", "{files: {target: lake}}", opener, parquetBaseline(dir).write})
+	return run(outletComparison{"Parquet, in a folder", "{files: {target: lake}}", opener, parquetBaseline(dir).write, nil})
+}
+
+func withValkey(ctx context.Context, run func(outletComparison) error) error {
+	server, err := valkey.Start(ctx)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	if err := os.Setenv("BENCH_VALKEY", server.URL()); err != nil {
+		return err
+	}
+	client, err := valkey.Connect(server.URL())
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	used := func() (sum time.Duration) {
+		info, _ := client.Do(ctx, client.B().Info().Section("cpu").Build()).ToString() // the next batch fails too
+		for line := range strings.Lines(info) {
+			if name, seconds, _ := strings.Cut(strings.TrimSpace(line), ":"); name == "used_cpu_sys" || name == "used_cpu_user" {
+				d, _ := time.ParseDuration(seconds + "s")
+				sum += d
+			}
+		}
+		return sum
+	}
+	opener := valkeyoutlet.New(sinks.Targets{"cache": {"url": "env:BENCH_VALKEY"}})
+	return errors.Join(run(outletComparison{"Valkey, latest", "{valkey: {target: cache}}", opener, valkeyBaseline{client, false}.write, used}),
+		run(outletComparison{"Valkey, windows", "{valkey: {target: cache, keep: windows}}", opener, valkeyBaseline{client, true}.write, used}))
 }
 
 // cost adds up the time that something takes, and this process's processor time meanwhile.
-type cost struct{ wall, cpu time.Duration }
+type cost struct {
+	wall, cpu time.Duration
+	server    func() time.Duration // see outletComparison.serverCPU
+}
 
 func (c *cost) add(do func() error) error {
 	used := func() time.Duration {
 		var u syscall.Rusage
 		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for other arguments
 		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	if c.server != nil {
+		c.cpu -= c.server()
+		defer func() { c.cpu += c.server() }()
 	}
 	began, before := time.Now(), used()
 	err := do()
@@ -106,7 +158,7 @@ func (c outletComparison) run(ctx context.Context, rows, batches, rounds int) er
 	defer o.Close()
 	var columns [5][]float64
 	for round := range rounds {
-		var ours, theirs cost
+		ours, theirs := cost{server: c.serverCPU}, cost{server: c.serverCPU}
 		for n := round * batches; n < (round+1)*batches; n++ {
 			plain, typed := windowOfRows(n, rows)
 			turns := []func() error{

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/parquet-go/parquet-go"
+	"github.com/valkey-io/valkey-go"
 )
 
 // What the client libraries do alone: they make each batch durable, and keep no cursor, fence nobody and know the rows' types.
@@ -78,4 +80,36 @@ func (dir parquetBaseline) write(_ context.Context, batch []plainRow) error {
 		return err
 	}
 	return errors.Join(parquet.Write(f, batch, parquet.Compression(&parquet.Snappy)), f.Sync(), f.Close())
+}
+
+// valkeyBaseline sets a hash with the same JSON for each row, a thousand commands in a pipeline.
+type valkeyBaseline struct {
+	client  valkey.Client
+	windows bool
+}
+
+func (v valkeyBaseline) write(ctx context.Context, batch []plainRow) error {
+	start, end := batch[0].Start.Format(time.RFC3339), batch[0].End.Format(time.RFC3339)
+	head, suffix := `{"window_start":"`+start+`","window_end":"`+end+`","key":{"cell":"`, ""
+	if v.windows {
+		suffix = ":" + end
+	}
+	var b []byte
+	for rows := range slices.Chunk(batch, perWrite) {
+		commands := make(valkey.Commands, len(rows))
+		for i, r := range rows {
+			b = strconv.AppendInt(append(append(append(b[:0], head...), r.Cell...), `"},"rides":`...), r.Rides, 10)
+			b = strconv.AppendInt(append(b, `,"drivers":`...), r.Drivers, 10)
+			b = strconv.AppendFloat(append(b, `,"mean":`...), r.Mean, 'f', -1, 64)
+			b = strconv.AppendInt(append(b, `,"revision":`...), r.Revision, 10)
+			b = append(b, `,"complete":true,"epoch":65537,"generation":"`+plainGeneration+`"}`...)
+			commands[i] = v.client.B().Hset().Key("alone:"+r.Cell+suffix).FieldValue().FieldValue("row", string(b)).Build()
+		}
+		for _, answer := range v.client.DoMulti(ctx, commands...) {
+			if err := answer.Error(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

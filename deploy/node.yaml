@@ -176,6 +176,13 @@ kafka:
 #      url: https://alerts.example.com/rows  # or the name of a secret that holds the URL
 #      authorization: env:ALERTS_AUTH        # holds the header's value, such as "Bearer TOKEN". Default: none
 #      signing_key: env:ALERTS_KEY           # holds a key in base64. Default: requests are not signed
+#  valkey:                     # docs/guides/valkey.md; also for Redis
+#    - name: cache
+#      url: file:/run/secrets/cache          # holds valkeys://USER:PASSWORD@HOST:PORT
+#      ca: file:/etc/cache/ca.crt            # Default: the system's authorities
+#      certificate: file:/etc/cache/tls.crt  # for a server that asks for one. Default: none
+#      key: file:/etc/cache/tls.key          # of that certificate
+#      sentinel_password: env:SENTINELS      # if the URL lists sentinels. Default: none
 
 # The Raft groups of the shards.
 #raft:

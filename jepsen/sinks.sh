@@ -6,7 +6,7 @@
 #
 #   --kills N     how many processes are killed in all (default 200)
 #   --sinks LIST  the sinks besides Kafka, separated by commas; kafka for no other (default: all that can run here:
-#                 postgres, postgres-upsert, bucket, folder, webhook)
+#                 postgres, postgres-upsert, bucket, folder, webhook, valkey)
 #   --seed N      decides events and victims, not when things happen (default: of the clock)
 #
 # It needs Java 17 and Maven, for a real broker. WATERSHED_BINARY says what is tried, as for all of jepsen/e2e.

@@ -17,6 +17,7 @@ var Kinds = []*Kind{
 	postgres,
 	files,
 	webhook,
+	valkey,
 }
 
 // Kind describes a kind of sink. The state machine acts on SharesOutlet and Transactional, so they never change for a released kind.
@@ -38,6 +39,8 @@ type Kind struct {
 
 	// Transactional says that readers see nothing of a batch that is not committed.
 	Transactional bool
+	// Volatile says that a target may lose what it has committed, and is then filled again. Its cursor is lost with its rows.
+	Volatile bool
 	// BlocksReaders says that readers wait for an open transaction, so a writer's successor must abort it, even with nothing to send.
 	BlocksReaders bool
 	// SharesOutlet says that all of a job's sinks of the kind have one outlet, and so one transaction.
@@ -71,6 +74,12 @@ func OutletOf(s Sink) string {
 func Exposes(outlet string) bool {
 	name, _, _ := strings.Cut(outlet, " ")
 	return slices.ContainsFunc(Kinds, func(k *Kind) bool { return k.Name == name && !k.Transactional })
+}
+
+// Volatile reports whether an outlet's kind is Volatile.
+func Volatile(outlet string) bool {
+	name, _, _ := strings.Cut(outlet, " ")
+	return Named(name).Volatile
 }
 
 // ForFolds lists for a message the sinks that take a fold's rows, the shortest names first.

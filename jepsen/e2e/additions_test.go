@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,6 +43,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{replacedTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{stagesTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{partsTrial}},
+	{}, // sinksTrial has Valkey
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -59,6 +61,7 @@ func sinksTrial(u *upgradeRun) upgradeJob {
 	sinks, items := map[string]*killedSink{}, []string{"{kafka: {topic: rows}}"}
 	if u.format >= 5 {
 		sinks = startSinks(u.t)
+		maps.DeleteFunc(sinks, func(_ string, s *killedSink) bool { return s.format > u.format })
 	}
 	for _, s := range sinks {
 		items, u.flags = append(items, s.item), append(u.flags, "--target", s.target)

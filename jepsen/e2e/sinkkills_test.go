@@ -39,7 +39,9 @@ type killedSink struct {
 	read   func() []sinkRow // what a reader sees now
 	// ordered says that read returns the versions of a row in the order that they were written, repeats that it may return one twice.
 	ordered, repeats bool
-	takenOver        bool // a version may come again under another epoch
+	takenOver        bool                          // a version may come again under another epoch
+	format           int                           // the first that has the sink, if that is after 5
+	more             func(want map[string]sinkRow) // further checks; nil for none
 }
 
 // sinkRow is a version of a row of killsJob. A retraction has no N and Total.
@@ -234,6 +236,9 @@ func (s *killedSink) check(t *testing.T, name string, want map[string]sinkRow) {
 		seen[id] = append(before, v.Revision)
 	}
 	t.Logf("%s: %d versions of %d rows", name, len(all), len(want))
+	if s.more != nil {
+		s.more(want)
+	}
 }
 
 // eventFlow produces events without pause, and reads the rows that are committed to Kafka.

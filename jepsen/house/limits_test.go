@@ -85,6 +85,7 @@ var limitConstants = [][2]string{
 	{"a fold's unsent rows on one shard", "region/folding/maxWaiting"},
 	{"a row in Kafka", "log/maxRecord"},
 	{"sent rows that have changed and wait, for one shard and sink", "MaxDirty"},
+	{"a key's rows that Valkey keeps for retractions, with `keep: latest`", "keptWindows"},
 	{"a shard's webhook requests in flight", "processor/emit/senders"},
 
 	{"a table file", "keyspace/table/MaxFileBytes"},

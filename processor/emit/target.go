@@ -63,7 +63,12 @@ func (s Spec) AppendRanked(b []byte, row *job.Row) []byte {
 	if b = s.Job.AppendSent(b, row); s.Staged() {
 		b = s.AppendShard(b, row)
 	}
-	b = strconv.AppendUint(append(b[:len(b)-1], `,"epoch":`...), s.Epoch, 10)
+	return s.AppendRank(b[:len(b)-1])
+}
+
+// AppendRank ends the JSON of a row, which lacks its closing brace, with epoch and generation.
+func (s Spec) AppendRank(b []byte) []byte {
+	b = strconv.AppendUint(append(b, `,"epoch":`...), s.Epoch, 10)
 	id, tag := s.Named()
 	b = hex.AppendEncode(append(b, `,"generation":"`...), id[:])
 	return append(append(b, tag...), `"}`...)

@@ -25,6 +25,10 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: ab}}", "in", ""},
 		{"{files: {target: lake, path: a/b}}", "{files: {target: pond, path: b}}", "in", "maybe: "},
 		{table + ", {kafka: {topic: out}}", "{kafka: {topic: out}}", "in", "maybe: emit.sinks[1] and job j both write to topic out"},
+		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: p, keep: windows}}", "in", ""},
+		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: p, ttl: 1h}}", "in", "sure: emit.sinks[0] and job j both write to the keys p:*"},
+		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: 'p:q'}}", "in", "maybe: "},
+		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: pq}}", "in", ""},
 		{"{webhook: {target: hook}}", "{webhook: {target: hook}}", "in", ""},
 	} {
 		mine, err := Parse("j.yaml", withSink("k", c.mine))

@@ -21,6 +21,8 @@ type (
 	FilesSink = sinks.FilesSink
 	// WebhookSink is an HTTP endpoint that gets a request for each version of a row.
 	WebhookSink = sinks.WebhookSink
+	// ValkeySink is a set of keys in a server of Valkey or Redis.
+	ValkeySink = sinks.ValkeySink
 )
 
 const (

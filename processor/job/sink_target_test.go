@@ -19,6 +19,7 @@ func TestSinksParseToTheirTargetsOrAreRefusedWithoutSecrets(t *testing.T) {
 		"{postgres: {target: db, table: s.T, mode: append}}":                       "db/s.T {Database:db DSN: Schema:s Table:T Append:true}",
 		"{files: {target: lake}}":                                                  "lake/j {Store:lake Path:j Parquet:true Every:10000 Types:map[]}",
 		"{files: {target: lake, path: a/b, every: 1m, types: {top: int}}}":         "lake/a/b {Store:lake Path:a/b Parquet:true Every:60000 Types:map[top:int]}",
+		"{valkey: {target: cache, prefix: 'a:b', keep: windows, ttl: 1h}}":         "cache/a:b/windows {Server:cache Prefix:a:b Windows:true TTL:3600000}",
 		"{webhook: {target: hook}}":                                                "hook {Endpoint:hook DeadLetters: Attempts:0}",
 		"{webhook: {target: hook, dead_letters: {topic: dead}}}":                   "hook {Endpoint:hook DeadLetters:dead Attempts:10}",
 		"{postgres: {dsn: 'postgres://u:hush@h/d', table: t}}":                     "is not the name of a secret",
@@ -34,6 +35,11 @@ func TestSinksParseToTheirTargetsOrAreRefusedWithoutSecrets(t *testing.T) {
 		"{files: {target: lake, types: {pot: int}}}":                               "no column of the job",
 		"{files: {target: lake, types: {n: bool}}}":                                "its values are of type int",
 		"{files: {target: lake, format: jsonl, types: {n: int}}}":                  "JSON Lines have none",
+		"{valkey: {target: 'valkey://h/hush'}}":                                    "target is not a name",
+		"{valkey: {target: cache, prefix: 'a b'}}":                                 `prefix is "a b"`,
+		"{valkey: {target: cache, prefix: 'watershed:a'}}":                         "as Watershed's own do",
+		"{valkey: {target: cache, keep: all}}":                                     "latest",
+		"{valkey: {target: cache, ttl: 10ms}}":                                     "ttl",
 		"{webhook: {target: 'https://h/hush'}}":                                    "target is not a name",
 		"{webhook: {target: hook, dead_letters: {topic: in}}}":                     "is a source of the job",
 		"{webhook: {target: hook, dead_letters: {topic: dead, attempts: 0}}}":      "attempts",
@@ -91,6 +97,7 @@ func TestSinksThatCannotTakeAFoldsRowsAreRefused(t *testing.T) {
 		{"alert", "{files: {target: lake}}", "can't take the rows of a fold"},
 		{"alert", "{files: {target: lake, format: jsonl}}", "<nil>"},
 		{"alert", "{webhook: {target: hook}}", "<nil>"},
+		{"epoch", "{valkey: {target: cache}}", `the member "epoch" twice`},
 		{"epoch", "{webhook: {target: hook}}", `the member "epoch" twice`},
 	} {
 		_, err := Parse("j.yaml", fmt.Appendf(nil, "{name: j, sources: [{topic: in, format: json, time: ts, key: [k], takes: {x: float}}], "+
@@ -103,7 +110,7 @@ func TestSinksThatCannotTakeAFoldsRowsAreRefused(t *testing.T) {
 
 // Each kind's page has the fields that are taken, and no others.
 func TestEachSinksPageListsExactlyTheFieldsThatParse(t *testing.T) {
-	for _, kind := range []string{"postgres", "files", "webhook"} {
+	for _, kind := range []string{"postgres", "files", "webhook", "valkey"} {
 		page, err := os.ReadFile("../../docs/guides/" + kind + ".md")
 		if err != nil {
 			t.Fatal(err)

@@ -95,6 +95,7 @@ type Emission struct {
 	runners      sync.Map      // by outletID, for Due
 	retractBatch int           // rows that one command has taken back: maxRetractBatch, less in tests
 	renew        time.Duration // renewEvery, less in tests
+	probe        time.Duration // probeEvery, other in tests
 }
 
 // New returns the emission of a shard.
@@ -110,7 +111,7 @@ func New(c Config) *Emission {
 	if c.Others == nil {
 		c.Others = noOthers{}
 	}
-	return &Emission{c: c, pauses: make(chan *pauseRequest), ended: make(chan struct{}, 1), reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery}
+	return &Emission{c: c, pauses: make(chan *pauseRequest), ended: make(chan struct{}, 1), reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery, probe: probeEvery}
 }
 
 // Run emits while this node leads the shard: until ctx ends. Each outlet has a goroutine of its own, so that a slow

@@ -23,8 +23,9 @@ type Metrics struct {
 
 // bySink tells the sinks of a job apart.
 type bySink struct {
-	rows *prometheus.CounterVec
-	held *prometheus.GaugeVec
+	rows    *prometheus.CounterVec
+	held    *prometheus.GaugeVec
+	refills *prometheus.CounterVec
 }
 
 // legacyMetrics holds the first release's versions of these metrics.
@@ -54,6 +55,8 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 				Help: "Rows that a sink of the job has taken."}, []string{"job_name", "sink"}),
 			held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_sink_held_shards",
 				Help: "Shards that this node leads and whose rows wait for a sink, by reason."}, []string{"job_name", "sink", "reason"}),
+			refills: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_sink_refills_total",
+				Help: "Times that a shard has begun to send all its rows again, because a sink may have lost some."}, []string{"job_name", "sink"}),
 		},
 		old: legacyMetrics{
 			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emitted_rows_total",
@@ -66,7 +69,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 		},
 	}
 	if now != nil {
-		now.MustRegister(m.rows, m.failures, m.held, m.delay, m.lost, m.bySink.rows, m.bySink.held)
+		now.MustRegister(m.rows, m.failures, m.held, m.delay, m.lost, m.bySink.rows, m.bySink.held, m.bySink.refills)
 	}
 	if old != nil {
 		old.MustRegister(m.old.rows, m.old.failures, m.old.held)
@@ -86,6 +89,7 @@ func (m *Metrics) begin(job, sink string) {
 	}
 	m.running[job][sink]++
 	m.bySink.rows.WithLabelValues(job, sink)
+	m.bySink.refills.WithLabelValues(job, sink)
 	m.bySink.held.WithLabelValues(job, sink, "sink")
 	m.rows.WithLabelValues(job)
 	m.failures.WithLabelValues(job)
@@ -105,6 +109,7 @@ func (m *Metrics) end(job, sink string, jobGone, sinkGone bool) {
 	if sinkGone {
 		of := prometheus.Labels{"job_name": job, "sink": sink}
 		m.bySink.rows.Delete(of)
+		m.bySink.refills.Delete(of)
 		m.bySink.held.DeletePartialMatch(of)
 	}
 	if delete(m.running[job], sink); len(m.running[job]) > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -27,12 +28,13 @@ import (
 type runner struct {
 	e *Emission
 	outletID
-	job    string // the name of the job
-	logger hclog.Logger
-	cancel context.CancelFunc
-	done   chan struct{}
-	warned time.Time
-	steps  stall.Steps // within the open batch
+	job      string // the name of the job
+	volatile bool   // see refill.go
+	logger   hclog.Logger
+	cancel   context.CancelFunc
+	done     chan struct{}
+	warned   time.Time
+	steps    stall.Steps // within the open batch
 
 	outlet transaction.Writer[job.Row, string] // while it is closed, cursor says nothing
 
@@ -91,7 +93,7 @@ func termsOf(st *shard.State, g *shard.Generation) terms {
 
 func (e *Emission) start(ctx context.Context, n outletID, job string) *runner {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &runner{e: e, outletID: n, job: job, logger: e.c.Logger.With("sink", n.sink), cancel: cancel, done: make(chan struct{}), own: sent{end: crdt.MinTime}}
+	r := &runner{e: e, outletID: n, job: job, volatile: sinks.Volatile(n.sink), logger: e.c.Logger.With("sink", n.sink), cancel: cancel, done: make(chan struct{}), own: sent{end: crdt.MinTime}}
 	e.c.Metrics.begin(r.job, r.sink)
 	e.runners.Store(n, r)
 	go func() {
@@ -139,7 +141,7 @@ func (r *runner) run(ctx context.Context) {
 		}
 		r.note(st, g)
 		plan, open := next(g)
-		look := min(checkEvery, r.e.renew)
+		look := min(checkEvery, r.renewEvery())
 		if plan != nil {
 			if left := time.Until(r.planned.Add(r.pace(g, plan))); left > 0 {
 				plan, look = nil, min(look, left)
@@ -194,7 +196,7 @@ func (r *runner) note(st *shard.State, g *shard.Generation) {
 
 // hasChores reports whether there is a step to take although no batch is due.
 func (r *runner) hasChores(st *shard.State, g *shard.Generation) bool {
-	return r.cursorExpiring() || r.othersSentMore(g) || r.mustFence(st, g) || r.returned(st, g)
+	return r.cursorExpiring() || r.unwatched(g) || r.othersSentMore(g) || r.mustFence(st, g) || r.returned(st, g)
 }
 
 // stranger adds ErrStranger to the error of a step, or to none, if another writer uses this outlet's name. The two keep
@@ -268,7 +270,7 @@ func (r *runner) othersSentMore(g *shard.Generation) bool {
 
 // cursorExpiring says that the sink's cursor is to be written again.
 func (r *runner) cursorExpiring() bool {
-	return !r.committed.IsZero() && time.Since(r.committed) >= r.e.renew
+	return !r.committed.IsZero() && time.Since(r.committed) >= r.renewEvery()
 }
 
 // idle waits for a change.
@@ -379,7 +381,7 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation
 
 // resume continues from the cursors that were found in the sink.
 func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generation, found []string) error {
-	if g.Outbox.Open != nil && slices.Contains(found, "") && !mutant.On("exposed-row-stays") {
+	if g.Outbox.Open != nil && (r.volatile || slices.Contains(found, "")) && !mutant.On("exposed-row-stays") {
 		r.exposed = g.Outbox.Last
 	}
 	c, begin, err := resumePoint(st, g, found)
@@ -402,6 +404,9 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generatio
 	}
 	if err != nil {
 		return err
+	}
+	if r.volatile && mayLack(st, g, found) {
+		return r.refill(ctx, st, g, c)
 	}
 	if begin {
 		return r.write(ctx, c)

@@ -102,7 +102,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if w.lost.sessions > 0 && g.Horizon > snap.Started(g).Plan().Last().FirstHorizon() { // else they began before the job's start
 			r.reportLost(g, w.lost)
 		}
-		if w.sent == 0 { // then there is nothing that could be sent twice
+		if w.sent == 0 && (!r.volatile || mutant.On("empty-batch-leaves-the-cursor")) { // then there is nothing that could be sent twice
 			r.cursor = w.cursor
 			return nil
 		}
@@ -116,7 +116,7 @@ func (r *runner) batch(ctx context.Context) error {
 			return err
 		}
 		end := int64(0)
-		if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full && open.To != outbox.GlobalEnd {
+		if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full && open.To != outbox.GlobalEnd && w.sent > 0 {
 			end = open.To
 		}
 		r.e.c.Metrics.sent(g.Job.Name, r.sink, w.sent, end, time.Now())

@@ -17,7 +17,7 @@ import (
 // versions of built-ins that every node knows.
 
 // newest is the format that this code introduces. docs/upgrade.md says what each format holds.
-const newest = 11
+const newest = 12
 
 // FormatOf returns the format that must be in force for a command.
 func FormatOf(c Command) uint32 { return uint32(commandFormat(c)) }
@@ -29,6 +29,9 @@ func commandFormat(c Command) byte {
 	}
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
 		return ExpiryFormat
+	}
+	if outbox.Refills(c) {
+		return outbox.RefillFormat
 	}
 	if outbox.Staged(c) {
 		return StageFormat

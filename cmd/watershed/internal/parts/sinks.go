@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/files"
 	"github.com/watershed-db/watershed/processor/emit/postgres"
+	"github.com/watershed-db/watershed/processor/emit/valkey"
 	"github.com/watershed-db/watershed/processor/emit/webhook"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/config"
@@ -22,6 +23,7 @@ func newOpeners(t config.Targets, kafka *cluster, rejects *emit.Rejects) openers
 		"postgres": postgres.New(t.Of("postgres"), rejects),
 		"files":    files.New(t.Of("files"), rejects),
 		"webhook":  webhook.New(t.Of("webhook"), &deadLetters{kafka: kafka}, rejects),
+		"valkey":   valkey.New(t.Of("valkey")),
 	}
 }
 

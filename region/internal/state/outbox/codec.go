@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -158,6 +159,15 @@ func Shared(c Body) bool {
 func Staged(c Body) bool {
 	done, ok := bare(c).(*Done)
 	return ok && done.All
+}
+
+// RefillFormat is the first format with InheritLost.
+const RefillFormat = sinks.RefillFormat
+
+// Refills reports whether an entry of a shard's log says that a sink has lost rows.
+func Refills(c Body) bool {
+	inherit, ok := bare(c).(*Inherit)
+	return ok && inherit.Step == InheritLost
 }
 
 // bare is the inverse of To.

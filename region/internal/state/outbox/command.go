@@ -51,6 +51,9 @@ const (
 	// InheritReturned notes, of a region that sends, that it has the keys of all lost owners, and that these may have sent rivals' rows
 	// up to Shown. It belongs to registry.LineageFormat.
 	InheritReturned
+	// InheritLost notes, of a region that sends, that its sink may have lost rows: everything above the horizon is sent again. It belongs
+	// to RefillFormat.
+	InheritLost
 )
 
 // Inherit takes over what was sent by other regions, before an owner sends, or beside it (from InheritShown on). The shard must be
@@ -126,7 +129,7 @@ func (c *Inherit) ReadBody(r *registry.Reader) {
 	if extended {
 		c.Timeline, c.Corrections = r.Uvarint(), readCorrections(r)
 	}
-	if c.Step < InheritCursors || c.Step > InheritReturned || extended != c.shared() {
+	if c.Step < InheritCursors || c.Step > InheritLost || extended != c.shared() {
 		r.Fail("step %d", c.Step)
 	}
 	if c.Full == crdt.MaxTime || c.Partial < c.Full {

@@ -303,6 +303,10 @@ func (s *Step) takeOver(c *Inherit) {
 		s.alone(c.Shown)
 		return
 	}
+	if c.Step == InheritLost {
+		s.Rewind(s.Horizon)
+		return
+	}
 	if c.Step == InheritReturned {
 		s.returned(c.Shown)
 		return

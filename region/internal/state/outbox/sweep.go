@@ -65,6 +65,8 @@ func (s *Step) inheritSwept(c *Inherit) {
 		return
 	case InheritNothing:
 		s.beginAgain()
+	case InheritLost:
+		s.Rewind(s.Horizon)
 	case InheritShown:
 		if s.Doubt == 0 && shown > s.Theirs && s.Planned() > s.Theirs && !mutant.On("one-sweep") {
 			s.rewindAbove(s.Theirs)

@@ -1,0 +1,173 @@
+package valkey
+
+import (
+	"encoding/json"
+	"hash/crc32"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// The keys of a sink. Readers rely on the first two, and running jobs on all of them.
+//
+//	PREFIX:KEY                           hash: row and rank of a key's latest window
+//	PREFIX:KEY:END                       the same for one window, with keep: windows
+//	watershed:@head:ID:PREFIX[/windows]  hash: the highest epoch, and each region's token, serial number and cursor
+//	watershed:@earlier:PREFIX:KEY:END    hash: a row that becomes the latest if those after it are retracted
+//	watershed:@latest:PREFIX:KEY         index of those
+//	watershed:@sessions:PREFIX:KEY       index of a key's sessions, with keep: windows
+//	watershed:@rows:SHARD:PREFIX[/windows]  index of a shard's rows of a later stage, for sweeps
+//
+// An index is a sorted set of names, by the ends of their windows.
+const (
+	headKeys    = sinks.OwnKeys + "@head:"
+	earlierKeys = sinks.OwnKeys + "@earlier:"
+	sweptKeys   = sinks.OwnKeys + "@rows:"
+)
+
+// keptWindows is how many rows of a key are kept with keep: latest, if the job can retract rows.
+const keptWindows = 16
+
+// layout makes the names, ranks and texts of an outlet's rows.
+type layout struct {
+	spec emit.Spec
+	sink job.ValkeySink
+	// earlier says that the rows before a key's latest are kept.
+	global, sessions, earlier bool
+
+	prefix  string
+	typed   []bool // for each member of the key: whether it is always a text or null
+	tail    []byte // of a row's JSON
+	printer job.Printer
+
+	// The rows of one window arrive together, and share these.
+	start, end            int64
+	suffix, before, after []byte // of the name; around the revision in the rank
+}
+
+func newLayout(spec emit.Spec) *layout {
+	j := spec.Job
+	l := &layout{spec: spec, sink: spec.Sinks[0].(job.ValkeySink), tail: spec.AppendRank(nil), printer: job.Printer{Job: j},
+		global: j.Window.Kind == keyspace.Global, sessions: j.Window.Kind == keyspace.Session}
+	l.earlier = !l.sink.Windows && !l.global && (j.Having != nil || l.sessions || spec.Staged()) && !mutant.On("valkey-keeps-no-earlier-rows")
+	l.prefix = l.sink.Prefix
+	if l.earlier {
+		l.prefix = earlierKeys + l.prefix
+	}
+	for _, c := range j.KeyColumns() {
+		l.typed = append(l.typed, c.Type.String() == "text")
+	}
+	return l
+}
+
+// place names the sink on its server, whatever nodes call that.
+func (l *layout) place() string { return strings.TrimPrefix(l.sink.Target(), l.sink.Server+"/") }
+
+func (l *layout) head() string { return headKeys + l.spec.ID() + ":" + l.place() }
+
+// swept returns the index that sweeps go through, or "" if there are none.
+func (l *layout) swept() string {
+	if !l.spec.Staged() {
+		return ""
+	}
+	return sweptKeys + l.spec.ShardName() + ":" + l.place()
+}
+
+// enter prepares for the rows of a window.
+func (l *layout) enter(row *job.Row) {
+	if l.before != nil && row.Start == l.start && row.End == l.end {
+		return
+	}
+	start, end := row.Bounds()
+	l.start, l.end, l.suffix = row.Start, row.End, l.suffix[:0]
+	if !l.global && (l.sink.Windows || l.earlier) {
+		layout := time.RFC3339
+		if end.Nanosecond() != 0 {
+			layout = "2006-01-02T15:04:05.000Z"
+		}
+		l.suffix = end.AppendFormat(append(l.suffix, ':'), layout)
+	}
+	l.before = appendDigits(l.before[:0], uint64(crc32.ChecksumIEEE([]byte(l.spec.GenerationName()))), 10)
+	l.before = appendDigits(appendTime(l.before, end), l.spec.Epoch, 20)
+	stays := byte('0')
+	if l.sink.TTL == 0 {
+		stays = '1'
+	}
+	l.after = append(appendTime(l.after[:0], start), stays)
+}
+
+// appendName appends the name of a row's hash.
+func (l *layout) appendName(b []byte, row *job.Row) []byte {
+	l.enter(row)
+	b = append(b, l.prefix...)
+	for i, v := range row.KeyValues {
+		b = appendMember(append(b, ':'), v, l.typed[i])
+	}
+	return append(b, l.suffix...)
+}
+
+// appendMember appends a member of a key as JSON, but a text without quotes if no other key can then have the same name.
+func appendMember(b []byte, v crdt.Value, typed bool) []byte {
+	if k := v.Kind(); k != crdt.KindText && k != crdt.KindRaw {
+		return v.AppendJSON(b)
+	}
+	text := v.Text()
+	if text == "null" || strings.ContainsAny(text, `:"`) || !typed && spellsJSON(text) && !mutant.On("valkey-text-meets-number") {
+		return strconv.AppendQuote(b, text)
+	}
+	return append(b, text...)
+}
+
+// spellsJSON reports whether a text is, or may begin, the JSON of another kind of value.
+func spellsJSON(text string) bool {
+	if text == "" {
+		return false
+	}
+	return text == "true" || text == "false" || text[0] == '[' || (text[0] == '-' || text[0] >= '0' && text[0] <= '9') && json.Valid([]byte(text))
+}
+
+// appendRank appends a text that sorts as versions rank: a checksum of the generation (10 digits), the window's end (15), the epoch (20),
+// the revision (20), whether the row is final (1), the window's start (15), and whether the row has no ttl (1).
+// Lua compares texts by the server's locale, so it has only digits.
+func (l *layout) appendRank(b []byte, row *job.Row) []byte {
+	l.enter(row)
+	final := byte('0')
+	if row.Complete || row.Hidden {
+		final = '1'
+	}
+	return append(append(appendDigits(append(b, l.before...), row.Revision, 20), final), l.after...)
+}
+
+// appendRow appends what readers get, and nothing for a retraction.
+func (l *layout) appendRow(b []byte, row *job.Row) []byte {
+	if row.Hidden {
+		return b
+	}
+	from := len(b)
+	b, text, _ := l.printer.Append(b, row)
+	b = b[:from+len(text)]
+	if l.spec.Staged() {
+		b = l.spec.AppendShard(b, row)
+	}
+	return append(b[:len(b)-1], l.tail...)
+}
+
+// appendTime appends the milliseconds since the year 1.
+func appendTime(b []byte, t time.Time) []byte {
+	return appendDigits(b, uint64(t.UnixMilli()-time.Time{}.UnixMilli()), 15)
+}
+
+func appendDigits(b []byte, n uint64, width int) []byte {
+	b = append(b, "00000000000000000000"[:width]...)
+	for i := len(b) - 1; n > 0; i, n = i-1, n/10 {
+		b[i] += byte(n % 10)
+	}
+	return b
+}

@@ -1,0 +1,77 @@
+// Package valkey keeps a job's current rows as hashes in a server of Valkey or Redis.
+//
+// The server has no transactions that could be undone, so readers see rows before their batch is committed. A script (write.lua) checks
+// the outlet's right to write, skips versions that rank lower, and moves the cursor last.
+//
+// A server may lose its last writes, or all. Each call counts a serial number in the outlet's head, so the next call notices any loss
+// and fails. The cursor that is left then tells region/emission whether the sink has to be filled again.
+package valkey
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Opener opens the outlets of a node. It is safe for concurrent use.
+type Opener struct {
+	targets sinks.Targets
+
+	mu          sync.Mutex
+	connections map[secrets]*connection // so that outlets that open after a secret has changed use the new one
+}
+
+// New returns an opener.
+func New(targets sinks.Targets) *Opener {
+	return &Opener{targets: targets, connections: map[secrets]*connection{}}
+}
+
+// Check implements emit.Checker.
+func (o *Opener) Check(sink job.Sink) error {
+	_, err := o.configure(sink)
+	return err
+}
+
+// Place implements emit.Locator.
+func (o *Opener) Place(sink job.Sink) string {
+	s, err := o.configure(sink)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s/%s/%d", s.options.InitAddress[0], s.options.Sentinel.MasterSet, s.options.SelectDB)
+}
+
+// configure reads the secrets of a sink's target again.
+func (o *Opener) configure(sink job.Sink) (*server, error) {
+	name := sink.(job.ValkeySink).Server
+	target, err := o.targets.Lookup(sink.Kind(), name)
+	if err != nil {
+		return nil, err
+	}
+	s, err := readServer(target)
+	if err != nil {
+		return nil, fmt.Errorf("target %s: %w", name, err)
+	}
+	return s, nil
+}
+
+// Open implements emit.Opener.
+func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	s, err := o.configure(spec.Sinks[0])
+	if err != nil {
+		return nil, err
+	}
+	out := &outlet{layout: newLayout(spec), conn: o.acquire(s)}
+	if err = out.conn.await(ctx); err == nil {
+		err = out.open(ctx)
+	}
+	if err != nil {
+		out.Close()
+		return nil, err
+	}
+	return out, nil
+}

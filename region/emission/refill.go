@@ -1,0 +1,67 @@
+package emission
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// A volatile sink may lose its last commits, or all of them. Its cursor is lost with them, so a cursor that is behind the outbox shows
+// the loss. For that the cursor follows every batch, also one without rows, and is written again while nothing is sent.
+
+// probeEvery is how often the cursor of an idle volatile sink is written again.
+const probeEvery = 5 * time.Second
+
+// renewEvery returns how long the sink's cursor may go without being written.
+func (r *runner) renewEvery() time.Duration {
+	if r.volatile && !mutant.On("idle-sink-is-not-probed") {
+		return r.e.probe
+	}
+	return r.e.renew
+}
+
+// unwatched reports whether a volatile sink could lose rows without this runner noticing.
+func (r *runner) unwatched(g *shard.Generation) bool {
+	return r.volatile && !r.outlet.IsOpen() && g.Outbox.Planned() > crdt.MinTime && !mutant.On("new-leader-trusts-the-sink")
+}
+
+// mayLack reports whether a volatile sink with these cursors may lack rows that count as sent. The cursor of an earlier owner's time
+// says nothing of what other regions have sent since.
+func mayLack(st *shard.State, g *shard.Generation, found []string) bool {
+	o := &g.Outbox
+	if max(o.Full, o.Partial) == crdt.MinTime {
+		return false
+	}
+	done := o.Last
+	if o.Open != nil {
+		done--
+	}
+	for _, s := range found {
+		c, err := parseCursor(s)
+		sameOwner := c.Epoch == uint64(st.Epoch()) || g.Job.Emit.EveryRegion || mutant.On("new-owner-trusts-the-sink")
+		if err == nil && sameOwner && c.Member == st.Ownership().Incarnation && (c.N >= done || mutant.On("old-cursor-passes")) {
+			return false
+		}
+	}
+	return true
+}
+
+// refill has all rows above the horizon sent again, and only then gives the sink a cursor that is not behind.
+func (r *runner) refill(ctx context.Context, st *shard.State, g *shard.Generation, c cursor) error {
+	if err := r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritLost, Shown: crdt.MinTime}); err != nil {
+		return fmt.Errorf("fill the sink again: %w", err)
+	}
+	r.retracted = nil
+	if !mutant.On("refill-skips-the-settled") {
+		r.own = sent{end: crdt.MinTime}
+	}
+	r.e.c.Metrics.bySink.refills.WithLabelValues(r.job, r.sink).Inc()
+	r.logger.Warn("the sink may lack rows that were sent, and is filled again", "job", g.Name)
+	c.N, c.Index, c.Bounded = g.Outbox.Last, st.Index, false
+	return r.write(ctx, c)
+}
