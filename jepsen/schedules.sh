@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Plays the whole series of partition tests: one schedule for each seed, over all topologies and faults. Of every ten seeds, one has the
-# race detector, one real Kafka, PostgreSQL and S3, one proxies, one TLS, and one an upgrade from a4078d4.
+# race detector, one real Kafka, PostgreSQL, S3 and Valkey, one proxies, one TLS, and one an upgrade from a4078d4.
 #
 #   jepsen/schedules.sh [FIRST [LAST]]   seeds 1 to 300 if none are named; about three hours, or less with PARALLEL=N
 #
-# It needs a C compiler, Java, Maven and PostgreSQL. It exits as the worst of its parts: 1 for a violation, 2 for undecided.
+# It needs a C compiler, Java, Maven, PostgreSQL and Valkey. It exits as the worst of its parts: 1 for a violation, 2 for undecided.
 # docs/operations/partition-tests.md is the manual.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -28,7 +28,7 @@ play() {
 play $((seeds - 5 * tenth)) --watershed "$bin/watershed"
 play $tenth --watershed "$bin/watershed" --proxies
 play $tenth --watershed "$bin/watershed" --tls
-play $tenth --watershed "$bin/watershed" --servers kafka,postgres,s3
+play $tenth --watershed "$bin/watershed" --servers kafka,postgres,s3,valkey
 play $tenth --race
 if [ $tenth -gt 0 ]; then
   mkdir "$bin/old"

@@ -84,7 +84,7 @@ func Check(s schedule.Schedule) error {
 		if err == nil && k.alone && !k.Fits(s) {
 			err = fmt.Errorf("it does not fit topology %s", s.Topology)
 		}
-		for _, server := range []string{schedule.Postgres, schedule.S3} {
+		for _, server := range []string{schedule.Postgres, schedule.S3, schedule.Valkey} {
 			needed := slices.Contains(step.On, server) || slices.Contains(step.To, server) || k.Needs == Bucket && server == schedule.S3
 			if needed && !slices.Contains(s.Servers, server) {
 				err = cmp.Or(err, fmt.Errorf("it needs %s in `servers`", server))

@@ -23,6 +23,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/jepsen/s3"
+	"github.com/watershed-db/watershed/jepsen/valkey"
 	"github.com/watershed-db/watershed/log/embedded"
 )
 
@@ -59,6 +60,9 @@ func (p *Play) startServers(ctx context.Context) ([]string, error) {
 	if s.Postgres != "" {
 		s.Cluster.Env = append(s.Cluster.Env, stage.PostgresEnv+"="+s.Postgres)
 	}
+	if s.Valkey != "" {
+		s.Cluster.Env = append(s.Cluster.Env, stage.ValkeyEnv+"="+s.Valkey)
+	}
 	return lists.Map(names, func(name string) string { return public[name] }), errors.Join(errs...)
 }
 
@@ -75,6 +79,15 @@ func (p *Play) startServer(ctx context.Context, name string, expose func(target 
 		public, err := expose(server.Addr())
 		s.Postgres = strings.Replace(server.DSN(), server.Addr(), public, 1)
 		return restartable{server.Kill, server.Run}, err
+	case name == schedule.Valkey:
+		server, err := valkey.Start(ctx)
+		if err != nil {
+			return nil, err
+		}
+		s.Cleanup(server.Close)
+		public, err := expose(server.Addr())
+		s.Valkey = strings.Replace(server.URL(), server.Addr(), public, 1)
+		return server, err
 	case name == schedule.S3:
 		server, err := s3.Start(ctx, dir)
 		if err != nil {

@@ -15,7 +15,7 @@ type Schedule struct {
 	Topology  Topology      `yaml:"topology" json:"topology"`
 	Latency   time.Duration `yaml:"latency,omitempty" json:"latency,omitempty"` // between regions, each way
 	Flush     time.Duration `yaml:"flush" json:"flush,omitempty"`               // how long records gather in a worker; 0 leaves that to the nodes
-	Servers   []string      `yaml:"servers" json:"servers,omitempty"`           // real ones: Kafka, Postgres, S3
+	Servers   []string      `yaml:"servers" json:"servers,omitempty"`           // real ones: Kafka, Postgres, S3, Valkey
 	Workloads []string      `yaml:"workloads" json:"workloads"`                 // by name
 	Size      Size          `yaml:"size" json:"size"`                           // of the deployment and its load
 	Length    time.Duration `yaml:"length" json:"length"`                       // of the load; it lasts until the last step is mended at least
@@ -27,10 +27,11 @@ const (
 	Kafka    = "kafka"
 	Postgres = "postgres"
 	S3       = "s3"
+	Valkey   = "valkey"
 )
 
 // Servers lists them.
-var Servers = []string{Kafka, Postgres, S3}
+var Servers = []string{Kafka, Postgres, S3, Valkey}
 
 // Size says how large a deployment and its load are.
 type Size struct {

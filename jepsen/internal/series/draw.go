@@ -49,7 +49,8 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	}
 	has := offeredBy(s.Workloads)
 	r := random(5)
-	wanted := map[string]bool{schedule.Kafka: r.IntN(10) == 0, schedule.Postgres: r.IntN(2) == 0 && slices.Contains(s.Workloads, "sinks"), schedule.S3: r.IntN(4) == 0}
+	wanted := map[string]bool{schedule.Kafka: r.IntN(10) == 0, schedule.Postgres: r.IntN(2) == 0 && slices.Contains(s.Workloads, "sinks"), schedule.S3: r.IntN(4) == 0,
+		schedule.Valkey: r.IntN(2) == 0 && slices.Contains(s.Workloads, "sinks")}
 	only := len(c.Faults) > 0 && lists.All(c.Faults, func(k nemesis.Kind) bool { return k.Needs == nemesis.Bucket })
 	s.Servers = lists.Filter(c.Servers, func(name string) bool { return c.AllServers || wanted[name] || only && name == schedule.S3 })
 	has[nemesis.Bucket] = slices.Contains(s.Servers, schedule.S3)

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/jepsen/s3"
+	"github.com/watershed-db/watershed/jepsen/valkey"
 )
 
 // prepareBuilds builds watershed unless a binary is given, and asks each build for its format.
@@ -96,6 +97,10 @@ func (s *series) prepareServers(ctx context.Context, asked []string) error {
 			if !postgres.Available() {
 				err = postgres.ErrMissing
 			}
+		case schedule.Valkey:
+			if valkey.Program() == "" {
+				err = valkey.ErrMissing
+			}
 		case schedule.S3:
 			if ok, why := s3.Available(); !ok {
 				err = errors.New(why)
@@ -108,7 +113,8 @@ func (s *series) prepareServers(ctx context.Context, asked []string) error {
 	if s.o.Choices.AllServers || s.o.Schedule != nil {
 		return nil
 	}
-	installed := map[string]bool{schedule.Kafka: kafka.Fetched(ctx, scripts), schedule.Postgres: postgres.Available(), schedule.S3: s3.Installed()}
+	installed := map[string]bool{schedule.Kafka: kafka.Fetched(ctx, scripts), schedule.Postgres: postgres.Available(), schedule.S3: s3.Installed(),
+		schedule.Valkey: valkey.Program() != ""}
 	s.o.Choices.Servers = lists.Filter(schedule.Servers, func(name string) bool { return installed[name] })
 	for _, name := range schedule.Servers {
 		if !installed[name] {

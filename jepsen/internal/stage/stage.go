@@ -34,6 +34,8 @@ type Stage struct {
 	// Postgres is the connection string of a superuser, and Bucket the URL of a prefix in S3. Each is "" if the schedule has no such
 	// server. Nodes find the first in the variable PostgresEnv. They and this process have the bucket's credentials.
 	Postgres, Bucket string
+	// Valkey is the URL of a server that is empty after each kill, or "". Nodes find it in the variable ValkeyEnv.
+	Valkey string
 	// Targets are `targets` of the nodes' configuration, by their kind, such as "files". Kind.New may add to them.
 	Targets map[string][]map[string]any
 	// Servers are those that can be killed, by the names of their hosts.
@@ -58,6 +60,9 @@ func Broker(region string) string { return region + "/" + schedule.Kafka }
 
 // PostgresEnv is the variable in which nodes find Stage.Postgres.
 const PostgresEnv = "JEPSEN_POSTGRES"
+
+// ValkeyEnv is the variable in which nodes find Stage.Valkey.
+const ValkeyEnv = "JEPSEN_VALKEY"
 
 // Cleanup has Close call a function.
 func (s *Stage) Cleanup(f func()) {

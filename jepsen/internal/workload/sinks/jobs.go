@@ -76,6 +76,11 @@ func newJobs(s *stage.Stage) ([]*job, error) {
 			errs = append(errs, third.add(outlet.Postgres(s, third.Job, outlet.Upsert)))
 		}
 	}
+	for _, j := range []*job{plain, sessions, third} {
+		if outlet.HasValkey(s) && !j.everyRegion {
+			j.outlets = append(j.outlets, outlet.Valkey(s, j.Job))
+		}
+	}
 	return []*job{plain, sessions, third}, errors.Join(errs...)
 }
 

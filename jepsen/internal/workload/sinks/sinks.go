@@ -17,7 +17,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "sinks", About: "rows in Kafka, files, PostgreSQL and a webhook, and side outputs", New: newWorkload}
+var Kind = stage.Kind{Name: "sinks", About: "rows in Kafka, files, PostgreSQL, Valkey and a webhook, and side outputs", New: newWorkload}
 
 type workload struct {
 	stage  *stage.Stage

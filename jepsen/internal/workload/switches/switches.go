@@ -65,6 +65,9 @@ func newWorkload(s *stage.Stage) (stage.Workload, error) {
 	if s.Postgres != "" {
 		err = errors.Join(err, add(outlet.Postgres(s, j.Job, outlet.Upsert)))
 	}
+	if outlet.HasValkey(s) {
+		j.outlets = append(j.outlets, outlet.Valkey(s, j.Job))
+	}
 	return w, err
 }
 
