@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 // Metrics count what the emissions of a node have sent, and what is waiting.
@@ -89,7 +91,9 @@ func (m *Metrics) begin(job, sink string) {
 	}
 	m.running[job][sink]++
 	m.bySink.rows.WithLabelValues(job, sink)
-	m.bySink.refills.WithLabelValues(job, sink)
+	if sinks.Volatile(sink) {
+		m.bySink.refills.WithLabelValues(job, sink)
+	}
 	m.bySink.held.WithLabelValues(job, sink, "sink")
 	m.rows.WithLabelValues(job)
 	m.failures.WithLabelValues(job)
