@@ -34,7 +34,7 @@ const Password = "not-a-secret-at-all"
 const readyWithin = 2 * time.Minute
 
 // ErrMissing says that no server is installed.
-var ErrMissing = errors.New("Valkey is not installed: put valkey-server or redis-server on the PATH, or set " + ProgramEnv)
+var ErrMissing = errors.New("there is no Valkey: put valkey-server or redis-server on the PATH, or set " + ProgramEnv)
 
 // Server is a server, or what is left of it after Kill. It saves its data only when it is told to. Kill and Run are not safe for concurrent use.
 type Server struct {
