@@ -314,7 +314,9 @@ func (w *world) commitAt(p place.Place, now time.Time) source.Cursor {
 
 func TestAManifestThatAListingMissesIsNotPassedOver(t *testing.T) {
 	w := newSink(t, t.TempDir())
-	w.send("0-a", 2, 4, 6)
+	w.send("0-a", 2)
+	w.commits() // creating the table lists too
+	w.send("0-a", 4, 6)
 	w.commitAt(&forgetful{w.place, "_manifests/0-a-000004.json"}, noon)
 }
 
