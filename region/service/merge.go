@@ -21,6 +21,8 @@ type cursor struct {
 	state *watershedv1.ShardState
 }
 
+func (c *cursor) before(o *cursor) bool { return c.rows[0].compare(o.rows[0]) < 0 }
+
 // next makes sure that rows holds at least one row. It returns false at the end.
 func (c *cursor) next() bool {
 	for len(c.rows) == 0 {
@@ -68,7 +70,7 @@ func (s *Server) merge(ctx context.Context, q *query, each func(sortedRow) error
 
 // inOrder calls each with the rows of all cursors, until ctx ends. A read that has failed has ended it, and has the reason.
 func inOrder(ctx context.Context, cursors []*cursor, each func(sortedRow) error) error {
-	live := cursorHeap(slices.DeleteFunc(slices.Clone(cursors), func(c *cursor) bool { return !c.next() }))
+	live := cursorHeap[*cursor](slices.DeleteFunc(slices.Clone(cursors), func(c *cursor) bool { return !c.next() }))
 	for heap.Init(&live); len(live) > 0 && ctx.Err() == nil; {
 		least := live[0]
 		if err := each(least.rows[0]); err != nil {
@@ -85,14 +87,14 @@ func inOrder(ctx context.Context, cursors []*cursor, each func(sortedRow) error)
 }
 
 // cursorHeap is a heap.Interface of cursors that have rows, so that finding the next row does not cost by the shards.
-type cursorHeap []*cursor
+type cursorHeap[C interface{ before(C) bool }] []C
 
-func (h cursorHeap) Len() int           { return len(h) }
-func (h cursorHeap) Less(i, j int) bool { return h[i].rows[0].compare(h[j].rows[0]) < 0 }
-func (h cursorHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *cursorHeap) Push(c any)        { *h = append(*h, c.(*cursor)) }
+func (h cursorHeap[C]) Len() int           { return len(h) }
+func (h cursorHeap[C]) Less(i, j int) bool { return h[i].before(h[j]) }
+func (h cursorHeap[C]) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *cursorHeap[C]) Push(c any)        { *h = append(*h, c.(C)) }
 
-func (h *cursorHeap) Pop() any {
+func (h *cursorHeap[C]) Pop() any {
 	last := (*h)[len(*h)-1]
 	*h = (*h)[:len(*h)-1]
 	return last

@@ -2,6 +2,7 @@ package service
 
 import (
 	"bytes"
+	"container/heap"
 	"context"
 	"errors"
 	"slices"
@@ -231,7 +232,9 @@ type tableCursor struct {
 	page *regionv1.ReadTableResponse // the part that was not sent yet
 }
 
-func (c *tableCursor) key() []byte { return c.page.GetKeys()[0] }
+func (c *tableCursor) before(o *tableCursor) bool {
+	return bytes.Compare(c.page.GetKeys()[0], o.page.GetKeys()[0]) < 0
+}
 
 // fill reads pages until one holds a key. It returns false if the shard has no more.
 func (s *Server) fill(ctx context.Context, d table.Def, c *tableCursor) (more bool, err error) {
@@ -285,29 +288,15 @@ func (s stateService) ScanTable(in *watershedv1.ScanTableRequest, stream watersh
 	return s.mergeTables(ctx, e.Table, cursors, in, stream)
 }
 
-// mergeTables sends the cursors' values in order of keys.
+// mergeTables sends the values of filled cursors in order of keys.
 func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableCursor, in *watershedv1.ScanTableRequest,
 	stream watershedv1.StateService_ScanTableServer,
 ) error {
 	out, limit := &watershedv1.ScanTableResponse{}, int(in.GetLimit())
-	for sent, size := 0, 0; limit == 0 || sent < limit; sent++ {
-		var least *tableCursor
-		for i := 0; i < len(cursors); i++ {
-			c := cursors[i]
-			more, err := s.fill(ctx, d, c)
-			switch {
-			case err != nil:
-				return err
-			case !more:
-				cursors = slices.Delete(cursors, i, i+1)
-				i--
-			case least == nil || bytes.Compare(c.key(), least.key()) < 0:
-				least = c
-			}
-		}
-		if least == nil {
-			break
-		}
+	live := cursorHeap[*tableCursor](slices.DeleteFunc(cursors, func(c *tableCursor) bool { return len(c.page.GetKeys()) == 0 }))
+	heap.Init(&live)
+	for sent, size := 1, 0; len(live) > 0; sent++ {
+		least := live[0]
 		v := least.page.GetValues()[0]
 		if !in.GetPaged() {
 			if err := wholeSet(d.Name, v); err != nil {
@@ -321,6 +310,17 @@ func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableC
 				return err
 			}
 			out, size = &watershedv1.ScanTableResponse{}, 0
+		}
+		if sent == limit {
+			break
+		}
+		switch more, err := s.fill(ctx, d, least); {
+		case err != nil:
+			return err
+		case more:
+			heap.Fix(&live, 0)
+		default:
+			heap.Pop(&live)
 		}
 	}
 	out.End = true
