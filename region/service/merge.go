@@ -21,7 +21,8 @@ type cursor struct {
 	state *watershedv1.ShardState
 }
 
-func (c *cursor) before(o *cursor) bool { return c.rows[0].compare(o.rows[0]) < 0 }
+// Before orders cursors by their next rows.
+func (c *cursor) Before(o *cursor) bool { return c.rows[0].compare(o.rows[0]) < 0 }
 
 // next makes sure that rows holds at least one row. It returns false at the end.
 func (c *cursor) next() bool {
@@ -87,10 +88,10 @@ func inOrder(ctx context.Context, cursors []*cursor, each func(sortedRow) error)
 }
 
 // cursorHeap is a heap.Interface of cursors that have rows, so that finding the next row does not cost by the shards.
-type cursorHeap[C interface{ before(C) bool }] []C
+type cursorHeap[C interface{ Before(C) bool }] []C
 
 func (h cursorHeap[C]) Len() int           { return len(h) }
-func (h cursorHeap[C]) Less(i, j int) bool { return h[i].before(h[j]) }
+func (h cursorHeap[C]) Less(i, j int) bool { return h[i].Before(h[j]) }
 func (h cursorHeap[C]) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h *cursorHeap[C]) Push(c any)        { *h = append(*h, c.(C)) }
 

@@ -232,7 +232,8 @@ type tableCursor struct {
 	page *regionv1.ReadTableResponse // the part that was not sent yet
 }
 
-func (c *tableCursor) before(o *tableCursor) bool {
+// Before orders cursors by their next keys.
+func (c *tableCursor) Before(o *tableCursor) bool {
 	return bytes.Compare(c.page.GetKeys()[0], o.page.GetKeys()[0]) < 0
 }
 
