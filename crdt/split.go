@@ -86,12 +86,18 @@ func (s *splitter) makeRoom(n int) {
 	}
 }
 
-// flush hands out the current piece.
-func (s *splitter) flush() {
-	b := s.head.appendHead(s.buf[:0], len(s.columns))
-	for i, payload := range s.piece {
+// appendCell appends a cell with the current piece's head.
+func (s *splitter) appendCell(b []byte, payloads [][]byte) []byte {
+	b = s.head.appendHead(b, len(s.columns))
+	for i, payload := range payloads {
 		b = append(s.columns[i].appendHead(b, payload == nil), payload...)
 	}
+	return b
+}
+
+// flush hands out the current piece.
+func (s *splitter) flush() {
+	b := s.appendCell(s.buf[:0], s.piece)
 	if s.each != nil && !s.each(b) {
 		s.each = nil
 	}
