@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -37,6 +38,7 @@ type engine struct {
 	dir         string
 	db          *pebble.DB
 	splits      splits
+	large       *largeSlots
 	ingestBytes int64
 	fileOptions sstable.WriterOptions // of files that are ingested
 	refs        atomic.Int64
@@ -49,6 +51,7 @@ type engineOptions struct {
 	cache          *pebble.Cache
 	pebbleMemtable uint64
 	ingestBytes    int64
+	largeBytes     int
 	logger         hclog.Logger
 	fatal          func(error)
 	create         bool
@@ -57,11 +60,12 @@ type engineOptions struct {
 
 // openEngine opens the database in dir, held once, and checks that it is of a format this package reads.
 func openEngine(dir string, o engineOptions) (*engine, error) {
+	large := &largeSlots{bytes: cmp.Or(o.largeBytes, defaultLargeBytes)}
 	opts := &pebble.Options{
 		FS:                 o.fs,
 		Cache:              o.cache,
 		DisableWAL:         true,
-		Merger:             cellMerger,
+		Merger:             cellMerger(large),
 		MemTableSize:       o.pebbleMemtable,
 		FormatMajorVersion: pebbleFormat,
 		// A window's slots lie in a few files that overlap. Compactions begin when six do, not two: most slots expire first.
@@ -85,7 +89,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	// Without a log of the database's own, ingested files must not wait in memory behind a batch that is not flushed.
 	opts.Experimental.DisableIngestAsFlushable = func() bool { return true }
-	e := &engine{fs: o.fs, dir: dir, ingestBytes: o.ingestBytes}
+	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes}
 	opts.Experimental.SpanPolicyFunc = e.splits.policy
 	db, err := pebble.Open(dir, opts)
 	if err != nil {
@@ -192,7 +196,7 @@ func (e *engine) write(tables []*memtable) error {
 	}
 	b := e.db.NewBatchWithSize(int(min(size, 1<<26)))
 	for _, t := range tables {
-		if err := errors.Join(appendDeletions(b, t), appendSlots(b, t)); err != nil {
+		if err := errors.Join(appendDeletions(b, t), e.appendSlots(b, t)); err != nil {
 			return errors.Join(fmt.Errorf("gather batch up to index %d: %w", t.last, err), b.Close())
 		}
 	}
@@ -254,12 +258,12 @@ func appendDeletions(b *pebble.Batch, t *memtable) error {
 }
 
 // appendSlots appends what a frozen memtable added, in key order, which is fastest for the database.
-func appendSlots(b *pebble.Batch, t *memtable) error {
+func (e *engine) appendSlots(b *pebble.Batch, t *memtable) error {
 	for c, ct := range t.copies {
 		for _, time := range slices.Sorted(maps.Keys(ct.times)) {
 			r, err := ct.times[time].merged()
 			if err == nil {
-				err = r.write(appendTime(appendCopy(nil, c), time), batchWriter{b})
+				err = e.writeRun(&r, appendTime(appendCopy(nil, c), time), ct.inParts, batchWriter{b})
 			}
 			if err != nil {
 				return err
@@ -282,16 +286,21 @@ func (w batchWriter) Merge(key, value []byte) error { return w.batch.Merge(key, 
 func (w batchWriter) Set(key, value []byte) error   { return w.batch.Set(key, value, nil) }
 func (w batchWriter) Delete(key []byte) error       { return w.batch.Delete(key, nil) }
 
-// write hands each slot to w. prefix is the key up to the tail.
-func (r *run) write(prefix []byte, w slotWriter) (err error) {
-	key, value := prefix, []byte(nil)
+// writeRun hands each slot to w, and then the parts of the large ones, if they may have any. prefix is the key up to the tail.
+func (e *engine) writeRun(r *run, prefix []byte, inParts bool, w slotWriter) (err error) {
+	key, value, parts := prefix, []byte(nil), []partRow(nil)
 	for i := range r.summands {
 		if i%2 == 1 && mutant.On("half-a-table-written") {
 			continue
 		}
 		o := r.operand(i)
 		key = append(key[:len(prefix)], r.tail(i)...)
-		value = append(appendOperandHead(value[:0], o.lo, o.hi), o.cell...)
+		if inParts && e.large.wantsParts(key, o.cell) {
+			if parts, err = o.takeParts(parts, prefix, r.tail(i)); err != nil {
+				return err
+			}
+		}
+		value = append(o.appendHead(value[:0]), o.cell...)
 		switch {
 		case !o.replaces:
 			err = w.Merge(key, value)
@@ -304,7 +313,7 @@ func (r *run) write(prefix []byte, w slotWriter) (err error) {
 			return err
 		}
 	}
-	return nil
+	return writeParts(parts, w)
 }
 
 func appendMeta(b *pebble.Batch, m *metaTable) error {

@@ -169,7 +169,7 @@ func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 		}
 		w, err := f.open()
 		if err == nil {
-			err = r.write(appendTime(appendCopy(nil, c), time), w)
+			err = f.engine.writeRun(&r, appendTime(appendCopy(nil, c), time), ct.inParts, w)
 		}
 		if err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 type Iter struct {
 	cursors []*memtableCursor // newest first; those that have no slot left are done
 	db      dbCursor
+	parts   partReader
 	sum     layerSum
 	slot    crdt.Slot
 	tail    []byte
@@ -28,7 +29,7 @@ type Iter struct {
 
 // Iter returns an iterator over the slots of a copy whose times are in [from, to].
 func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
-	it := &Iter{}
+	it := &Iter{parts: partReader{snap: v.snap, copy: c}}
 	low, hidden := from, from > to
 	for _, t := range v.tables {
 		if hidden {
@@ -145,8 +146,23 @@ func (it *Iter) least() (time int64, ok bool) {
 // Slot returns the current slot. Its Key is valid until the next move.
 func (it *Iter) Slot() crdt.Slot { return it.slot }
 
-// Cell returns the slot's encoded cell, valid until the next move.
-func (it *Iter) Cell() []byte { return it.cell }
+// Cell returns the slot's encoded cell, valid until the next move. Each call puts a cell with parts together. If that fails it returns
+// nil, and Err has the reason.
+func (it *Iter) Cell() []byte {
+	cell, parts := it.CellInParts()
+	if parts != nil {
+		cell, it.err = crdt.JoinParts(cell, parts)
+	}
+	return cell
+}
+
+// CellInParts returns what adds up to Cell. The parts are nil unless the slot has large sets, and can be read until Close.
+func (it *Iter) CellInParts() ([]byte, crdt.Parts) {
+	if it.cell == nil || !it.sum.parted() {
+		return it.cell, nil
+	}
+	return it.cell, it.parts.of(it.slot.Time, it.tail)
+}
 
 // Changed returns the applied index of the last command that wrote to the slot.
 func (it *Iter) Changed() uint64 { return it.sum.parts[0].hi }
@@ -159,7 +175,7 @@ func (it *Iter) Close() error {
 	if it.db.iter == nil {
 		return it.err
 	}
-	err := errors.Join(it.err, it.db.iter.Close())
+	err := errors.Join(it.err, it.parts.close(), it.db.iter.Close())
 	it.db = dbCursor{}
 	return err
 }
@@ -265,7 +281,11 @@ func (c *dbCursor) readKey(ok bool) {
 		c.err = fmt.Errorf("%w: %x is no key of a slot", ErrCorrupt, c.iter.Key())
 		return
 	}
-	c.ok, c.time, c.tail = true, readTime(rest), rest[timeSize:]
+	c.time, c.tail = readTime(rest), rest[timeSize:]
+	c.ok = !isPartTail(c.tail)
+	if !c.ok && c.time < crdt.MaxTime { // this time has only parts left
+		c.seek(c.time+1, nil)
+	}
 }
 
 // take returns the slot's operand. The operand is valid until the next take.

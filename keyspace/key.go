@@ -15,6 +15,7 @@ import (
 //	'm' name                                      small values of the shard's state, named by their owner (MetaKey)
 //	'o' raft index (8)                            what the shard keeps by applied index (PeerEntryKey)
 //	'd' generation (16) | origin | copy (4) | time (8) | user key | class (2)      slots
+//	'd' ... | time (8) | 0xff | user key | class (2) | part (1)                    parts of the sets of large slots
 //
 // Integers are big-endian. An origin is a length byte and the region's name. A time has its sign bit inverted, so that byte
 // order is time order. User keys of one generation are the same number of self-delimiting values, so byte order is
@@ -109,6 +110,16 @@ func appendTail(b []byte, s crdt.Slot) []byte {
 	return binary.BigEndian.AppendUint16(append(b, s.Key...), s.Class)
 }
 
+// partsTag begins the tail of a part. No user key begins with it, so the parts of a time follow its slots, and are deleted with them.
+const partsTag = 0xff
+
+// appendPartTail appends what follows the time in the key of a slot's part.
+func appendPartTail(b, tail []byte, part int) []byte {
+	return append(append(append(b, partsTag), tail...), byte(part))
+}
+
+func isPartTail(tail []byte) bool { return len(tail) >= classSize+2 && tail[0] == partsTag }
+
 // slotOfTail returns the slot at time whose key ends with tail. Its Key shares tail's bytes.
 func slotOfTail(time int64, tail []byte) crdt.Slot {
 	n := len(tail) - classSize
@@ -120,7 +131,7 @@ func AppendDataKey(b []byte, c Copy, s crdt.Slot) []byte {
 	return appendTail(appendTime(appendCopy(b, c), s.Time), s)
 }
 
-// ParseDataKey decodes a slot's key. The slot's Key shares key's bytes. It fails with ErrKey.
+// ParseDataKey decodes the key of a slot, or of one of its parts. The slot's Key shares key's bytes. It fails with ErrKey.
 func ParseDataKey(key []byte) (c Copy, s crdt.Slot, err error) {
 	bad := func() (Copy, crdt.Slot, error) {
 		return Copy{}, crdt.Slot{}, fmt.Errorf("%w: %x is no key of a slot", ErrKey, key)
@@ -131,12 +142,19 @@ func ParseDataKey(key []byte) (c Copy, s crdt.Slot, err error) {
 	}
 	c.Generation = crdt.GenerationID(b[1:])
 	n, b := int(b[1+generationSize]), b[1+generationSize+1:]
-	if n > maxOrigin || len(b) < n+4+timeSize+classSize || len(b) > n+4+timeSize+classSize+MaxUserKey {
+	if n > maxOrigin || len(b) < n+4+timeSize+classSize {
 		return bad()
 	}
 	c.Origin, b = crdt.RegionID(b[:n]), b[n:]
 	c.Number, b = binary.BigEndian.Uint32(b), b[4:]
-	return c, slotOfTail(readTime(b), b[timeSize:]), nil
+	tail := b[timeSize:]
+	if isPartTail(tail) {
+		tail = tail[1 : len(tail)-1]
+	}
+	if len(tail) > classSize+MaxUserKey {
+		return bad()
+	}
+	return c, slotOfTail(readTime(b), tail), nil
 }
 
 // successor returns the least key above all keys that begin with prefix, which must not be all 0xff.

@@ -28,6 +28,8 @@ type copyTable struct {
 	isCut bool
 	cut   int64 // older slots at or below this time are deleted, if isCut
 	times map[int64]*timeTable
+
+	inParts bool // the sets of large slots may be written in parts
 }
 
 // Approximate overheads in bytes, including their share of a map: of a copy or time, and of a small value.
@@ -69,7 +71,9 @@ func (t *memtable) apply(w *Writes) {
 		op := &w.ops[i]
 		switch op.kind {
 		case writeAdd:
-			t.add(t.copyTable(op.copy), op.deltas, w.Index, 0)
+			ct := t.copyTable(op.copy)
+			ct.inParts = ct.inParts || op.inParts
+			t.add(ct, op.deltas, w.Index, 0)
 		case writeReplace:
 			t.add(t.copyTable(op.copy), op.deltas, w.Index, replacing)
 		case writeCut:

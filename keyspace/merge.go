@@ -37,7 +37,7 @@ func mergeCopies(older, newer *copyTable, mergeNow bool) (*copyTable, error) {
 	if older == nil {
 		return newer, nil
 	}
-	c := &copyTable{isCut: older.isCut, cut: older.cut, times: make(map[int64]*timeTable, len(older.times))}
+	c := &copyTable{isCut: older.isCut, cut: older.cut, inParts: older.inParts || newer.inParts, times: make(map[int64]*timeTable, len(older.times))}
 	for time, tt := range older.times {
 		if !newer.isCut || time > newer.cut {
 			c.times[time] = tt

@@ -8,16 +8,18 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrCorrupt marks stored bytes that this package did not write, or spans of applied indexes that overlap: the store
 // can't be trusted and the replica is to be rebuilt from another.
 var ErrCorrupt = errors.New("corrupt store")
 
-// operandVersion is the first byte of a stored operand.
-const operandVersion = 1
+// The first byte of a stored operand is its version. Only that of a slot with parts has the newest.
+const wholeVersion, operandVersion = 1, 2
 
 // operand is a slot's stored value: a cell, and the applied indexes of the first and the last command in it, which keep a
 // replay from adding it twice.
@@ -26,16 +28,19 @@ type operand struct {
 	cell   []byte // encoded
 	// replaces says that older layers don't count. Only a memtable says so: the database is told to set or delete the key.
 	replaces bool
+	parted   bool // its sets have more members in parts. Only the database says so
 }
 
 // deletes reports whether the operand says that there is no such slot.
 func (o *operand) deletes() bool { return o.replaces && len(o.cell) == 0 }
 
-// appendOperandHead appends what precedes the cell: the version, lo, and hi - lo.
-func appendOperandHead(b []byte, lo, hi uint64) []byte {
-	b = append(b, operandVersion)
-	b = binary.AppendUvarint(b, lo)
-	return binary.AppendUvarint(b, hi-lo)
+// appendHead appends what precedes the cell: the version, lo, and hi - lo.
+func (o *operand) appendHead(b []byte) []byte {
+	version := byte(wholeVersion)
+	if o.parted {
+		version = operandVersion
+	}
+	return binary.AppendUvarint(binary.AppendUvarint(append(b, version), o.lo), o.hi-o.lo)
 }
 
 // decodeOperand decodes a stored operand's header. The cell shares b's bytes and is not decoded. It fails with ErrCorrupt.
@@ -46,7 +51,7 @@ func decodeOperand(b []byte) (o operand, err error) {
 	if b[0] > operandVersion {
 		return o, fmt.Errorf("%w: operand of version %d, this program reads up to %d", ErrFormat, b[0], operandVersion)
 	}
-	b = b[1:]
+	parted, b := b[0] > wholeVersion, b[1:]
 	lo, n := binary.Uvarint(b)
 	if n <= 0 || lo == 0 {
 		return o, fmt.Errorf("%w: operand's first index", ErrCorrupt)
@@ -56,32 +61,40 @@ func decodeOperand(b []byte) (o operand, err error) {
 	if n <= 0 || lo+width < lo {
 		return o, fmt.Errorf("%w: operand's last index", ErrCorrupt)
 	}
-	return operand{lo: lo, hi: lo + width, cell: b[n:]}, nil
+	return operand{lo: lo, hi: lo + width, cell: b[n:], parted: parted}, nil
 }
 
 // mergerName is stored in every database; a database with another name fails to open.
 const mergerName = "watershed.cell.v1"
 
 // cellMerger adds cells. It is associative over operands whose spans ascend; an operand of a span that is already merged is
-// dropped, and one that overlaps partly fails with ErrCorrupt, so that nothing is ever added twice.
-var cellMerger = &pebble.Merger{
-	Name: mergerName,
-	Merge: func(_, value []byte) (pebble.ValueMerger, error) {
+// dropped, and one that overlaps partly fails with ErrCorrupt, so that nothing is ever added twice. It notes the large slots that it sees.
+func cellMerger(large *largeSlots) *pebble.Merger {
+	return &pebble.Merger{Name: mergerName, Merge: func(key, value []byte) (pebble.ValueMerger, error) {
 		o, err := decodeOperand(value)
 		if err != nil {
 			return nil, err
 		}
 		m := idleMergers.Get().(*valueMerger)
-		m.lo, m.hi, m.one = o.lo, o.hi, append(m.one[:0], value...)
+		m.large, m.hash = large, xxh3.Hash(key)
+		m.begin(o, value)
 		return m, nil
-	},
+	}}
 }
 
 // valueMerger is one merge in progress.
 type valueMerger struct {
 	lo, hi uint64
+	parted bool
 	one    []byte     // the first operand, while there is no other
 	sum    *crdt.Cell // else
+
+	large *largeSlots
+	hash  uint64 // of the key
+}
+
+func (m *valueMerger) begin(o operand, value []byte) {
+	m.lo, m.hi, m.parted, m.one, m.sum = o.lo, o.hi, o.parted, append(m.one[:0], value...), nil
 }
 
 // idleMergers keeps the memory of merges that are over: the database begins one for every slot that it reads or compacts.
@@ -99,7 +112,7 @@ func (m *valueMerger) MergeNewer(value []byte) error {
 		return m.overlap(o)
 	}
 	m.hi = o.hi
-	return m.add(o.cell)
+	return m.add(o)
 }
 
 // MergeOlder implements pebble.ValueMerger.
@@ -109,20 +122,21 @@ func (m *valueMerger) MergeOlder(value []byte) error {
 	case err != nil:
 		return err
 	case m.hi <= o.hi: // what is here repeats what the older one holds
-		*m = valueMerger{lo: o.lo, hi: o.hi, one: append(m.one[:0], value...)}
+		m.begin(o, value)
 		return nil
 	case m.lo <= o.hi:
 		return m.overlap(o)
 	}
 	m.lo = o.lo
-	return m.add(o.cell)
+	return m.add(o)
 }
 
 func (m *valueMerger) overlap(o operand) error {
 	return fmt.Errorf("%w: operands of indexes %d..%d and %d..%d overlap", ErrCorrupt, m.lo, m.hi, o.lo, o.hi)
 }
 
-func (m *valueMerger) add(cell []byte) error {
+func (m *valueMerger) add(next operand) error {
+	m.parted = m.parted || next.parted && !mutant.On("merge-forgets-the-parts")
 	if m.sum == nil {
 		o, err := decodeOperand(m.one)
 		if err != nil {
@@ -134,7 +148,7 @@ func (m *valueMerger) add(cell []byte) error {
 		}
 		m.one = nil // the sum may share its bytes
 	}
-	if err := m.sum.MergeEncoded(cell); err != nil {
+	if err := m.sum.MergeEncoded(next.cell); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return nil
@@ -142,15 +156,20 @@ func (m *valueMerger) add(cell []byte) error {
 
 // Finish implements pebble.ValueMerger.
 func (m *valueMerger) Finish(bool) ([]byte, io.Closer, error) {
-	if m.sum == nil {
-		return m.one, m, nil
+	value := m.one
+	if m.sum != nil {
+		head := operand{lo: m.lo, hi: m.hi, parted: m.parted}
+		value = m.sum.AppendTo(head.appendHead(nil))
 	}
-	return m.sum.AppendTo(appendOperandHead(nil, m.lo, m.hi)), m, nil
+	if m.parted || len(value) >= m.large.bytes && !mutant.On("set-grows-unnoticed") {
+		m.large.add(m.hash)
+	}
+	return value, m, nil
 }
 
 // Close is called by the database when it no longer needs what Finish returned.
 func (m *valueMerger) Close() error {
-	m.sum = nil
+	m.sum, m.large = nil, nil
 	idleMergers.Put(m)
 	return nil
 }

@@ -12,8 +12,10 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
+var testMerger = cellMerger(&largeSlots{bytes: defaultLargeBytes})
+
 func storedOperand(lo, hi uint64, cell []byte) []byte {
-	return append(appendOperandHead(nil, lo, hi), cell...)
+	return append((&operand{lo: lo, hi: hi}).appendHead(nil), cell...)
 }
 
 // mergeTree merges ascending operands pairwise in a random order and from random sides, as compactions may.
@@ -29,7 +31,7 @@ func mergeTree(t *rapid.T, ops [][]byte) ([]byte, error) {
 			slices.Reverse(rest)
 			add = pebble.ValueMerger.MergeOlder
 		}
-		m, err := cellMerger.Merge(nil, first)
+		m, err := testMerger.Merge(nil, first)
 		for _, o := range rest {
 			if err == nil {
 				err = add(m, o)
@@ -96,8 +98,8 @@ func TestMergerNeverAddsTwice(t *testing.T) {
 
 func TestMergerDropsRepeats(t *testing.T) {
 	base, repeat := storedOperand(3, 9, cellOf(1, 2)), storedOperand(4, 9, cellOf(2))
-	newer, _ := cellMerger.Merge(nil, base)
-	older, _ := cellMerger.Merge(nil, repeat)
+	newer, _ := testMerger.Merge(nil, base)
+	older, _ := testMerger.Merge(nil, repeat)
 	if err := errors.Join(newer.MergeNewer(repeat), older.MergeOlder(base)); err != nil {
 		t.Fatal(err)
 	}
@@ -110,10 +112,10 @@ func TestMergerDropsRepeats(t *testing.T) {
 
 func TestMergesReuseTheirMemoryOnlyAfterClose(t *testing.T) {
 	long, other := storedOperand(1, 1, make([]byte, 200)), storedOperand(2, 2, cellOf(2))
-	first, _ := cellMerger.Merge(nil, long)
+	first, _ := testMerger.Merge(nil, long)
 	held, _, _ := first.Finish(true)
 	allocs := testing.AllocsPerRun(1000, func() {
-		m, _ := cellMerger.Merge(nil, other)
+		m, _ := testMerger.Merge(nil, other)
 		_, closer, _ := m.Finish(true)
 		_ = closer.Close() // it can't fail
 	})
@@ -124,8 +126,8 @@ func TestMergesReuseTheirMemoryOnlyAfterClose(t *testing.T) {
 
 func TestMergerRefusesOverlap(t *testing.T) {
 	a, b := storedOperand(3, 9, cellOf(1)), storedOperand(9, 10, cellOf(2))
-	newer, _ := cellMerger.Merge(nil, a)
-	older, _ := cellMerger.Merge(nil, b)
+	newer, _ := testMerger.Merge(nil, a)
+	older, _ := testMerger.Merge(nil, b)
 	if err := newer.MergeNewer(b); !errors.Is(err, ErrCorrupt) {
 		t.Error(err)
 	}
@@ -157,7 +159,7 @@ func FuzzStoredValue(f *testing.F) {
 		if o.hi == 1<<64-1 {
 			return
 		}
-		m, err := cellMerger.Merge(nil, b)
+		m, err := testMerger.Merge(nil, b)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -77,7 +77,7 @@ func (r *run) operand(i int) operand {
 	if i+1 < len(r.summands) {
 		end = r.summands[i+1].tail()
 	}
-	return operand{s.lo, s.hi, r.data[r.summands[i].cell():end:end], r.summands[i]&replacing != 0}
+	return operand{lo: s.lo, hi: s.hi, cell: r.data[r.summands[i].cell():end:end], replaces: r.summands[i]&replacing != 0}
 }
 
 // search returns the number of the first summand whose tail is at or above tail.
@@ -124,7 +124,7 @@ func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
 			}
 		}
 	}
-	return operand{sum.first.lo, sum.hi, sum.appendTo(nil), sum.first.replaces}, sum.parts > 0, nil
+	return operand{lo: sum.first.lo, hi: sum.hi, cell: sum.appendTo(nil), replaces: sum.first.replaces}, sum.parts > 0, nil
 }
 
 // adder sums the operands of a slot, oldest first, and is then reused for the next slot. All have the same schema. A lone

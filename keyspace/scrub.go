@@ -105,7 +105,7 @@ func checkTable(ctx context.Context, memtable objstorage.Readable) error {
 	options := &pebble.Options{}
 	options.EnsureDefaults()
 	read := options.MakeReaderOptions()
-	read.Mergers = map[string]*pebble.Merger{cellMerger.Name: cellMerger}
+	read.Mergers = map[string]*pebble.Merger{mergerName: cellMerger(new(largeSlots))}
 	r, err := sstable.NewReader(ctx, memtable, read)
 	if err != nil {
 		return errors.Join(err, memtable.Close())

@@ -43,7 +43,8 @@ type Options struct {
 	// MaxAge is the longest that a memtable stays active, so that a restart has little to replay. Default 5 s.
 	MaxAge time.Duration
 
-	ingestBytes int64 // tests make it small
+	ingestBytes int64 // tests make these small
+	largeBytes  int
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -137,7 +138,7 @@ const minPebbleMemtable = 64 << 10
 func (s *Store) engineOptions() engineOptions {
 	return engineOptions{
 		fs: s.opts.FS, cache: s.opts.Cache, pebbleMemtable: uint64(max(s.opts.TableBytes, minPebbleMemtable)), logger: s.opts.Logger, fatal: s.fail,
-		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes),
+		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes,
 	}
 }
 

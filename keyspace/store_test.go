@@ -32,6 +32,20 @@ func cellOf(values ...int64) []byte {
 	return c.AppendTo(nil)
 }
 
+// sets is the schema of the cells of partedCopy.
+var sets = &crdt.Schema{Ops: []crdt.Op{crdt.OpDistinct, crdt.OpRecords}}
+
+// setOf returns the encoded cell of the members in [from, to).
+func setOf(from, to int) []byte {
+	c := crdt.NewCell(sets)
+	for i := from; i < to; i++ {
+		c.Touch(0)
+		c.Add(0, crdt.Text(fmt.Sprint(i, "-member")), crdt.Order{})
+		c.Add(1, crdt.Null(), crdt.Order{})
+	}
+	return c.AppendTo(nil)
+}
+
 func testOptions(tb testing.TB, fs vfs.FS) Options {
 	return Options{
 		Dir: "/store/0", FS: fs, TableBytes: 2 << 10, MaxAge: time.Hour,
@@ -116,9 +130,10 @@ func (w *twin) apply(op write) {
 }
 
 var (
+	partedCopy = Copy{crdt.GenerationID{1}, "aa", 0}
 	testCopies = []Copy{
 		{crdt.GenerationID{1}, "a", 0}, {crdt.GenerationID{1}, "a", 1}, {crdt.GenerationID{1}, "ab", 0},
-		{crdt.GenerationID{2}, "a", 0},
+		{crdt.GenerationID{2}, "a", 0}, partedCopy,
 	}
 	testTimes = []int64{-10, 0, 10, 20, crdt.MaxTime}
 	testKeys  = []string{"k1", "k2", "k3", "k4"}
@@ -157,7 +172,18 @@ func genWrites(index uint64) *rapid.Generator[*Writes] {
 			c := rapid.SampledFrom(testCopies).Draw(t, "copy")
 			key := rapid.SampledFrom(metaKeys).Draw(t, "meta key")
 			ops := []string{"add", "replace", "add", "add", "replace", "cut", "drop", "generation", "put", "put", "delete", "range"}
-			switch rapid.SampledFrom(ops).Draw(t, "op") {
+			op := rapid.SampledFrom(ops).Draw(t, "op")
+			if c == partedCopy && (op == "add" || op == "replace") {
+				op = "sets"
+			}
+			switch op {
+			case "sets":
+				deltas := drawDeltas(t)
+				for i := range deltas {
+					from := rapid.IntRange(0, 20).Draw(t, "first member")
+					deltas[i].Cell = setOf(from, from+rapid.IntRange(0, 6).Draw(t, "members"))
+				}
+				rapid.SampledFrom([]func(Copy, []crdt.Delta){w.AddInParts, w.AddInParts, w.Add}).Draw(t, "how")(c, deltas)
 			case "add":
 				w.Add(c, drawDeltas(t))
 			case "replace":
@@ -306,7 +332,7 @@ type storeModel struct {
 
 func (m *storeModel) open(t *rapid.T) {
 	o := testOptions(m.tb, m.fs)
-	o.TableBytes, o.ingestBytes = m.tableBytes, m.ingestBytes
+	o.TableBytes, o.ingestBytes, o.largeBytes = m.tableBytes, m.ingestBytes, len(setOf(0, 4))
 	m.store = must[*Store](t)(Open(o))
 }
 

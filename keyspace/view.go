@@ -154,7 +154,13 @@ func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 		}
 		sum.push(o)
 	}
-	return sum.result()
+	cell, ok, err = sum.result()
+	if err != nil || !sum.parted() {
+		return cell, ok, err
+	}
+	parts := partReader{snap: v.snap, copy: c}
+	cell, err = crdt.JoinParts(cell, parts.of(s.Time, tail))
+	return cell, true, errors.Join(err, parts.close())
 }
 
 // layerSum merges what the layers of a View hold of one slot, newest first.
@@ -174,6 +180,9 @@ func (s *layerSum) push(o operand) {
 		s.parts = append(s.parts, o)
 	}
 }
+
+// parted reports whether the slot's sets have more members in parts. The database's operand comes last.
+func (s *layerSum) parted() bool { return len(s.parts) > 0 && s.parts[len(s.parts)-1].parted }
 
 // result returns the encoded sum, valid until the next reset.
 func (s *layerSum) result() (cell []byte, ok bool, err error) {

@@ -37,6 +37,7 @@ const (
 // write is one call. Its fields mean what its kind says.
 type write struct {
 	kind       writeKind
+	inParts    bool
 	copy       Copy
 	deltas     []crdt.Delta
 	cut        int64
@@ -47,6 +48,14 @@ type write struct {
 func (w *Writes) Add(c Copy, deltas []crdt.Delta) {
 	if len(deltas) > 0 {
 		w.ops = append(w.ops, write{kind: writeAdd, copy: c, deltas: deltas})
+	}
+}
+
+// AddInParts is Add, and lets the store keep the sets of large cells in parts (crdt.PartCell). No slot of the copy may ever be replaced,
+// since that leaves its parts.
+func (w *Writes) AddInParts(c Copy, deltas []crdt.Delta) {
+	if len(deltas) > 0 {
+		w.ops = append(w.ops, write{kind: writeAdd, copy: c, deltas: deltas, inParts: true})
 	}
 }
 

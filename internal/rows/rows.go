@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/plan"
@@ -138,7 +139,12 @@ func (m *Maker) Rows(span Span, s Stream, emit func(*Row) error) error {
 	case keyspace.Session:
 		b = &sessions{walk: k, older: map[string]*run{}, newer: map[string]*run{}}
 	default:
-		b = &single{walk: k, cell: crdt.NewCell(k.schema)}
+		one := &single{walk: k, cell: crdt.NewCell(k.schema)}
+		if from, ok := s.(Parted); ok && slices.Contains(k.schema.Ops, crdt.OpDistinct) {
+			parted := &partedSingle{single: one, Stream: s, from: from}
+			return build(parted, parted)
+		}
+		b = one
 	}
 	return build(b, s)
 }
@@ -186,6 +192,7 @@ type walk struct {
 	row    Row
 	record []crdt.Value // of the row: key members, aggregates, derived values
 	shown  []crdt.Value // the row's values, if the job has a Show
+	more   []crdt.Parts // of the sets of the next row
 }
 
 func (m *Maker) newWalk(span Span, emit func(*Row) error) *walk {
@@ -225,6 +232,11 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	for i := range k.Aggregates {
 		k.record[keys+i] = cell.Result(i)
 		overflowed = overflowed || k.record[keys+i].IsNull() && cell.Overflowed(i)
+	}
+	if k.more != nil {
+		if err := k.countParts(cell, k.record[keys:keys+len(k.Aggregates)]); err != nil {
+			return err
+		}
 	}
 	if overflowed && k.span.Overflowed != nil {
 		k.span.Overflowed(key, start, end)

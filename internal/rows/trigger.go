@@ -11,10 +11,10 @@ import (
 // Fires reports whether a key's row of a global window is to be sent, or retracted, because a cell is added to its stored ones.
 // A row that many slots make always is: to judge it, every replica would have to read them all for each command.
 func (m *Maker) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup) (bool, error) {
-	count := max(m.Trigger.Count, 1)
-	if count == 1 && m.Having == nil || m.Slots != (plan.Keys{}) {
+	if !m.firingReadsCells() {
 		return true, nil
 	}
+	count := max(m.Trigger.Count, 1)
 	cells, err := lookup(slot)
 	if err != nil {
 		return false, err
@@ -28,6 +28,10 @@ func (m *Maker) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup) (boo
 		return after/count > before/count, err
 	}
 	return shown && before >= count, err
+}
+
+func (m *Maker) firingReadsCells() bool {
+	return (m.Trigger.Count > 1 || m.Having != nil) && m.Slots == plan.Keys{}
 }
 
 // countAndPass returns how many records some cells hold, and whether having passes their row.

@@ -43,7 +43,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{replacedTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{stagesTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{partsTrial}},
-	{}, // sinksTrial has Valkey
+	{trials: []func(*upgradeRun) upgradeJob{largeSetTrial}}, // sinksTrial has Valkey
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -287,6 +287,12 @@ func partsTrial(u *upgradeRun) upgradeJob {
 			})
 		}
 	}}
+}
+
+// largeSetTrial has a distinct of some megabytes, whose members come in both regions.
+func largeSetTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "visitors", source: "format: json, time: {field: n, unit: ms}, aggregates: {ids: distinct(id), events: count()}",
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"id":"%d%s"}`, n, n/3, strings.Repeat("x", 12_000)) }}.trial(u)
 }
 
 func avroTrial(u *upgradeRun) upgradeJob {

@@ -102,7 +102,7 @@ func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan, slots int
 	}
 	for _, region := range g.Holders() {
 		c := &cutter{window: w, suffixes: g.Job.Stage().Keys(), most: slots, from: max(span.From, span.Horizon), to: plan.To}
-		if err := snap.Slots(g, region, from, to, c.see); err != nil {
+		if err := snap.Walk(g, region, from, to, func(it *keyspace.Iter) bool { return c.see(it.Slot()) }); err != nil {
 			return err
 		}
 		plan.To = c.end()
@@ -123,7 +123,7 @@ type cutter struct {
 }
 
 // see takes the next slot, and reports whether more are needed.
-func (c *cutter) see(slot crdt.Slot, _ []byte) bool {
+func (c *cutter) see(slot crdt.Slot) bool {
 	c.slots++
 	if c.slots == 1 {
 		c.first = slot.Time

@@ -47,7 +47,7 @@ func TestPlansAreCutToABatchOfRowsAndAlwaysAdvance(t *testing.T) {
 		time, _, _ := c.window.Place(0, crdt.MinTime, 0)
 		for ; more && time <= 1000; time = c.window.NextSlot(time) {
 			for k := 0; more && k < c.keys; k++ {
-				more = cutter.see(crdt.Slot{Time: time, Key: []byte{byte(k)}}, nil)
+				more = cutter.see(crdt.Slot{Time: time, Key: []byte{byte(k)}})
 			}
 		}
 		if got := cutter.end(); got != c.want {
@@ -67,7 +67,7 @@ func TestAPlanWithoutCountingEndsAtTheFirstWindowWithSlots(t *testing.T) {
 		{keyspace.Window{Kind: keyspace.Hopping, Size: 30, Every: 10}, 20, 30, 30},
 	} {
 		cutter := &cutter{window: c.window, most: 1, from: c.from, to: 1000}
-		if more := cutter.see(crdt.Slot{Time: c.slot}, nil); more || cutter.end() != c.want {
+		if more := cutter.see(crdt.Slot{Time: c.slot}); more || cutter.end() != c.want {
 			t.Errorf("%+v: it wants more slots: %v; the plan ends at %d", c, more, cutter.end())
 		}
 	}

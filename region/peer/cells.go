@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -53,7 +54,10 @@ type chunker struct {
 
 // all sends all cells of an origin.
 func (c *chunker) all(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID) error {
-	err := snap.Slots(g, region, crdt.MinTime, crdt.MaxTime, c.add)
+	err := snap.Walk(g, region, crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
+		cell, parts := it.CellInParts()
+		return c.add(it.Slot(), cell) && (parts == nil || mutant.On("parts-stay-behind") || c.addParts(it.Slot(), parts))
+	})
 	c.flush()
 	return errors.Join(err, c.failed)
 }
@@ -67,6 +71,27 @@ func (c *chunker) add(slot crdt.Slot, cell []byte) bool {
 	err := crdt.SplitCell(cell, chunkBytes, func(piece []byte) bool { return c.flush() && c.put(slot, piece) })
 	c.failed = errors.Join(c.failed, err)
 	return c.flush()
+}
+
+// addParts is add for the parts of a slot's sets. Small parts share a chunk.
+func (c *chunker) addParts(slot crdt.Slot, parts crdt.Parts) bool {
+	var sum *crdt.Cell
+	for part := 0; part < crdt.SetParts && c.flush(); part++ {
+		cell, err := parts(part)
+		switch {
+		case cell == nil || err != nil:
+		case sum == nil:
+			sum, err = crdt.DecodeCell(cell)
+		default:
+			err = sum.MergeEncoded(cell)
+		}
+		c.failed = err
+		if err == nil && sum != nil && (sum.Size() >= chunkBytes/2 || part == crdt.SetParts-1) {
+			c.add(slot, sum.AppendTo(nil))
+			sum = nil
+		}
+	}
+	return c.failed == nil
 }
 
 func (c *chunker) put(slot crdt.Slot, cell []byte) bool {

@@ -81,6 +81,23 @@ func TestACellLargerThanAMessageConverges(t *testing.T) {
 	}
 }
 
+func TestASetInPartsIsTakenAsState(t *testing.T) {
+	t.Parallel()
+	w := peertest.New(t, peertest.Options{MaxMessage: smallMessage, Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
+	w.Between("a", "b", (*peertest.Proxy).Cut)
+	j, a, b := visitors(t, w), w.Region("a"), w.Region("b")
+	a.Must(&shard.Raise{Format: shard.SetPartsFormat}, visit(j, 0, 1200), visit(j, 1, 20), visit(j, 2, 20), visit(j, 3, 20))
+	b.Must(&shard.Raise{Format: shard.SetPartsFormat})
+	if err := a.Host.Group(0).Snapshot(); err != nil { // which also writes the store
+		t.Fatal(err)
+	}
+	w.Between("a", "b", (*peertest.Proxy).Heal)
+	b.AwaitOffset(j, peertest.Source("a", 0), 4)
+	if want, got := cellsOf(t, a, j), cellsOf(t, b, j); !bytes.Equal(got, want) || b.Shard.Peers()[0].Joined < 2*smallMessage {
+		t.Errorf("b has another cell, of %d bytes and %d records, or has not taken it as state; a has %d bytes", len(got), b.Records(j), len(want))
+	}
+}
+
 // Merging a cell of megabytes takes many heartbeats of a microsecond.
 func TestTheSenderOfAStateSpeaksWhileItMerges(t *testing.T) {
 	w := peertest.New(t, peertest.Options{Timing: peer.Timing{Heartbeat: time.Microsecond}}, "a", "b")

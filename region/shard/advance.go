@@ -137,8 +137,13 @@ func (a *applier) add(g *Generation, c *Advance) {
 		return
 	}
 	a.touch(g, 0, keep)
-	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep})
+	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep, a.inParts(g)})
 	a.change.Added = keep
+}
+
+// inParts reports whether the store may keep the large sets of a generation's first stage in parts.
+func (a *applier) inParts(g *Generation) bool {
+	return (a.st.Format >= SetPartsFormat || mutant.On("sets-in-parts-before-the-raise")) && g.Job.Maker().CountsInParts()
 }
 
 // touch marks the rows of a stage that deltas change.

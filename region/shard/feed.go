@@ -161,7 +161,7 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 		a.Replaces = append(a.Replaces, Replace{g.ID, fedOrigin, uint32(c.Stage), replaced})
 	}
 	if len(added) > 0 {
-		a.Adds = append(a.Adds, Add{g.ID, fedOrigin, uint32(c.Stage), added})
+		a.Adds = append(a.Adds, Add{g.ID, fedOrigin, uint32(c.Stage), added, false})
 	}
 	a.change.Added = added
 	if len(replaced) > 0 {

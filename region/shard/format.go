@@ -19,6 +19,9 @@ import (
 // newest is the format that this code introduces. docs/upgrade.md says what each format holds.
 const newest = 12
 
+// SetPartsFormat is the format from which on a store may keep the sets of large cells in parts.
+const SetPartsFormat = 12
+
 // FormatOf returns the format that must be in force for a command.
 func FormatOf(c Command) uint32 { return uint32(commandFormat(c)) }
 

@@ -56,7 +56,7 @@ func (a *applier) stageChunk(c *StageChunk) {
 		origin.staged.chunks++
 		keep := slices.DeleteFunc(slices.Clone(c.Deltas), func(d crdt.Delta) bool { return d.Slot.Time <= g.Horizon })
 		if len(keep) > 0 {
-			a.Adds = append(a.Adds, Add{g.ID, c.Origin, c.Copy, keep})
+			a.Adds = append(a.Adds, Add{g.ID, c.Origin, c.Copy, keep, a.inParts(g)})
 		}
 		a.end(Applied, "")
 	}

@@ -341,7 +341,12 @@ func (w *Writes) into(k *keyspace.Writes) {
 		k.Replace(keyspace.Copy{Generation: r.Generation, Origin: r.Origin, Number: r.Copy}, r.Deltas)
 	}
 	for _, a := range w.Adds {
-		k.Add(keyspace.Copy{Generation: a.Generation, Origin: a.Origin, Number: a.Copy}, a.Deltas)
+		c := keyspace.Copy{Generation: a.Generation, Origin: a.Origin, Number: a.Copy}
+		if a.InParts {
+			k.AddInParts(c, a.Deltas)
+		} else {
+			k.Add(c, a.Deltas)
+		}
 	}
 	for _, s := range w.Sets {
 		if s.Value == nil {

@@ -41,15 +41,19 @@ func (s *Snapshot) Tables() tables.View { return s.State.tables.At(s.view) }
 
 // Slots calls each with the slots of an origin whose times are in [from, to], in the order of time, key, class, until it
 // returns false. Its arguments are valid during the call.
-func (s *Snapshot) Slots(g *Generation, origin crdt.RegionID, from, to int64,
-	each func(slot crdt.Slot, cell []byte) bool) (err error) {
+func (s *Snapshot) Slots(g *Generation, origin crdt.RegionID, from, to int64, each func(slot crdt.Slot, cell []byte) bool) error {
+	return s.Walk(g, origin, from, to, func(it *keyspace.Iter) bool { return each(it.Slot(), it.Cell()) })
+}
+
+// Walk is Slots for callers that need no whole cells. each must not move the iterator.
+func (s *Snapshot) Walk(g *Generation, origin crdt.RegionID, from, to int64, each func(*keyspace.Iter) bool) (err error) {
 	it, err := s.Iter(g, origin, from, to)
 	if err != nil {
 		return fmt.Errorf("scan slots: %w", err)
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for it.Next() {
-		if !each(it.Slot(), it.Cell()) {
+		if !each(it) {
 			break
 		}
 	}

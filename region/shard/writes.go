@@ -36,10 +36,16 @@ type Add struct {
 	Origin     crdt.RegionID
 	Copy       uint32
 	Deltas     []crdt.Delta
+	InParts    bool // the store may keep large sets in parts. That changes no cell, so the hash chain leaves it out
 }
 
 // Replace sets the cells of slots in one copy of an origin. A delta without a cell deletes its slot.
-type Replace Add
+type Replace struct {
+	Generation crdt.GenerationID
+	Origin     crdt.RegionID
+	Copy       uint32
+	Deltas     []crdt.Delta
+}
 
 // Clear removes small values whose keys are in [From, To).
 type Clear struct{ From, To []byte }

@@ -67,7 +67,8 @@ func (x *pair) close() {
 
 // compare compares the part of a range that both copies must agree on.
 func (x *pair) compare(ctx context.Context, r digest.Range, budget digest.Budget) (digest.Result, error) {
-	return digest.Compare(x.own.pages(ctx), x.other.pages(ctx), r.Within(x.overlap), budget)
+	inParts := x.own.inParts && x.other.inParts
+	return digest.Compare(x.own.pages(ctx, inParts), x.other.pages(ctx, inParts), r.Within(x.overlap), budget)
 }
 
 // Compare compares this region's copies of a job with those of every other region.

@@ -38,6 +38,7 @@ type partCopy struct {
 	holder  string // region/node
 	head    digest.Head
 	settled int64 // of a later stage; see peerv1.DigestResponse
+	inParts bool  // it can digest large sets part by part
 }
 
 // openHere opens the copy that a replica of this node holds.
@@ -113,7 +114,7 @@ func (c *partCopy) askHead(ctx context.Context, in *peerv1.DigestRequest) error 
 	if e1 != nil || e2 != nil || len(out.GetMeaning()) != len(c.head.Meaning) {
 		return errMalformed
 	}
-	c.holder, c.settled = string(c.region)+"/"+out.GetNode(), out.GetSettled()
+	c.holder, c.settled, c.inParts = string(c.region)+"/"+out.GetNode(), out.GetSettled(), out.GetInParts()
 	c.head = digest.Head{Meaning: [32]byte(out.GetMeaning()), Horizon: out.GetHorizon(), Points: points, Passed: passed}
 	return nil
 }
@@ -123,10 +124,10 @@ func (c *partCopy) meet(ctx context.Context, theirs crdt.Frontier) error {
 	return c.askHead(ctx, &peerv1.DigestRequest{Meet: crdt.AppendFrontier(nil, theirs)})
 }
 
-// pages returns the copy's cells for digest.Compare.
-func (c *partCopy) pages(ctx context.Context) digest.Copy {
+// pages returns the copy's cells for digest.Compare. inParts must be the same for both copies.
+func (c *partCopy) pages(ctx context.Context, inParts bool) digest.Copy {
 	return func(r digest.Range, limit int) (digest.Page, error) {
-		in := &peerv1.DigestPage{Above: r.Above, Through: r.Through, Cells: uint32(limit)}
+		in := &peerv1.DigestPage{Above: r.Above, Through: r.Through, Cells: uint32(limit), InParts: inParts}
 		if r.After != nil {
 			in.After = toSlot(*r.After)
 		}

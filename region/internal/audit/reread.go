@@ -218,7 +218,11 @@ func (c *recount) keep(source crdt.Source, at crdt.Point, deltas []crdt.Delta) e
 	c.writes++
 	w := keyspace.Writes{Index: c.writes}
 	for id, deltas := range byShard {
-		w.Add(c.stored(id), deltas)
+		if c.copies[id].inParts {
+			w.AddInParts(c.stored(id), deltas)
+		} else {
+			w.Add(c.stored(id), deltas)
+		}
 	}
 	return c.store.Apply(&w)
 }
@@ -241,12 +245,12 @@ func (c *recount) compare(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, view.Close()) }()
 	for _, id := range slices.Sorted(maps.Keys(c.copies)) {
 		x := c.copies[id]
-		found, err := digest.Compare(x.pages(ctx), func(r digest.Range, limit int) (digest.Page, error) {
+		found, err := digest.Compare(x.pages(ctx, x.inParts), func(r digest.Range, limit int) (digest.Page, error) {
 			cells, err := view.Iter(c.stored(id), r.Above, r.Through)
 			if err != nil {
 				return digest.Page{}, err
 			}
-			p, err := digest.Read(rows.Trimmed(c.job.First().Stage(), r.Above, cells), r, limit, describer(c.job))
+			p, err := digest.Read(rows.Trimmed(c.job.First().Stage(), r.Above, cells), r, limit, x.inParts, describer(c.job))
 			return p, errors.Join(err, cells.Close())
 		}, c.rangeOf(x), whole)
 		if c.out.add(c.part(id), found, x.holder, theLog); err != nil {

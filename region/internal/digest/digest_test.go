@@ -41,7 +41,7 @@ func (c cells) find(s crdt.Slot) (int, bool) {
 }
 
 func (c cells) page(r Range, limit int) (Page, error) {
-	return Read(&cursor{cells: c}, r, limit, func(cell []byte) string { return fmt.Sprintf("%x", cell) })
+	return Read(&cursor{cells: c}, r, limit, false, func(cell []byte) string { return fmt.Sprintf("%x", cell) })
 }
 
 type record struct {

@@ -3,11 +3,13 @@ package digest
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/rows"
 )
 
 const (
@@ -15,6 +17,9 @@ const (
 	PageCells, pageBytes = 1 << 15, 1 << 20
 	// slotBytes is what a cell counts as beside its key and its encoding, since reading costs by the cell too.
 	slotBytes = 32
+	// partedMembers is the number of members from which on a cell's sets are digested in parts. All copies agree on that number,
+	// however their stores keep the cell. Each member takes leastMemberBytes or more.
+	partedMembers, leastMemberBytes = 1 << 12, 3
 )
 
 // Cursor walks over cells in slot order; keyspace.Iter is one.
@@ -37,8 +42,9 @@ type Page struct {
 	Value string    // of its cell, if only one was asked for
 }
 
-// Read returns the Page of at most limit cells. describe makes its Value.
-func Read(c Cursor, r Range, limit int, describe func(cell []byte) string) (Page, error) {
+// Read returns the Page of at most limit cells. describe makes its Value. With inParts no large set is put together for the Sum, which is then
+// another one.
+func Read(c Cursor, r Range, limit int, inParts bool, describe func(cell []byte) string) (Page, error) {
 	var p Page
 	hash, head := xxh3.New(), []byte(nil)
 	for ok := seek(c, r); ok && c.Slot().Time <= r.Through; ok = c.Next() {
@@ -46,7 +52,11 @@ func Read(c Cursor, r Range, limit int, describe func(cell []byte) string) (Page
 		if p.More {
 			break
 		}
-		slot, cell := c.Slot(), c.Cell()
+		slot := c.Slot()
+		cell, size, err := cellOf(c, inParts)
+		if err != nil {
+			return p, err
+		}
 		head = binary.BigEndian.AppendUint16(binary.AppendVarint(head[:0], slot.Time), slot.Class)
 		head = binary.AppendUvarint(binary.AppendUvarint(head, uint64(len(slot.Key))), uint64(len(cell)))
 		if !mutant.On("digest-without-keys") {
@@ -55,14 +65,54 @@ func Read(c Cursor, r Range, limit int, describe func(cell []byte) string) (Page
 		_, _ = hash.Write(head) // never fails
 		_, _ = hash.Write(cell)
 		p.Cells++
-		p.Bytes += int64(slotBytes + len(slot.Key) + len(cell))
+		p.Bytes += int64(slotBytes + len(slot.Key) + size)
 		p.Last = crdt.Slot{Time: slot.Time, Class: slot.Class, Key: append(p.Last.Key[:0], slot.Key...)}
 		if limit == 1 {
-			p.Value = describe(cell)
+			p.Value = describe(c.Cell())
 		}
 	}
 	p.Sum = hash.Sum128().Bytes()
 	return p, c.Err()
+}
+
+// cellOf returns what stands for the current cell in a digest, and how many bytes that cell has. With inParts, a hash of the parts takes
+// the place of large sets.
+func cellOf(c Cursor, inParts bool) (_ []byte, size int, err error) {
+	whole := func() ([]byte, int, error) {
+		cell := c.Cell()
+		return cell, len(cell), nil
+	}
+	if !inParts {
+		return whole()
+	}
+	var more []crdt.Parts
+	cell, parts := rows.CellInParts(c)
+	switch {
+	case parts != nil && !mutant.On("digest-without-parts"):
+		more = append(more, parts)
+	case len(cell) < leastMemberBytes*partedMembers:
+		return whole()
+	}
+	hash, members, encoded := xxh3.New(), int64(0), []byte(nil)
+	rest, err := crdt.SumParts(cell, more, func(_ int, sum *crdt.Cell) error {
+		for i := range sum.Columns() {
+			if sum.Op(i) == crdt.OpDistinct {
+				members += sum.Result(i).Int()
+			}
+		}
+		encoded = sum.AppendTo(encoded[:0])
+		size += len(encoded)
+		_, err := hash.Write(encoded)
+		return err
+	})
+	switch {
+	case errors.Is(err, crdt.ErrEncoding): // damage is a difference, and no failure of the audit
+		return cell, len(cell), nil
+	case err == nil && members < partedMembers:
+		return whole()
+	}
+	sum := hash.Sum128().Bytes()
+	return append(sum[:], rest...), size + len(rest), err
 }
 
 // seek moves to the first cell of a range.

@@ -1074,7 +1074,8 @@ type DigestPage struct {
 	Above         int64                  `protobuf:"zigzag64,1,opt,name=above,proto3" json:"above,omitempty"` // slot times
 	Through       int64                  `protobuf:"zigzag64,2,opt,name=through,proto3" json:"through,omitempty"`
 	After         *DigestSlot            `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
-	Cells         uint32                 `protobuf:"varint,4,opt,name=cells,proto3" json:"cells,omitempty"` // at most
+	Cells         uint32                 `protobuf:"varint,4,opt,name=cells,proto3" json:"cells,omitempty"`                    // at most
+	InParts       bool                   `protobuf:"varint,5,opt,name=in_parts,json=inParts,proto3" json:"in_parts,omitempty"` // large sets are digested part by part. Only for a copy that has offered it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1135,6 +1136,13 @@ func (x *DigestPage) GetCells() uint32 {
 		return x.Cells
 	}
 	return 0
+}
+
+func (x *DigestPage) GetInParts() bool {
+	if x != nil {
+		return x.InParts
+	}
+	return false
 }
 
 type DigestSlot struct {
@@ -1203,9 +1211,10 @@ type DigestResponse struct {
 	Node    string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Meaning []byte `protobuf:"bytes,2,opt,name=meaning,proto3" json:"meaning,omitempty"`
 	Horizon int64  `protobuf:"zigzag64,3,opt,name=horizon,proto3" json:"horizon,omitempty"`
-	Points  []byte `protobuf:"bytes,4,opt,name=points,proto3" json:"points,omitempty"`       // crdt.AppendFrontier
-	Passed  []byte `protobuf:"bytes,5,opt,name=passed,proto3" json:"passed,omitempty"`       // crdt.AppendFrontier: those of meet that the copy has passed through
-	Settled int64  `protobuf:"zigzag64,12,opt,name=settled,proto3" json:"settled,omitempty"` // of a later stage: its windows up to this end are final, and fed
+	Points  []byte `protobuf:"bytes,4,opt,name=points,proto3" json:"points,omitempty"`                    // crdt.AppendFrontier
+	Passed  []byte `protobuf:"bytes,5,opt,name=passed,proto3" json:"passed,omitempty"`                    // crdt.AppendFrontier: those of meet that the copy has passed through
+	Settled int64  `protobuf:"zigzag64,12,opt,name=settled,proto3" json:"settled,omitempty"`              // of a later stage: its windows up to this end are final, and fed
+	InParts bool   `protobuf:"varint,13,opt,name=in_parts,json=inParts,proto3" json:"in_parts,omitempty"` // it offers DigestPage.in_parts
 	// Of a page:
 	Sum           []byte      `protobuf:"bytes,6,opt,name=sum,proto3" json:"sum,omitempty"`
 	Cells         uint32      `protobuf:"varint,7,opt,name=cells,proto3" json:"cells,omitempty"`
@@ -1287,6 +1296,13 @@ func (x *DigestResponse) GetSettled() int64 {
 		return x.Settled
 	}
 	return 0
+}
+
+func (x *DigestResponse) GetInParts() bool {
+	if x != nil {
+		return x.InParts
+	}
+	return false
 }
 
 func (x *DigestResponse) GetSum() []byte {
@@ -2975,25 +2991,27 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06origin\x18\x03 \x01(\tR\x06origin\x12\x12\n" +
 	"\x04meet\x18\x04 \x01(\fR\x04meet\x121\n" +
 	"\x04page\x18\x05 \x01(\v2\x1d.watershed.peer.v1.DigestPageR\x04page\x12\x14\n" +
-	"\x05stage\x18\x06 \x01(\rR\x05stage\"\x87\x01\n" +
+	"\x05stage\x18\x06 \x01(\rR\x05stage\"\xa2\x01\n" +
 	"\n" +
 	"DigestPage\x12\x14\n" +
 	"\x05above\x18\x01 \x01(\x12R\x05above\x12\x18\n" +
 	"\athrough\x18\x02 \x01(\x12R\athrough\x123\n" +
 	"\x05after\x18\x03 \x01(\v2\x1d.watershed.peer.v1.DigestSlotR\x05after\x12\x14\n" +
-	"\x05cells\x18\x04 \x01(\rR\x05cells\"H\n" +
+	"\x05cells\x18\x04 \x01(\rR\x05cells\x12\x19\n" +
+	"\bin_parts\x18\x05 \x01(\bR\ainParts\"H\n" +
 	"\n" +
 	"DigestSlot\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x12R\x04time\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
-	"\x05class\x18\x03 \x01(\rR\x05class\"\xbd\x02\n" +
+	"\x05class\x18\x03 \x01(\rR\x05class\"\xd8\x02\n" +
 	"\x0eDigestResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\ameaning\x18\x02 \x01(\fR\ameaning\x12\x18\n" +
 	"\ahorizon\x18\x03 \x01(\x12R\ahorizon\x12\x16\n" +
 	"\x06points\x18\x04 \x01(\fR\x06points\x12\x16\n" +
 	"\x06passed\x18\x05 \x01(\fR\x06passed\x12\x18\n" +
-	"\asettled\x18\f \x01(\x12R\asettled\x12\x10\n" +
+	"\asettled\x18\f \x01(\x12R\asettled\x12\x19\n" +
+	"\bin_parts\x18\r \x01(\bR\ainParts\x12\x10\n" +
 	"\x03sum\x18\x06 \x01(\fR\x03sum\x12\x14\n" +
 	"\x05cells\x18\a \x01(\rR\x05cells\x12\x14\n" +
 	"\x05bytes\x18\b \x01(\x04R\x05bytes\x12\x12\n" +
