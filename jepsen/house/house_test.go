@@ -131,7 +131,7 @@ var may = map[string][]string{
 		"region/router", "region/shard"},
 	"region/backup": {"crdt", "internal/objects", "keyspace", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config",
 		"region/internal/datadir", "region/internal/peering", "region/router", "region/shard", "region/workflow"},
-	"region/internal/digest": {"crdt"},
+	"region/internal/digest": {"crdt", "internal/rows"},
 	"region/internal/demand": {},
 	"region/internal/audit": {"internal/rows", "crdt", "internal/plan", "keyspace", "processor/job", "proto", "region/internal/digest", "region/internal/state/registry",
 		"region/peer", "region/replica", "region/router", "region/shard", "region/workflow"},
