@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -87,7 +88,10 @@ func nextRound(from events, count int) []kgo.Record {
 		add(e, uint64(e.ID)*0x9e3779b97f4a7c15>>32%partitions) // hot ids are multiples of 100
 	}
 	for _, e := range from.Markers() {
+		value := e.Value
 		for p := range uint64(partitions) {
+			// Equal bids would tie in q7, where Flink's ranking of a window can keep only one.
+			e.Value = bytes.Replace(value, []byte(`"price":`), fmt.Append(nil, `"price":`, p+1), 1)
 			add(e, p)
 		}
 	}
