@@ -43,6 +43,8 @@ func newFlags() *flags {
 	f.StringSliceVar(&f.servers, "servers", nil, "a `list` of real servers for all schedules: kafka, postgres, s3, valkey, or none (default those installed, by the seed)")
 	f.DurationVar(&o.Choices.Length, "length", schedule.UsualLength, "how long the faults of each schedule go on")
 	f.IntVar(&o.Choices.Rate, "rate", schedule.Usual.Rate, "the `number` of records or calls a second, in each workload")
+	f.IntVar(&o.Choices.Jobs, "jobs", 0, "the `number` of jobs in the workload windows (default by the seed)")
+	f.IntVar(&o.Choices.Partitions, "partitions", 0, "the `number` of partitions of each topic (default by the seed)")
 	f.StringVar(&f.file, "schedule", "", "play this `file`, once unless --for or --schedules is given")
 	f.BoolVar(&f.print, "print", false, "print the first schedule as a file, and play nothing")
 	f.StringVar(&o.Binary, "watershed", "", "the `binary` to test (default a build of this checkout)")
@@ -105,6 +107,8 @@ func (f *flags) parse(args []string) (series.Options, error) {
 		return *o, errors.New("--for, --schedules and --parallel must be above 0, and --shrink not below")
 	case o.Parallel > 256, o.Choices.Length < 5*time.Second, o.Choices.Length > time.Hour, o.Choices.Rate < 1, o.Choices.Rate > 100_000:
 		return *o, errors.New("--parallel may be 256 at most, --length 5s to 1h, and --rate 1 to 100000")
+	case o.Choices.Jobs < 0, o.Choices.Jobs > schedule.MaxJobs, o.Choices.Partitions < 0, o.Choices.Partitions > schedule.MaxPartitions:
+		return *o, fmt.Errorf("--jobs may be 1 to %d, and --partitions 1 to %d", schedule.MaxJobs, schedule.MaxPartitions)
 	}
 	if !f.Changed("seed") {
 		o.Seed = rand.Uint64N(1_000_000)
@@ -167,7 +171,7 @@ func (f *flags) readSchedule() error {
 	if f.file == "" {
 		return nil
 	}
-	for _, name := range []string{"seed", "topology", "workload", "nemesis", "servers", "length", "rate"} {
+	for _, name := range []string{"seed", "topology", "workload", "nemesis", "servers", "length", "rate", "jobs", "partitions"} {
 		if f.Changed(name) {
 			return fmt.Errorf("--%s does not go with --schedule: change the file", name)
 		}

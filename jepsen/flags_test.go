@@ -19,6 +19,7 @@ func TestAWrongCommandLineIsUndecidedAndSaysWhatToDo(t *testing.T) {
 		"--four 8h":                      "--help",
 		"8h":                             `"8h" is no flag`,
 		"--for 0":                        "above 0",
+		"--jobs 501":                     "1 to 500",
 		"--topology 2x2":                 "such as 2x3",
 		"--workload bank":                "take one of windows",
 		"--workload owned,owned":         "twice",

@@ -20,6 +20,9 @@ const (
 	maxLength = time.Hour
 )
 
+// Limits of a Size.
+const MaxJobs, MaxPartitions = 500, 1024
+
 // UsualLength is the length of schedules, unless a flag or a file names another.
 const UsualLength = 20 * time.Second
 
@@ -68,7 +71,7 @@ func Parse(text []byte) (Schedule, error) {
 func (s Schedule) check() error {
 	errs := []error{s.Topology.Check(), within("latency", s.Latency, 0, time.Second), within("flush", s.Flush, 0, time.Second),
 		within("length", s.Length, 0, maxLength),
-		within("shards", s.Size.Shards, 1, 64), within("partitions", s.Size.Partitions, 1, 1024), within("jobs", s.Size.Jobs, 1, 500),
+		within("shards", s.Size.Shards, 1, 64), within("partitions", s.Size.Partitions, 1, MaxPartitions), within("jobs", s.Size.Jobs, 1, MaxJobs),
 		within("rate", s.Size.Rate, 1, 100_000), within("value", s.Size.Value, 1, 250_000), within("speed", s.Size.Speed, 1, 100_000)}
 	if len(s.Workloads) == 0 {
 		errs = append(errs, errors.New("it names no workloads: --help lists them"))

@@ -1,6 +1,7 @@
 package series
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -22,6 +23,8 @@ type Choices struct {
 	AllServers bool
 	Length     time.Duration
 	Rate       int
+	Jobs       int // 0: by the seed
+	Partitions int // the same
 	Upgrade    bool
 }
 
@@ -38,6 +41,7 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	random := func(part uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, part)) }
 	s := schedule.Schedule{Seed: seed, Length: c.Length, Workloads: c.Workloads, Topology: c.Topologies[random(2).IntN(len(c.Topologies))]}
 	s.Size = drawSize(random(1), len(s.Topology.Regions()))
+	s.Size.Jobs, s.Size.Partitions = cmp.Or(c.Jobs, s.Size.Jobs), cmp.Or(c.Partitions, s.Size.Partitions)
 	s.Size.Rate, s.Flush = c.Rate, []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond}[random(7).IntN(3)]
 	if len(s.Topology.Regions()) > 1 {
 		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]
