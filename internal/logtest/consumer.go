@@ -36,6 +36,9 @@ func testRoundTrip(t *testing.T, c cluster) {
 		t.Fatalf("%d records were fetched, want %d", len(want), len(messages))
 	}
 	for i, m := range messages {
+		if s, ok := c.Fixture.(Storer); ok {
+			m = s.Stores(t, m, want[i].Timestamp)
+		}
 		want[i] = log.Record{Offset: want[i].Offset, Timestamp: m.Timestamp, Key: m.Key, Value: m.Value, Headers: m.Headers}
 	}
 	wantRead(t, c.consumer(t, c.first(t, p)), want...)

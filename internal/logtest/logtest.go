@@ -31,6 +31,12 @@ type Fixture interface {
 	Committed(t *testing.T, topic string) []string
 }
 
+// Storer is a Fixture whose cluster has no room for some of a message, such as repeated headers or a producer's timestamp.
+type Storer interface {
+	// Stores returns what the cluster keeps of a message. It checks the timestamp that the message was read with.
+	Stores(t *testing.T, m log.Message, timestamp int64) log.Message
+}
+
 // contractTest is one promise of the contract.
 type contractTest struct {
 	name string

@@ -1,0 +1,76 @@
+package pulsar
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/watershed-db/watershed/log"
+)
+
+// brokers is what the client library does. Only the files library*.go import it, so that a build can leave it out. Names are
+// those of partitions within the namespace.
+type brokers interface {
+	// read returns a reader that begins with an entry, or with the next one that the log holds.
+	read(ctx context.Context, name string, from position) (reader, error)
+	// lastMessage returns the last entry that readers get now.
+	lastMessage(ctx context.Context, name string) (position, error)
+	// partitions returns the names of a topic's partitions.
+	partitions(ctx context.Context, topic string) ([]string, error)
+	// produce returns a producer. An exclusive one writes each message as an entry, and fails with log.ErrFenced while there is another.
+	produce(ctx context.Context, name string, exclusive bool) (producer, error)
+	close()
+}
+
+// reader returns messages as long as its first connection lasts. The broker may skip some without a word.
+type reader interface {
+	// next waits for a message. It fails with errBroken when the connection has ended, or with the error of ctx.
+	next(ctx context.Context, m *message) error
+	// dropped returns the entries that the library has left out so far. It holds all that precede the last message.
+	dropped() []drop
+	close()
+}
+
+// producer writes to one partition, in order.
+type producer interface {
+	// send does not keep m. A later flush reports its failure.
+	send(ctx context.Context, m *log.Message)
+	// flush returns nil when all messages are durable. After an error the producer is of no use.
+	flush(ctx context.Context) error
+	close()
+}
+
+var errBroken = errors.New("the connection to the broker has ended")
+
+// position names an entry. Ledgers are numbered across the cluster, and entries within their ledger.
+type position struct{ ledger, entry int64 }
+
+var earliest = position{-1, -1}
+
+func (p position) compare(q position) int {
+	return cmp.Or(cmp.Compare(p.ledger, q.ledger), cmp.Compare(p.entry, q.entry))
+}
+
+func (p position) String() string { return fmt.Sprintf("%d:%d", p.ledger, p.entry) }
+
+// UnmarshalText reads what String writes.
+func (p *position) UnmarshalText(text []byte) error {
+	_, err := fmt.Sscanf(string(text), "%d:%d", &p.ledger, &p.entry)
+	return err
+}
+
+// message is one of the size messages of an entry. Its Record has no offset yet.
+type message struct {
+	log.Record
+	at          position
+	index       int64 // of the entry
+	place, size int64
+	replicated  bool // another cluster has it first
+}
+
+// drop is an entry that the library has not passed on.
+type drop struct {
+	at    position
+	chunk bool // it continues a message whose beginning the reader has not seen; otherwise the library can't decode it
+}

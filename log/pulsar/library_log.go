@@ -1,0 +1,71 @@
+//go:build !nopulsar
+
+package pulsar
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	pulsarlog "github.com/apache/pulsar-client-go/pulsar/log"
+	"github.com/hashicorp/go-hclog"
+)
+
+// libraryLog is the library's logger. Only here does the library say that it has dropped an entry, so it tells the reader.
+// Everything goes to the debug level: what matters comes back as an error.
+type libraryLog struct {
+	to      hclog.Logger
+	readers *readers
+	fields  pulsarlog.Fields
+}
+
+func (l libraryLog) with(fields pulsarlog.Fields) libraryLog {
+	all := make(pulsarlog.Fields, len(l.fields)+len(fields))
+	maps.Copy(all, l.fields)
+	maps.Copy(all, fields)
+	l.fields = all
+	return l
+}
+
+func (l libraryLog) SubLogger(fields pulsarlog.Fields) pulsarlog.Logger { return l.with(fields) }
+func (l libraryLog) WithFields(fields pulsarlog.Fields) pulsarlog.Entry { return l.with(fields) }
+func (l libraryLog) WithError(err error) pulsarlog.Entry                { return l.WithField("error", err) }
+
+func (l libraryLog) WithField(name string, value any) pulsarlog.Entry {
+	return l.with(pulsarlog.Fields{name: value})
+}
+
+func (libraryLog) Debug(...any)          {}
+func (libraryLog) Debugf(string, ...any) {}
+func (libraryLog) Info(...any)           {}
+func (libraryLog) Infof(string, ...any)  {}
+
+func (l libraryLog) Warn(args ...any)                  { l.hear(fmt.Sprint(args...), false) }
+func (l libraryLog) Warnf(format string, args ...any)  { l.hear(fmt.Sprintf(format, args...), false) }
+func (l libraryLog) Error(args ...any)                 { l.hear(fmt.Sprint(args...), true) }
+func (l libraryLog) Errorf(format string, args ...any) { l.hear(fmt.Sprintf(format, args...), true) }
+
+func (l libraryLog) hear(text string, failure bool) {
+	l.to.Debug("the client library says: "+text, "topic", l.fields["topic"], "error", l.fields["error"])
+	found, _ := l.readers.Load(l.fields["subscription"])
+	r, ok := found.(*libraryReader)
+	if !ok {
+		return
+	}
+	var at position
+	_, rest, chunk := strings.Cut(text, "unexpected chunk messageId [")
+	id, discarded := l.fields["msgID"].(interface {
+		GetLedgerId() uint64
+		GetEntryId() uint64
+	})
+	switch {
+	case chunk && at.UnmarshalText([]byte(rest)) == nil:
+		r.drop(drop{at, true})
+	case discarded:
+		r.drop(drop{at: position{int64(id.GetLedgerId()), int64(id.GetEntryId())}})
+	case strings.Contains(text, "decryption"):
+		r.fail(unsupported("a message is encrypted, and Watershed has no keys"))
+	case failure && !strings.Contains(text, "Failed to decompress"): // that one is discarded next
+		r.fail(fmt.Errorf("%w: %s", errBroken, text))
+	}
+}
