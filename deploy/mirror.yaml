@@ -8,7 +8,8 @@
 # The deployment's name, as in the nodes' files.
 deployment: rides
 
-# The region that gets the copies, and its Kafka. `kafka` has the same fields as in node.yaml.
+# The region that gets the copies, and its Kafka. `kafka` has the same fields as in node.yaml. Here, in origins and
+# in relays, a region may have `pulsar` instead: docs/guides/pulsar.md.
 region: eu-west
 kafka:
   brokers: ["10.1.1.10:9092", "10.1.1.11:9092"]

@@ -119,6 +119,8 @@ kafka:
   #   extensions: {logicalCluster: lkc-1} # if the cluster needs any
   # With aws-msk-iam, leave out user and password: credentials come from the environment, shared files, or the role of the container
   # or machine. The AWS region comes from the brokers' names, or else from AWS_REGION. `tls` is required, even if it is only tls: {}.
+  # A region whose log is Pulsar (docs/guides/pulsar.md) has, instead of all of `kafka`:
+  #   pulsar: {url: "pulsar+ssl://HOST:6651/TENANT/NAMESPACE", admin_url: "https://HOST:8443", token: "file:/run/pulsar/token", tls: {ca: FILE}}
 
 # The memory limit of the node's process, however many keys it holds: 256MiB or more. The defaults of worker.memory, store.cache and
 # store.table shrink to fit, and the garbage collector stays within the rest. Set it a tenth below a container's limit. Processors are not
@@ -183,6 +185,13 @@ kafka:
 #      certificate: file:/etc/cache/tls.crt  # for a server that asks for one. Default: none
 #      key: file:/etc/cache/tls.key          # of that certificate
 #      sentinel_password: env:SENTINELS      # if the URL lists sentinels. Default: none
+#  pulsar:                     # docs/guides/pulsar.md
+#    - name: bus
+#      url: env:PULSAR_URL                 # holds pulsar+ssl://HOST:PORT/TENANT/NAMESPACE
+#      token: file:/run/secrets/bus        # Default: none
+#      ca: file:/etc/bus/ca.crt            # Default: the system's authorities
+#      certificate: file:/etc/bus/tls.crt  # for brokers that ask for one. Default: none
+#      key: file:/etc/bus/tls.key          # of that certificate
 
 # The Raft groups of the shards.
 #raft:

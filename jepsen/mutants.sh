@@ -72,6 +72,10 @@ declare -A green=() place=() # place: the number of each package, from 0, in the
 while IFS='|' read -r _ number name _ package test _; do
   number=${number// /} name=${name// /} package=${package// /} test=${test// /}
   if [ $# -gt 0 ] && [[ " $* " != *" $number "* && " $* " != *" $name "* ]]; then continue; fi
+  if [[ $package == */pulsar ]]; then # each of its tests starts a broker
+    [ -z "$sample" ] || continue
+    export WATERSHED_REAL_PULSAR=1 WATERSHED_PULSAR_MANY=1
+  fi
   first=
   if [ -z "${place[$package]:-}" ]; then place[$package]=${#place[@]} first=1; fi
   if [ -n "$sample" ] && [[ -z $first || $((${place[$package]} % 3)) != 0 ]]; then continue; fi

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/consume"
 	"github.com/watershed-db/watershed/internal/output"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // consumeOptions are the flags of `watershed consume`.
@@ -80,7 +78,7 @@ func (o *consumeOptions) consume(cmd *cobra.Command, target string) error {
 	if err = errors.Join(err, o.check()); err != nil {
 		return err
 	}
-	topic, brokers, err := o.cluster.locate(target)
+	topic, at, err := o.cluster.locate(target)
 	if err != nil {
 		return err
 	}
@@ -91,7 +89,7 @@ func (o *consumeOptions) consume(cmd *cobra.Command, target string) error {
 	if decoder.Registry != nil {
 		defer decoder.Registry.Close()
 	}
-	client, err := o.dial(ctx, topic, brokers)
+	client, err := o.dial(ctx, topic, at)
 	if err != nil {
 		return err
 	}
@@ -110,16 +108,17 @@ func (o *consumeOptions) consume(cmd *cobra.Command, target string) error {
 }
 
 // dial connects to the cluster, which must have the topic.
-func (o *consumeOptions) dial(ctx context.Context, topic string, brokers []string) (*kafka.Client, error) {
+func (o *consumeOptions) dial(ctx context.Context, topic string, at regionLog) (logClient, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
-	client, err := kafka.Dial(ctx, kafka.Config{Brokers: brokers, ClientID: "watershed-consume"}, hclog.NewNullLogger())
+	at.kafka.ClientID = "watershed-consume"
+	client, err := at.dial(ctx, hclog.NewNullLogger())
 	if err != nil {
 		return nil, err
 	}
 	n, err := o.cluster.partitions(ctx, client, topic)
 	if err == nil && n == 0 {
-		err = fmt.Errorf("there is no topic %s on %s", topic, strings.Join(brokers, ","))
+		err = fmt.Errorf("there is no topic %s on %s", topic, at)
 	}
 	if err != nil {
 		client.Close()

@@ -22,7 +22,7 @@ import (
 const defaultDevData = "watershed-data"
 
 const devHelp = "Run every region on this machine. Each node is a process of its own, and each region has an embedded Kafka\n" +
-	"unless --kafka names real brokers. The command prints all addresses, and writes them to DIR/endpoints.json. The\n" +
+	"unless --kafka or --pulsar names real brokers. It prints all addresses, and writes them to DIR/endpoints.json. The\n" +
 	"first region owns all shards. Ctrl-C stops the deployment; started again with the same folder, it has the same\n" +
 	"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`. Missing topics of\n" +
 	"jobs are created, also of those that are applied later. They keep their records for good, also on your own\n" +
@@ -41,7 +41,7 @@ var devOrders = []devAction{
 
 func newDev() *cobra.Command {
 	var o dev.Options
-	var kafka, processors, targets []string
+	var kafka, pulsar, processors, targets []string
 	var partitions int
 	var registry registryFlags
 	cmd := &cobra.Command{
@@ -53,6 +53,9 @@ func newDev() *cobra.Command {
 		Args: exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			o.Kafka, err = dev.ParseKafka(kafka)
+			if err == nil {
+				o.Pulsar, err = dev.ParsePulsar(pulsar)
+			}
 			if err != nil {
 				return usageError{err}
 			}
@@ -86,6 +89,7 @@ func newDev() *cobra.Command {
 	f.StringArrayVar(&targets, "target", nil, "where jobs may send rows: "+config.TargetUsage())
 	f.IntVar(&partitions, "partitions", 4, "number of partitions of created topics")
 	f.StringArrayVar(&kafka, "kafka", nil, "a region's brokers, instead of an embedded Kafka: REGION=HOST:PORT,...")
+	f.StringArrayVar(&pulsar, "pulsar", nil, "a region's Pulsar, instead of a Kafka: REGION=pulsar://HOST:PORT[/TENANT/NAMESPACE][,ADMIN_URL]")
 	f.BoolVar(&o.TLS, "tls", false, "require TLS and roles as in production; makes an authority and an operator's token in the folder")
 	f.BoolVar(&o.Mirror, "mirror", false, "copy the topics that jobs read between all regions, in both directions")
 	f.StringVar(&o.Archive, "archive", "", "where the topics that jobs read are archived as Parquet: FOLDER or s3://BUCKET/PREFIX (default nowhere)")
@@ -134,6 +138,9 @@ func describe(out io.Writer, d *dev.Deployment, took time.Duration) error {
 	fmt.Fprintln(w, "REGION\tNODE\tGRPC\tHTTP\tPID\tKAFKA")
 	for _, region := range d.Regions() {
 		r := e.Regions[region]
+		if r.Pulsar != nil {
+			r.Kafka = []string{r.Pulsar.URL}
+		}
 		for i, node := range d.Nodes(region) {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n", region, node, r.GRPC[i], r.HTTP[i], r.PIDs[i], strings.Join(r.Kafka, ","))
 		}
@@ -152,7 +159,7 @@ func describe(out io.Writer, d *dev.Deployment, took time.Duration) error {
 		_, err = fmt.Fprintln(out, "the console:", consoleAddress(e.Regions[d.Regions()[0]].HTTP[0], d.Access()))
 	}
 	for _, region := range d.Regions() {
-		if r := e.Regions[region]; err == nil && len(r.Kafka) > 0 { // a witness has no rows
+		if r := e.Regions[region]; err == nil && (len(r.Kafka) > 0 || r.Pulsar != nil) { // a witness has no rows
 			_, err = fmt.Fprintf(out, "for SQL in %s: %s\n", region, psqlCommand(r.SQL[0], d.Access()))
 		}
 	}

@@ -17,13 +17,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/spf13/cobra"
 
-	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/archive"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/proto/client"
@@ -86,12 +84,12 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 	}
 	defer topics.close()
 	clusters := make([]*mirror.Cluster, 0, len(c.Origins)+len(c.Relays)) // origins, then relays
-	kafkas := make([]config.Kafka, 0, cap(clusters))
+	logs := make([]regionLog, 0, cap(clusters))
 	for _, o := range c.Origins {
-		clusters, kafkas = append(clusters, mirror.NewCluster(crdt.RegionID(o.Region))), append(kafkas, o.Kafka)
+		clusters, logs = append(clusters, mirror.NewCluster(crdt.RegionID(o.Region))), append(logs, regionLog{o.Kafka, o.Pulsar})
 	}
 	for _, r := range c.Relays {
-		clusters, kafkas = append(clusters, mirror.NewCluster(crdt.RegionID(r.Region))), append(kafkas, r.Kafka)
+		clusters, logs = append(clusters, mirror.NewCluster(crdt.RegionID(r.Region))), append(logs, regionLog{r.Kafka, r.Pulsar})
 	}
 	var mirrors mirror.Mirrors
 	for i, o := range c.Origins {
@@ -115,14 +113,14 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 		return err
 	}
 	defer stop()
-	to, err := kafka.Dial(ctx, parts.KafkaConfig(c.Kafka), logger)
+	to, err := regionLog{c.Kafka, c.Pulsar}.dial(ctx, logger)
 	if err != nil {
 		return ended(ctx, fmt.Errorf("region %s: %w", c.Region, err))
 	}
 	defer to.Close()
 	var dialing, running sync.WaitGroup
 	for i, cluster := range clusters {
-		dialing.Go(func() { dial(ctx, cluster, kafkas[i], logger) })
+		dialing.Go(func() { dial(ctx, cluster, logs[i], logger) })
 	}
 	defer func() {
 		dialing.Wait()
@@ -133,7 +131,7 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 		}
 	}()
 	for _, m := range mirrors {
-		running.Go(func() { m.Run(ctx, to) })
+		running.Go(func() { m.Run(ctx, storeOf(to)) })
 	}
 	for _, w := range writers {
 		running.Go(func() { w.Run(ctx, to) })
@@ -173,9 +171,9 @@ func ended(ctx context.Context, err error) error {
 }
 
 // dial connects a cluster as soon as it answers, until ctx ends. A cluster that refuses the mirror does not hold up others.
-func dial(ctx context.Context, c *mirror.Cluster, k config.Kafka, logger hclog.Logger) {
+func dial(ctx context.Context, c *mirror.Cluster, of regionLog, logger hclog.Logger) {
 	for {
-		client, err := kafka.Dial(ctx, parts.KafkaConfig(k), logger)
+		client, err := of.dial(ctx, logger)
 		if err == nil {
 			c.Connect(client)
 			return

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 const (
@@ -55,7 +53,7 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 	if o.skip < 0 {
 		return usagef("--skip %d: want 0 or more", o.skip)
 	}
-	topic, brokers, err := o.cluster.locate(target)
+	topic, at, err := o.cluster.locate(target)
 	if err != nil {
 		return err
 	}
@@ -65,7 +63,8 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 	}
 	defer in.Close()
 	logger := hclog.NewNullLogger()
-	client, err := kafka.Dial(ctx, kafka.Config{Brokers: brokers, ClientID: "watershed-produce"}, logger)
+	at.kafka.ClientID = "watershed-produce"
+	client, err := at.dial(ctx, logger)
 	if err != nil {
 		return err
 	}
@@ -75,9 +74,9 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 		return err
 	}
 	if partitions == 0 {
-		return fmt.Errorf("there is no topic %s on %s: `watershed dev` makes the topics that its jobs name, so apply one that reads it", topic, strings.Join(brokers, ","))
+		return fmt.Errorf("there is no topic %s on %s: `watershed dev` makes the topics that its jobs name, so apply one that reads it", topic, at)
 	}
-	out, err := kafka.NewProducer(client, kafka.ProducerConfig{}, logger)
+	out, err := newProducer(ctx, client, topic, logger)
 	if err != nil {
 		return err
 	}
@@ -92,7 +91,7 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 }
 
 // copyLines writes all records after the skipped ones, and returns how many the cluster has acknowledged.
-func (o *produceOptions) copyLines(ctx context.Context, in inputFile, out *kafka.Producer, topic string, partitions int32) (written int64, err error) {
+func (o *produceOptions) copyLines(ctx context.Context, in inputFile, out producer, topic string, partitions int32) (written int64, err error) {
 	var batch []log.Message
 	size := 0
 	flush := func() error {

@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/region/config"
 )
 
 // clusterFlags are the flags that say where a topic is: in a running dev, or on other brokers.
@@ -22,32 +23,35 @@ func (o *clusterFlags) flags(cmd *cobra.Command, verb string) {
 	cmd.Flags().StringSliceVar(&o.brokers, "kafka", nil, verb+" these brokers instead: HOST:PORT,...")
 }
 
-// locate returns the topic that [REGION/]TOPIC names, and its brokers.
-func (o *clusterFlags) locate(target string) (topic string, brokers []string, err error) {
+// locate returns the topic that [REGION/]TOPIC names, and its cluster.
+func (o *clusterFlags) locate(target string) (topic string, at regionLog, err error) {
 	region, topic, named := strings.Cut(target, "/")
 	if !named {
 		region, topic = "", target
 	}
 	switch {
 	case topic == "" || named && region == "":
-		return "", nil, usagef("%q: want TOPIC or REGION/TOPIC", target)
+		return "", at, usagef("%q: want TOPIC or REGION/TOPIC", target)
 	case named && len(o.brokers) > 0:
-		return "", nil, usagef("%q names a region, and --kafka names the brokers: want one of both", target)
+		return "", at, usagef("%q names a region, and --kafka names the brokers: want one of both", target)
 	case len(o.brokers) > 0:
-		return topic, o.brokers, nil
+		return topic, regionLog{kafka: config.Kafka{Brokers: o.brokers}}, nil
 	}
 	r, err := dev.RegionOf(o.data, region)
 	if err != nil {
-		return "", nil, fmt.Errorf("%w; --data names the folder of a running `watershed dev`, --kafka the brokers of another cluster", err)
+		return "", at, fmt.Errorf("%w; --data names the folder of a running `watershed dev`, --kafka the brokers of another cluster", err)
+	}
+	if p := r.Pulsar; p != nil {
+		return topic, regionLog{pulsar: &config.Pulsar{URL: p.URL, AdminURL: p.AdminURL}}, nil
 	}
 	if len(r.Kafka) == 0 {
-		return "", nil, fmt.Errorf("region %s has no Kafka: it is a witness", region)
+		return "", at, fmt.Errorf("region %s has no Kafka: it is a witness", region)
 	}
-	return topic, r.Kafka, nil
+	return topic, regionLog{kafka: config.Kafka{Brokers: r.Kafka}}, nil
 }
 
 // partitions returns how many partitions a topic has, which is 0 if it does not exist.
-func (o *clusterFlags) partitions(ctx context.Context, client *kafka.Client, topic string) (int32, error) {
+func (o *clusterFlags) partitions(ctx context.Context, client log.Metadata, topic string) (int32, error) {
 	found, err := client.Describe(ctx, topic)
 	if err == nil && found[topic].Partitions == 0 && len(o.brokers) == 0 && dev.Do(ctx, o.data, "topics") == nil {
 		found, err = client.Describe(ctx, topic) // its job was applied a moment ago

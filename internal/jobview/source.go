@@ -3,6 +3,7 @@ package jobview
 import (
 	"fmt"
 
+	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/internal/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -44,7 +45,7 @@ func NewSource(s *watershedv1.JobSource) Source {
 		Sealed: s.GetSealed(), Copied: s.GetCopied(), Expired: s.GetExpired(),
 	}
 	if end := s.GetLogEnd(); end >= 0 {
-		src.LogEnd, src.Behind = &end, new(max(end-max(s.GetRead(), src.Offset), 0))
+		src.LogEnd, src.Behind = &end, new(offsets.Between(max(s.GetRead(), src.Offset), end))
 	}
 	for i, to := range []*uint64{&src.Counted, &src.Filtered, &src.Late, &src.Implausible, &src.Invalid} {
 		if i < len(p.GetCounts()) {

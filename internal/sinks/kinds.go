@@ -18,6 +18,7 @@ var Kinds = []*Kind{
 	files,
 	webhook,
 	valkey,
+	pulsar,
 }
 
 // Kind describes a kind of sink. The state machine acts on SharesOutlet and Transactional, so they never change for a released kind.

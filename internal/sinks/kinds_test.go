@@ -46,6 +46,7 @@ func TestReleasedKindsKeepWhatShardsActOn(t *testing.T) {
 		{PostgresSink{Database: "db", Table: "t"}, "postgres db/t, exposes false, pins [{sink.postgres 1 5}]"},
 		{FilesSink{Store: "lake", Path: "p"}, "files lake/p, exposes false, pins [{sink.files 1 5}]"},
 		{WebhookSink{Endpoint: "hook"}, "webhook hook, exposes true, pins [{sink.webhook 1 5}]"},
+		{PulsarSink{Namespace: "bus", Topic: "t"}, "pulsar bus/t, exposes true, pins [{sink.pulsar 1 12}]"},
 		{ValkeySink{Server: "cache", Prefix: "p"}, "valkey cache/p, exposes true, pins [{sink.valkey 1 12}]"},
 		{ValkeySink{Server: "cache", Prefix: "p", Windows: true}, "valkey cache/p/windows, exposes true, pins [{sink.valkey 1 12}]"},
 	} {

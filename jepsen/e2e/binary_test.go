@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/browser"
 	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
@@ -48,6 +49,7 @@ func TestMain(m *testing.M) {
 	}
 	status := m.Run()
 	browser.Close()
+	pulsar.CloseShared()
 	if !sayRaces(races) {
 		status = 1
 	}

@@ -33,6 +33,7 @@ var may = map[string][]string{
 	"internal/prefetch": {},
 	"internal/loan":     {},
 	"internal/mutant":   {},
+	"internal/offsets":  {},
 	"internal/stack":    {},
 	"keyspace/table":    {"crdt", "crdt/table", "keyspace", "internal/strict"},
 	"log":               {"internal/loan", "crdt", "internal/secure"},
@@ -208,6 +209,7 @@ var may = map[string][]string{
 	"jepsen/browser":  {},
 	"jepsen/port":     {},
 	"jepsen/kafka":    {"jepsen/child", "jepsen/port"},
+	"jepsen/pulsar":   {"internal/secure", "jepsen/child", "jepsen/port"},
 	"jepsen/postgres": {"jepsen/child", "jepsen/port"},
 	"jepsen/valkey":   {"jepsen/child", "jepsen/port"},
 	"jepsen/s3":       {"jepsen/child", "jepsen/port"},
@@ -232,7 +234,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack", "internal/transaction"}
+var everywhere = []string{"internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -114,7 +115,7 @@ func (all Writers) ServeHTTP(rw http.ResponseWriter, _ *http.Request) {
 		}
 		for _, s := range w.Status() {
 			write(healthLine{Archive: w.archive.place, Partition: s.Partition.String(), Archived: s.Archived, Next: s.Next,
-				Lag: max(s.End-s.Next, 0), Seconds: s.Behind.Seconds(), Lost: s.Lost}, s.Err)
+				Lag: offsets.Between(s.Next, s.End), Seconds: s.Behind.Seconds(), Lost: s.Lost}, s.Err)
 		}
 	}
 }

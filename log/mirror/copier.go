@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 const (
@@ -199,7 +198,7 @@ func (c *copier) try(ctx context.Context) error {
 		return err
 	}
 	// From here on nobody else writes this copy, and everything in it is committed.
-	writer, err := kafka.NewRecordTransactor(ctx, c.m.to, c.m.id(c.topic), c.batch, c.logger)
+	writer, err := c.m.to.own(ctx, c.m.id(c.topic), Topic(c.m.config.From.Region, c.topic), c.batch, c.logger)
 	if err != nil {
 		return err
 	}
@@ -229,14 +228,14 @@ func (c *copier) prepare(ctx context.Context, settings map[string]string) error 
 		}
 	}
 	name := Topic(config.From.Region, c.topic)
-	made, err := c.m.to.CreateTopic(ctx, name, c.partitions, config.Replicas, own)
+	made, err := c.m.to.create(ctx, name, c.partitions, config.Replicas, own)
 	if err != nil || made {
 		return err
 	}
 	if _, err := NewCopies(c.m.to, config.From.Region).reaches(ctx, c.topic); errors.Is(err, ErrForeign) {
 		return fmt.Errorf("%s is not written: %w", name, err)
 	}
-	return c.m.to.GrowTopic(ctx, name, c.partitions, largest)
+	return c.m.to.grow(ctx, name, c.partitions, largest)
 }
 
 // messageBytes is the topic setting that bounds the size of batches.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -253,7 +254,7 @@ func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64)
 // last returns the last entry of a copy. Transaction markers may stand at the end, so it looks further and further back.
 func (c Copies) last(ctx context.Context, p log.Partition, span log.Span) (located, error) {
 	for back := int64(2); ; back *= 8 {
-		from := max(span.Start, span.End-back)
+		from := max(span.Start, offsets.Floor(span.End-back))
 		var found *located
 		foreign := 0
 		for at := from; at < span.End; {
@@ -284,7 +285,7 @@ func (c Copies) last(ctx context.Context, p log.Partition, span log.Span) (locat
 func (c Copies) search(ctx context.Context, p log.Partition, span log.Span, reached func(Origin, *located) bool) (int64, error) {
 	found := span.End
 	for low, high := span.Start, span.End; low < high; {
-		middle := low + (high-low)/2
+		middle := max(low, offsets.Floor(low+(high-low)/2))
 		s, err := c.entries(ctx, p, middle, high)
 		if err != nil {
 			return 0, err

@@ -14,8 +14,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // Config says what a Mirror copies, and where. Zero fields get the defaults named here.
@@ -54,7 +54,7 @@ func (c Config) withDefaults() Config {
 // Mirror copies topics of one region to another region's cluster, each record exactly once, for as long as it runs.
 type Mirror struct {
 	config Config
-	to     *kafka.Client // set by Run
+	to     Store // set by Run
 	mu     struct {
 		sync.Mutex
 		status map[log.Partition]*Status
@@ -73,7 +73,7 @@ func New(config Config) *Mirror {
 // topic show in Status and in the log. They are retried if that can help, and don't hold up other topics.
 //
 // It is called once.
-func (m *Mirror) Run(ctx context.Context, to *kafka.Client) {
+func (m *Mirror) Run(ctx context.Context, to Store) {
 	m.to = to
 	m.mu.Lock()
 	m.mu.runs = true
@@ -161,11 +161,11 @@ const (
 )
 
 // Lag returns how many offsets of the origin the copy lacks, and for how long it has been incomplete.
-func (s Status) Lag(now time.Time) (offsets int64, behind time.Duration) {
+func (s Status) Lag(now time.Time) (records int64, behind time.Duration) {
 	if s.Next >= s.End && s.State == Copying {
 		return 0, 0
 	}
-	return max(0, s.End-s.Next), now.Sub(s.CaughtUp)
+	return offsets.Between(s.Next, s.End), now.Sub(s.CaughtUp)
 }
 
 // Status returns the state of every partition, ordered by name.

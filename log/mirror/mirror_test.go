@@ -128,7 +128,7 @@ func (r *region) mirrorTo(t testing.TB, to *region, change func(*Config), topics
 	m := New(config)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { m.Run(ctx, to.Client) })
+	running.Go(func() { m.Run(ctx, InKafka(to.Client)) })
 	stop := func() { cancel(); running.Wait() }
 	t.Cleanup(stop)
 	return m, stop

@@ -55,7 +55,7 @@ func TestAnUnreadablePartitionIsRetriedAndHoldsUpNoOther(t *testing.T) {
 	a.produce(t, "rides", 2, 20, kgo.TryCommit)
 	m := New(Config{Name: "test", From: a.cluster(), To: b.Region, Interval: 5 * time.Millisecond, Heartbeat: 20 * time.Millisecond,
 		Logger: hclog.NewNullLogger()})
-	m.to = b.Client
+	m.to = InKafka(b.Client)
 	c := newCopier(m, "rides")
 	f := &damagedFeed{originFeed: originFeed{config: &m.config, client: a.Client, topic: "rides"}}
 	c.feed = f

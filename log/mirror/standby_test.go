@@ -22,7 +22,7 @@ func TestStandsByWhileAnyPartitionGrows(t *testing.T) {
 	}
 	defer writer.Close()
 	m := New(Config{From: NewCluster("us-east"), To: b.Region, Heartbeat: 20 * time.Millisecond, Logger: hclog.NewNullLogger()})
-	m.to = b.Client
+	m.to = InKafka(b.Client)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	over := make(chan struct{})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // transaction is the content of a copier's open transaction.
@@ -20,7 +19,7 @@ type transaction struct {
 
 // copy copies, one transaction after the other, until something fails or ctx ends. The first transaction holds a mark for each
 // partition, so that a copy says from its beginning which log it is of.
-func (c *copier) copy(ctx context.Context, reader log.Consumer, writer *kafka.Transactor) error {
+func (c *copier) copy(ctx context.Context, reader log.Consumer, writer writer) error {
 	for due := time.Now(); ; {
 		t := transaction{next: map[int32]int64{}, failed: map[int32]error{}, unread: map[int32]error{}, took: map[int32]int64{}}
 		if err := c.gather(ctx, reader, writer, due, &t); err != nil {
@@ -56,7 +55,7 @@ func (c *copier) copy(ctx context.Context, reader log.Consumer, writer *kafka.Tr
 }
 
 // gather writes records until one Interval after the first, or until a mark is due.
-func (c *copier) gather(ctx context.Context, reader log.Consumer, writer *kafka.Transactor, due time.Time, t *transaction) error {
+func (c *copier) gather(ctx context.Context, reader log.Consumer, writer writer, due time.Time, t *transaction) error {
 	until := due
 	for t.records < transactionRecords {
 		polling, cancel := context.WithDeadline(ctx, until)
@@ -81,7 +80,7 @@ func (c *copier) gather(ctx context.Context, reader log.Consumer, writer *kafka.
 }
 
 // write adds the result of a poll to the transaction.
-func (c *copier) write(ctx context.Context, reader log.Consumer, writer *kafka.Transactor, batches []log.Batch, t *transaction) error {
+func (c *copier) write(ctx context.Context, reader log.Consumer, writer writer, batches []log.Batch, t *transaction) error {
 	now := time.Now()
 	messages := c.messages[:0]
 	for i := range batches {
@@ -99,17 +98,14 @@ func (c *copier) write(ctx context.Context, reader log.Consumer, writer *kafka.T
 			t.failed[b.Index] = b.Err
 			continue
 		}
-		before := len(messages)
-		for j := range b.Records {
-			var err error
-			if messages, err = enc.record(messages, &b.Records[j]); err != nil {
-				t.failed[b.Index] = err
-				reader.Remove(b.Partition)
-				break
-			}
+		var took int
+		var err error
+		if messages, took, err = c.encode(messages, enc, b); err != nil {
+			t.failed[b.Index] = err
+			reader.Remove(b.Partition)
 		}
-		t.records += len(messages) - before
-		t.took[b.Index] += int64(len(messages) - before)
+		t.records += took
+		t.took[b.Index] += int64(took)
 		t.next[b.Index] = enc.next
 		if !c.relays() { // records of a copy don't say when the end was heard of
 			c.ends[b.Index] = end{b.End, now}
@@ -125,6 +121,29 @@ func (c *copier) write(ctx context.Context, reader log.Consumer, writer *kafka.T
 		enc.reset()
 	}
 	return err
+}
+
+// encode appends the entries for a batch's records, up to one that can't be copied, and says how many those are.
+func (c *copier) encode(messages []log.Message, enc *encoder, b *log.Batch) (_ []log.Message, took int, err error) {
+	every, unmarked, known := c.m.to.markEvery(), 0, c.ends[b.Index]
+	for j := 0; j < len(b.Records) && err == nil; j++ {
+		before := len(messages)
+		messages, err = enc.record(messages, &b.Records[j])
+		took += len(messages) - before
+		if every == 0 {
+			continue
+		}
+		for _, m := range messages[before:] {
+			unmarked += len(m.Key) + len(m.Value)
+			for _, h := range m.Headers {
+				unmarked += len(h.Key) + len(h.Value)
+			}
+		}
+		if unmarked >= every || unmarked > 0 && (err != nil || j == len(b.Records)-1) {
+			messages, unmarked = enc.mark(messages, enc.next, known.offset, known.heard.UnixMilli()), 0
+		}
+	}
+	return messages, took, err
 }
 
 // heartbeat asks for the origin's ends, and whether to read from another cluster. If nobody can tell the ends, it keeps the last
@@ -169,7 +188,7 @@ func (c *copier) checkFeed(ctx context.Context) error {
 }
 
 // commit ends a transaction with a mark for each of its partitions.
-func (c *copier) commit(ctx context.Context, writer *kafka.Transactor, t *transaction) error {
+func (c *copier) commit(ctx context.Context, writer writer, t *transaction) error {
 	var marks []log.Message
 	for i, next := range t.next {
 		marks = c.encoders[i].mark(marks, next, c.ends[i].offset, c.ends[i].heard.UnixMilli())

@@ -25,6 +25,8 @@ func TestTwoJobsThatWriteToOnePlaceAreDetected(t *testing.T) {
 		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: ab}}", "in", ""},
 		{"{files: {target: lake, path: a/b}}", "{files: {target: pond, path: b}}", "in", "maybe: "},
 		{table + ", {kafka: {topic: out}}", "{kafka: {topic: out}}", "in", "maybe: emit.sinks[1] and job j both write to topic out"},
+		{"{pulsar: {target: b, topic: t}}", "{pulsar: {target: b, topic: t}}", "in", "maybe: "},
+		{"{pulsar: {target: b, topic: t}}", "{pulsar: {target: b, topic: u}}", "in", ""},
 		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: p, keep: windows}}", "in", ""},
 		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: p, ttl: 1h}}", "in", "sure: emit.sinks[0] and job j both write to the keys p:*"},
 		{"{valkey: {target: c, prefix: p}}", "{valkey: {target: c, prefix: 'p:q'}}", "in", "maybe: "},

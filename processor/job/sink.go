@@ -23,6 +23,8 @@ type (
 	WebhookSink = sinks.WebhookSink
 	// ValkeySink is a set of keys in a server of Valkey or Redis.
 	ValkeySink = sinks.ValkeySink
+	// PulsarSink is a topic of Apache Pulsar.
+	PulsarSink = sinks.PulsarSink
 )
 
 const (

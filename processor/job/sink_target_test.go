@@ -19,6 +19,7 @@ func TestSinksParseToTheirTargetsOrAreRefusedWithoutSecrets(t *testing.T) {
 		"{postgres: {target: db, table: s.T, mode: append}}":                       "db/s.T {Database:db DSN: Schema:s Table:T Append:true}",
 		"{files: {target: lake}}":                                                  "lake/j {Store:lake Path:j Parquet:true Every:10000 Types:map[]}",
 		"{files: {target: lake, path: a/b, every: 1m, types: {top: int}}}":         "lake/a/b {Store:lake Path:a/b Parquet:true Every:60000 Types:map[top:int]}",
+		"{pulsar: {target: bus, topic: rows}}":                                     "bus/rows {Namespace:bus Topic:rows}",
 		"{valkey: {target: cache, prefix: 'a:b', keep: windows, ttl: 1h}}":         "cache/a:b/windows {Server:cache Prefix:a:b Windows:true TTL:3600000}",
 		"{webhook: {target: hook}}":                                                "hook {Endpoint:hook DeadLetters: Attempts:0}",
 		"{webhook: {target: hook, dead_letters: {topic: dead}}}":                   "hook {Endpoint:hook DeadLetters:dead Attempts:10}",
@@ -97,6 +98,7 @@ func TestSinksThatCannotTakeAFoldsRowsAreRefused(t *testing.T) {
 		{"alert", "{files: {target: lake}}", "can't take the rows of a fold"},
 		{"alert", "{files: {target: lake, format: jsonl}}", "<nil>"},
 		{"alert", "{webhook: {target: hook}}", "<nil>"},
+		{"epoch", "{pulsar: {target: bus, topic: rows}}", `the member "epoch" twice`},
 		{"epoch", "{valkey: {target: cache}}", `the member "epoch" twice`},
 		{"epoch", "{webhook: {target: hook}}", `the member "epoch" twice`},
 	} {
@@ -110,7 +112,7 @@ func TestSinksThatCannotTakeAFoldsRowsAreRefused(t *testing.T) {
 
 // Each kind's page has the fields that are taken, and no others.
 func TestEachSinksPageListsExactlyTheFieldsThatParse(t *testing.T) {
-	for _, kind := range []string{"postgres", "files", "webhook", "valkey"} {
+	for _, kind := range []string{"postgres", "files", "webhook", "valkey", "pulsar"} {
 		page, err := os.ReadFile("../../docs/guides/" + kind + ".md")
 		if err != nil {
 			t.Fatal(err)

@@ -28,7 +28,7 @@ var (
 	pipeSays = map[string]string{
 		"name": "the sink's name", "from": "CREATE SOURCE", "select": "the list of the SELECT", "keep": "the list of the SELECT",
 		"nulls": "none: null is always as in SQL", "process": "a pipe's file in YAML", "copy": "a pipe's file in YAML",
-		"to": "kafka.topic = 'NAME'", "postgres": viewAndSink, "files": viewAndSink, "webhook": viewAndSink, "valkey": viewAndSink,
+		"to": "kafka.topic = 'NAME'", "postgres": viewAndSink, "files": viewAndSink, "webhook": viewAndSink, "valkey": viewAndSink, "pulsar": viewAndSink,
 	}
 )
 

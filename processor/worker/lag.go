@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/watershed-db/watershed/internal/offsets"
 )
 
 var lagDesc = prometheus.NewDesc("watershed_source_lag_records",
@@ -23,7 +25,7 @@ func (w *Worker) Collect(out chan<- prometheus.Metric) {
 	for _, f := range w.mu.feeders {
 		for _, r := range f.report(nil) {
 			if r.LogEnd >= 0 {
-				lag[logs{cmp.Or(w.mu.names[f.id], f.job.Name), string(r.Source.Region), r.Source.Topic}] += max(r.LogEnd-max(r.Read, r.Offset), 0)
+				lag[logs{cmp.Or(w.mu.names[f.id], f.job.Name), string(r.Source.Region), r.Source.Topic}] += offsets.Between(max(r.Read, r.Offset), r.LogEnd)
 			}
 		}
 	}

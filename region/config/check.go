@@ -59,7 +59,8 @@ func (c Config) problems() []problem {
 	k.optionalAddress("listen.sql", c.Listen.SQL)
 	k.http(c.HTTP)
 	if !c.Witness() {
-		k.kafka("kafka", c.Kafka)
+		k.cluster("", c.Kafka, c.Pulsar)
+		k.refuse(c.Pulsar != nil && c.Archive.URL != "", "archive.url", "no archive beside pulsar", "is given, but only Kafka is archived")
 	}
 	k.security(c.TLS, c.Access)
 	k.processors(c)

@@ -32,7 +32,9 @@ type Config struct {
 	Listen Listen `yaml:"listen,omitempty"`
 	HTTP   HTTP   `yaml:"http,omitempty"`
 	Kafka  Kafka  `yaml:"kafka,omitempty"` // not of a witness region
-	Worker Worker `yaml:"worker,omitempty"`
+	// Pulsar is the region's log instead of Kafka.
+	Pulsar *Pulsar `yaml:"pulsar,omitempty"`
+	Worker Worker  `yaml:"worker,omitempty"`
 	// SchemaRegistries know the schemas that Avro and Protobuf records name.
 	SchemaRegistries []SchemaRegistry `yaml:"schema_registries,omitempty"`
 	// Processors are the programs whose functions jobs may call.
@@ -100,6 +102,14 @@ type Kafka struct {
 	SASL     *SASL    `yaml:"sasl,omitempty"`
 	// DisableBypass leaves all of a fetch response to the client library.
 	DisableBypass bool `yaml:"disable_bypass,omitempty"`
+}
+
+// Pulsar says how a namespace of the region's Pulsar is reached. Token is the name of a secret.
+type Pulsar struct {
+	URL      string `yaml:"url"`
+	AdminURL string `yaml:"admin_url,omitempty"`
+	Token    string `yaml:"token,omitempty"`
+	TLS      *TLS   `yaml:"tls,omitempty"`
 }
 
 // TLS names the files of a TLS connection.
@@ -256,7 +266,9 @@ func (c Config) Defaults() Config {
 	or(&c.Checkpoints.MaxAge, Duration(24*time.Hour))
 	or(&c.Log.Level, "info")
 	or(&c.Log.Format, "text")
-	or(&c.Kafka.ClientID, "watershed")
+	if c.Pulsar == nil {
+		or(&c.Kafka.ClientID, "watershed")
+	}
 	if len(c.Nodes) < 3 {
 		or(&c.Replication, 1)
 	}

@@ -59,7 +59,7 @@ func TestTheExampleIsValid(t *testing.T) {
 }
 
 // instead are fields that exclude others: the node's example has them in a comment.
-var instead = []string{"token", "extensions"}
+var instead = []string{"token", "extensions", "pulsar"}
 
 // The examples describe every field: with what is commented out none is left at its zero value.
 func TestExamplesHaveEveryField(t *testing.T) {
@@ -128,6 +128,30 @@ func wantFields(t *testing.T, v reflect.Value, doc any, path string) {
 	default:
 		if doc == nil {
 			t.Errorf("%s is not in the example", path)
+		}
+	}
+}
+
+func TestARegionHasKafkaOrPulsar(t *testing.T) {
+	for text, want := range map[string]string{
+		`pulsar: {url: "pulsar+ssl://h:6651/a/b", admin_url: "https://h", token: "env:T", tls: {ca: /ca}}`: "",
+		"pulsar: {url: \"pulsar://h\"}\nkafka: {brokers: [\"h:1\"]}":                                       "is given beside kafka",
+		"pulsar: {url: \"pulsar://h\"}\narchive: {url: /lake}":                                             "only Kafka is archived",
+		`pulsar: {url: "pulsar://me:hush@h"}`:                                                              "pulsar.url is not",
+		`pulsar: {url: "pulsar://h", token: hush}`:                                                         "pulsar.token is not the name of a secret",
+		`pulsar: {url: "pulsar://h", tls: {}}`:                                                             "url has no TLS",
+		`pulsar: {url: "pulsar+ssl://h", admin_url: "http://h"}`:                                           "pulsar.admin_url is not",
+	} {
+		_, err := Parse("node.yaml", []byte(`deployment: d
+region: r
+node: n1
+data: /data
+shards: 1
+regions: [{name: r, member: 1}]
+nodes: [{id: n1, raft: "h:1", grpc: "h:2", http: "h:3"}]
+`+text))
+		if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush")) {
+			t.Errorf("%s gives %v, want %q", text, err, want)
 		}
 	}
 }

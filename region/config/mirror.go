@@ -15,8 +15,9 @@ import (
 // defaults that deploy/mirror.yaml names.
 type Mirror struct {
 	Deployment string   `yaml:"deployment"`
-	Region     string   `yaml:"region"` // that the copies are for
-	Kafka      Kafka    `yaml:"kafka"`  // of that region
+	Region     string   `yaml:"region"`           // that the copies are for
+	Kafka      Kafka    `yaml:"kafka,omitempty"`  // of that region
+	Pulsar     *Pulsar  `yaml:"pulsar,omitempty"` // instead of Kafka
 	Origins    []Origin `yaml:"origins,omitempty"`
 	// Relays are regions, besides the origins, whose copies serve while an origin does not answer.
 	Relays []Relay `yaml:"relays,omitempty"`
@@ -40,8 +41,9 @@ type Mirror struct {
 
 // Origin is a region that topics are copied from.
 type Origin struct {
-	Region string `yaml:"region"`
-	Kafka  Kafka  `yaml:"kafka"`
+	Region string  `yaml:"region"`
+	Kafka  Kafka   `yaml:"kafka,omitempty"`
+	Pulsar *Pulsar `yaml:"pulsar,omitempty"`
 	// Renewed lists topics that were deleted and recreated there, and whose copies are to continue with the new ones.
 	Renewed []RecreatedTopic `yaml:"renewed,omitempty"`
 }
@@ -57,8 +59,9 @@ type MirrorArchive struct {
 
 // Relay is a region that holds copies of the origins' topics.
 type Relay struct {
-	Region string `yaml:"region"`
-	Kafka  Kafka  `yaml:"kafka"`
+	Region string  `yaml:"region"`
+	Kafka  Kafka   `yaml:"kafka,omitempty"`
+	Pulsar *Pulsar `yaml:"pulsar,omitempty"`
 }
 
 // RecreatedTopic is a topic that was recreated, and the id that its cluster gave it then: 32 hexadecimal digits.
@@ -83,12 +86,17 @@ func ParseMirror(filename string, src []byte) (Mirror, error) {
 		or(&m.Heartbeat, Duration(3*time.Second))
 		or(&m.Log.Level, "info")
 		or(&m.Log.Format, "text")
-		or(&m.Kafka.ClientID, "watershed-mirror")
+		name := func(k *Kafka, p *Pulsar) {
+			if p == nil {
+				or(&k.ClientID, "watershed-mirror")
+			}
+		}
+		name(&m.Kafka, m.Pulsar)
 		for i := range m.Origins {
-			or(&m.Origins[i].Kafka.ClientID, "watershed-mirror")
+			name(&m.Origins[i].Kafka, m.Origins[i].Pulsar)
 		}
 		for i := range m.Relays {
-			or(&m.Relays[i].Kafka.ClientID, "watershed-mirror")
+			name(&m.Relays[i].Kafka, m.Relays[i].Pulsar)
 		}
 		for i := range m.Archives {
 			or(&m.Archives[i].Interval, Duration(5*time.Minute))
@@ -109,25 +117,26 @@ func (m Mirror) problems() []problem {
 	const region = "a region's name: a-z, 0-9 and dashes"
 	k.name("deployment", m.Deployment)
 	k.refuse(crdt.RegionID(m.Region).Validate() != nil, "region", region, "is %q", m.Region)
-	k.kafka("kafka", m.Kafka)
+	k.cluster("", m.Kafka, m.Pulsar)
+	k.refuse(m.Pulsar != nil && len(m.Archives) > 0, "archives", "no archives beside pulsar", "is given, but only Kafka is archived")
 	k.refuse(len(m.Origins) == 0 && len(m.Archives) == 0, "origins", "the regions to copy from, or archives", "is empty")
 	seen := map[string]bool{m.Region: true}
-	other := func(at, name string, kafka Kafka) {
+	other := func(at, name string, kafka Kafka, pulsar *Pulsar) {
 		k.refuse(crdt.RegionID(name).Validate() != nil, at+".region", region, "is %q", name)
 		k.refuse(seen[name], at+".region", "each region once, and another one than the copies are for", "is %q again", name)
 		seen[name] = true
-		k.kafka(at+".kafka", kafka)
+		k.cluster(at+".", kafka, pulsar)
 	}
 	for i, o := range m.Origins {
 		at := fmt.Sprintf("origins[%d]", i)
-		other(at, o.Region, o.Kafka)
+		other(at, o.Region, o.Kafka, o.Pulsar)
 		for j, r := range o.Renewed {
 			k.topic(fmt.Sprintf("%s.renewed[%d].topic", at, j), r.Topic)
 			k.refuse(r.TopicID() == [16]byte{}, fmt.Sprintf("%s.renewed[%d].id", at, j), "32 hexadecimal digits", "is %q", r.ID)
 		}
 	}
 	for i, r := range m.Relays {
-		other(fmt.Sprintf("relays[%d]", i), r.Region, r.Kafka)
+		other(fmt.Sprintf("relays[%d]", i), r.Region, r.Kafka, r.Pulsar)
 	}
 	needed, places := len(m.Origins) > 0, map[string]bool{}
 	for i, a := range m.Archives {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -26,7 +27,7 @@ func (c *Coordinator) Backlog(ctx context.Context, j *job.Job, g registry.Genera
 	}
 	first, err := c.firstOffsets(ctx, j, g, sources, spans)
 	for s, offset := range first {
-		records += max(spans[partitionOf(s)].End-offset, 0)
+		records += offsets.Between(offset, spans[partitionOf(s)].End)
 	}
 	return records, err
 }

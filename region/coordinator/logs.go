@@ -30,6 +30,12 @@ type Archived interface {
 	Archives(ctx context.Context, topic string) bool
 }
 
+// ReadOnly is what Logs offer that may take no records from jobs.
+type ReadOnly interface {
+	// ReadOnly returns the name of the region's log if it takes none, and otherwise "".
+	ReadOnly() string
+}
+
 // ends returns spans of which only the ends matter, so that an archive that does not answer holds up nothing.
 func (c *Coordinator) ends(ctx context.Context, topic string) (map[log.Partition]log.Span, error) {
 	if logs, ok := c.o.Logs.(Archived); ok {

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -73,4 +74,31 @@ func unwritable(j *job.Job, known map[string]log.Topic, region crdt.RegionID) (o
 		}
 	}
 	return out
+}
+
+// needsKafka says which of a job's outputs the region's log can never take, and what then happens in this region.
+func (c *Coordinator) needsKafka(j *job.Job) (why, waits string) {
+	logs, ok := c.o.Logs.(ReadOnly)
+	if !ok || logs.ReadOnly() == "" {
+		return "", ""
+	}
+	list := outputsOf(j)
+	for _, in := range j.First().Inputs {
+		if in.CopyOf != "" {
+			list = append(list, output{in.Topic, "copy", "no window closes"})
+		}
+	}
+	if len(list) == 0 {
+		return "", ""
+	}
+	return fmt.Sprintf("topic %s of %s needs Kafka, and the log of %s is %s: kafka sinks, side outputs, dead letters, pipes and copies of tables "+
+		"don't work there", list[0].topic, list[0].what, c.o.Region, logs.ReadOnly()), list[0].waits
+}
+
+// unusable says why a topic can never be a source as it is, or "".
+func unusable(t log.Topic, region crdt.RegionID) string {
+	if !errors.Is(t.Refused, errors.ErrUnsupported) {
+		return ""
+	}
+	return fmt.Sprintf("topic %s can't be a source in %s: %s", t.Name, region, t.Refused)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -51,5 +52,5 @@ func left(s SourceStatus) float64 {
 	if !s.Reads {
 		return 0
 	}
-	return float64(max(s.LogEnd-s.Read, 0))
+	return float64(offsets.Between(s.Read, s.LogEnd))
 }

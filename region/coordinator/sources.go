@@ -95,8 +95,12 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		if !fresh && begun[id] {
 			continue // a new job does not wait for the next look, new partitions do
 		}
-		c.warnings.set(id, slices.Concat(problems(j, known, read, c.o.Region), tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region),
-			c.tendCopies(ctx, g, known)))
+		if why, waits := c.needsKafka(j); why != "" { // it was applied in another region
+			c.warnings.set(id, []string{why + ", so " + waits})
+		} else {
+			c.warnings.set(id, slices.Concat(problems(j, known, read, c.o.Region), tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region),
+				c.tendCopies(ctx, g, known)))
+		}
 		if err := c.decideJob(ctx, reg, g, known, read); err != nil && ctx.Err() == nil {
 			c.warnings.warn(id, "the first points of a job's sources are not decided; trying again", "job", j.Name, "error", err)
 			c.topics.clear()
@@ -118,6 +122,8 @@ func problems(j *job.Job, known map[string]log.Topic, decided []registry.Decided
 	for _, in := range j.First().Inputs {
 		t, ok := known[in.Topic]
 		switch {
+		case unusable(t, region) != "":
+			tell("%s", unusable(t, region))
 		case t.Refused != nil && t.Partitions == 0:
 			tell("topic %s can't be looked at in %s (%s): no window closes until this region may describe and read it", in.Topic, region, t.Refused)
 		case t.Refused != nil:
@@ -246,6 +252,9 @@ func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t log.To
 // Check checks the topics of a job that is about to be applied. It fails if one of them can never be a source. Otherwise it
 // returns warnings for the job's author, also if the region's log does not answer.
 func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string, err error) {
+	if why, _ := c.needsKafka(j); why != "" {
+		return nil, errors.New(why)
+	}
 	if !j.Needs().Shards {
 		if way := cycle(j, pipesOf(c.o.Shards.State(0))); way != nil {
 			return nil, fmt.Errorf("its rows would come back to topic %s without end, through the pipes %s", j.First().Inputs[0].Topic, strings.Join(way, ", "))
@@ -265,6 +274,9 @@ func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string,
 	for _, in := range j.First().Inputs {
 		if known[in.Topic].Compacted && !copies(j) {
 			return nil, errors.New(compacted(&in, c.o.Region))
+		}
+		if why := unusable(known[in.Topic], c.o.Region); why != "" {
+			return nil, errors.New(why)
 		}
 	}
 	if warnings = c.shared(ctx); len(warnings) > 0 && fresh(c.registry()) {

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/offsets"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/router"
@@ -326,7 +327,7 @@ func recordsBehind(st *shard.State, told map[crdt.GenerationID]*Summary) (n int6
 		}
 		for src, p := range s.Frontier {
 			if own, _ := g.SourceState(src); p.Offset > own.Point.Offset {
-				n += p.Offset - own.Point.Offset
+				n += offsets.Between(own.Point.Offset, p.Offset)
 			}
 		}
 	}

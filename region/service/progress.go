@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -136,7 +137,7 @@ func (r reading) lacks(goal map[crdt.Source]int64, serving reading) (records int
 		to, known := goal[logOf(src)]
 		// Only the region that reads a log knows its end. A source without a goal has come since the goal was set.
 		unsure := !known || to < 0 && src.GetPoint().GetRegion() == r.self
-		if short := max(to-src.GetRead(), 0); (short > 0 || unsure) && !src.GetSealed() {
+		if short := offsets.Between(src.GetRead(), to); (short > 0 || unsure) && !src.GetSealed() {
 			records, regions = records+short, append(regions, src.GetPoint().GetRegion())
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/offsets"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -157,7 +158,7 @@ func unreadOf(jobs []*watershedv1.Job, region string, leaves bool) (out []string
 			switch {
 			case p.GetRegion() != region || src.GetIdle() && !leaves || src.GetSealed():
 			case src.GetLogEnd() >= 0:
-				records += max(0, src.GetLogEnd()-max(src.GetRead(), p.GetOffset()))
+				records += offsets.Between(max(src.GetRead(), p.GetOffset()), src.GetLogEnd())
 			case !leaves:
 				unknown++
 			}

@@ -36,7 +36,7 @@ func (d *Deployment) startKafka(ctx context.Context, r *regionLayout) error {
 	if r.Witness {
 		return nil
 	}
-	if d.options.Kafka[r.Name] == nil {
+	if d.embeds(r) {
 		if err := d.runKafka(ctx, r); err != nil {
 			return err
 		}
@@ -241,7 +241,7 @@ func (d *Deployment) runner(name string) (func(context.Context) error, error) {
 			}
 			known = append(known, n.ID)
 		}
-		if d.options.Kafka[r.Name] == nil && !r.Witness {
+		if d.embeds(r) {
 			if kafkaName(r.Name) == name {
 				return func(ctx context.Context) error { return d.runKafka(ctx, r) }, nil
 			}

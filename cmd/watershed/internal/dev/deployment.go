@@ -144,7 +144,7 @@ func (d *Deployment) eachRegion(ctx context.Context, start func(context.Context,
 // checkPorts fails, before anything is started, if a port is taken.
 func (d *Deployment) checkPorts() error {
 	for _, r := range d.layout.Regions {
-		if d.options.Kafka[r.Name] == nil && !r.Witness {
+		if d.embeds(&r) {
 			if err := checkFree("Kafka of "+r.Name, r.Kafka); err != nil {
 				return err
 			}
@@ -190,9 +190,9 @@ func (d *Deployment) nodeDir(region, node string) string {
 	return filepath.Join(d.options.Data, region, node)
 }
 
-// brokers lists the region's Kafka brokers. A witness has none.
+// brokers lists the region's Kafka brokers. A witness has none, and neither has a region with Pulsar.
 func (d *Deployment) brokers(r *regionLayout) []string {
-	if r.Witness {
+	if r.Witness || d.options.Pulsar[r.Name] != nil {
 		return []string{}
 	}
 	if b := d.options.Kafka[r.Name]; b != nil {
@@ -225,7 +225,7 @@ func (d *Deployment) Endpoints() Endpoints {
 	defer d.mu.Unlock()
 	for i := range d.layout.Regions {
 		r := &d.layout.Regions[i]
-		out := RegionEndpoints{Kafka: d.brokers(r)}
+		out := RegionEndpoints{Kafka: d.brokers(r), Pulsar: d.options.Pulsar[r.Name]}
 		for _, n := range r.Nodes {
 			out.GRPC, out.HTTP = append(out.GRPC, local(n.GRPC)), append(out.HTTP, local(n.HTTP))
 			out.SQL = append(out.SQL, local(n.SQL))

@@ -19,10 +19,12 @@ type Endpoints struct {
 // RegionEndpoints are the addresses and pids of one region.
 type RegionEndpoints struct {
 	Kafka []string `json:"kafka"`
-	GRPC  []string `json:"grpc"`
-	HTTP  []string `json:"http"`
-	SQL   []string `json:"sql"`
-	PIDs  []int    `json:"pids"`
+	// Pulsar is set if the region has that instead of Kafka.
+	Pulsar *Pulsar  `json:"pulsar,omitempty"`
+	GRPC   []string `json:"grpc"`
+	HTTP   []string `json:"http"`
+	SQL    []string `json:"sql"`
+	PIDs   []int    `json:"pids"`
 }
 
 // endpointsVersion is the version of the endpoints file.

@@ -85,6 +85,12 @@ func (d *Deployment) makeTopics(ctx context.Context, r *regionLayout, jobs []job
 	names := topics(jobs)
 	ctx, cancel := context.WithTimeout(ctx, d.options.ReadyWithin)
 	defer cancel()
+	if p := d.options.Pulsar[r.Name]; p != nil {
+		if err := d.makePulsarTopics(ctx, p, names); err != nil {
+			return fmt.Errorf("region %s: %w", r.Name, err)
+		}
+		return nil
+	}
 	defer time.AfterFunc(d.options.ReadyWithin/20, func() {
 		d.event("waiting for the Kafka of %s at %s, for %s", r.Name, strings.Join(d.brokers(r), ","), d.options.ReadyWithin)
 	}).Stop()

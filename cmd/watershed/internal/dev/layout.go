@@ -107,7 +107,7 @@ func openLayout(o Options) (*layout, error) {
 		}
 		l, err := newLayout(o.Regions, o.Witness, cmp.Or(o.Nodes, 3), cmp.Or(o.Shards, 8))
 		if err == nil {
-			err = l.knows(o.Kafka)
+			err = cmp.Or(l.knows(o.Kafka), l.checkPulsar(o))
 		}
 		if err != nil {
 			return nil, err
@@ -190,7 +190,7 @@ func (l *layout) fits(name string, o Options) error {
 	case o.Shards != 0 && o.Shards != l.Shards:
 		return differs("shards", l.Shards, o.Shards)
 	}
-	return l.knows(o.Kafka)
+	return cmp.Or(l.knows(o.Kafka), l.checkPulsar(o))
 }
 
 // knows checks that every region with its own Kafka exists.

@@ -42,11 +42,13 @@ func mirrorName(pair [2]*regionLayout) string {
 // runMirror starts the mirror of a pair. It copies the topics that jobs read, as the target region knows them.
 func (d *Deployment) runMirror(pair [2]*regionLayout) error {
 	from, to, name := pair[0], pair[1], mirrorName(pair)
-	c := config.Mirror{Deployment: "dev", Region: to.Name, Kafka: config.Kafka{Brokers: d.brokers(to)}, Heartbeat: mirrorHeartbeat, HTTP: local(0)}
+	c := config.Mirror{Deployment: "dev", Region: to.Name, Heartbeat: mirrorHeartbeat, HTTP: local(0)}
+	c.Kafka, c.Pulsar = d.logOf(to)
 	if from == to {
 		c.Archives = []config.MirrorArchive{{URL: d.options.Archive, Interval: archiveInterval}}
 	} else {
-		c.Origins = []config.Origin{{Region: from.Name, Kafka: config.Kafka{Brokers: d.brokers(from)}}}
+		c.Origins = []config.Origin{{Region: from.Name}}
+		c.Origins[0].Kafka, c.Origins[0].Pulsar = d.logOf(from)
 	}
 	c.Endpoints = lists.Map(to.Nodes, func(n nodeLayout) string { return local(n.GRPC) })
 	dir := filepath.Join(d.options.Data, to.Name, name)

@@ -32,7 +32,6 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 	c := config.Config{
 		Deployment: "dev", Region: r.Name, Node: n.ID, Data: filepath.Join(d.nodeDir(r.Name, n.ID), "data"),
 		Shards: d.layout.Shards, Owner: d.layout.Regions[0].Name,
-		Kafka:       config.Kafka{Brokers: d.brokers(r)},
 		Worker:      config.Worker{Memory: workerMemory, FlushInterval: config.Duration(d.options.FlushInterval)},
 		Raft:        config.Raft{LogBytes: d.options.LogBytes},
 		Store:       config.Store{Cache: storeCache, Table: storeTable},
@@ -40,6 +39,7 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 		Checkpoints: config.Checkpoints{URL: d.options.Checkpoints}, Processors: d.options.Processors, Targets: d.options.Targets,
 		Traces: d.options.Traces, HTTP: config.HTTP{API: true},
 	}
+	c.Kafka, c.Pulsar = d.logOf(r)
 	c.Memory = d.options.Memory
 	if c.Memory != 0 { // the sizes follow from it
 		c.Worker.Memory, c.Store = 0, config.Store{}

@@ -40,6 +40,8 @@ type Options struct {
 	Partitions int32 // of created topics. Default: 4
 	// Kafka lists the brokers of regions that have their own Kafka. All others get an embedded one.
 	Kafka map[string][]string
+	// Pulsar has the regions whose log is Pulsar.
+	Pulsar map[string]*Pulsar
 	// TLS makes nodes and mirrors require TLS, with an authority of the deployment's own. See Deployment.Access.
 	TLS bool
 	// Mirror copies the topics that jobs read between all regions, in both directions.

@@ -54,7 +54,7 @@ func (k *cluster) CopyEnd(ctx context.Context, of crdt.Source, topicID string) (
 
 // MakeCopy implements coordinator.TopicMaker.
 func (k *cluster) MakeCopy(ctx context.Context, name, of string, partitions int32) error {
-	client, err := k.now()
+	client, err := k.asKafka()
 	if err != nil {
 		return err
 	}
@@ -63,8 +63,11 @@ func (k *cluster) MakeCopy(ctx context.Context, name, of string, partitions int3
 
 // MirrorMaker implements coordinator.Logs.
 func (k *cluster) MirrorMaker(ctx context.Context, names []string) (coordinator.MirrorMaker, error) {
+	if k.pulsar != nil {
+		return coordinator.MirrorMaker{Whole: true}, nil
+	}
 	out := coordinator.MirrorMaker{From: kafka.MirrorMakerSources(names)}
-	client, err := k.now()
+	client, err := k.asKafka()
 	if err != nil {
 		return out, err
 	}

@@ -29,10 +29,15 @@ func (n *Node) keepCursorsApart(ctx context.Context, env *region.Env) error {
 
 func (k *cluster) keepCursorsApart(ctx context.Context, format func() uint32, every time.Duration) {
 	ok := k.await(ctx)
+	client, err := k.asKafka()
+	if err != nil { // Pulsar has no cursors, and a part must not end before its node
+		<-ctx.Done()
+		return
+	}
 	for told := false; ok; {
 		pause := every
 		if format() >= cursorFormat || mutant.On("cursors-apart-too-early") {
-			if err := k.client.UseCursorTopic(ctx); err != nil && ctx.Err() == nil {
+			if err := client.UseCursorTopic(ctx); err != nil && ctx.Err() == nil {
 				if !told {
 					k.logger.Warn("cursors stay beside the rows, so lag tools show sinks as lagging", "topic", kafka.CursorTopic, "error", err)
 				}

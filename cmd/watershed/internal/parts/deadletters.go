@@ -31,7 +31,7 @@ func (l *deadLetters) connect() (*kafka.Producer, error) {
 	if l.producer != nil {
 		return l.producer, nil
 	}
-	client, err := l.kafka.now()
+	client, err := l.kafka.asKafka()
 	if err == nil {
 		l.producer, err = kafka.NewProducer(client, kafka.ProducerConfig{}, l.kafka.logger)
 	}

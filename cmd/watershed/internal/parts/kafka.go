@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log/pulsar"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/topic"
@@ -30,9 +31,10 @@ var errUnconnected = errors.New("no broker of the region's Kafka has answered ye
 // loginEvery is how often a node retries a refused login.
 const loginEvery = 5 * time.Second
 
-// cluster is the region's Kafka. It may not be available when the node starts.
+// cluster is the region's Kafka, or its Pulsar. It may not be available when the node starts.
 type cluster struct {
 	config  kafka.Config
+	pulsar  *config.Pulsar   // if set, it counts instead of config
 	schemas *catalog.Catalog // the schema registry of its topics, or nil
 	archive string           // the URL of its topics' archive, or ""
 	region  crdt.RegionID
@@ -42,8 +44,9 @@ type cluster struct {
 	up      chan struct{} // closed when client and outlets are set
 
 	mu      sync.Mutex
-	client  *kafka.Client
-	cached  *kafka.Cached // the client as sources read it
+	client  client
+	cached  *kafka.Cached // nil for Pulsar
+	shared  ownLog        // the client as sources read it
 	own     ownLog        // that, with the archive if there is one
 	files   *archive.Archive
 	outlets *topic.Opener
@@ -54,6 +57,14 @@ type cluster struct {
 type ownLog interface {
 	log.Cluster
 	log.Seeker
+}
+
+// client is what Kafka's and Pulsar's have in common.
+type client interface {
+	ownLog
+	Names(ctx context.Context) ([]string, error)
+	Ping(ctx context.Context) error
+	Close()
 }
 
 var _ coordinator.Archived = (*cluster)(nil)
@@ -90,11 +101,14 @@ func (k *cluster) connect(ctx context.Context) error {
 		k.mu.Lock()
 		k.lastErr = err
 		if err == nil {
-			k.client, k.outlets = client, topic.NewOpener(client, k.logger)
-			k.cached = kafka.NewCached(client, kafka.CacheConfig{Memory: k.memory})
-			k.outlets.Registry, k.own = k.schemas, k.cached
+			k.client, k.shared, k.outlets = client, client, topic.NewOpener(client, k.logger)
+			if c, ok := client.(*kafka.Client); ok {
+				k.cached = kafka.NewCached(c, kafka.CacheConfig{Memory: k.memory})
+				k.shared = k.cached
+			}
+			k.outlets.Registry, k.own = k.schemas, k.shared
 			if k.files != nil {
-				k.own = archive.NewLog(k.cached, k.files)
+				k.own = archive.NewLog(k.shared, k.files)
 			}
 		}
 		k.mu.Unlock()
@@ -102,7 +116,7 @@ func (k *cluster) connect(ctx context.Context) error {
 			close(k.up)
 			return nil
 		}
-		k.logger.Error("this node can't log in to the region's Kafka: it serves what it has, and retries", "error", err, "in", every)
+		k.logger.Error("this node can't log in to the region's "+cmp.Or(k.ReadOnly(), "Kafka")+": it serves what it has, and retries", "error", err, "in", every)
 		if !clock.Sleep(ctx, every) {
 			return ctx.Err()
 		}
@@ -110,7 +124,10 @@ func (k *cluster) connect(ctx context.Context) error {
 }
 
 // dial opens the archive, if there is one, and connects to the cluster. Without the archive, jobs would begin too late.
-func (k *cluster) dial(ctx context.Context) (*kafka.Client, error) {
+func (k *cluster) dial(ctx context.Context) (client, error) {
+	if k.pulsar != nil {
+		return pulsar.Dial(ctx, PulsarConfig(k.pulsar), k.logger)
+	}
 	if k.archive != "" && k.files == nil {
 		files, err := archive.Open(ctx, k.archive, k.region)
 		if err != nil {
@@ -145,7 +162,7 @@ func (k *cluster) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error)
 	moment, cancel := context.WithTimeout(ctx, loginEvery)
 	defer cancel()
 	k.await(moment)
-	if _, err := k.now(); err != nil {
+	if _, err := k.asKafka(); err != nil {
 		return nil, err
 	}
 	return k.outlets.Open(ctx, spec)
@@ -153,7 +170,7 @@ func (k *cluster) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error)
 
 // Fit implements emit.Fitter.
 func (k *cluster) Fit(ctx context.Context, spec emit.Spec) error {
-	if _, err := k.now(); err != nil {
+	if _, err := k.asKafka(); err != nil {
 		return err
 	}
 	return k.outlets.Fit(ctx, spec)
@@ -162,8 +179,10 @@ func (k *cluster) Fit(ctx context.Context, spec emit.Spec) error {
 func (k *cluster) close() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.client != nil {
+	if k.cached != nil {
 		k.cached.Close()
+	}
+	if k.client != nil {
 		k.client.Close()
 	}
 	if k.files != nil {
@@ -179,7 +198,7 @@ func (k *cluster) log() (ownLog, error) {
 	return k.own, nil // it was set together with the client
 }
 
-func (k *cluster) now() (*kafka.Client, error) {
+func (k *cluster) now() (client, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	switch {
@@ -187,6 +206,8 @@ func (k *cluster) now() (*kafka.Client, error) {
 		return k.client, nil
 	case k.lastErr != nil:
 		return nil, k.lastErr
+	case k.pulsar != nil:
+		return nil, errors.New("no broker of the region's Pulsar has answered yet")
 	}
 	return nil, errUnconnected
 }
@@ -202,7 +223,10 @@ func (k *cluster) Describe(ctx context.Context, topics ...string) (map[string]lo
 
 // Cluster implements coordinator.Logs.
 func (k *cluster) Cluster(ctx context.Context) (string, error) {
-	client, err := k.now()
+	if k.pulsar != nil { // the names of its clusters need not differ
+		return "", nil
+	}
+	client, err := k.asKafka()
 	if err != nil {
 		return "", err
 	}

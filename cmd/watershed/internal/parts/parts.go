@@ -35,8 +35,11 @@ type Node struct {
 // New returns the parts of a node. They are not connected yet; its processors start, and follow the file unless that is nil.
 func New(c config.Config, file *File, logger hclog.Logger) *Node {
 	n := &Node{config: c, file: file, processors: newProcessors(logger.Named("processor")),
-		kafka: &cluster{config: KafkaConfig(c.Kafka), archive: c.Archive.URL, region: c.RegionID(), memory: int64(c.FetchMemory()),
+		kafka: &cluster{config: KafkaConfig(c.Kafka), pulsar: c.Pulsar, archive: c.Archive.URL, region: c.RegionID(), memory: int64(c.FetchMemory()),
 			logger: logger.Named("kafka"), up: make(chan struct{})}}
+	if c.Pulsar != nil {
+		n.kafka.logger = logger.Named("pulsar")
+	}
 	n.listProcessors()
 	var err error
 	n.catalogs, err = NewCatalogs(c.SchemaRegistries, c.Region)
@@ -45,7 +48,7 @@ func New(c config.Config, file *File, logger hclog.Logger) *Node {
 	}
 	n.kafka.schemas = n.catalogs[c.RegionID()]
 	n.rejects = emit.NewRejects(logger.Named("sink"))
-	n.sinks = newOpeners(c.Targets, n.kafka, n.rejects)
+	n.sinks = newOpeners(c.Targets, n.kafka, n.rejects, logger.Named("sink"))
 	return n
 }
 
@@ -75,7 +78,6 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 	if err := n.kafka.connect(ctx); err != nil {
 		return nil // ctx has ended
 	}
-	cached := n.kafka.cached
 	var tracer worker.Tracer
 	if env.Tracer != nil {
 		tracer = env.Tracer
@@ -86,7 +88,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 			Deployment: n.config.Deployment, Node: n.config.Node, Router: env.Router, Conns: env.Conns,
 			Logger: env.Logger.Named("link"), Functions: n.processors.Functions,
 		}},
-		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(cached, of) },
+		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(n.kafka.shared, of) },
 		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
 		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks,
@@ -98,10 +100,12 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		return err
 	}
 	env.Bounds.Show("worker_memory_bytes", w.Memory, w.Used, nil)
-	env.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "watershed_fetch_memory_bytes",
-		Help: "Memory of the records that were fetched for all jobs."}, func() float64 { return float64(cached.Used()) }))
-	env.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "watershed_fetched_bytes_total",
-		Help: "Bytes of records that were fetched for all jobs, as Kafka stores them."}, func() float64 { return float64(cached.Fetched()) }))
+	if cached := n.kafka.cached; cached != nil {
+		env.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "watershed_fetch_memory_bytes",
+			Help: "Memory of the records that were fetched for all jobs."}, func() float64 { return float64(cached.Used()) }))
+		env.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "watershed_fetched_bytes_total",
+			Help: "Bytes of records that were fetched for all jobs, as Kafka stores them."}, func() float64 { return float64(cached.Fetched()) }))
+	}
 	env.Registerer.MustRegister(w)
 	env.Router.SetWorker(w)
 	return w.Run(ctx)

@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/files"
 	"github.com/watershed-db/watershed/processor/emit/postgres"
+	"github.com/watershed-db/watershed/processor/emit/pulsar"
 	"github.com/watershed-db/watershed/processor/emit/valkey"
 	"github.com/watershed-db/watershed/processor/emit/webhook"
 	"github.com/watershed-db/watershed/processor/job"
@@ -17,13 +20,14 @@ import (
 type openers map[string]emit.Opener
 
 // newOpeners returns the openers of a node. None of them connects before it opens an outlet.
-func newOpeners(t config.Targets, kafka *cluster, rejects *emit.Rejects) openers {
+func newOpeners(t config.Targets, kafka *cluster, rejects *emit.Rejects, logger hclog.Logger) openers {
 	return openers{
 		"kafka":    kafka,
 		"postgres": postgres.New(t.Of("postgres"), rejects),
 		"files":    files.New(t.Of("files"), rejects),
 		"webhook":  webhook.New(t.Of("webhook"), &deadLetters{kafka: kafka}, rejects),
 		"valkey":   valkey.New(t.Of("valkey")),
+		"pulsar":   pulsar.New(t.Of("pulsar"), logger),
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 func TestEveryKindOfSinkHasAnOpener(t *testing.T) {
-	all := newOpeners(nil, &cluster{}, nil)
+	all := newOpeners(nil, &cluster{}, nil, nil)
 	for _, kind := range sinks.Kinds {
 		if all[kind.Name] == nil {
 			t.Errorf("newOpeners lacks the kind %s", kind.Name)

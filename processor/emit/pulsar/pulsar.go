@@ -1,0 +1,163 @@
+// Package pulsar writes each version of a row to a topic of Apache Pulsar, at least once.
+//
+// Readers get the messages that the client library has aborted, so the sink has no transactions, keeps no cursor and fences nobody.
+// After a failure the open batch is sent again, and consumers go by the rank that each row carries.
+package pulsar
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/pulsar"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Opener opens the outlets of a node. It is safe for concurrent use.
+type Opener struct {
+	targets sinks.Targets
+	logger  hclog.Logger
+
+	mu      sync.Mutex
+	clients map[place]*pulsar.Client
+}
+
+// place is a target as its secrets are now. A client reads the other secrets again itself.
+type place struct {
+	pulsar.Config
+	authorities string
+}
+
+// New returns an opener.
+func New(targets sinks.Targets, logger hclog.Logger) *Opener {
+	return &Opener{targets: targets, logger: logger, clients: map[place]*pulsar.Client{}}
+}
+
+// Check implements emit.Checker.
+func (o *Opener) Check(sink job.Sink) error {
+	_, err := o.find(sink)
+	return err
+}
+
+// Place implements emit.Locator.
+func (o *Opener) Place(sink job.Sink) string {
+	p, _ := o.find(sink) // it has no namespace then
+	return p.Namespace()
+}
+
+// find reads the secrets of a sink's target again.
+func (o *Opener) find(sink job.Sink) (p place, err error) {
+	name := sink.(job.PulsarSink).Namespace
+	t, err := o.targets.Lookup(sink.Kind(), name)
+	if err != nil {
+		return p, err
+	}
+	p.Token, p.CA, p.Cert, p.Key = log.Secret(t["token"]), log.Secret(t["ca"]), log.Secret(t["certificate"]), log.Secret(t["key"])
+	p.URL, err = log.Secret(t["url"]).Resolve()
+	if err == nil && p.CA != "" {
+		p.authorities, err = p.CA.Resolve()
+	}
+	if err == nil {
+		err = p.Validate()
+	}
+	if err != nil {
+		return place{}, fmt.Errorf("target %s: %w", name, err)
+	}
+	return p, nil
+}
+
+func (o *Opener) client(sink job.Sink) (*pulsar.Client, error) {
+	p, err := o.find(sink)
+	if err != nil {
+		return nil, err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.clients[p] == nil {
+		c, err := pulsar.New(p.Config, o.logger)
+		if err != nil {
+			return nil, err
+		}
+		o.clients[p] = c
+	}
+	return o.clients[p], nil
+}
+
+// Open implements emit.Opener.
+func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	out := &outlet{spec: spec, headers: []crdt.Header{{Key: "job", Value: []byte(spec.Job.Name)}}}
+	if spec.Epoch == 0 { // there is no earlier outlet to end
+		return out, nil
+	}
+	c, err := o.client(spec.Sinks[0])
+	if err == nil {
+		out.writer, err = c.NewWriter(ctx, spec.Sinks[0].(job.PulsarSink).Topic)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// Close closes the connections.
+func (o *Opener) Close() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, c := range o.clients {
+		c.Close()
+	}
+	clear(o.clients)
+}
+
+// outlet sends rows while they are written.
+type outlet struct {
+	spec    emit.Spec
+	headers []crdt.Header
+	writer  *pulsar.Writer // nil under epoch 0
+}
+
+// Cursors implements emit.Outlet.
+func (*outlet) Cursors(context.Context) ([]string, error) { return []string{""}, nil }
+
+// Write implements emit.Outlet. The key chooses a row's partition, and a sweep goes to all of them.
+func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+	m := log.Message{Headers: o.headers}
+	for i := range rows {
+		row := &rows[i]
+		m.Value = o.spec.AppendRanked(m.Value[:0], row)
+		from, to := int32(log.AnyPartition), int32(log.AnyPartition)
+		if emit.IsSweep(row) {
+			m.Key, from, to = nil, 0, o.writer.Partitions()-1
+		} else {
+			m.Key = o.spec.Job.AppendKey(m.Key[:0], row.KeyValues)
+		}
+		for m.Partition = from; m.Partition <= to; m.Partition++ {
+			if err := o.writer.Write(ctx, &m); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Commit implements emit.Outlet.
+func (o *outlet) Commit(ctx context.Context, _ string) error {
+	if o.writer == nil || mutant.On("pulsar-commits-before-receipts") {
+		return nil
+	}
+	return o.writer.Flush(ctx)
+}
+
+// Close implements emit.Outlet.
+func (o *outlet) Close() {
+	if o.writer != nil {
+		o.writer.Close()
+	}
+}

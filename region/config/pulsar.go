@@ -1,0 +1,33 @@
+package config
+
+import (
+	"net/url"
+	"reflect"
+	"strings"
+)
+
+// cluster checks a region's log, which is Kafka or Pulsar. at precedes their fields.
+func (k *checker) cluster(at string, kafka Kafka, p *Pulsar) {
+	if p == nil {
+		k.kafka(at+"kafka", kafka)
+		return
+	}
+	k.refuse(!reflect.ValueOf(kafka).IsZero(), at+"pulsar", "kafka or pulsar: a region has one log", "is given beside kafka")
+	at += "pulsar."
+	// No message repeats a value: it may hold a secret.
+	u, err := url.Parse(p.URL)
+	encrypted := err == nil && u.Scheme == "pulsar+ssl"
+	valid := err == nil && (encrypted || u.Scheme == "pulsar") && u.Hostname() != "" && u.User == nil && u.RawQuery == "" &&
+		(strings.Trim(u.Path, "/") == "" || strings.Count(strings.Trim(u.Path, "/"), "/") == 1)
+	k.refuse(!valid, at+"url", "pulsar://HOST:PORT/TENANT/NAMESPACE, or the same with pulsar+ssl", "is not the URL of a namespace")
+	if p.AdminURL != "" {
+		u, err := url.Parse(p.AdminURL)
+		k.refuse(err != nil || u.Scheme != "https" && (u.Scheme != "http" || encrypted) || u.Host == "" || u.User != nil, at+"admin_url",
+			"https://HOST:PORT, or http://HOST:PORT if url has no TLS", "is not such a URL")
+	}
+	k.refuse(p.Token != "" && !namesSecret(p.Token), at+"token", "env:NAME or file:PATH", "is not the name of a secret")
+	if p.TLS != nil {
+		k.refuse(valid && !encrypted, at+"tls", "a url that begins with pulsar+ssl", "is given, but url has no TLS")
+		k.refuse((p.TLS.Cert == "") != (p.TLS.Key == ""), at+"tls", "cert and key, both or neither", "has one of cert and key")
+	}
+}
