@@ -92,9 +92,9 @@ func measureSizing(ctx context.Context, args []string) error {
 	f := flags("sizing")
 	watershed, jobs := pathFlags(f)
 	kept := f.String("prices", "", "a file for the prices: they are read from it if it exists, and otherwise measured and written to it")
-	checks := f.String("checks", "keys,jobs,partitions", "which of the large runs to make")
+	checks := f.String("checks", "keys,jobs,partitions,overload", "which of the large runs to make")
 	scale := f.Float64("scale", 1, "multiplies the records of all runs")
-	memory := f.String("memory", "1GiB", "the limit of each node")
+	memory := f.String("memory", "3GiB", "the limit of each node")
 	_ = f.Parse(args) // exits by itself
 	run := func(s *shape) (bill, error) {
 		s.records = int64(float64(s.records) * *scale)
@@ -114,9 +114,10 @@ func measureSizing(ctx context.Context, args []string) error {
 		p.Shard*1e3, p.Record*1e6, p.Cell*1e6, p.Advance*1e3, p.PeerCell*1e6, p.Link, p.Disk)
 	fmt.Println("| run | figure | predicted | measured | ratio |\n|---|---|---|---|---|")
 	for _, s := range []shape{
-		{name: "keys", nodes: 3, shards: 16, partitions: 64, jobs: 1, keys: manyKeys, records: 8_000_000, peer: true},
+		{name: "keys", nodes: 3, shards: 16, partitions: 64, jobs: 1, keys: manyKeys, records: 3_000_000, trickle: 90 * time.Second, peer: true},
 		{name: "jobs", nodes: 3, shards: 16, partitions: 16, jobs: 20, keys: fewKeys, records: 2_000_000},
-		{name: "partitions", nodes: 5, shards: 64, partitions: 512, jobs: 1, keys: manyKeys, records: 4_000_000},
+		{name: "partitions", nodes: 5, shards: 64, partitions: 512, jobs: 1, keys: manyKeys, records: 1_000_000, trickle: 90 * time.Second},
+		{name: "overload", nodes: 3, shards: 16, partitions: 64, jobs: 1, keys: manyKeys, records: 8_000_000, peer: true},
 	} {
 		if !slices.Contains(strings.Split(*checks, ","), s.name) {
 			continue
