@@ -141,11 +141,6 @@ func startRestore(ctx context.Context, c config.Config, which string, logger hcl
 // fetch marks the folder, makes it the node's, and fills it.
 func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logger) (err error) {
 	from, scope, parts := origin(c)
-	if parts > 1 {
-		if err := checkSplitOnce(ctx, c); err != nil {
-			return err
-		}
-	}
 	store, location, err := OpenStore(from)
 	if err != nil {
 		return err
