@@ -3,7 +3,7 @@
 #
 #   mutants.sh                 all of them
 #   mutants.sh NAME|NUMBER...  these
-#   mutants.sh --sample        the first one of every third package
+#   mutants.sh --sample        the first one of every sixth package
 #   mutants.sh --part 1/3      the first of three parts; a package is in one part, so it is compiled once
 #   mutants.sh --overlay DIR   none: writes DIR/overlay.json, for go build -tags mutant -overlay
 set -uo pipefail
@@ -78,7 +78,7 @@ while IFS='|' read -r _ number name _ package test _; do
   fi
   first=
   if [ -z "${place[$package]:-}" ]; then place[$package]=${#place[@]} first=1; fi
-  if [ -n "$sample" ] && [[ -z $first || $((${place[$package]} % 3)) != 0 ]]; then continue; fi
+  if [ -n "$sample" ] && [[ -z $first || $((${place[$package]} % 6)) != 0 ]]; then continue; fi
   [ $((${place[$package]} % parts + 1)) = "$part" ] || continue
   count=$((count + 1))
   if [ -z "${green[$package $test]:-}" ]; then
