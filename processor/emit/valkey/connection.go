@@ -87,7 +87,7 @@ var advice = map[string]string{
 	"WRONGTYPE": "delete that key, or give the sink another prefix",
 }
 
-// failed retires the connection, since the server's name may stand for another one by now. It adds advice to the error.
+// failed retires the connection, so that the next outlet resolves the server's name again. It adds advice to the error.
 func (c *connection) failed(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
