@@ -285,7 +285,7 @@ func TestALaggingFollowerCatchesUpFromASnapshot(t *testing.T) {
 	}
 	c.start(behind)
 	n := c.nodes[behind]
-	c.await("the snapshot", func() bool { return n.toy.count("c19") > 0 })
+	c.await("the snapshot", func() bool { return n.toy.count("c19") == 1 })
 	last := c.propose("last")
 	c.await("entries after the snapshot", func() bool { return n.group.applied.get() >= last })
 	n.toy.mu.Lock()
@@ -297,8 +297,8 @@ func TestALaggingFollowerCatchesUpFromASnapshot(t *testing.T) {
 	c.kill(behind) // and comes back with what it got
 	c.start(behind)
 	n = c.nodes[behind]
-	c.await("replay", func() bool { return n.toy.count("last") > 0 })
-	if n.toy.count("first") == 0 || n.toy.count("c0") == 0 {
+	c.await("replay", func() bool { return n.toy.count("last") == 1 })
+	if n.toy.count("first") != 1 || n.toy.count("c0") != 1 {
 		t.Fatalf("state after restart lacks commands; replayed before it: %v", replayed)
 	}
 }

@@ -32,7 +32,7 @@ func TestASeededGroupContinuesFromItsCheckpoint(t *testing.T) {
 	}
 	for round := range 2 {
 		for i, n := range c.nodes {
-			c.await("the state of both", func() bool { return n.toy.count("old19") == 1 && n.toy.count("new") > 0 })
+			c.await("the state of both", func() bool { return n.toy.count("old19") == 1 && n.toy.count("new") == 1 })
 			if n.toy.mu.Count["old0"] != 1 {
 				t.Errorf("round %d: node %d lacks what it began with", round, i)
 			}
