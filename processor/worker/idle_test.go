@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 
@@ -105,6 +106,7 @@ func TestIdleFlagsGoBeforeTimeGoesOn(t *testing.T) {
 
 func testIdleFlagsGo(t *testing.T, read int64) {
 	b := newBench(t, 3)
+	b.file = strings.Replace(b.file, "idle_after: 1s", "idle_after: 1h", 1) // so that each flag is the old one
 	quick, slow := b.sources[0].ID, b.sources[1].ID
 	b.read = map[crdt.Source]EmptyRange{slow: {To: read}}
 	b.flag(slow)
