@@ -372,7 +372,7 @@ func TestKillsOfCommittersAndCatalogLoseAndRepeatNothing(t *testing.T) {
 			cancel()
 			clock.Sleep(t.Context(), rand.N(30*time.Millisecond))
 			if n%20 == 10 {
-				server.process.Kill()
+				server.Kill()
 			}
 			running[rand.N(2)].Kill()
 			catalogURL(t)

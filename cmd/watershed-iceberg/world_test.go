@@ -31,7 +31,7 @@ import (
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/child"
-	"github.com/watershed-db/watershed/jepsen/port"
+	"github.com/watershed-db/watershed/jepsen/iceberg"
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
@@ -46,8 +46,8 @@ const (
 
 // server is the catalog of all tests. Since one of them kills it, none is parallel.
 var server struct {
-	dir, port string
-	process   *child.Process
+	dir string
+	*iceberg.Catalog
 }
 
 func TestMain(m *testing.M) {
@@ -61,8 +61,8 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	status := m.Run()
-	if server.process != nil {
-		server.process.Kill()
+	if server.Catalog != nil {
+		server.Kill()
 	}
 	_ = os.RemoveAll(server.dir)
 	os.Exit(status)
@@ -107,33 +107,18 @@ func start(t testing.TB, cmd *exec.Cmd) (*child.Process, *child.Tail) {
 func catalogURL(t testing.TB) string {
 	t.Helper()
 	long.Test(t, "it runs a catalog in Java")
-	const script = root + "/jepsen/iceberg/catalog.sh"
-	if server.port == "" {
-		if said, err := exec.Command(script, "fetch").CombinedOutput(); err != nil {
-			leftout.Skip(t, "Iceberg's catalog", fmt.Sprintf("it needs a JDK and Maven: %v: %.300s", err, said))
+	if server.Catalog == nil {
+		err := iceberg.Fetch(t.Context())
+		if err != nil {
+			leftout.Skip(t, "Iceberg's catalog", fmt.Sprintf("it needs a JDK and Maven: %.300v", err))
 		}
-		server.port = fmt.Sprint(port.For(t))
+		server.Catalog, err = iceberg.NewCatalog(server.dir)
+		must(t, err)
 	}
-	address := "http://127.0.0.1:" + server.port
-	if server.process != nil && !server.process.Ended() {
-		return address
-	}
-	said := new(child.Tail)
-	cmd := exec.Command(script, "run", server.port, server.dir)
-	cmd.Stdout, cmd.Stderr = said, said
-	process, err := child.Start(cmd)
-	must(t, err)
-	server.process = process
-	await(t, func() error {
-		if process.Ended() {
-			t.Fatalf("the catalog has ended: %s", said)
-		}
-		if !strings.Contains(said.String(), address) {
-			return fmt.Errorf("the catalog does not start: %s", said)
-		}
-		return nil
-	})
-	return address
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	must(t, server.Run(ctx))
+	return "http://" + server.Addr()
 }
 
 var tables atomic.Int64

@@ -249,8 +249,6 @@ type eventFlow struct {
 	now    int64 // event time
 	logs   []oracle.Partition
 	stop   func() // ends the producing
-	// write, if set, takes the events instead of Kafka.
-	write func(context.Context, []*kgo.Record)
 
 	mu   sync.Mutex
 	rows []sinkRow
@@ -301,10 +299,6 @@ func (f *eventFlow) some() (events []*kgo.Record) {
 }
 
 func (f *eventFlow) produce(ctx context.Context, events []*kgo.Record) {
-	if f.write != nil {
-		f.write(ctx, events)
-		return
-	}
 	if err := f.client.ProduceSync(ctx, events...).FirstErr(); err != nil && ctx.Err() == nil {
 		f.t.Errorf("produce: %v", err)
 	}

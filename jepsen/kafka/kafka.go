@@ -99,23 +99,17 @@ func Start(ctx context.Context, options Options) (*Broker, error) {
 	return b, nil
 }
 
-// Fetched reports whether Kafka is on this machine already. It uses dir for its scripts.
-func Fetched(ctx context.Context, dir string) bool { return script(ctx, dir, "fetched") == nil }
+// Fetched reports whether Kafka is on this machine already.
+func Fetched(ctx context.Context) bool { return script(ctx, "fetched") == nil }
 
-// Fetch fetches Kafka unless it is on this machine already. It uses dir for its scripts.
-func Fetch(ctx context.Context, dir string) error { return script(ctx, dir, "fetch") }
+// Fetch fetches Kafka unless it is on this machine already.
+func Fetch(ctx context.Context) error { return script(ctx, "fetch") }
 
-func script(ctx context.Context, dir, command string) error {
+func script(ctx context.Context, command string) error {
 	if ok, reason := Available(); !ok {
 		return errors.New(reason)
 	}
-	if err := (&Broker{scripts: dir}).writeScripts(); err != nil {
-		return err
-	}
-	if out, err := exec.CommandContext(ctx, "bash", filepath.Join(dir, "kafka.sh"), command).CombinedOutput(); err != nil {
-		return fmt.Errorf("kafka.sh %s: %w: %s", command, err, out)
-	}
-	return nil
+	return child.RunScript(ctx, files, "kafka.sh", command)
 }
 
 func (b *Broker) writeScripts() error {

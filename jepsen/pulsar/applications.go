@@ -3,12 +3,14 @@ package pulsar
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -49,24 +51,62 @@ func (a *applications) close() {
 	}
 }
 
+// refusal is an answer of the HTTP API that is no success.
+type refusal struct {
+	status int
+	error
+}
+
+func refusedWith(err error, status int) bool {
+	r, ok := errors.AsType[refusal](err)
+	return ok && r.status == status
+}
+
 // Call calls the HTTP API, with a body of JSON.
 func (b *Broker) Call(ctx context.Context, method, path, body string) (string, error) {
+	answer, _, err := b.call(ctx, method, path, body)
+	return answer, err
+}
+
+func (b *Broker) call(ctx context.Context, method, path, body string) (string, http.Header, error) {
 	request, err := http.NewRequestWithContext(ctx, method, b.AdminURL()+path, strings.NewReader(body))
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Close = true
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	defer response.Body.Close()
 	answer, err := io.ReadAll(response.Body)
 	if err == nil && response.StatusCode >= 300 {
-		err = fmt.Errorf("%s %s: %s: %.500s", method, path, response.Status, answer)
+		err = refusal{response.StatusCode, fmt.Errorf("%s %s: %s: %.500s", method, path, response.Status, answer)}
 	}
-	return string(answer), err
+	return string(answer), response.Header, err
+}
+
+// CreateTopic creates TENANT/NAMESPACE/NAME, unless it exists.
+func (b *Broker) CreateTopic(ctx context.Context, topic string, partitions int) error {
+	_, err := b.Call(ctx, http.MethodPut, "/admin/v2/persistent/"+topic+"/partitions", strconv.Itoa(partitions))
+	if refusedWith(err, http.StatusConflict) {
+		return nil
+	}
+	return err
+}
+
+// End returns the index after a partition's last message.
+func (b *Broker) End(ctx context.Context, partition string) (int64, error) {
+	_, header, err := b.call(ctx, http.MethodGet, "/admin/v2/persistent/"+partition+"/examinemessage?initialPosition=latest&messagePosition=1", "")
+	if refusedWith(err, http.StatusPreconditionFailed) && strings.Contains(err.Error(), "total message is zero") {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	last, err := strconv.ParseInt(header.Get("X-Pulsar-Broker-Entry-METADATA-index"), 10, 64)
+	return last + 1, err
 }
 
 // Do is Call below /admin/v2/, until it succeeds.
@@ -93,14 +133,19 @@ func (b *Broker) Namespace(t testing.TB) string {
 	return name
 }
 
-// Client returns a client of the library that may do anything. Close closes it.
+// Connect returns a new client of the library that may do anything, and gives up an operation after a time.
+func (b *Broker) Connect(patience time.Duration) (pulsar.Client, error) {
+	return pulsar.NewClient(pulsar.ClientOptions{URL: b.URL(), Logger: pulsarlog.DefaultNopLogger(), OperationTimeout: patience,
+		MetricsRegisterer: prometheus.NewRegistry()})
+}
+
+// Client returns a client that tests share. Close closes it.
 func (b *Broker) Client(t testing.TB) pulsar.Client {
 	t.Helper()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.client == nil {
-		c, err := pulsar.NewClient(pulsar.ClientOptions{URL: b.URL(), Logger: pulsarlog.DefaultNopLogger(), OperationTimeout: within,
-			MetricsRegisterer: prometheus.NewRegistry()})
+		c, err := b.Connect(within)
 		if err != nil {
 			t.Fatal(err)
 		}

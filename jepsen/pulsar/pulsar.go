@@ -86,8 +86,24 @@ func CloseShared() {
 	}
 }
 
-// Start runs a broker with further settings, each NAME=VALUE, and waits until it takes messages.
-func Start(settings ...string) (_ *Broker, err error) {
+// Fetch fetches Pulsar unless it is on this machine already. It needs Java and Maven.
+func Fetch(ctx context.Context) error { return child.RunScript(ctx, files, "pulsar.sh", "fetch") }
+
+// Start is New and Run.
+func Start(settings ...string) (*Broker, error) {
+	b, err := New(settings...)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.Run(context.Background()); err != nil {
+		b.Close()
+		return nil, err
+	}
+	return b, nil
+}
+
+// New returns a broker that does not run yet, with further settings, each NAME=VALUE.
+func New(settings ...string) (_ *Broker, err error) {
 	b := &Broker{key: []byte(rand.Text() + rand.Text())}
 	b.dir, err = os.MkdirTemp("", "pulsar")
 	if err != nil {
@@ -107,11 +123,10 @@ func Start(settings ...string) (_ *Broker, err error) {
 			"tlsCertificateFilePath=" + filepath.Join(b.dir, secure.CertFile), "tlsKeyFilePath=" + filepath.Join(b.dir, secure.KeyFile),
 			"defaultNumberOfNamespaceBundles=1", "loadBalancerEnabled=false",
 		}, settings...), "\n")
-		err = b.Restart()
 	}
 	if err != nil {
 		b.Close()
-		return nil, fmt.Errorf("start Pulsar: %w", err)
+		return nil, fmt.Errorf("prepare Pulsar: %w", err)
 	}
 	return b, nil
 }
@@ -125,8 +140,13 @@ func (b *Broker) certify() error {
 	return err
 }
 
-// Restart starts the broker again on its data and ports, and waits until it takes messages. A running broker is killed first.
-func (b *Broker) Restart() (err error) {
+// Advertise has the broker send its clients to another HOST:PORT, from its next start on.
+func (b *Broker) Advertise(address string) {
+	b.properties += "\nadvertisedListeners=public:pulsar://" + address
+}
+
+// Run starts the broker on its data and ports, and waits until it takes messages. A running broker is killed first.
+func (b *Broker) Run(ctx context.Context) (err error) {
 	b.Kill()
 	cmd := exec.Command("bash", filepath.Join(b.dir, "pulsar.sh"), "run", strconv.Itoa(b.service), b.dir, strconv.Itoa(b.http), strconv.Itoa(b.bookie))
 	b.output = new(child.Tail)
@@ -135,7 +155,7 @@ func (b *Broker) Restart() (err error) {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
+	ctx, cancel := context.WithTimeout(ctx, startWithin)
 	defer cancel()
 	for _, path := range []string{"/admin/v2/namespaces/public/default", "/admin/v2/brokers/ready", "/admin/v2/brokers/health"} {
 		for {

@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # Runs the tests that need a real broker of Pulsar. It needs Java 17 and Maven.
 #
-#   jepsen/pulsar/test.sh [--sample | --kills N]
+#   jepsen/pulsar/test.sh [--sample]
 #
 #   --sample    only some: the contract of a log, the quickstart, and two regions on Kafka and Pulsar
-#   --kills N   only the series in which nodes and the broker are killed, N in all. WATERSHED_SINK_SEED decides events and victims
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export WATERSHED_REAL_PULSAR=1 WATERSHED_LONG=1
@@ -12,10 +11,6 @@ case "${1:-}" in
 --sample)
   go test -count=1 -parallel 8 -timeout 15m -run '^(TestPulsarKeepsTheContractOfALog|TestThePulsarPageRunsAsPrinted|TestRegionsOnKafkaAndPulsarContinueEachOthersSources)$' \
     ./log/pulsar ./jepsen/e2e
-  ;;
---kills)
-  [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || { echo "--kills takes a number above 0" >&2 && exit 2; }
-  WATERSHED_PULSAR_KILLS=$2 go test -count=1 -v -timeout $((15 + $2))m -run '^TestPulsarsRowsAreTheOraclesThroughKills$' ./jepsen/e2e
   ;;
 "")
   WATERSHED_PULSAR_MANY=1 go test -count=1 -p 1 -parallel 8 -timeout 30m ./log/pulsar ./processor/emit/pulsar

@@ -37,6 +37,7 @@ type Region struct {
 	Witness bool
 	Added   bool     // it joins a running deployment
 	Kafka   []string // brokers
+	Pulsar  string   // the YAML of a Pulsar that is its log instead
 	More    string   // further YAML for the configuration of each of its nodes
 	Nodes   Nodes
 

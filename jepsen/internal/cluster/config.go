@@ -37,7 +37,8 @@ func (n *Node) WriteConfig() (string, error) {
 	}
 	b.WriteString(when(n.Join, "join: true\n"))
 	b.WriteString(when(n.host != nil, fmt.Sprintf("listen: {raft: %q, grpc: %q, http: %q}\n", n.listen[0], n.listen[1], n.listen[2])))
-	b.WriteString(when(!r.Witness, "kafka: {brokers: "+list(r.Kafka)+"}\n"+c.More))
+	b.WriteString(when(r.Pulsar != "", "pulsar: "+r.Pulsar+"\n"))
+	b.WriteString(when(!r.Witness, when(r.Pulsar == "", "kafka: {brokers: "+list(r.Kafka)+"}\n")+c.More))
 	security, err := c.authority.certify(n)
 	if err != nil {
 		return "", err

@@ -122,7 +122,7 @@ func (p *planner) node() string {
 }
 
 func (p *planner) server(region string) string {
-	return p.pick(append(lists.Filter(p.Servers, func(s string) bool { return s != schedule.Kafka }), region+"/"+schedule.Kafka)...)
+	return p.pick(append(schedule.OwnHosts(p.Servers), region+"/"+schedule.Kafka)...)
 }
 
 func (p *planner) oneNode(s *schedule.Step) bool {

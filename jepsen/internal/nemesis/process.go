@@ -27,7 +27,7 @@ var processFaults = []Kind{
 	{Name: "freeze", About: "SIGSTOP, and SIGCONT", weight: 3, plan: (*planner).anyNodes, play: freeze},
 	{Name: "freeze-writer", About: "a node freezes while it writes to a folder of files", Needs: Files, plan: planFreezeWriter, play: freezeWriter},
 	{Name: "kill-processor", About: "SIGKILL of the program that runs a node's functions", Needs: Processor, plan: (*planner).oneRegion, play: killProcessor},
-	{Name: "kill-server", About: "SIGKILL of a broker, PostgreSQL, Valkey or S3", weight: 2, takes: someServers, plan: (*planner).oneServer, play: killServer},
+	{Name: "kill-server", About: "SIGKILL of a broker, or of the server of a sink", weight: 2, takes: someServers, plan: (*planner).oneServer, play: killServer},
 }
 
 func kill(a *act) error {

@@ -54,7 +54,7 @@ func (h hosts) check(t schedule.Topology, step schedule.Step) error {
 		region, part, _ := strings.Cut(name, "/")
 		number, _ := strconv.Atoi(part)
 		node := name == all || isRegion(t, region) && (part == "" || part == leader || number == 1 || region != schedule.Witness && number > 0 && number <= t.Nodes())
-		server := name == schedule.Postgres || name == schedule.S3 || name == schedule.Valkey || isRegion(t, region) && region != schedule.Witness && part == schedule.Kafka
+		server := slices.Contains(schedule.OwnHosts(schedule.Servers), name) || isRegion(t, region) && region != schedule.Witness && part == schedule.Kafka
 		other := name == network.Clients || name == webhook || i >= len(step.On) && (name == peers || name == rest)
 		if anything := h == twoSides || i >= len(step.On); !(node && h != someServers || server && (anything || h == someServers) || other && anything) {
 			return fmt.Errorf("it can't hit %.32q in topology %s, whose regions are %s; --help lists the names of hosts", name, t,

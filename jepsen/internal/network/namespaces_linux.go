@@ -151,8 +151,10 @@ func (n *namespaces) attach(host string, file *os.File) error {
 
 // addServer gives the server a namespace too, with a forwarder in it, so that the packets of Clients also pass the router.
 func (n *namespaces) addServer(name, target string) (string, error) {
-	if err := n.addHost(name); err != nil {
-		return "", err
+	if n.hosts[name] == nil {
+		if err := n.addHost(name); err != nil {
+			return "", err
+		}
 	}
 	public, _, err := n.port(name)
 	if err != nil {

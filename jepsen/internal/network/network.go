@@ -103,6 +103,13 @@ func (n *Network) AddServer(name, target string) (public string, err error) {
 	return public, err
 }
 
+// AddServerPort is AddServer for another port of a server.
+func (n *Network) AddServerPort(name, target string) (public string, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.carrier.addServer(name, target)
+}
+
 func (n *Network) add(name string, add func() error) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

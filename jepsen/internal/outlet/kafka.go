@@ -12,10 +12,12 @@ import (
 	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
+// rowPartitions is how many a topic of rows has.
+const rowPartitions = 2
+
 // Kafka creates a topic for a job's rows in each region. It needs the brokers, so call it in a workload's Setup.
 func Kafka(ctx context.Context, s *stage.Stage, job Job) (Outlet, error) {
-	const partitions = 2
-	t, err := stream.NewTopic(ctx, s, job.Name+"-rows", partitions)
+	t, err := stream.NewTopic(ctx, s, job.Name+"-rows", rowPartitions)
 	if err != nil {
 		return Outlet{}, err
 	}

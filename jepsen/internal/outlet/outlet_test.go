@@ -73,7 +73,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestRowsOfColumnsAreTheSameVersionsAsRowsOfJSON(t *testing.T) {
+// lineInParquet returns a file whose one row is line.
+func lineInParquet(t *testing.T) []byte {
+	t.Helper()
 	type columns struct {
 		Start      time.Time `parquet:"window_start,timestamp(microsecond)"`
 		End        time.Time `parquet:"window_end,timestamp(microsecond)"`
@@ -84,7 +86,31 @@ func TestRowsOfColumnsAreTheSameVersionsAsRowsOfJSON(t *testing.T) {
 	}
 	var file bytes.Buffer
 	must(t, parquet.Write(&file, []columns{{time.Unix(1, 0), time.Unix(2, 0), "a", 3, 7, "g"}}))
-	rows, err := job.parquetRows(file.Bytes())
+	return file.Bytes()
+}
+
+func TestATableOfIcebergHasEachFileOnceAndLosesNone(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, body := range map[string][]byte{"a": lineInParquet(t), "b": lineInParquet(t), "text": []byte(line)} {
+		must(t, os.WriteFile(name, body, 0o644))
+	}
+	for files, c := range map[string]struct {
+		flaw     string
+		versions int
+	}{"a b": {"", 2}, "a a": {"a twice", 1}, "b": {"has lost a", 2}, "a text": {"not Parquet", 1}} {
+		table := &icebergTable{job: job, read: map[string]bool{}}
+		_, err := table.take([]string{"a"})
+		must(t, err)
+		got, err := table.take(strings.Fields(files))
+		must(t, err)
+		if wantFlaw(t, files, got, c.flaw); len(got.Versions) != c.versions {
+			t.Errorf("%s: %d versions, want %d", files, len(got.Versions), c.versions)
+		}
+	}
+}
+
+func TestRowsOfColumnsAreTheSameVersionsAsRowsOfJSON(t *testing.T) {
+	rows, err := job.parquetRows(lineInParquet(t))
 	must(t, err)
 	got := (&table{job: job}).parse(`{"window_start":"1970-01-01T01:00:01+01:00","window_end":"1970-01-01T01:00:02+01:00","u":"a",` +
 		`"revision":3,"epoch":7,"generation":"g"}`)

@@ -55,6 +55,7 @@ func (p *Play) addRegions(brokers []string) error {
 			return err
 		}
 	}
+	s.Cluster.Regions[0].Pulsar = p.pulsar
 	if t.HasWitness() {
 		if _, err := s.Cluster.AddRegion(schedule.Witness, 1); err != nil {
 			return err

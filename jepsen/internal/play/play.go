@@ -45,6 +45,7 @@ type Play struct {
 	workloads []stage.Workload
 
 	checkpoints string // the URL of their prefix, if there is S3
+	pulsar      string // the first region's configuration of it, if there is Pulsar
 
 	mu     sync.Mutex
 	result report.Play
@@ -124,6 +125,9 @@ func (p *Play) newWorkloads() error {
 		kind, err := workload.Find(name)
 		if err != nil {
 			return err
+		}
+		if kind.NeedsKafka && p.stage.Pulsar != nil {
+			return fmt.Errorf("workload %s needs Kafka in every region: leave it out, or the server pulsar", name)
 		}
 		switch w, err := kind.New(p.stage); {
 		case errors.Is(err, errors.ErrUnsupported):

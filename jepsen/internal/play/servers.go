@@ -17,11 +17,13 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/iceberg"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 	"github.com/watershed-db/watershed/log/embedded"
@@ -39,8 +41,7 @@ func (p *Play) startServers(ctx context.Context) ([]string, error) {
 	var mu sync.Mutex
 	public := map[string]string{}
 	names := lists.Map(s.Schedule.Topology.Regions(), stage.Broker)
-	others := lists.Filter(s.Schedule.Servers, func(name string) bool { return name != schedule.Kafka })
-	errs := lists.Concurrently(slices.Concat(names, others), func(name string) error {
+	errs := lists.Concurrently(slices.Concat(names, schedule.OwnHosts(s.Schedule.Servers)), func(name string) error {
 		server, err := p.startServer(ctx, name, func(target string) (address string, err error) {
 			address, err = s.Network.AddServer(name, target)
 			mu.Lock()
@@ -62,6 +63,9 @@ func (p *Play) startServers(ctx context.Context) ([]string, error) {
 	}
 	if s.Valkey != "" {
 		s.Cluster.Env = append(s.Cluster.Env, stage.ValkeyEnv+"="+s.Valkey)
+	}
+	if s.Pulsar != nil {
+		s.Cluster.Env = append(s.Cluster.Env, stage.PulsarEnv+"=pulsar://"+public[names[0]])
 	}
 	return lists.Map(names, func(name string) string { return public[name] }), errors.Join(errs...)
 }
@@ -99,6 +103,10 @@ func (p *Play) startServer(ctx context.Context, name string, expose func(target 
 		}
 		s.Bucket, p.checkpoints = at("rows"), at("checkpoints")
 		return server, errors.Join(err, s3.SetCredentials()) // nodes inherit them
+	case name == schedule.Iceberg:
+		return p.startLake(ctx, dir, expose)
+	case slices.Contains(s.Schedule.Servers, schedule.Pulsar) && name == stage.Broker(s.Schedule.Topology.Regions()[0]):
+		return p.startPulsar(ctx, name, expose)
 	case slices.Contains(s.Schedule.Servers, schedule.Kafka):
 		broker, err := kafka.Start(ctx, kafka.Options{DataDir: dir, Advertise: expose})
 		if err != nil {
@@ -115,6 +123,48 @@ func (p *Play) startServer(ctx context.Context, name string, expose func(target 
 		return nil, err
 	}
 	b := &broker{self: p.o.Self, dir: dir, port: number, public: public}
+	return b, b.Run(ctx)
+}
+
+func (p *Play) startLake(ctx context.Context, dir string, expose func(string) (string, error)) (stage.Server, error) {
+	catalog, err := iceberg.NewCatalog(dir)
+	if err != nil {
+		return nil, err
+	}
+	public, err := expose(catalog.Addr())
+	if err != nil {
+		return nil, err
+	}
+	lake := &iceberg.Lake{Catalog: catalog, URL: "http://" + public}
+	p.stage.Lake = lake
+	p.stage.Cleanup(lake.Close)
+	return lake, lake.Run(ctx)
+}
+
+// pulsarFormat is the shard format that brings Pulsar.
+const pulsarFormat = 12
+
+func (p *Play) startPulsar(ctx context.Context, name string, expose func(string) (string, error)) (stage.Server, error) {
+	s := p.stage
+	if s.Formats[0] < pulsarFormat {
+		return nil, fmt.Errorf("a build with format %d can't read Pulsar", s.Formats[0])
+	}
+	// Without the broker's own topics it starts in half the time.
+	b, err := pulsar.New("transactionCoordinatorEnabled=false", "systemTopicEnabled=false", "topicLevelPoliciesEnabled=false")
+	if err != nil {
+		return nil, err
+	}
+	s.Cleanup(b.Close)
+	public, err := expose(strings.TrimPrefix(b.URL(), "pulsar://"))
+	if err != nil {
+		return nil, err
+	}
+	admin, err := s.Network.AddServerPort(name, strings.TrimPrefix(b.AdminURL(), "http://"))
+	if err != nil {
+		return nil, err
+	}
+	b.Advertise(public)
+	s.Pulsar, p.pulsar = b, fmt.Sprintf("{url: %q, admin_url: %q}", "pulsar://"+public, "http://"+admin)
 	return b, b.Run(ctx)
 }
 

@@ -5,6 +5,7 @@ package schedule
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -15,23 +16,30 @@ type Schedule struct {
 	Topology  Topology      `yaml:"topology" json:"topology"`
 	Latency   time.Duration `yaml:"latency,omitempty" json:"latency,omitempty"` // between regions, each way
 	Flush     time.Duration `yaml:"flush" json:"flush,omitempty"`               // how long records gather in a worker; 0 leaves that to the nodes
-	Servers   []string      `yaml:"servers" json:"servers,omitempty"`           // real ones: Kafka, Postgres, S3, Valkey
+	Servers   []string      `yaml:"servers" json:"servers,omitempty"`           // real ones, of Servers
 	Workloads []string      `yaml:"workloads" json:"workloads"`                 // by name
 	Size      Size          `yaml:"size" json:"size"`                           // of the deployment and its load
 	Length    time.Duration `yaml:"length" json:"length"`                       // of the load; it lasts until the last step is mended at least
 	Steps     []Step        `yaml:"steps" json:"steps"`                         // in the order of their times
 }
 
-// The real servers. Without Kafka, each region has the embedded broker.
+// The real servers. Without Kafka, each region has the embedded broker. Pulsar is the broker of the first region.
 const (
 	Kafka    = "kafka"
 	Postgres = "postgres"
 	S3       = "s3"
 	Valkey   = "valkey"
+	Pulsar   = "pulsar"
+	Iceberg  = "iceberg"
 )
 
 // Servers lists them.
-var Servers = []string{Kafka, Postgres, S3, Valkey}
+var Servers = []string{Kafka, Postgres, S3, Valkey, Pulsar, Iceberg}
+
+// OwnHosts returns those of some servers that are no region's broker. Each is a host of that name.
+func OwnHosts(servers []string) []string {
+	return slices.DeleteFunc(slices.Clone(servers), func(name string) bool { return name == Kafka || name == Pulsar })
+}
 
 // Size says how large a deployment and its load are.
 type Size struct {

@@ -46,7 +46,7 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	if len(s.Topology.Regions()) > 1 {
 		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]
 	}
-	if r, all := random(4), workload.Names(); len(s.Workloads) == 0 {
+	if r, all := random(4), workload.Fitting(c.Servers); len(s.Workloads) == 0 {
 		chosen := r.Perm(len(all))[:min(2+r.IntN(2), len(all))]
 		slices.Sort(chosen)
 		s.Workloads = lists.Map(chosen, func(i int) string { return all[i] })

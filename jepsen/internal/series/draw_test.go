@@ -1,6 +1,7 @@
 package series
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -10,10 +11,13 @@ import (
 )
 
 func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
-	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Servers: schedule.Servers, Length: 20 * time.Second, Rate: 40}
+	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Length: 20 * time.Second, Rate: 40}
 	drawn := map[string]bool{}
 	for seed := range uint64(500) {
-		c.Upgrade = seed%10 == 0
+		c.Upgrade, c.AllServers, c.Servers = seed%10 == 0, seed%10 == 1, []string{schedule.Kafka, schedule.Postgres, schedule.S3, schedule.Valkey}
+		if c.AllServers {
+			c.Servers = schedule.Servers
+		}
 		s := c.Draw(seed)
 		read, err := schedule.Parse([]byte(s.String()))
 		if err == nil {
@@ -21,6 +25,11 @@ func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 		}
 		if err != nil || read.String() != s.String() || c.Draw(seed).String() != s.String() || len(s.Steps) == 0 {
 			t.Fatalf("%v:\n%s", err, s)
+		}
+		for _, k := range workload.Kinds {
+			if k.NeedsKafka && slices.Contains(s.Workloads, k.Name) && slices.Contains(s.Servers, schedule.Pulsar) {
+				t.Errorf("seed %d draws %s beside Pulsar", seed, k.Name)
+			}
 		}
 		for _, name := range append(s.Workloads, append(s.Servers, string(s.Topology))...) {
 			drawn[name] = true

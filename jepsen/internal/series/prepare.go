@@ -13,10 +13,12 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/iceberg"
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 )
@@ -87,12 +89,17 @@ func identify(ctx context.Context, binary *string) (version string, format int, 
 
 // prepareServers finds out which real servers there are. One that is asked for is fetched if need be, and must be there.
 func (s *series) prepareServers(ctx context.Context, asked []string) error {
-	scripts := filepath.Join(s.box.Dir, "kafka")
 	for _, name := range asked {
 		var err error
 		switch name {
 		case schedule.Kafka:
-			err = kafka.Fetch(ctx, scripts)
+			err = kafka.Fetch(ctx)
+		case schedule.Pulsar:
+			err = pulsar.Fetch(ctx)
+		case schedule.Iceberg:
+			if err = iceberg.FindCommitter(); err == nil {
+				err = iceberg.Fetch(ctx)
+			}
 		case schedule.Postgres:
 			if !postgres.Available() {
 				err = postgres.ErrMissing
@@ -113,11 +120,11 @@ func (s *series) prepareServers(ctx context.Context, asked []string) error {
 	if s.o.Choices.AllServers || s.o.Schedule != nil {
 		return nil
 	}
-	installed := map[string]bool{schedule.Kafka: kafka.Fetched(ctx, scripts), schedule.Postgres: postgres.Available(), schedule.S3: s3.Installed(),
+	installed := map[string]bool{schedule.Kafka: kafka.Fetched(ctx), schedule.Postgres: postgres.Available(), schedule.S3: s3.Installed(),
 		schedule.Valkey: valkey.Program() != ""}
 	s.o.Choices.Servers = lists.Filter(schedule.Servers, func(name string) bool { return installed[name] })
 	for _, name := range schedule.Servers {
-		if !installed[name] {
+		if is, bySeed := installed[name]; bySeed && !is {
 			s.leftOut = append(s.leftOut, fmt.Sprintf("a real %s: it is not installed; see --servers", name))
 		}
 	}

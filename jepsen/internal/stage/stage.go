@@ -12,11 +12,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/watershed-db/watershed/jepsen/iceberg"
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -36,6 +38,10 @@ type Stage struct {
 	Postgres, Bucket string
 	// Valkey is the URL of a server that is empty after each kill, or "". Nodes find it in the variable ValkeyEnv.
 	Valkey string
+	// Pulsar is the broker of the first region, if that is one of Pulsar. All nodes find its URL in the variable PulsarEnv.
+	Pulsar *pulsar.Broker
+	// Lake is a catalog of Iceberg, or nil.
+	Lake *iceberg.Lake
 	// Targets are `targets` of the nodes' configuration, by their kind, such as "files". Kind.New may add to them.
 	Targets map[string][]map[string]any
 	// Servers are those that can be killed, by the names of their hosts.
@@ -55,7 +61,7 @@ type Server interface {
 	Run(context.Context) error
 }
 
-// Broker returns the name of the host that is a region's Kafka.
+// Broker returns the name of the host that is a region's broker.
 func Broker(region string) string { return region + "/" + schedule.Kafka }
 
 // PostgresEnv is the variable in which nodes find Stage.Postgres.
@@ -63,6 +69,9 @@ const PostgresEnv = "JEPSEN_POSTGRES"
 
 // ValkeyEnv is the variable in which nodes find Stage.Valkey.
 const ValkeyEnv = "JEPSEN_VALKEY"
+
+// PulsarEnv is the variable in which nodes find Stage.Pulsar.
+const PulsarEnv = "JEPSEN_PULSAR"
 
 // Cleanup has Close call a function.
 func (s *Stage) Cleanup(f func()) {

@@ -25,6 +25,8 @@ const Processor = "jepsen"
 type Kind struct {
 	Name  string
 	About string // half a line, for --help
+	// NeedsKafka says that it has nodes write to their region's log, which Pulsar does not take.
+	NeedsKafka bool
 	// Functions are what its jobs call. The command itself is the processor that offers them.
 	Functions []processor.Function
 	// New makes the workload before any node runs, so it may add to their configuration.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 	"github.com/watershed-db/watershed/proto/client"
@@ -46,24 +47,27 @@ func Points(shard *watershedv1.ShardState) Offsets {
 	points := Offsets{}
 	for _, p := range shard.GetPoints() {
 		if p.GetInput() == 0 {
-			points[SourceOf(p)] = p.GetOffset()
+			points[SourceOf(p)] = OffsetOf(p)
 		}
 	}
 	return points
 }
+
+// OffsetOf returns a point's offset as a Topic numbers records. That differs only on Pulsar, where each event is an entry.
+func OffsetOf(p *watershedv1.SourcePoint) int64 { return offsets.Between(0, p.GetOffset()) }
 
 // SourceOf returns the source of a point.
 func SourceOf(p *watershedv1.SourcePoint) oracle.Source {
 	return oracle.Source{Input: int(p.GetInput()), Region: p.GetRegion(), Topic: p.GetTopic(), Partition: int(p.GetPartition())}
 }
 
-// Reached returns nil if all shards have reached offsets. Otherwise its error changes whenever one of them comes nearer.
-func (a Answer) Reached(offsets Offsets) error {
+// Reached returns nil if all shards have reached ends. Otherwise its error changes whenever one of them comes nearer.
+func (a Answer) Reached(ends Offsets) error {
 	if len(a.Shards) == 0 {
 		return errors.New("no shard has answered")
 	}
 	return errors.Join(lists.Map(a.Shards, func(shard *watershedv1.ShardState) error {
-		if err := Behind(Points(shard), offsets); err != nil {
+		if err := Behind(Points(shard), ends); err != nil {
 			return fmt.Errorf("shard %d is %w", shard.GetShard(), err)
 		}
 		return nil

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 	"github.com/watershed-db/watershed/jepsen/oracle"
@@ -25,12 +23,11 @@ type place struct {
 // Produce writes a record with a timestamp, or with the clock's if that is zero. It does not wait. A record that fails is no loss: only
 // what the logs hold is judged.
 func (t *Topic) Produce(region string, partition int, value []byte, at time.Time) {
-	record := &kgo.Record{Topic: t.Name, Partition: int32(partition), Value: value, Timestamp: at}
-	t.clients[region].TryProduce(context.Background(), record, func(r *kgo.Record, err error) {
-		if err == nil {
+	t.logs[region].produce(partition, value, at, func(offset int64, err error) {
+		if err == nil && offset != unknownOffset {
 			t.ackMu.Lock()
 			defer t.ackMu.Unlock()
-			t.acked[place{t.source(region, partition), r.Offset}] = value
+			t.acked[place{t.source(region, partition), offset}] = value
 		}
 	})
 }
@@ -48,18 +45,21 @@ func (t *Topic) EndWith(ctx context.Context, last func(region string, partition 
 }
 
 func (t *Topic) end(ctx context.Context, last func(string, int) []byte, at time.Time) error {
-	for region, c := range t.clients {
-		// Flush ends with ctx, which ProduceSync does not while a request is under way.
-		var failed kgo.FirstErrPromise
+	for region, l := range t.logs {
+		answers := make(chan error, t.partitions)
 		for p := range t.partitions {
-			c.Produce(ctx, &kgo.Record{Topic: t.Name, Partition: int32(p), Value: last(region, p), Timestamp: at}, failed.Promise())
+			l.produce(p, last(region, p), at, func(_ int64, err error) { answers <- err })
 		}
-		err := c.Flush(ctx)
-		if err == nil {
-			err = failed.Err()
-		}
-		if err != nil {
-			return fmt.Errorf("produce in %s: %w", region, err)
+		for range t.partitions {
+			var err error
+			select {
+			case err = <-answers:
+			case <-ctx.Done():
+				err = ctx.Err()
+			}
+			if err != nil {
+				return fmt.Errorf("produce in %s: %w", region, err)
+			}
 		}
 	}
 	if err := stage.Retry(ctx, func() error { return t.CatchUp(ctx) }); err != nil {

@@ -2,18 +2,14 @@ package stream
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
@@ -39,7 +35,22 @@ func (r Record) String() string {
 	return fmt.Sprintf("%s/%d@%d at %.2f s: %.400s %v", r.Region, r.Partition, r.Offset, r.Arrived.Seconds(), r.Value, r.Headers)
 }
 
-// Topic is a topic of one name in each region that holds data, with a tail that reads its committed records. It is safe for
+// log is a topic in one region's broker.
+type log interface {
+	// create may be called again after an error.
+	create(ctx context.Context, partitions int) error
+	// produce does not wait. done gets the record's offset, or unknownOffset.
+	produce(partition int, value []byte, at time.Time, done func(offset int64, err error))
+	// tail reads committed records, and the markers of transactions, until ctx ends.
+	tail(ctx context.Context, take func(r Record, marker bool))
+	// ends returns how far each partition is committed.
+	ends(ctx context.Context) (map[int]int64, error)
+	close()
+}
+
+const unknownOffset = -1
+
+// Topic is a topic of one name in several regions, with a tail that reads its committed records. It is safe for
 // concurrent use.
 type Topic struct {
 	Name string
@@ -47,7 +58,7 @@ type Topic struct {
 	stage      *stage.Stage
 	regions    []string
 	partitions int
-	clients    map[string]*kgo.Client
+	logs       map[string]log
 
 	mu      sync.Mutex
 	records []Record
@@ -58,83 +69,60 @@ type Topic struct {
 	acked map[place][]byte
 }
 
-// NewTopic creates a topic in all regions, and tails it until the stage closes.
+// NewTopic creates a topic in all regions that hold data, and tails it until the stage closes.
 func NewTopic(ctx context.Context, s *stage.Stage, name string, partitions int) (*Topic, error) {
-	t := &Topic{Name: name, stage: s, partitions: partitions, clients: map[string]*kgo.Client{}, read: Offsets{}, acked: map[place][]byte{}}
-	for _, r := range s.Cluster.DataRegions() {
-		c, err := dial(r.Kafka)
+	return NewTopicIn(ctx, s, s.Cluster.DataRegions(), name, partitions)
+}
+
+// NewTopicIn is NewTopic for some regions.
+func NewTopicIn(ctx context.Context, s *stage.Stage, regions []*cluster.Region, name string, partitions int) (*Topic, error) {
+	t := &Topic{Name: name, stage: s, partitions: partitions, logs: map[string]log{}, read: Offsets{}, acked: map[place][]byte{}}
+	for _, r := range regions {
+		l, err := dial(s, r, name)
 		if err != nil {
 			return nil, err
 		}
-		s.Cleanup(c.Close)
-		if err := stage.Retry(ctx, func() error { return t.create(ctx, c) }); err != nil {
+		s.Cleanup(l.close)
+		if err := stage.Retry(ctx, func() error { return l.create(ctx, partitions) }); err != nil {
 			return nil, fmt.Errorf("create topic %s in %s: %w", name, r.Name, err)
 		}
-		t.regions, t.clients[r.Name] = append(t.regions, r.Name), c
+		t.regions, t.logs[r.Name] = append(t.regions, r.Name), l
 		for p := range partitions {
 			t.read[t.source(r.Name, p)] = 0
 		}
 	}
-	for region, c := range t.clients {
-		c.AddConsumeTopics(name)
-		s.Cleanup(clock.Beside(context.WithoutCancel(ctx), func(ctx context.Context) { t.tail(ctx, region, c) }))
+	for region, l := range t.logs {
+		s.Cleanup(clock.Beside(context.WithoutCancel(ctx), func(ctx context.Context) {
+			l.tail(ctx, func(r Record, marker bool) { t.take(region, r, marker) })
+		}))
 	}
 	return t, nil
 }
 
-// dial returns a client that outlasts any outage of its brokers.
-func dial(brokers []string) (*kgo.Client, error) {
-	return kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DialTimeout(2*time.Second), kgo.RequestTimeoutOverhead(3*time.Second),
-		kgo.RetryBackoffFn(func(int) time.Duration { return retryAfter }), kgo.MetadataMinAge(retryAfter), kgo.DisableClientMetrics(),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.ProduceRequestTimeout(3*time.Second),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2*time.Second),
-		kgo.KeepControlRecords()) // without them the tail would not reach the end of a log of transactions
-}
-
-func (t *Topic) create(ctx context.Context, c *kgo.Client) error {
-	_, err := kadm.NewClient(c).CreateTopic(ctx, int32(t.partitions), 1, nil, t.Name)
-	if errors.Is(err, kerr.TopicAlreadyExists) { // by an earlier try
-		return nil
+func dial(s *stage.Stage, r *cluster.Region, name string) (log, error) {
+	if r.Pulsar != "" {
+		return dialPulsar(s.Pulsar, name)
 	}
-	return err
+	return dialKafka(r.Kafka, name)
 }
 
 func (t *Topic) source(region string, partition int) oracle.Source {
 	return oracle.Source{Region: region, Topic: t.Name, Partition: partition}
 }
 
-func (t *Topic) tail(ctx context.Context, region string, c *kgo.Client) {
-	for ctx.Err() == nil {
-		fetches := c.PollFetches(ctx)
-		t.mu.Lock()
-		for r := range fetches.RecordsAll() {
-			t.takeLocked(region, r)
-		}
-		t.moved.Send()
-		t.mu.Unlock()
-		if fetches.Err() != nil { // the client retries by itself
-			clock.Sleep(ctx, retryAfter)
-		}
-	}
-}
-
-func (t *Topic) takeLocked(region string, r *kgo.Record) {
-	source := t.source(region, int(r.Partition))
+func (t *Topic) take(region string, r Record, marker bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	source := t.source(region, r.Partition)
 	if r.Offset < t.read[source] { // the client has gone back. CatchUp tells whether the log has, too
 		return
 	}
 	t.read[source] = r.Offset + 1
-	if r.Attrs.IsControl() {
-		return
+	t.moved.Send()
+	if !marker {
+		r.Region, r.Arrived = region, t.stage.Journal.Now()
+		t.records = append(t.records, r)
 	}
-	record := Record{region, source.Partition, r.Offset, r.Key, r.Value, nil, r.Timestamp, t.stage.Journal.Now()}
-	if len(r.Headers) > 0 {
-		record.Headers = map[string]string{}
-	}
-	for _, h := range r.Headers {
-		record.Headers[h.Key] = string(h.Value)
-	}
-	t.records = append(t.records, record)
 }
 
 // Records returns what the tail has read in all regions, in the order of arrival. Each call's result begins with the last one's.
@@ -185,11 +173,13 @@ func (t *Topic) Await(ctx context.Context, offsets Offsets) error {
 func (t *Topic) CatchUp(ctx context.Context) error {
 	read, ends := t.Ends(), Offsets{}
 	for _, region := range t.regions {
-		listed, err := kadm.NewClient(t.clients[region]).ListCommittedOffsets(ctx, t.Name)
-		if err = errors.Join(err, listed.Error()); err != nil {
+		listed, err := t.logs[region].ends(ctx)
+		if err != nil {
 			return fmt.Errorf("list the ends of %s in %s: %w", t.Name, region, err)
 		}
-		listed.Each(func(o kadm.ListedOffset) { ends[t.source(region, int(o.Partition))] = o.Offset })
+		for partition, end := range listed {
+			ends[t.source(region, partition)] = end
+		}
 	}
 	if err := Behind(ends, read); err != nil {
 		return fmt.Errorf("a broker has lost records that were read: it is %w", err)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/aggregates"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/auctions"
@@ -37,7 +38,13 @@ func Find(name string) (stage.Kind, error) {
 }
 
 // Names returns the names of all workloads.
-func Names() []string { return lists.Map(Kinds, func(k stage.Kind) string { return k.Name }) }
+func Names() []string { return Fitting(nil) }
+
+// Fitting returns the names of the workloads that can run with some real servers.
+func Fitting(servers []string) []string {
+	fits := func(k stage.Kind) bool { return !k.NeedsKafka || !slices.Contains(servers, schedule.Pulsar) }
+	return lists.Map(lists.Filter(Kinds, fits), func(k stage.Kind) string { return k.Name })
+}
 
 // HaveFunctions reports whether one of the named workloads needs a processor.
 func HaveFunctions(names []string) bool {

@@ -23,7 +23,8 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "nexmark", About: "NEXMark's joins, stages and pipes beside SQLite, if sqlite3 is installed", New: newWorkload}
+var Kind = stage.Kind{Name: "nexmark", About: "NEXMark's joins, stages and pipes beside SQLite, if sqlite3 is installed",
+	NeedsKafka: true, New: newWorkload}
 
 const (
 	// stagesFormat is the shard format that brings joins and stages.

@@ -21,10 +21,11 @@ import (
 
 // Kind is the workload.
 var Kind = stage.Kind{
-	Name:      "folds",
-	About:     "folds with timers: one against a model, and one that answers at random",
-	Functions: []processor.Function{processor.Fold("chain", 1, chain), processor.Fold("dice", 1, dice)},
-	New:       newWorkload,
+	Name:       "folds",
+	About:      "folds with timers: one against a model, and one that answers at random",
+	NeedsKafka: true,
+	Functions:  []processor.Function{processor.Fold("chain", 1, chain), processor.Fold("dice", 1, dice)},
+	New:        newWorkload,
 }
 
 const (

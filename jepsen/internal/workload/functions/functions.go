@@ -17,10 +17,11 @@ import (
 
 // Kind is the workload.
 var Kind = stage.Kind{
-	Name:      "functions",
-	About:     "a job whose function splits, filters or refuses records, or crashes on one",
-	Functions: []processor.Function{processor.FlatMap("split", 1, splitOrExit)},
-	New:       newWorkload,
+	Name:       "functions",
+	About:      "a job whose function splits, filters or refuses records, or crashes on one",
+	NeedsKafka: true,
+	Functions:  []processor.Function{processor.FlatMap("split", 1, splitOrExit)},
+	New:        newWorkload,
 }
 
 const (

@@ -19,10 +19,11 @@ import (
 
 // Kind is the workload.
 var Kind = stage.Kind{
-	Name:      "pipes",
-	About:     "a pipe that answers at random, and a job behind it",
-	Functions: []processor.Function{processor.FlatMap("score", 1, score)},
-	New:       newWorkload,
+	Name:       "pipes",
+	About:      "a pipe that answers at random, and a job behind it",
+	NeedsKafka: true,
+	Functions:  []processor.Function{processor.FlatMap("score", 1, score)},
+	New:        newWorkload,
 }
 
 const (

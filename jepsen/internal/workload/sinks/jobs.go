@@ -46,10 +46,10 @@ type job struct {
 
 func named(name string) outlet.Job { return outlet.Job{Name: "sinks-" + name, Key: []string{"u"}} }
 
-// newJobs returns the jobs that the stage allows, with all their sinks but Kafka. Each sink of each shard commits several times a
+// newJobs returns the jobs that the stage allows, with all their sinks but topics. Each sink of each shard commits several times a
 // second, so the seed chooses among the jobs beyond the first two.
 func newJobs(s *stage.Stage) ([]*job, error) {
-	plain := &job{Job: named("tumbling"), partial: true, sideOutputs: true}
+	plain := &job{Job: named("tumbling"), partial: true, sideOutputs: s.Pulsar == nil}
 	everywhere := &job{Job: named("everywhere"), everyRegion: true}
 	if s.Formats[0] < sinksFormat {
 		return []*job{plain, everywhere}, nil
@@ -57,6 +57,7 @@ func newJobs(s *stage.Stage) ([]*job, error) {
 	sessions := &job{Job: named("sessions"), window: session, having: true, partial: true}
 	third := []*job{everywhere, {Job: named("cumulative"), window: cumulative, having: true},
 		{Job: named("global"), window: global, having: true, partial: true}}[s.Schedule.Seed%3]
+	third.everyRegion = third.everyRegion && s.Pulsar == nil // whose one topic does not say who has sent a row
 
 	endpoint, err := outlet.NewEndpoint(s, "webhook")
 	if err != nil {
@@ -66,6 +67,12 @@ func newJobs(s *stage.Stage) ([]*job, error) {
 		sessions.add(outlet.Folder(s, sessions.Job, outlet.Parquet))}
 	if s.Bucket != "" {
 		errs = append(errs, plain.add(outlet.Bucket(s, plain.Job, outlet.Parquet)))
+	}
+	if s.Pulsar != nil {
+		outlet.AddPulsar(s)
+	}
+	if s.Lake != nil {
+		errs = append(errs, plain.add(outlet.Iceberg(s, plain.Job)), sessions.add(outlet.Iceberg(s, sessions.Job)))
 	}
 	if s.Postgres != "" {
 		errs = append(errs, plain.add(outlet.Postgres(s, plain.Job, outlet.Append)), sessions.add(outlet.Postgres(s, sessions.Job, outlet.Upsert)))

@@ -17,7 +17,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "sinks", About: "rows in Kafka, files, PostgreSQL, Valkey and a webhook, and side outputs", New: newWorkload}
+var Kind = stage.Kind{Name: "sinks", About: "rows in every kind of sink, and side outputs", New: newWorkload}
 
 type workload struct {
 	stage  *stage.Stage
@@ -46,8 +46,12 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	newTopic := outlet.Kafka
+	if s.Pulsar != nil {
+		newTopic = outlet.Pulsar
+	}
 	for _, j := range w.jobs {
-		topic, err := outlet.Kafka(ctx, s, j.Job)
+		topic, err := newTopic(ctx, s, j.Job)
 		if err != nil {
 			return err
 		}

@@ -20,7 +20,8 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "stages", About: "unique, joins, a table and top lists, corrected by late records", New: newWorkload}
+var Kind = stage.Kind{Name: "stages", About: "unique, joins, a table and top lists, corrected by late records",
+	NeedsKafka: true, New: newWorkload}
 
 const (
 	// stagesFormat is the shard format that brings joins and stages.

@@ -24,7 +24,8 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "switches", About: "a job that is replayed, switched, corrected and switched back", New: newWorkload}
+var Kind = stage.Kind{Name: "switches", About: "a job that is replayed, switched, corrected and switched back",
+	NeedsKafka: true, New: newWorkload}
 
 const (
 	// lineageFormat is the shard format that brings replays.

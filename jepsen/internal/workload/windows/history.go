@@ -175,7 +175,7 @@ func lacksSeen(p part, earlier []part) error {
 func (c *checker) miscounts(p part) error {
 	for _, point := range p.state.GetPoints() {
 		source := stream.SourceOf(point)
-		if want := c.truths[p.job].counts(source, point.GetOffset()); !slices.Equal(point.GetCounts(), want) {
+		if want := c.truths[p.job].counts(source, stream.OffsetOf(point)); !slices.Equal(point.GetCounts(), want) {
 			return fmt.Errorf("below offset %d of %s/%d it has %v records that are %v, and the oracle has %v", point.GetOffset(),
 				source.Region, source.Partition, point.GetCounts(), outcomes, want)
 		}
@@ -217,7 +217,7 @@ func (c *checker) misexpires(before, p part) error {
 func (c *checker) closesEarly(before, p part) error {
 	for _, point := range p.state.GetPoints() {
 		source := stream.SourceOf(point)
-		if want := watermarkAt(c.logs[source], point.GetOffset()); point.GetWatermarkMs() != want {
+		if want := watermarkAt(c.logs[source], stream.OffsetOf(point)); point.GetWatermarkMs() != want {
 			return fmt.Errorf("at offset %d of %s/%d it has the watermark %d, and the log has %d", point.GetOffset(), source.Region,
 				source.Partition, point.GetWatermarkMs(), want)
 		}
