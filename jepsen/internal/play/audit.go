@@ -22,12 +22,17 @@ func (p *Play) audit(ctx context.Context) {
 		s.Verdicts.Undecided(verdict.Convergence, fmt.Sprint("the audit: ", err))
 		return
 	}
+	audited := map[string]bool{} // many jobs with many partitions take longer than one try
 	s.Eventually(ctx, verdict.Drain, "the audit of all jobs", func(ctx context.Context) error {
 		jobs, err := c.ListJobs(ctx)
 		for _, j := range jobs {
-			if err == nil {
-				err = auditJob(ctx, c, j.GetName(), s.Verdicts)
+			if name := j.GetName(); err == nil && !audited[name] {
+				err = auditJob(ctx, c, name, s.Verdicts)
+				audited[name] = err == nil
 			}
+		}
+		if err != nil {
+			err = fmt.Errorf("after %d of %d: %w", lists.Count(jobs, func(j *watershedv1.Job) bool { return audited[j.GetName()] }), len(jobs), err)
 		}
 		if status.Code(err) == codes.Unimplemented { // the binary has no audit
 			return nil
