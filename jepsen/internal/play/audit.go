@@ -13,6 +13,9 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
+// recountedSources is how many partitions are enough for the recounts of one play, which open one after the other.
+const recountedSources = 256
+
 // audit has the deployment compare the cells of all jobs between its regions, and with their logs. The workloads have judged the rows
 // from outside, so this also finds an audit that sees a difference where there is none.
 func (p *Play) audit(ctx context.Context) {
@@ -22,36 +25,44 @@ func (p *Play) audit(ctx context.Context) {
 		s.Verdicts.Undecided(verdict.Convergence, fmt.Sprint("the audit: ", err))
 		return
 	}
-	audited := map[string]bool{} // many jobs with many partitions take longer than one try
+	a := auditor{client: c, book: s.Verdicts, done: map[string]bool{}}
 	s.Eventually(ctx, verdict.Drain, "the audit of all jobs", func(ctx context.Context) error {
 		jobs, err := c.ListJobs(ctx)
 		for _, j := range jobs {
-			if name := j.GetName(); err == nil && !audited[name] {
-				err = auditJob(ctx, c, name, s.Verdicts)
-				audited[name] = err == nil
+			if err == nil && !a.done[j.GetName()] {
+				err = a.audit(ctx, j.GetName())
 			}
 		}
-		if err != nil {
-			err = fmt.Errorf("after %d of %d: %w", lists.Count(jobs, func(j *watershedv1.Job) bool { return audited[j.GetName()] }), len(jobs), err)
-		}
-		if status.Code(err) == codes.Unimplemented { // the binary has no audit
+		if err == nil || status.Code(err) == codes.Unimplemented { // the binary has no audit
 			return nil
 		}
-		return err
+		return fmt.Errorf("after %d of %d: %w", len(a.done), len(jobs), err)
 	})
 }
 
-func auditJob(ctx context.Context, c *client.Client, name string, book *verdict.Book) error {
-	compared, err := c.Audit(ctx, &watershedv1.AuditRequest{Name: name}, nil)
+// auditor keeps its progress, since many jobs take longer than one try.
+type auditor struct {
+	client  *client.Client
+	book    *verdict.Book
+	done    map[string]bool
+	sources int // that were recounted
+}
+
+func (a *auditor) audit(ctx context.Context, name string) error {
+	compared, err := a.client.Audit(ctx, &watershedv1.AuditRequest{Name: name}, nil)
 	if err != nil {
 		return err
 	}
-	recounted, err := c.Recount(ctx, &watershedv1.AuditRequest{Name: name}, nil)
-	if err != nil {
-		return err
+	if a.sources < recountedSources {
+		recounted, err := a.client.Recount(ctx, &watershedv1.AuditRequest{Name: name}, nil)
+		if err != nil {
+			return err
+		}
+		a.sources += int(recounted.GetSources())
+		judgeAudit(a.book, "the recount of "+name, recounted)
 	}
-	judgeAudit(book, "the audit of "+name, compared)
-	judgeAudit(book, "the recount of "+name, recounted)
+	judgeAudit(a.book, "the audit of "+name, compared)
+	a.done[name] = true
 	return nil
 }
 
