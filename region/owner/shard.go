@@ -126,6 +126,7 @@ type Shard struct {
 	enters atomic.Bool // see MayEnter
 	// provisional is the epoch of registry entries that this node has drawn when it went on unconfirmed, or 0.
 	provisional atomic.Uint64
+	refusals    int // of requests in a row to be taken in again; only Run uses it
 
 	mu    sync.Mutex
 	now   *leading     // nil while this node does not lead
@@ -148,6 +149,8 @@ const (
 	retry = 100 * time.Millisecond
 	// joinTries is how often a region that is being admitted asks again.
 	joinTries = 20
+	// A region warns after warnAfter refusals to take it in, and again after each warnEvery more.
+	warnAfter, warnEvery = 8, 100
 	// removedRest is the pause between checks of whether the region is still removed.
 	removedRest = time.Second
 )
@@ -313,10 +316,14 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 			}
 		}
 		if err != nil {
+			s.refusals++
+			if s.refusals%warnEvery == warnAfter {
+				s.logger.Warn("the region is not taken in again: if no region serves the shard, run `owner force` in the one that owned it last", "error", err)
+			}
 			clock.Sleep(ctx, 5*retry)
 			return errors.Join(fmt.Errorf("shard %d: to be taken in again: %w", s.id, err), ctx.Err())
 		}
-		c.As, stands = as, upto
+		c.As, stands, s.refusals = as, upto, 0
 	}
 	res, err := s.o.Replica.Submit(ctx, c, shard.Encode(c))(ctx)
 	if err != nil {

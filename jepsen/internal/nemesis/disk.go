@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -224,8 +225,31 @@ func oldDisks(a *act) error {
 		return err
 	}
 	a.saw(true, "%s has gone back by %.1f s", forgot.Region, (forgot.To - forgot.From).Seconds())
+	if err := a.forceIfRefused(); err != nil {
+		return err
+	}
 	if !a.Settle(a.ctx, "after old-disks") {
 		return errAbandoned
 	}
 	return nil
+}
+
+// forceIfRefused waits until all shards are served. It forces them if the region that is hit asks for that: after an earlier force, its
+// disks may be older than its membership.
+func (a *act) forceIfRefused() error {
+	regions := a.stage.Cluster.DataRegions()
+	if !a.stage.Journal.Any(func(f journal.Fault) bool { return f.Forced }) {
+		return nil
+	}
+	return a.await(verdict.Drain, "all shards are to be served", func(ctx context.Context) error {
+		err := a.served(ctx, regions, false)
+		if err != nil && a.hit().Logged("the region is not taken in again") {
+			a.update(func(f *journal.Fault) { f.Forced = true })
+			other := regions[slices.IndexFunc(regions, func(r *cluster.Region) bool { return r != a.hit()[0].Region })]
+			for shard := range a.stage.Cluster.Shards {
+				_ = a.force(ctx, other, uint32(shard)) // a shard that is served refuses
+			}
+		}
+		return err
+	})
 }
