@@ -27,6 +27,7 @@ type bounds struct {
 	last                      position // the last committed entry, or earliest
 	exact                     bool     // the broker has named last itself, and not the place before an empty ledger
 	asked                     time.Time
+	took                      time.Duration // until the broker had told of its ledgers
 	// entries are those that gave the three offsets. They hold while the ledger of opened is written: another cluster has the same positions.
 	entries map[position]extent
 	opened  string
@@ -66,8 +67,13 @@ func (l *ledgers) upTo(at position) position {
 	return earliest
 }
 
-// look asks for a partition's bounds: first how far it is committed, then how far it is written.
-func (c *Client) look(ctx context.Context, p log.Partition) (b bounds, err error) {
+// look returns a partition's bounds at some time after the call began.
+func (c *Client) look(ctx context.Context, p log.Partition) (bounds, error) {
+	return c.looks.get(ctx, p)
+}
+
+// askBounds asks first how far a partition is committed, then how far it is written.
+func (c *Client) askBounds(ctx context.Context, p log.Partition) (b bounds, err error) {
 	b = bounds{asked: time.Now(), entries: map[position]extent{}}
 	b.name, err = c.name(ctx, p)
 	if err != nil {
@@ -88,6 +94,7 @@ func (c *Client) look(ctx context.Context, p log.Partition) (b bounds, err error
 		if all || mutant.On("pulsar-ignores-open-transactions") {
 			readable = l.LastConfirmedEntry
 		}
+		b.took = time.Since(b.asked)
 		err = c.measure(ctx, &b, before, &l, readable)
 	} else {
 		err = missing(err)
@@ -147,7 +154,7 @@ func (c *Client) measure(ctx context.Context, b *bounds, before bounds, l *ledge
 			continue
 		}
 		if !known || before.opened != b.opened {
-			if e, err = c.extent(ctx, b.name, at, at == first); err != nil {
+			if e, err = c.extent(ctx, b, at, at == first); err != nil {
 				return fmt.Errorf("entry %s of %s: %w", at, b.name, err)
 			}
 		}

@@ -21,6 +21,10 @@ type Client struct {
 	brokers brokers
 	logger  hclog.Logger
 
+	looks      *rounds[log.Partition, bounds]
+	identities *rounds[string, topicIdentity]
+	endRounds  context.CancelFunc
+
 	mu     sync.Mutex
 	counts map[string]int32 // of partitions as last heard, by topic; 0 for a topic that is not partitioned
 	seen   map[log.Partition]bounds
@@ -41,7 +45,14 @@ func New(config Config, logger hclog.Logger) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{admin: newAdmin(e), brokers: b, logger: logger, counts: map[string]int32{}, seen: map[log.Partition]bounds{}}, nil
+	return newClient(e, b, logger), nil
+}
+
+func newClient(e endpoint, b brokers, logger hclog.Logger) *Client {
+	ctx, cancel := context.WithCancel(context.Background())
+	c := &Client{admin: newAdmin(e), brokers: b, logger: logger, endRounds: cancel, counts: map[string]int32{}, seen: map[log.Partition]bounds{}}
+	c.looks, c.identities = newRounds(ctx, c.askBounds), newRounds(ctx, c.askIdentity)
+	return c
 }
 
 // Dial waits until a broker answers, or ctx ends. It fails if the broker refuses this client, or its certificate is not trusted.
@@ -76,6 +87,7 @@ func (c *Client) Ping(ctx context.Context) error {
 
 // Close closes the connections.
 func (c *Client) Close() {
+	c.endRounds()
 	c.brokers.close()
 	c.admin.http.CloseIdleConnections()
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// showWithin bounds the wait for the broker to show an entry. It never answers for a chunk of a compressed message.
-const showWithin = time.Second
+// showWithin bounds the wait for the broker to show an entry: it never answers for a chunk of a compressed message. The search that
+// follows takes 47 requests, and would keep a slow broker slow for good. So the wait grows with the time of the requests before it.
+func showWithin(before time.Duration) time.Duration { return time.Second + 4*before }
 
 // show returns an entry as the HTTP API shows it, and its index.
 func (c *Client) show(ctx context.Context, name string, at position) (h http.Header, body []byte, index int64, err error) {
@@ -31,8 +32,9 @@ func (c *Client) show(ctx context.Context, name string, at position) (h http.Hea
 
 // extent returns the indexes of an entry: one for each message, but one in all for a batch of a transaction. The first of them
 // is only right for the log's first entry.
-func (c *Client) extent(ctx context.Context, name string, at position, first bool) (extent, error) {
-	showing, cancel := context.WithTimeout(ctx, showWithin)
+func (c *Client) extent(ctx context.Context, b *bounds, at position, first bool) (extent, error) {
+	name := b.name
+	showing, cancel := context.WithTimeout(ctx, showWithin(b.took))
 	defer cancel()
 	h, _, index, err := c.show(showing, name, at)
 	if err == nil {

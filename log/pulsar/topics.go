@@ -63,25 +63,37 @@ func (c *Client) name(ctx context.Context, p log.Partition) (_ string, err error
 	return fmt.Sprintf("%s-partition-%d", p.Topic, p.Index), nil
 }
 
-// identity asks for a topic's id and its number of partitions. The id holds the time at which its first partition was created.
-func (c *Client) identity(ctx context.Context, topic string) (id log.TopicID, partitions int32, err error) {
-	if partitions, err = c.count(ctx, topic); err != nil {
-		return id, 0, err
+type topicIdentity struct {
+	id         log.TopicID // holds the time at which its first partition was created
+	partitions int32
+}
+
+// identity returns a topic's id and its number of partitions at some time after the call began.
+func (c *Client) identity(ctx context.Context, topic string) (log.TopicID, int32, error) {
+	t, err := c.identities.get(ctx, topic)
+	return t.id, t.partitions, err
+}
+
+func (c *Client) askIdentity(ctx context.Context, topic string) (t topicIdentity, err error) {
+	partitions, err := c.count(ctx, topic)
+	if err != nil {
+		return t, err
 	}
 	name, err := c.name(ctx, log.Partition{Topic: topic})
 	if err != nil {
-		return id, 0, err
+		return t, err
 	}
 	var stats struct{ TopicCreationTimeStamp uint64 }
 	if err := c.admin.get(ctx, c.admin.path(name)+"/stats?excludePublishers=true&excludeConsumers=true", &stats); err != nil {
-		return id, 0, missing(err)
+		return t, missing(err)
 	}
 	if stats.TopicCreationTimeStamp == 0 {
-		return id, 0, unsupported("the broker does not tell when the topic was created: use Pulsar 4.2 or later")
+		return t, unsupported("the broker does not tell when the topic was created: use Pulsar 4.2 or later")
 	}
-	binary.BigEndian.PutUint64(id[:], xxh3.HashString(c.admin.topic(topic)))
-	binary.BigEndian.PutUint64(id[8:], stats.TopicCreationTimeStamp)
-	return id, max(partitions, 1), nil
+	binary.BigEndian.PutUint64(t.id[:], xxh3.HashString(c.admin.topic(topic)))
+	binary.BigEndian.PutUint64(t.id[8:], stats.TopicCreationTimeStamp)
+	t.partitions = max(partitions, 1)
+	return t, nil
 }
 
 // retention is how long and how much a topic keeps. -1 is without bound.
