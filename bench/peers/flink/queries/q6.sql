@@ -1,12 +1,12 @@
 -- key: seller
-WITH bids AS (
-  SELECT a.id, a.seller, b.price, b.ms AS date_time
+-- Over a ranking of bids, Flink's second ranking keeps bids that were outbid. So the winner is the greatest of price and earliness in one number.
+WITH best AS (
+  SELECT a.id, a.seller, a.ms, max(b.price * 8192 + 8191 - (b.ms - a.ms)) AS bid
   FROM auction a JOIN bid b ON a.id = b.auction
     AND b.date_time BETWEEN a.date_time AND a.date_time + INTERVAL '4' SECOND AND b.date_time <= a.expires
+  GROUP BY a.id, a.seller, a.ms
 ), won AS (
-  SELECT id, seller, price, date_time
-  FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY id ORDER BY price DESC, date_time) AS place FROM bids) AS ranked
-  WHERE place = 1
+  SELECT id, seller, bid / 8192 AS price, ms + 8191 - mod(bid, 8192) AS date_time FROM best
 )
 SELECT seller, avg(CAST(price AS DOUBLE)) AS price
 FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY seller ORDER BY date_time DESC, id DESC) AS age FROM won) AS recent
