@@ -24,12 +24,14 @@ type Iter struct {
 	sought  []byte // tail of the slot that was looked for last
 	cell    []byte
 	err     error
-	moved   bool // the cursors stand past slot
+	moved   bool   // the cursors stand past slot
+	to      int64  // the last time
+	end     []byte // the least tail of that time that is left out; nil for none
 }
 
 // Iter returns an iterator over the slots of a copy whose times are in [from, to].
 func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
-	it := &Iter{parts: partReader{snap: v.snap, copy: c}}
+	it := &Iter{parts: partReader{snap: v.snap, copy: c}, to: to}
 	low, hidden := from, from > to
 	for _, t := range v.tables {
 		if hidden {
@@ -52,14 +54,25 @@ func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
 		return it, nil
 	}
 	prefix := appendCopy(nil, c)
-	iter, err := v.snap.NewIter(&pebble.IterOptions{
-		LowerBound: appendTime(bytes.Clone(prefix), low), UpperBound: copyEnd(c, to),
-	})
+	lower := appendTime(bytes.Clone(prefix), low)
+	iter, err := v.snap.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: copyEnd(c, to)})
 	if err != nil {
 		return nil, fmt.Errorf("read slots of %s: %w", c, err)
 	}
-	it.db = dbCursor{iter: iter, prefix: prefix}
+	it.db = dbCursor{iter: iter, prefix: prefix, lower: lower}
 	return it, nil
+}
+
+// EndAfter leaves out the slots of the last time that follow all whose keys begin with a key. It is called before the first move.
+// The database steps over each slot that is newer than the view, so without an end a seek may cost as much as all of those.
+func (it *Iter) EndAfter(key []byte) {
+	if len(key) == 0 || key[0] == partsTag {
+		return
+	}
+	it.end = successor(key)
+	if db := &it.db; db.iter != nil {
+		db.iter.SetBounds(db.lower, append(appendTime(bytes.Clone(db.prefix), it.to), it.end...))
+	}
 }
 
 // Next moves to the next slot. It returns false at the end and after an error.
@@ -108,7 +121,7 @@ func (it *Iter) sumLeast() bool {
 		return false
 	}
 	time, ok := it.least()
-	if !ok {
+	if !ok || it.end != nil && time == it.to && bytes.Compare(it.tail, it.end) >= 0 {
 		return false
 	}
 	it.sum.reset()
@@ -246,6 +259,7 @@ func (c *memtableCursor) seek(time int64, tail []byte) {
 type dbCursor struct {
 	iter   *pebble.Iterator
 	prefix []byte
+	lower  []byte // the iterator's bound
 	seeked []byte
 	value  []byte // of the slot taken last
 

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -84,4 +85,29 @@ func TestADividedStoreKeepsThePartsWithTheirSlots(t *testing.T) {
 			return it.Close()
 		}))
 	}
+}
+
+func TestASeekInAnOldViewStepsOverNoNewerSlotAfterItsEnd(t *testing.T) {
+	s := must[*Store](t)(Open(testOptions(t, vfs.NewMem())))
+	defer func() { check(t, s.Close()) }()
+	old := must[*View](t)(s.View())
+	defer func() { check(t, old.Close()) }()
+	var deltas []crdt.Delta
+	for i := range 1000 {
+		deltas = append(deltas, crdt.Delta{Slot: crdt.Slot{Key: fmt.Appendf(nil, "%03d", i)}, Cell: cellOf(1)})
+	}
+	w := &Writes{Index: 1}
+	w.Add(partedCopy, deltas)
+	check(t, s.Apply(w))
+	must[uint64](t)(s.awaitWritten())
+	check(t, s.mu.engine.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+	it := must[*Iter](t)(old.Iter(partedCopy, 0, 0))
+	it.EndAfter(deltas[9].Slot.Key)
+	if it.SeekGE(deltas[0].Slot) {
+		t.Errorf("the old view has %+v", it.Slot())
+	}
+	if stepped := it.db.iter.Stats().InternalStats.PointCount; stepped > 10 {
+		t.Errorf("the seek has stepped over %d slots", stepped)
+	}
+	check(t, it.Close())
 }

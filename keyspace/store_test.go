@@ -232,6 +232,13 @@ func (w *twin) compare(t *rapid.T, v *View) {
 		slices.SortFunc(want, compareDeltas)
 		it := must[*Iter](t)(v.Iter(c, from, to))
 		defer func() { check(t, it.Close()) }()
+		if last := genDelta().Draw(t, "end").Slot.Key; len(last) > 0 && rapid.Bool().Draw(t, "ends") {
+			it.EndAfter(last)
+			want = slices.DeleteFunc(want, func(d crdt.Delta) bool {
+				tail := appendTail(nil, d.Slot)
+				return d.Slot.Time == to && bytes.Compare(tail, last) > 0 && !bytes.HasPrefix(tail, last)
+			})
+		}
 		if rapid.Bool().Draw(t, "seek") {
 			at := genDelta().Draw(t, "seek to")
 			i, _ := slices.BinarySearchFunc(want, at, compareDeltas)

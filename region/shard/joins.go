@@ -9,8 +9,9 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// joined calls read with a reader of a generation whose first stage is a join, and with the span as the shard sees it.
-func (s *Snapshot) joined(g *Generation, span job.Span, read func(*rows.JoinReader, job.Span) error) error {
+// joined calls read with a reader of a generation whose first stage is a join, and with the span as the shard sees it. If there are keys,
+// it reads no others.
+func (s *Snapshot) joined(g *Generation, keys [][]byte, span job.Span, read func(*rows.JoinReader, job.Span) error) error {
 	span.Horizon = g.Horizon
 	if span.LeftOut == nil {
 		span.LeftOut = func(key []byte, end int64, why error) { s.NoteLeftOut(g, key, end, why) }
@@ -22,6 +23,7 @@ func (s *Snapshot) joined(g *Generation, span job.Span, read func(*rows.JoinRead
 			if err != nil {
 				return nil, err
 			}
+			g.endAfter(it, keys)
 			open, cursors = append(open, it), append(cursors, it)
 		}
 		return cursors, nil

@@ -20,9 +20,21 @@ type keyStream struct {
 }
 
 func (g *Generation) keyStream(it *keyspace.Iter, keys [][]byte, from, to int64) *keyStream {
+	if g.endAfter(it, keys) {
+		from = to // the one time of its slots, so that the first seek skips the earlier keys
+	}
 	suffixes := g.Job.Stage().Keys()
 	return &keyStream{Iter: it, window: g.Job.Window, keys: keys, left: keys, from: from, to: to,
 		several: g.Job.Window.Sliced() || suffixes.Named || suffixes.Parts}
+}
+
+// endAfter ends a walk over a global window after the last of some sorted keys, and reports whether it did.
+func (g *Generation) endAfter(it *keyspace.Iter, keys [][]byte) bool {
+	ends := g.Job.Window.Kind == keyspace.Global && len(keys) > 0
+	if ends {
+		it.EndAfter(keys[len(keys)-1])
+	}
+	return ends
 }
 
 // Next implements job.Stream.

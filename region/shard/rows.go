@@ -17,7 +17,7 @@ import (
 // error ends the walk and is returned as it is.
 func (s *Snapshot) Rows(g *Generation, span job.Span, each func(*job.Row) error) error {
 	if g.Job.Needs().Pairs {
-		return s.joined(g, span, func(r *rows.JoinReader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
+		return s.joined(g, nil, span, func(r *rows.JoinReader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
 	}
 	if s.memory != nil && g.Job.Maker().HoldsSlices() {
 		return s.slicedRows(g, span, each)
@@ -42,7 +42,7 @@ func (s *Snapshot) RowsOfKeys(g *Generation, keys [][]byte, span job.Span, each 
 	if !g.Job.Needs().Pairs {
 		return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) job.Stream { return g.keyStream(it, keys, from, to) })
 	}
-	return s.joined(g, span, func(r *rows.JoinReader, span job.Span) error { return r.RowsOf(keys, span, g.markComplete(each)) })
+	return s.joined(g, keys, span, func(r *rows.JoinReader, span job.Span) error { return r.RowsOf(keys, span, g.markComplete(each)) })
 }
 
 func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
