@@ -68,6 +68,8 @@ func (x *step) granted(m Message) {
 		}
 	case !m.OK && m.Promised > x.epoch && m.Promised != x.check.epoch && x.config().votes(m.From):
 		x.overtaken()
+	case !m.OK && m.Promised < x.epoch && !mutant.On("idle-owner-asks-nothing"):
+		p.told = 0 // it may be on old disks: resend finds that out, even if nothing is written
 	}
 }
 
