@@ -50,7 +50,7 @@ func TestASlowBrokerIsNotSearched(t *testing.T) {
 			clock.Sleep(r.Context(), time.Second)
 			fmt.Fprint(w, `{"lastConfirmedEntry":"3:0","ledgers":[{"ledgerId":3}],"properties":{"index":"6"}}`)
 		case "0":
-			clock.Sleep(r.Context(), showWithin(0) + 200*time.Millisecond)
+			clock.Sleep(r.Context(), showWithin(0)+200*time.Millisecond)
 			w.Header().Set("X-Pulsar-Broker-Entry-METADATA-index", "7")
 		default:
 			http.Error(w, "", http.StatusTooManyRequests)
