@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/expr"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Why a job that takes back old values does not follow its table.

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/decimal"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/processor/decimal"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // conversion turns what a decoder has read of a field into what the job declares. What does not fit becomes unusable, so the record is

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/plan"
-	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // fieldTimes are the fields of an input that are plan.OwnTime. They tell expressions what only a field's state or the source's

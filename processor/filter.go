@@ -2,10 +2,10 @@ package processor
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/expr"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Filter takes the records of a source in a topic of JSON or CSV through decode and where, as an Operator does. It is not safe for

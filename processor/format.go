@@ -6,11 +6,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/recordformat"
-	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // clock reads event times, in the version that the job has pinned.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // moneyWatch notices a sum or an average that takes money as floats. Values alone don't tell 21.50 euros from 21.50 degrees, so it watches only

@@ -6,11 +6,11 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/plan"
-	"github.com/watershed-db/watershed/internal/record"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
 )
 
 // maxKeptBytes bounds the bytes of the texts and lists that a slot keeps of one record.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestTheItemsOfARowEndWhereTheyGiveTooMuch(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/plan"
-	"github.com/watershed-db/watershed/internal/record"
-	"github.com/watershed-db/watershed/internal/rows"
-	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // table is a looker's extra state for an input with `table: true`. Each of its records is a version of one row: its values, or its delete.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // The members that identify and rank another job's row.

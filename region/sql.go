@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"github.com/watershed-db/watershed/internal/sql/query"
-	"github.com/watershed-db/watershed/internal/sql/remote"
+	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/remote"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/internal/pgwire"
 	"github.com/watershed-db/watershed/region/limit"

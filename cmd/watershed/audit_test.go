@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/consume"
-	"github.com/watershed-db/watershed/internal/output"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/output"
 )
 
 // consumeOptions are the flags of `watershed consume`.

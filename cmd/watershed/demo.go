@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/demo"
-	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/output"
 )
 
 // errDemo says that the demo has found something wrong. The details are on standard output.

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/player"
 	"github.com/watershed-db/watershed/failover/drill"
-	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/proto/client"
 )
 

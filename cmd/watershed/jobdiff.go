@@ -14,8 +14,8 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/rowdiff"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/output"
-	"github.com/watershed-db/watershed/internal/rowquery"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/rowquery"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )

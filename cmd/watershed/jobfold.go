@@ -1,7 +1,7 @@
 package main
 
 import (
-	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

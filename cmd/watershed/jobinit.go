@@ -19,11 +19,11 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/consume"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/draft"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/output"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/processor/dump"
+	"github.com/watershed-db/watershed/processor/output"
 )
 
 // initOptions are the flags of `watershed job init`.

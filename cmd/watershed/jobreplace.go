@@ -17,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/rowdiff"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"

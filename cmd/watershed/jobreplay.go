@@ -9,8 +9,8 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/output"
-	"github.com/watershed-db/watershed/internal/rowquery"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/rowquery"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"

@@ -1,10 +1,10 @@
 package main
 
 import (
-	"github.com/watershed-db/watershed/internal/jobview"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/output"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/jobview"
+	"github.com/watershed-db/watershed/processor/output"
 )
 
 // addStages adds the table of stages and an empty line, or nothing if there are none.

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"

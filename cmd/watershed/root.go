@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/watershed-db/watershed/internal/rowquery"
+	"github.com/watershed-db/watershed/processor/rowquery"
 	"github.com/watershed-db/watershed/proto/client"
 	"github.com/watershed-db/watershed/region"
 )

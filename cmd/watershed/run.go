@@ -16,12 +16,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/watershed-db/watershed/internal/output"
-	"github.com/watershed-db/watershed/internal/rowquery"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/remote"
+	"github.com/watershed-db/watershed/processor/rowquery"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 

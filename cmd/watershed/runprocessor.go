@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/output"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/sheet"
 	"github.com/watershed-db/watershed/region/config"

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/sqlshell"
-	"github.com/watershed-db/watershed/internal/output"
-	sqlquery "github.com/watershed-db/watershed/internal/sql/query"
-	"github.com/watershed-db/watershed/internal/sql/remote"
+	"github.com/watershed-db/watershed/processor/output"
+	sqlquery "github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/remote"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/jobview"
+	"github.com/watershed-db/watershed/processor/jobview"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
-	"github.com/watershed-db/watershed/internal/output"
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region"
 )

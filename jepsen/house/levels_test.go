@@ -6,17 +6,11 @@ import (
 	"testing"
 )
 
-// levels is the picture of the folders in ARCHITECTURE.md, from the bottom. `internal` stands at two levels: its helpers know nothing
-// of the product, and the packages that are named apart do.
+// levels is the picture of the folders in ARCHITECTURE.md, from the bottom.
 var levels = [][]string{
 	{"internal"},
 	{"crdt"},
-	{"keyspace", "log", "proto", "internal/times", "internal/decimal", "internal/flush"},
-	{"internal/expr", "internal/record"},
-	{"internal/plan", "internal/sql/scalar", "internal/logtest"},
-	{"internal/rows", "internal/apivalue"},
-	{"internal/sql/query", "internal/output"},
-	{"internal/sql/remote", "internal/rowquery", "internal/jobview"},
+	{"keyspace", "log", "proto"},
 	{"processor", "failover", "bench/nexmark"},
 	{"region", "jepsen"},
 	{"cmd", "bench", "deploy", "examples"},

@@ -48,7 +48,7 @@ var limitConstants = [][2]string{
 	{"CSV columns of a source", "processor/job/MaxColumns"},
 	{"`csv.nulls`", "maxNulls"},
 	{"`csv.skip`", "maxSkip"},
-	{"an expression, without its `in` lists", "internal/expr/MaxBytes"},
+	{"an expression, without its `in` lists", "processor/expr/MaxBytes"},
 	{"numbers and texts in all `in` lists", "MaxListItems"},
 	{"arguments of a function in an expression", "MaxArguments"},
 	{"a regular expression", "MaxPattern"},
@@ -111,10 +111,10 @@ var limitConstants = [][2]string{
 	{"the reason for discarding a conflict", "failover/MaxReason"},
 	{"calls in progress on one connection", "maxStreams"},
 
-	{"what one query holds to make a row, and to sort, group or tell rows apart", "internal/sql/query/maxQueryBytes"},
-	{"what all queries of a node hold for that", "internal/sql/query/maxProcessBytes"},
-	{"keys that a query reads one by one", "internal/sql/remote/maxKeys"},
-	{"columns of a result, and its aggregates", "internal/sql/query/maxItems crdt/MaxColumns"},
+	{"what one query holds to make a row, and to sort, group or tell rows apart", "processor/sql/query/maxQueryBytes"},
+	{"what all queries of a node hold for that", "processor/sql/query/maxProcessBytes"},
+	{"keys that a query reads one by one", "processor/sql/remote/maxKeys"},
+	{"columns of a result, and its aggregates", "processor/sql/query/maxItems crdt/MaxColumns"},
 
 	{"regions of `dev`", "MaxRegions"},
 	{"`--partitions` of `dev`", "MaxPartitions"},

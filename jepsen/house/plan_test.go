@@ -9,7 +9,7 @@ import (
 
 func TestPlansKnowNoYAML(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test() || !slices.Contains([]string{"internal/expr", "internal/plan", "internal/rows"}, s.room()) {
+		if s.test() || !slices.Contains([]string{"processor/expr", "processor/plan", "processor/rows"}, s.room()) {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
@@ -32,14 +32,14 @@ func TestPlansKnowNoYAML(t *testing.T) {
 var dispatches = map[string]string{
 	"processor/worker/feeder.go": "what reads the sources",
 	"processor/look.go":          "what a record gives to its cell",
-	"internal/rows/join.go":      "the kind of a join",
-	"internal/jobview/stage.go":  "the words for a stage",
-	"internal/rows/json.go":      "the form of a row",
+	"processor/rows/join.go":     "the kind of a join",
+	"processor/jobview/stage.go": "the words for a stage",
+	"processor/rows/json.go":     "the form of a row",
 }
 
 func TestCodeAsksWhatABodyNeedsAndNotItsKind(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test() || s.room() == "processor/job" || s.room() == "internal/plan" {
+		if s.test() || s.room() == "processor/job" || s.room() == "processor/plan" {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

@@ -9,7 +9,7 @@ import (
 // The core asks internal/sinks for a kind's descriptor or a sink's traits, so that a new kind changes nothing in it.
 func TestTheCoreNamesNoKindOfSink(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test() || !within(s.room(), "region") && !within(s.room(), "internal/plan") {
+		if s.test() || !within(s.room(), "region") && !within(s.room(), "processor/plan") {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

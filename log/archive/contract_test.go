@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/leftout"
-	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/internal/long"
 	real "github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 

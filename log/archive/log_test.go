@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 )
 
 func TestAReaderGoesFromTheArchiveToTheClusterOverGaps(t *testing.T) {

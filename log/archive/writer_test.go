@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 )
 
 func (w *world) wantNames(want ...int64) {

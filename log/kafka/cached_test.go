@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/internal/loan"
-	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/watershed-db/watershed/internal/leftout"
-	"github.com/watershed-db/watershed/internal/logtest"
 	real "github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 

@@ -18,10 +18,10 @@ import (
 	"github.com/apache/pulsar-client-go/pulsar"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/internal/offsets"
 	realpulsar "github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 )
 
 var rides = log.Partition{Topic: "rides"}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/logtest"
 	realpulsar "github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/log/pulsar"
 )

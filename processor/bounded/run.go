@@ -16,14 +16,14 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	plans "github.com/watershed-db/watershed/internal/plan"
-	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	plans "github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Config describes a run.

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
-	"github.com/watershed-db/watershed/internal/times"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // maxDecimal bounds the bytes of a decimal that is a value: 154 digits.

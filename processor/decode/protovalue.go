@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
-	"github.com/watershed-db/watershed/internal/times"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // parts are the first fields of a message that stands for one value, by their numbers.

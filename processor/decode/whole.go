@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
-	"github.com/watershed-db/watershed/internal/times"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // maxWhole bounds the memory that ToJSON takes. The names in a schema can make a short record very long.

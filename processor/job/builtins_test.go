@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/zone"
+	"github.com/watershed-db/watershed/processor/expr"
 )
 
 // Builds of these formats are out. A row that is added with one of their numbers would be pinned where some node lacks it.

@@ -2,7 +2,7 @@ package job
 
 import (
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // MaxStages bounds the entries of a file's stages.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func TestAColumnIsDecimalWhereTheFileTellsItsScale(t *testing.T) {

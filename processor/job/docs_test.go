@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/processor/expr"
 )
 
 // documented returns the names in the first column of the table under a heading of a page.

@@ -1,6 +1,6 @@
 package job
 
-import "github.com/watershed-db/watershed/internal/plan"
+import "github.com/watershed-db/watershed/processor/plan"
 
 // The parts of a job. They are those of its plan, where their fields are described.
 type (

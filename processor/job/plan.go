@@ -3,8 +3,8 @@ package job
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Plan returns what the job means, for Watershed's own packages: its type may change with any release. The plan is put together

@@ -11,10 +11,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
 )
 
 // NeedsRegistry reports whether the job reads or writes records that name their schemas.

@@ -6,9 +6,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/expr"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // tableIdleAfter is the default idle_after of a table, in ms. With the usual one, each update would stop time for that long.

@@ -6,12 +6,12 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/internal/times"
 	"github.com/watershed-db/watershed/internal/zone"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 const timeExpected = "the name of a field (RFC 3339), {field: ts, unit: ms} or " +

@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Pinned is a version of something that a job's results depend on.

@@ -8,10 +8,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const windowExpected = "one of {tumbling: 30s}, {hopping: 1m, every: 10s}, {cumulative: 1d, every: 1h}, {session: 5m}, {global: true}"

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/watershed-db/watershed/internal/sql"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // File is a job file as nodes get it, in whichever language it was written.

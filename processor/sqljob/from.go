@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sql"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // Bounds of the work on one file. Views that name each other's columns twice would double it each time.

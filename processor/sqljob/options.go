@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 const viewAndSink = "CREATE MATERIALIZED VIEW name AS SELECT ..., and CREATE SINK FROM name"

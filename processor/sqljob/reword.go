@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // Reword returns a message about the job file as one about what the user wrote: with its places, and in its words.

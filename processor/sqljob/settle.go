@@ -6,8 +6,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/sql"
-	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // settle sorts the conditions of a stage's join: into its key, its bounds of time, the sources' own conditions, and the rest. In s.where

@@ -6,9 +6,9 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/sql"
-	"github.com/watershed-db/watershed/internal/sql/scalar"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // stage is a stage of the job while the queries add to it. Its expressions are over what it reads: a view's column is replaced by what the

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // node is a part of a job file, which knows the SQL that it comes from.

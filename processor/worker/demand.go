@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/flush"
 )
 
 const (

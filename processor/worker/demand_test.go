@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/flush"
 )
 
 // startWithoutFlushes starts a job on two shards that nothing but a demand or a closing window flushes for a year.

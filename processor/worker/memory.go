@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/watershed-db/watershed/internal/flush"
+	"github.com/watershed-db/watershed/processor/flush"
 )
 
 // usage counts what a worker's tasks hold of its memory; see flush.Memory.

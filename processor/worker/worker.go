@@ -21,10 +21,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/cputime"
-	"github.com/watershed-db/watershed/internal/flush"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
 )
 

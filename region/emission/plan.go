@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	plans "github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	plans "github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )

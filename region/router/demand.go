@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/flush"
+	"github.com/watershed-db/watershed/processor/flush"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 

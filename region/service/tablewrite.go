@@ -14,8 +14,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	crdttable "github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/apivalue"
 	"github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/limit"

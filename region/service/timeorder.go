@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // orderWarnings returns warnings about rows that go from one job to another out of time order, where j is one of the two, or a pipe between them.

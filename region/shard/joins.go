@@ -4,9 +4,9 @@ import (
 	"errors"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // joined calls read with a reader of a generation whose first stage is a join, and with the span as the shard sees it. If there are keys,

@@ -12,7 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // maxLeftOut bounds the rows of one shard that are remembered as left out.

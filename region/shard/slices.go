@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Memory is what all reads of a node may hold together, in bytes. It is safe for concurrent use.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/record"
-	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/upkeep"

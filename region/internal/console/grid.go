@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/output"
 )
 
 // cellRunes bounds the text of one value.

@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/jobview"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/jobview"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

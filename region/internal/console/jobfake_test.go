@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/apivalue"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

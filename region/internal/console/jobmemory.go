@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/jobview"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/jobview"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/watershed-db/watershed/internal/rowquery"
+	"github.com/watershed-db/watershed/processor/rowquery"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // cancelRequest begins a connection that only cancels the statement of another. Its cancelKey follows.

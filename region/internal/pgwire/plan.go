@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/sql"
-	"github.com/watershed-db/watershed/internal/sql/query"
-	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/region/internal/pgwire/catalog"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sql/query"
-	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/region/limit"
 )
 

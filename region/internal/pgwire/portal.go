@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/query"
 )
 
 // portal is a statement with its arguments, which may have given some of its rows.

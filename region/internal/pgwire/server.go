@@ -1,5 +1,5 @@
 // Package pgwire serves reads over PostgreSQL's protocol, version 3.0. It keeps a client's statements, portals and settings. What a
-// SELECT means is up to internal/sql/query, and who may read is up to the Gate.
+// SELECT means is up to processor/sql/query, and who may read is up to the Gate.
 //
 // Transactions have no isolation: they only decide how long portals live. Everything that a client can make the node hold has a bound in
 // size, and all but an idle connection one in time.
@@ -20,7 +20,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/limit"
 )
 

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/sql"
-	"github.com/watershed-db/watershed/internal/sql/query"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/query"
 )
 
 // fetchWithin is how long a client may leave a portal that has given a part of its rows. Such a portal holds a scan.

@@ -10,9 +10,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/sql"
-	"github.com/watershed-db/watershed/internal/sql/query"
-	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/region/internal/pgwire/datum"
 )
 

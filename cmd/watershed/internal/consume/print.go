@@ -12,8 +12,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/output"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/output"
 )
 
 // Selection says which records are printed, and what of them besides their values.

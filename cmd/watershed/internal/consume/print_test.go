@@ -12,9 +12,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/output"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
+	"github.com/watershed-db/watershed/processor/output"
 )
 
 // printed returns the output for some records, and the warnings after it.

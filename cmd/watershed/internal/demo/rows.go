@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/workload"
-	"github.com/watershed-db/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/internal/times"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 const second, minute, hour, day = 1000, 60_000, 3_600_000, 86_400_000

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/times"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // A number counts as a time if it lies between 1990 and 2100. At most one unit puts it there.

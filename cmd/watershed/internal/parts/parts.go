@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/watershed-db/watershed/cmd/watershed/internal/link"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/mirror"
@@ -17,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/worker"
 	"github.com/watershed-db/watershed/region"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/link"
 	"github.com/watershed-db/watershed/region/router"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/jobview"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/jobview"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/jobview"
+	"github.com/watershed-db/watershed/processor/jobview"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

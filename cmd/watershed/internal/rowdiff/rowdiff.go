@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/apivalue"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

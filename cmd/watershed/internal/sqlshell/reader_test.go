@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/internal/sql"
+	"github.com/watershed-db/watershed/processor/sql"
 )
 
 func TestAScriptIsCutAtSemicolonsOutsideOfQuotesAndComments(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/output"
-	"github.com/watershed-db/watershed/internal/sql"
-	"github.com/watershed-db/watershed/internal/sql/query"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/query"
 )
 
 // Shell runs statements in a deployment.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // blockBytes is about the size of a block: what is read at once, and what a jump costs. A larger slot has a block to itself.

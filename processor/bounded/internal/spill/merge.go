@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // CellError says that a slot's cell is larger than Limits.Cell.

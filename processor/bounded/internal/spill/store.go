@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Limits bounds a Store, in bytes. With the zero value all stays in memory.

@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 var schema = &crdt.Schema{Ops: []crdt.Op{crdt.OpRecords, crdt.OpMax}}

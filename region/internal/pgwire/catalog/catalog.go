@@ -12,8 +12,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sql/query"
-	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // pattern recognises a query by its text, in lower case and with single spaces.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // Type is a type of PostgreSQL.

@@ -3,9 +3,9 @@ package outbox
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/internal/record"
-	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // touchJoin is Touch for the slots of a join. A dirty row stands for all rows that a key has in a window. A record can change those of

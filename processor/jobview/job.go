@@ -1,0 +1,163 @@
+// Package jobview turns the API's answers about a job into what people read: figures, and sentences that say what a job waits for. The
+// command line and the console share it. Its types are also the JSON that the commands print.
+package jobview
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/output"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// Job is a job in the output.
+type Job struct {
+	Name       string    `json:"job"`
+	Generation string    `json:"generation"`
+	State      string    `json:"state"`
+	Sources    []Source  `json:"sources"`
+	Warnings   []string  `json:"warnings"`
+	LeftOut    []LeftOut `json:"left_out,omitempty"`
+	Stalls     []Stall   `json:"stalls,omitempty"`
+	Lineage
+}
+
+// Shown is a job with everything known about it.
+type Shown struct {
+	Job
+	Expired uint64 `json:"expired"` // records that were counted when the answering region had removed their windows
+	File    string `json:"file"`
+	output.Reflects
+	FoldState *Fold   `json:"fold,omitempty"`
+	Stages    []Stage `json:"stages,omitempty"`
+}
+
+// ID returns the id of a generation or a table as text.
+func ID(id []byte) string { return hex.EncodeToString(id) }
+
+// NewJob describes a job or a pipe.
+func NewJob(j *watershedv1.Job) Job {
+	out := Job{
+		Name: j.GetName(), Generation: ID(j.GetGeneration()), State: j.GetState(), Sources: []Source{},
+		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOut), Stalls: NewStalls(j),
+		Lineage: newLineage(j.GetLineage()),
+	}
+	for _, s := range j.GetSources() {
+		src := NewSource(s)
+		src.Paused = out.State == "paused" || out.State == "retired"
+		out.Sources = append(out.Sources, src)
+	}
+	return out
+}
+
+// NewShown describes a job with its shards.
+func NewShown(answer *watershedv1.ShowJobResponse) Shown {
+	shards := answer.GetShards()
+	j := Shown{NewJob(answer.GetJob()), 0, string(answer.GetJob().GetFile()), output.NewReflects(shards), newFold(shards), newStages(shards)}
+	for _, s := range shards {
+		j.Expired += s.GetExpired()
+	}
+	return j
+}
+
+// AllWarnings returns the node's warnings, and those that the sources give reason for.
+func (j Job) AllWarnings() []string { return slices.Concat(j.Warnings, j.invalid(), j.in1970()) }
+
+// AllWarnings adds the warnings that the shards give reason for.
+func (j Shown) AllWarnings() []string {
+	return slices.Concat(j.Job.AllWarnings(), j.expired(), j.FoldState.warnings())
+}
+
+// Behind adds up how many records a job's sources are behind their logs. It is nil if that is not known for any source.
+func (j Job) Behind() (sum *int64) {
+	for _, s := range j.Sources {
+		if s.Behind != nil {
+			sum = cmp.Or(sum, new(int64))
+			*sum += *s.Behind
+		}
+	}
+	return sum
+}
+
+// invalid returns a warning for each topic whose records were all invalid so far. Most often the job names a field that they
+// don't have.
+func (j Job) invalid() (warnings []string) {
+	where := ": watershed run over a file with some of them says why; so do the headers in a topic at side_outputs.invalid"
+	if SaysWhyInvalid(j.LeftOut) {
+		where = ""
+	}
+	type counts struct{ all, invalid uint64 }
+	inputs := map[uint32]counts{}
+	for _, s := range j.Sources {
+		c := inputs[s.Input]
+		c.all += s.Counted + s.Filtered + s.Late + s.Implausible + s.Invalid
+		c.invalid += s.Invalid
+		inputs[s.Input] = c
+	}
+	for _, s := range j.Sources {
+		if c := inputs[s.Input]; c.invalid > 0 && c.invalid == c.all {
+			warnings = append(warnings, fmt.Sprintf("all %d records of topic %s are invalid%s", c.invalid, s.Topic, where))
+		}
+		delete(inputs, s.Input)
+	}
+	return warnings
+}
+
+// in1970 returns a warning for each topic whose latest event looks like a current timestamp read in a unit a thousand times
+// too small.
+func (j Job) in1970() (warnings []string) {
+	latest, topics := map[uint32]string{}, map[uint32]string{}
+	for _, s := range j.Sources {
+		if s.Counted > 0 && s.Watermark != nil {
+			latest[s.Input], topics[s.Input] = max(latest[s.Input], *s.Watermark), s.Topic
+		}
+	}
+	for _, input := range slices.Sorted(maps.Keys(latest)) {
+		if at := latest[input]; at > "1970-01-08" && at < "1970-02-18" {
+			warnings = append(warnings, fmt.Sprintf("the latest event of topic %s is at %s: is time.unit in the job file too fine for its timestamps?",
+				topics[input], at))
+		}
+	}
+	return warnings
+}
+
+// Total adds up the records of all sources, by outcome.
+func (j Job) Total() (all Source) {
+	for _, s := range j.Sources {
+		all.Events, all.Counted, all.Filtered = all.Events+s.Events, all.Counted+s.Counted, all.Filtered+s.Filtered
+		all.Late, all.Implausible, all.Invalid = all.Late+s.Late, all.Implausible+s.Implausible, all.Invalid+s.Invalid
+	}
+	return all
+}
+
+// Balance says the outcomes of the records of all sources.
+func (j Shown) Balance() string {
+	all := j.Total()
+	return fmt.Sprintf("%d events = %d counted + %d filtered + %d late + %d implausible + %d invalid; %d of the counted have expired",
+		all.Events, all.Counted, all.Filtered, all.Late, all.Implausible, all.Invalid, j.Expired)
+}
+
+// expired returns a warning about records that are counted in points, but missing from the rows.
+func (j Shown) expired() []string {
+	if j.Expired == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%d records are expired: they are counted, but came when retention had removed their windows here. If the job has "+
+		"side_outputs.late, those that this region has read itself are there", j.Expired)}
+}
+
+// StateText says what a job does, and its replay.
+func (j Job) StateText() string {
+	text := j.State
+	if own, _ := lists.Find(j.Generations, func(g Generation) bool { return g.Generation == j.Generation }); own.Limit != nil && *own.Limit > 0 {
+		text += fmt.Sprintf(" at %d/s", *own.Limit)
+	}
+	if g, ok := j.Replay(); ok && g.Generation != j.Generation {
+		text += fmt.Sprintf(", %s %s", g.Name, g.State)
+	}
+	return text
+}

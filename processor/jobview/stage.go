@@ -1,0 +1,146 @@
+package jobview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/plan"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// Stage is how far a stage has come in the answering region.
+type Stage struct {
+	Stage     string  `json:"stage"`
+	Watermark *string `json:"watermark"` // the least of its shards
+	Horizon   *string `json:"horizon"`   // the greatest
+	Fed       bool    `json:"fed"`       // by all shards, so it can be read
+	WaitsFor  *uint32 `json:"waits_for"` // the shard that has not fed it, or is furthest behind; null for the first stage
+}
+
+// newStages combines the stages of shards. It returns nil for a job with one stage.
+func newStages(shards []*watershedv1.ShardState) (list []Stage) {
+	for i := 0; ; i++ {
+		var states []*watershedv1.StageState
+		last, horizon := false, int64(crdt.MinTime)
+		for _, s := range shards {
+			if stages := s.GetStages(); i < len(stages) {
+				states, last, horizon = append(states, stages[i]), i == len(stages)-1, max(horizon, stages[i].GetHorizonMs())
+			}
+		}
+		if states == nil {
+			return list
+		}
+		slowest, unfed := lists.Find(states, func(s *watershedv1.StageState) bool { return !s.GetFed() })
+		if !unfed {
+			slowest = slices.MinFunc(states, func(a, b *watershedv1.StageState) int { return cmp.Compare(a.GetWatermarkMs(), b.GetWatermarkMs()) })
+		}
+		s := Stage{plan.StageLabel(slowest.GetName(), last), output.TimeOrNull(slowest.GetWatermarkMs()), output.TimeOrNull(horizon), !unfed, nil}
+		if i > 0 {
+			s.WaitsFor = new(slowest.GetWaitsFor())
+		}
+		list = append(list, s)
+	}
+}
+
+// stageWaits says what each later stage waits for.
+func stageWaits(stages []Stage) (lines []string) {
+	for i := 1; i < len(stages); i++ {
+		s, before := stages[i], stages[i-1].Stage
+		switch {
+		case !s.Fed:
+			lines = append(lines, fmt.Sprintf("the stage %s can't be read, since shard %d has not fed it yet", s.Stage, *s.WaitsFor))
+		case s.Watermark == nil:
+			lines = append(lines, fmt.Sprintf("the stage %s has no watermark: no closed window of %s has come from shard %d", s.Stage, before, *s.WaitsFor))
+		default:
+			lines = append(lines, fmt.Sprintf("the stage %s is complete up to %s, as far as the rows of %s have come from shard %d", s.Stage, *s.Watermark, before, *s.WaitsFor))
+		}
+	}
+	return lines
+}
+
+// PlannedStage is what a stage of a job file does, and what its state grows with.
+type PlannedStage struct {
+	Stage string `json:"stage"`
+	Does  string `json:"does"`
+	Keeps string `json:"keeps"`
+}
+
+// NewPlannedStage describes a stage of a job with the given retention, in ms.
+func NewPlannedStage(s *plan.Stage, last bool, retention int64) PlannedStage {
+	return PlannedStage{plan.StageLabel(s.Name, last), stageDoes(s), stageKeeps(s, retention)}
+}
+
+// Line is the text output.
+func (s PlannedStage) Line() string {
+	return fmt.Sprintf("  stage %s: %s; keeps %s", s.Stage, s.Does, s.Keeps)
+}
+
+func stageDoes(s *plan.Stage) string {
+	does, from := "aggregates", "the stage before"
+	if s.Number == 0 {
+		from = strings.Join(lists.Map(s.Inputs, func(in plan.Input) string { return cmp.Or(in.CopyOf, in.Topic) }), " and ")
+	}
+	switch body := s.Body.(type) {
+	case *plan.Fold:
+		return "folds " + from + " with " + body.Processor + "." + body.Function
+	case *plan.Pipe:
+		return "passes on the records of " + from
+	}
+	w := s.Cells().Window.Original()
+	where := " in " + w.Kind.String() + " windows"
+	if w.Kind == keyspace.Global {
+		where = " in the global window"
+	}
+	body, selects := s.Body.(*plan.Select)
+	switch {
+	case !selects:
+	case body.Join == nil:
+		does, where = "selects from", ""
+	case body.Join.Kind == plan.Lookup:
+		does, where = "joins", " by lookup"
+	case body.Join.Kind == plan.Interval:
+		does, where = "joins", " within an interval, in slices of "+strict.FormatDuration(w.Every)
+	default:
+		does = "joins"
+	}
+	return does + " " + from + where
+}
+
+func stageKeeps(s *plan.Stage, retention int64) string {
+	switch s.Body.(type) {
+	case *plan.Fold:
+		return "a state and timers for each key"
+	case *plan.Pipe:
+		return "its place in each source"
+	}
+	w, named := s.Cells().Window, s.Keys().Named
+	var keeps []string
+	switch events := slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return !in.Table }); {
+	case s.Number > 0 && named:
+		return "each row that it gives"
+	case s.Number > 0:
+		return "at most a cell for each key, window or slice, and feeding shard"
+	case !named:
+		return "a cell for each key, window or slice, and region"
+	case !events:
+	case retention == plan.Forever || w.Kind == keyspace.Global:
+		keeps = append(keeps, "each record for ever, in every region")
+	default:
+		keeps = append(keeps, "each record in every region, for the longest window, a join's reach, and the retention of "+strict.FormatDuration(retention))
+	}
+	if slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return in.Table }) {
+		table := "a row for each key that a table has ever had"
+		if w.Kind != keyspace.Global {
+			table += ", with its versions within the retention"
+		}
+		keeps = append(keeps, table)
+	}
+	return strings.Join(keeps, "; and ")
+}

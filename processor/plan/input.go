@@ -1,0 +1,255 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/processor/expr"
+)
+
+// NoMaxFuture is the MaxFuture or MaxPast of an Input without that limit.
+const NoMaxFuture int64 = -1
+
+// The fields that a stage's rows have besides their columns.
+const (
+	WindowStart = "window_start" // a RowTime; null in the global window
+	WindowEnd   = "window_end"   // the same
+	Rank        = "$rank"        // the number of the exploded list's item, from 1
+)
+
+// Input is one of a job's sources, with the steps of its records in the order of the fields: decode, time, where, process, key.
+type Input struct {
+	Index   int
+	Topic   string
+	Format  recordformat.Format
+	Columns []Column // declared ones: of CSV in the order of a record, nil if the file's header names them; else by name
+	CSV     CSVOptions
+	Decoder uint16 // the pinned version of the format
+
+	// Staged says that the input is no topic, but the rows of the stage before. It then has only Explode, Fields, Where, Key and aggregates.
+	// A field is named after a member of the key or a column, or is WindowStart, WindowEnd or Rank.
+	Staged bool
+	As     string // its name in a join; "" without
+	// Unique is nil, or gives the id of a record: those with equal id, key and event time count once. It reads what Key does.
+	Unique *expr.Program
+	// Table says that the topic holds changes of rows, and that Key is their primary key.
+	Table     bool
+	KeyFormat recordformat.Format // of the record's key, which Key reads in an Upsert envelope
+	CopyOf    string              // the topic that the file names, if Topic is its copy; else ""
+
+	Encoding *Encoding // of Avro and Protobuf; else nil
+	Envelope Envelope
+	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones: in JSON, from version 2 of envelopes on.
+	SpelledTombstones bool
+	Explode           string // the array, Fields[0], whose elements count one by one; "" without
+
+	// What the job's pinned versions bring, where the input has a use for it.
+	Connect     bool // JSON with the schema of Kafka Connect is read by that schema
+	CountsItems bool // the array's elements count although no expression reads them
+	OrdersRows  bool // first and last go by the order of a record's elements, or of its function's rows
+	Typed       bool // columns are declared for a format other than CSV, or one is a decimal
+	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
+	KeepsDecimals bool
+
+	Decimals DecimalTexts
+
+	// Undoes says that an aggregate reads the row before a change or the kind of change, as one does that is meant to follow a table.
+	Undoes bool
+
+	// Fields are the members that anything below uses, each once. A decoded record is a []crdt.Value with a value for each
+	// of them; an absent one is null, and is distinguished from null where KeyFields and Time need it.
+	Fields    []Field
+	Time      Time
+	Bound     int64 // out_of_orderness
+	MaxFuture int64 // NoMaxFuture where nothing is implausible
+	MaxPast   int64 // the same
+	IdleAfter int64
+
+	NotNull   []int           // Fields: a record in which one of them is null is invalid
+	Where     *expr.Program   // nil without
+	Process   *Process        // nil without; Key, KeyFields and the aggregates' arguments are then over its Fields
+	Key       []*expr.Program // in the order of Stage.Key
+	Keyless   bool            // a job with windows has no key: all records of a window make one row
+	KeyFields []int           // Fields that the key reads: a record that lacks one of them is invalid
+
+	// FirstAggregate and Aggregates say which of the aggregates of Windows this input feeds: [FirstAggregate :
+	// FirstAggregate+Aggregates]. In its cells all others stay empty.
+	FirstAggregate int
+	Aggregates     int
+}
+
+// DecimalTexts says what a text means that stands in place of a decimal. It is empty where the job does not say.
+type DecimalTexts string
+
+// The ways to write a decimal as a text.
+const (
+	AsDigits DecimalTexts = "text"
+	AsBase64 DecimalTexts = "base64" // its units in two's complement, at the scale of its column
+)
+
+// Column is a name with a declared type.
+type Column struct {
+	Name string
+	Type Type
+	// Of a Decimal: how many digits it has at most, and how many of them are places.
+	Precision, Scale int
+}
+
+// TypeName returns the column's type as a job file has it.
+func (c Column) TypeName() string {
+	if c.Type == Decimal {
+		return fmt.Sprintf("%s(%d,%d)", c.Type, c.Precision, c.Scale)
+	}
+	return c.Type.String()
+}
+
+// Type is the declared type of a column.
+type Type uint8
+
+// The types of columns. A field without a declared type is Untyped.
+const (
+	Untyped Type = iota
+	Text
+	Integer
+	Float
+	Boolean
+	Decimal // of a source's columns only
+)
+
+// TypeNames has the name of each Type in a job file.
+var TypeNames = []string{"", "text", "int", "float", "bool", "decimal"}
+
+// String returns the type's name in a job file.
+func (t Type) String() string { return TypeNames[t] }
+
+// Field is a member of a record that a job reads.
+type Field struct {
+	Name string // of a CSV column, or a path of names into nested JSON objects, joined by dots
+	Type Type   // of its declared column
+	// Precision and Scale are those of a column of type Decimal.
+	Precision, Scale int
+	// Exact says that the field has no column, and is read from its digits, for decimal(x, s). Where the job reads it plainly too, it is
+	// among the fields twice.
+	Exact bool
+	// Number says that the job computes with the field or compares it.
+	Number bool
+	Own    Own  // what it is of the record, if not a field of its value
+	Array  bool // it is the array that is exploded
+	Item   bool // it is an element of that array, or a field of one
+	OfKey  bool // it is a field of the record's key, in Input.KeyFormat
+}
+
+// Time says where a record's event time is and how it is written: a number of a unit since 1970-01-01 UTC, or a text in a
+// layout, or RFC 3339 if neither is given.
+type Time struct {
+	Field  int    // in Input.Fields
+	Unit   string // ms, s, us or ns
+	Layout string // of Go's package time, read in Zone unless the text names its own offset
+	Zone   string // of the time zone database; "" is UTC
+	Reader uint16 // the pinned version of how times are read
+	Shared bool   // something else reads the field too
+}
+
+// Form says in what form event times are expected.
+func (t *Time) Form() string {
+	switch {
+	case t.Unit != "":
+		return "a number of " + t.Unit + " since 1970"
+	case t.Layout != "":
+		return fmt.Sprintf("the layout %q", t.Layout)
+	case t.Reader > 1:
+		return "one such as 2024-03-05T09:00:00Z"
+	}
+	return "RFC 3339"
+}
+
+// describe adds what the input means. keys are the names of the key's members.
+func (in *Input) describe(d *description, prefix string, keys []string) {
+	if in.Staged {
+		d.meaning(prefix+"stage", "explode %q", in.Explode)
+	} else {
+		in.describeTopic(d, prefix)
+	}
+	if in.Where != nil {
+		d.meaning(prefix+"where", "%s", canon(in.Where))
+	}
+	if in.Process != nil {
+		in.Process.describe(d, prefix)
+	}
+	for i, k := range in.Key {
+		d.meaning(prefix+"key."+keys[i], "%s", canon(k))
+	}
+	if in.Unique != nil {
+		d.meaning(prefix+"unique", "%s", canon(in.Unique))
+	}
+	if in.Table {
+		d.meaning(prefix+"table", "%d", in.KeyFormat)
+	}
+	if in.CopyOf != "" {
+		d.meaning(prefix+"copy", "%s", in.CopyOf)
+	}
+}
+
+// describeTopic adds how the records of a topic are read.
+func (in *Input) describeTopic(d *description, prefix string) {
+	d.meaning(prefix+"topic", "%s", in.Topic)
+	d.meaning(prefix+"format", "%s", in.Format)
+	d.meaning(prefix+"columns", "%s", describeColumns(in.Columns))
+	if in.Decimals != "" {
+		d.meaning(prefix+"decimals", "%s", in.Decimals)
+	}
+	in.CSV.describe(d, prefix)
+	in.describeRecord(d, prefix)
+	time := ""
+	if in.Time.Field < len(in.Fields) {
+		time = in.Fields[in.Time.Field].Name
+	}
+	d.meaning(prefix+"time", "%q %q %q", time, in.Time.Unit, in.Time.Layout)
+	if in.Time.Zone != "" {
+		d.meaning(prefix+"time.zone", "%s", in.Time.Zone)
+	}
+	d.meaning(prefix+"out_of_orderness", "%d", in.Bound)
+	d.meaning(prefix+"max_future", "%d", in.MaxFuture)
+	if in.MaxPast != NoMaxFuture {
+		d.meaning(prefix+"max_past", "%d", in.MaxPast)
+	}
+	d.inPlace(prefix+"idle_after", "%d", in.IdleAfter)
+	if in.NotNull != nil {
+		d.meaning(prefix+"not_null", "%q", slices.Sorted(slices.Values(lists.Map(in.NotNull, func(f int) string { return in.Fields[f].Name }))))
+	}
+}
+
+func (in *Input) pin(p *pins) {
+	p.useIf(in.Keyless, "no_key")
+	p.functions(in.Where, in.Unique)
+	p.functions(in.Key...)
+	if in.Staged {
+		p.use("stages")
+		return
+	}
+	p.useIf(in.Unique != nil, "unique")
+	p.useIf(in.Table, "table")
+	p.use("format." + in.Format.String())
+	p.use("time")
+	p.useIf(len(in.ownFields()) > 0, "record")
+	p.useIf(in.Explode != "", "explode")
+	p.useIf(in.Envelope != NoEnvelope, "envelope")
+	p.useIf(in.Connect, "connect")
+	p.useIf(in.Typed || in.Decimals != "", "columns")
+	p.useIf(in.NotNull != nil, "not_null")
+	p.useIf(in.OrdersRows, "row_order")
+	p.useIf(in.Time.Zone != "", "zones")
+	p.useIf(in.MaxPast != NoMaxFuture, "max_past")
+	if in.Process != nil {
+		p.use("process")
+		p.takes(in.Process.Takes)
+	}
+}
+
+// describeColumns returns the canonical form of a list of columns.
+func describeColumns(columns []Column) string {
+	return strings.Join(lists.Map(columns, func(c Column) string { return fmt.Sprintf("%q %s", c.Name, c.TypeName()) }), ", ")
+}

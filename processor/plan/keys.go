@@ -1,0 +1,66 @@
+package plan
+
+import (
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// Keys says what the keys of a stage's slots consist of: the values of Input.Key, then a name (see package record), then the number of
+// the feeding shard (keyspace.AppendPart). With the zero Keys a slot's key is its row's.
+type Keys struct {
+	// Named says that a slot keeps one record or row, and has its name.
+	Named bool
+	// Grouped says that the slots of a key make their rows together, as with `unique` and in a join. Otherwise a slot with a name is a
+	// row, and the name is that row's RowMember.
+	Grouped bool
+	// Parts says that the stage is fed by shards.
+	Parts bool
+}
+
+// Keys returns what the keys of the stage's slots consist of. Code that looks at many keys asks once.
+func (s *Stage) Keys() Keys {
+	k := Keys{Parts: s.Number > 0}
+	switch body := s.Body.(type) {
+	case *Select:
+		k.Named, k.Grouped = true, body.Join != nil
+	case *Windows:
+		k.Named = HasUnique(s.Inputs)
+		k.Grouped = k.Named
+	}
+	return k
+}
+
+// HasUnique reports whether any of a stage's inputs has `unique`. Then the records of all of them have slots of their own.
+func HasUnique(inputs []Input) bool {
+	for i := range inputs {
+		if inputs[i].Unique != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// UserKey returns the beginning of a slot's key that dirty rows name, and by which one key's rows are read. That is Row.Key, so a
+// select's has its RowMember. Only in a join it is less: the key that both inputs have.
+func (k Keys) UserKey(slotKey []byte) []byte {
+	if k.Parts {
+		slotKey, _, _ = keyspace.CutPart(slotKey)
+	}
+	if k.Grouped {
+		slotKey, _ = record.Cut(slotKey)
+	}
+	return slotKey
+}
+
+// ShardKey returns the part of a slot's key that chooses its shard.
+func (k Keys) ShardKey(slotKey []byte) []byte { return k.ShardKeyOfUser(k.UserKey(slotKey)) }
+
+// ShardKeyOfUser is ShardKey for a UserKey. A select's RowMember chooses the shard only if its key has no other member.
+func (k Keys) ShardKeyOfUser(userKey []byte) []byte {
+	if k.Named && !k.Grouped {
+		if members, _ := record.Cut(userKey); len(members) > 0 {
+			return members
+		}
+	}
+	return userKey
+}

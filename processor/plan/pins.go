@@ -1,0 +1,72 @@
+package plan
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/expr"
+)
+
+// Pins of jobs that send what builds before format 5 don't.
+const (
+	sessionPin  = sinks.PinPrefix + "session"
+	triggerPin  = sinks.PinPrefix + "global"
+	filteredPin = sinks.PinPrefix + "filtered"
+)
+
+// Pins returns the version of each built-in, decoder and sink that the plan uses, by name.
+func (p *Plan) Pins() map[string]uint16 {
+	all := &pins{versions: p.Versions, used: make(map[string]uint16)}
+	all.use("expression")
+	all.useIf(p.SQLNulls, "nulls")
+	all.useIf(p.Start.Kind != Earliest, StartPin)
+	sends := false
+	for _, o := range p.Outputs {
+		switch {
+		case o.Sink != nil:
+			sends = true
+			for _, pin := range sinks.PinsOf(o.Sink) {
+				all.used[pin.Name] = pin.Version
+			}
+		case o.Content == SetAside && o.Outcome == crdt.Filtered:
+			all.used[filteredPin] = 1
+		}
+	}
+	for _, s := range p.Stages {
+		for i := range s.Inputs {
+			s.Inputs[i].pin(all)
+		}
+		s.Body.pin(all, sends)
+	}
+	return all.used
+}
+
+// pins gathers what a plan uses.
+type pins struct{ versions, used map[string]uint16 }
+
+func (p *pins) use(name string) { p.used[name] = p.versions[name] }
+
+func (p *pins) useIf(uses bool, name string) {
+	if uses {
+		p.use(name)
+	}
+}
+
+// functions adds the built-in functions that expressions call. It skips those that are nil.
+func (p *pins) functions(programs ...*expr.Program) {
+	for _, program := range programs {
+		if program == nil {
+			continue
+		}
+		for _, name := range expr.Tree(program).Functions() {
+			p.use("function." + name)
+		}
+		p.useIf(expr.Tree(program).Zoned() && !mutant.On("function-zone-not-pinned"), "zones")
+	}
+}
+
+func (p *pins) takes(takes []Taken) {
+	for _, t := range takes {
+		p.functions(t.Program)
+	}
+}

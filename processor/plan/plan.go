@@ -1,0 +1,116 @@
+// Package plan says what a job means, as typed data that knows no file format. Only processor/job makes plans. This package gives
+// their meaning and their pins, processor compiles them, and rows makes their results. Other code asks what a body Needs, and never
+// which kind it is.
+//
+// Several of its types are public through aliases in processor/job, with all their exported fields and methods.
+package plan
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// Plan is a job between its file and the machine. It is immutable and safe for concurrent use. Durations are milliseconds.
+type Plan struct {
+	Stages  []Stage  // a chain: the first reads topics, and every other one the rows of the stage before it
+	Outputs []Output // of the last stage
+
+	SQLNulls bool  // see expr.Checker
+	Start    Start // as the file says it
+
+	// How long shards keep cells, and how rows are sent. None of these changes a result, but MaxSession does if a stage reads sessions.
+	Retention, MaxSession int64
+	EveryRegion           bool // else the owner alone sends
+	Partial               bool // windows fire without unreachable regions, PartialAfter after they could have with them
+	PartialAfter          int64
+
+	// Versions has the version of everything that the job may use, by name.
+	Versions map[string]uint16
+}
+
+// First returns the stage that reads the job's topics.
+func (p *Plan) First() *Stage { return &p.Stages[0] }
+
+// Last returns the stage whose results are the job's.
+func (p *Plan) Last() *Stage { return &p.Stages[len(p.Stages)-1] }
+
+// Stage takes the records of its inputs through their steps, and hands them to one body.
+type Stage struct {
+	Name   string   // "" for the file's own stage, and for the hidden one that follows a last join
+	Number int      // its index in Plan.Stages
+	Inputs []Input  // a crdt.Source's Input is an index into it
+	Key    []string // the names of the key's members, in declared order
+	Body   Body
+	Start  Start // the beginning of its first window, or Earliest. It does not hold for a table's versions.
+	// Inherits says that the stage has no window of its own. A row of the stage before then stays in its window: it is placed by that window's
+	// last millisecond, and not by its own time. Such a stage never has slices or sessions.
+	Inherits bool
+}
+
+// Forever is the Retention of a job that keeps everything.
+const Forever = crdt.MaxTime
+
+// Body is what a stage does with its records: *Windows, *Select, *Fold or *Pipe.
+type Body interface {
+	// Columns describes the values of the body's rows.
+	Columns() []RowColumn
+	// Needs says what the body asks of a deployment.
+	Needs() Needs
+
+	cells() Cells
+	describe(d *description, s *Stage)
+	pin(p *pins, sends bool) // sends says that the job has sinks
+}
+
+// Needs is what a body asks of a deployment.
+type Needs struct {
+	// Shards merge its records into cells, by key, and keep the points of its sources. Without them a record stays in its
+	// partition and its order, and a source's position is a cursor in the log of the source's own region.
+	Shards bool
+	// Time says that records have event times, and so the job has a watermark and a horizon.
+	Time bool
+	// Order says that a record which is far behind the others of its log loses its place in event time.
+	Order bool
+	// Prompt says that any record may make a row due, and not only the end of a window.
+	Prompt bool
+	// Queries says that any replica makes the rows from its cells, whenever a query or a sink asks for them.
+	Queries bool
+	// Pairs says that rows are made of the records of two inputs, which a rows.JoinReader seeks in the store.
+	Pairs bool
+	// Versions says that the slots of a table have a version for each time, of which upkeep trims the obsolete ones.
+	Versions bool
+	// Verbatim says that records are written as they are, and only their offsets are checked. So the topic may be compacted.
+	Verbatim bool
+	// Owner says that the owner region makes each row once, and keeps it in its owned log until the sinks have it.
+	Owner bool
+	// Processor says that the leaders of shards call a user's function, so every node must have it.
+	Processor bool
+}
+
+// Cells says how shards keep the records of a stage.
+type Cells struct {
+	Window   keyspace.Window // cuts time into slots
+	Lateness int64           // how long a window takes records after its end
+	Schema   *crdt.Schema
+}
+
+// Cells returns how shards keep the stage's records. With `unique` a cell keeps what one record gives to the aggregates, and not these.
+func (s *Stage) Cells() Cells {
+	c := s.Body.cells()
+	if HasUnique(s.Inputs) && !s.Body.Needs().Pairs {
+		c.Schema = record.Schema(c.Schema.Spans)
+	}
+	return c
+}
+
+// StageLabel names a stage for people, given its Name, and whether it is the last. An earlier one without a name is the file's own join.
+func StageLabel(name string, last bool) string {
+	switch {
+	case name != "":
+		return name
+	case last:
+		return "(last)"
+	}
+	return "(join)"
+}

@@ -1,0 +1,132 @@
+package plan
+
+import (
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// RowMember is the last member of the key of a Select's rows: a text that names the row's input alike in every generation.
+const RowMember = "row"
+
+// Select is the body that gives a row for each record, for each pair of a join, or for each row of a table. Stage.Key ends with
+// RowMember, which no Input.Key has an expression for.
+type Select struct {
+	// Window cuts time into slots. It is hopping for an interval join, global for a table's rows, and for a stage's rows that of the input, unsliced.
+	Window   keyspace.Window
+	Trigger  Trigger // of a global window
+	Lateness int64
+	// Kept says by input what a slot keeps of a record, over the Input's Fields. Without a Join these are the row's values.
+	Kept  [][]*expr.Program
+	Join  *Join // nil without
+	Gives []RowColumn
+}
+
+// Join says which records of two inputs with equal keys make a pair.
+type Join struct {
+	Kind JoinKind
+	Type JoinType
+	// Low and High bound the second input's time minus the first's in an Interval join. Both are included.
+	Low, High int64
+	Table     int // the input that a Lookup reads
+
+	// On and Values are over what is kept of the first input, followed by what is kept of the second. A missing side is all null.
+	On     *expr.Program // nil without
+	Values []*expr.Program
+}
+
+// JoinKind says how the times of a pair relate.
+type JoinKind uint8
+
+// The kinds of joins.
+const (
+	InWindow JoinKind = iota + 1 // one tumbling or global window has both
+	Interval
+	Lookup // the table's row as of the record's time
+)
+
+// JoinType says which records without a partner give a row.
+type JoinType uint8
+
+// The types of joins.
+const (
+	Inner JoinType = iota // none
+	Left                  // those of the first input
+	Full                  // all
+)
+
+// Reach returns how long after its own time a record of an Interval join may get a partner, in ms. It is 0 for other joins and for nil.
+func (j *Join) Reach() int64 {
+	if j == nil || j.Kind != Interval {
+		return 0
+	}
+	return max(j.High, 0) - min(j.Low, 0)
+}
+
+// Reach returns how far the time of a stage's row may lie before the window that has it, in ms. Selects keep the slices of an interval
+// join, and the times of its rows.
+func (p *Plan) Reach(stage int) (reach int64) {
+	for _, s := range p.Stages[:stage+1] {
+		body, selects := s.Body.(*Select)
+		if !selects {
+			return 0
+		}
+		reach += body.Join.Reach()
+	}
+	return reach
+}
+
+// Bundles reports whether small records of an input share slots (record.Bundle). They do in a join, unless repeats or versions have to meet
+// in a slot.
+func (s *Stage) Bundles(input int) bool {
+	in := &s.Inputs[input]
+	return s.Body.Needs().Pairs && in.Unique == nil && !in.Table
+}
+
+// Columns implements Body.
+func (b *Select) Columns() []RowColumn { return b.Gives }
+
+// Needs implements Body.
+func (b *Select) Needs() Needs {
+	return Needs{Shards: true, Time: true, Order: b.Window.Kind != keyspace.Global, Prompt: b.Trigger.Set(), Queries: true, Pairs: b.Join != nil,
+		Versions: b.Join != nil && b.Join.Kind == Lookup}
+}
+
+func (b *Select) cells() Cells {
+	if b.Join != nil {
+		return Cells{b.Window, b.Lateness, record.JoinSchema()}
+	}
+	return Cells{b.Window, b.Lateness, record.Schema(false)}
+}
+
+// Values returns the expressions of the row's values, in the order of Gives.
+func (b *Select) Values() []*expr.Program {
+	if b.Join != nil {
+		return b.Join.Values
+	}
+	return b.Kept[0]
+}
+
+func (b *Select) describe(d *description, s *Stage) {
+	d.keyedInputs(s)
+	d.slots(nil, &Windows{Window: b.Window, Trigger: b.Trigger, Lateness: b.Lateness})
+	for i, value := range b.Values() {
+		d.meaning("select."+b.Gives[i].Name, "%s", canon(value))
+	}
+	d.meaning("the order of select", "%q", lists.Map(b.Gives, func(c RowColumn) string { return c.Name }))
+	if j := b.Join; j != nil {
+		d.meaning("join", "%d %d %d %d %d %q %q", j.Kind, j.Type, j.Low, j.High, j.Table, s.Inputs[0].As, s.Inputs[1].As)
+		d.meaning("join.on", "%s", canon(j.On))
+	}
+}
+
+func (b *Select) pin(p *pins, _ bool) {
+	p.use("select")
+	p.window(b.Window, b.Trigger)
+	p.functions(b.Values()...)
+	if b.Join != nil {
+		p.use("join")
+		p.functions(b.Join.On)
+	}
+}

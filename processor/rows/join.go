@@ -1,0 +1,406 @@
+package rows
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// MaxPairs bounds the pairs of one key in one window of a join, before `on`. A key with more has no rows there.
+const MaxPairs = 1_000_000
+
+// ErrCrowded is why such a key's rows are left out.
+var ErrCrowded = errors.New("the key has more than a million pairs in the window")
+
+// CrowdedAdvice says what would give them.
+const CrowdedAdvice = "a key with more members, or a shorter window or join.every"
+
+// far is later than any event time, and can still be added to one a few times.
+const far = 1 << 60
+
+// JoinReader makes the rows of a stage with a join. It keeps its cursors and its memory between calls, so reading keys in ascending order
+// costs little. It is not safe for concurrent use, and useless after an error.
+type JoinReader struct {
+	body    *plan.Select
+	columns []plan.RowColumn // of the key
+	passes  []pass
+	leading []int   // the lanes whose keys can have rows in the window
+	bundles [2]bool // by input
+	store   Store
+
+	span Span
+	emit func(*Row) error
+	err  error
+
+	start, end int64  // of the present window
+	lanes      []lane // oldest first; the last has the window's own records
+	key        []byte // the present one
+	visit      uint64 // changes with the window or the key
+	null       bool   // the key has a null, and so matches nothing
+
+	seekers       [maxSeekers]*seeker
+	versions      *seeker
+	version       Version
+	within        within
+	records       Records
+	bundle        record.Bundle
+	matched       []bool // by record of the run that meets its partners
+	sought, after []byte
+
+	pair []crdt.Value // what is kept of the first input, then of the second
+	row  Row
+}
+
+// pass is one walk over the records of one input, in which each meets its partners in the other.
+type pass struct {
+	input     int
+	ago       int64 // it takes the records that are this much earlier than the window
+	low, high int64 // bound a partner's time minus the record's
+	pairs     bool  // each pair is a row
+	alone     bool  // a record without a partner is a row
+}
+
+// NewJoinReader returns a reader of the slots of a stage whose Join is not nil.
+func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
+	body := stage.Body.(*plan.Select)
+	r := &JoinReader{body: body, columns: stage.KeyColumns(), passes: passesOf(body.Join), store: store, lanes: make([]lane, 1)}
+	r.pair = make([]crdt.Value, len(body.Kept[0])+len(body.Kept[1]))
+	r.row = Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(body.Join.Values)), Revision: 1}
+	r.leading, r.bundles = []int{0}, [2]bool{stage.Bundles(0), stage.Bundles(1)}
+	if w := body.Window; body.Join.Kind == plan.Interval {
+		r.lanes, r.leading = make([]lane, w.Size/w.Every), nil
+		for _, p := range r.passes {
+			own := len(r.lanes) - 1
+			r.leading = append(r.leading, own-int(p.ago/w.Every), own-int((p.ago+w.Every-1)/w.Every))
+		}
+		r.leading = slices.Compact(slices.Sorted(slices.Values(r.leading)))
+	}
+	return r
+}
+
+// passesOf returns the passes of a join. Those that look for partners in the first input come first, as its slots do.
+func passesOf(j *plan.Join) (passes []pass) {
+	left, full := j.Type != plan.Inner, j.Type == plan.Full
+	add := func(wanted bool, p pass) {
+		if wanted {
+			passes = append(passes, p)
+		}
+	}
+	add(j.Kind == plan.InWindow, pass{input: 0, low: -2 * far, high: 2 * far, pairs: true, alone: left})
+	add(j.Kind == plan.InWindow && full, pass{input: 1, low: -2 * far, high: 2 * far, alone: true})
+	if j.Kind != plan.Interval {
+		return passes
+	}
+	// A pair belongs to the slice of its later record, or of the second one if their times are equal. A record that is alone belongs to
+	// the slice of its last chance.
+	before := int64(-1)
+	if mutant.On("equal-times-pair-twice") {
+		before = 0
+	}
+	firstWaits, secondWaits := max(j.High, 0), max(-j.Low, 0)
+	if mutant.On("alone-before-its-last-chance") {
+		firstWaits, secondWaits = 0, 0
+	}
+	add(j.High >= 0, pass{input: 1, low: -j.High, high: min(-j.Low, 0), pairs: true})
+	add(full, pass{input: 1, ago: secondWaits, low: -j.High, high: -j.Low, alone: true})
+	add(j.Low <= before, pass{input: 0, low: j.Low, high: min(j.High, before), pairs: true})
+	add(left, pass{input: 0, ago: firstWaits, low: j.Low, high: j.High, alone: true})
+	return passes
+}
+
+// Rows calls emit for every row of span, by window end and by the key that the inputs share. Memory does not grow with the records of a
+// key. emit must not keep the row. An error of emit ends the walk and is returned as it is.
+func (r *JoinReader) Rows(span Span, emit func(*Row) error) error {
+	r.span, r.emit = span, emit
+	for r.end = max(span.From, span.Horizon); r.nextWindow(nil); {
+		for r.after = r.after[:0]; r.nextKey(); {
+			r.join()
+		}
+	}
+	return r.err
+}
+
+// RowsOf is Rows for some sorted keys that the inputs share.
+func (r *JoinReader) RowsOf(keys [][]byte, span Span, emit func(*Row) error) error {
+	r.span, r.emit = span, emit
+	for r.end = max(span.From, span.Horizon); len(keys) > 0 && r.nextWindow(keys[0]); {
+		for i := 0; i < len(keys) && r.err == nil; i++ {
+			r.key = append(r.key[:0], keys[i]...)
+			r.join()
+		}
+	}
+	return r.err
+}
+
+// fail notes an error in reading, if it is one and the first.
+func (r *JoinReader) fail(err error) {
+	if err != nil && r.err == nil {
+		r.err = fmt.Errorf("make the rows of a join: %w", err)
+	}
+}
+
+// nextWindow moves to the next window of the span in which a key at or after the given one may have rows, and reports whether there is one.
+func (r *JoinReader) nextWindow(key []byte) bool {
+	w := r.body.Window
+	next := w.NextEnd(max(r.end, -far))
+	if r.end >= r.span.To || next > r.span.To || r.err != nil {
+		return false
+	}
+	found := false
+	for _, lane := range r.leading {
+		ahead := int64(lane) * w.Every // of the window's end, the lane's slot time is
+		s := r.seek(lane, next+ahead, key)
+		if s == nil || r.body.Join.Kind == plan.Lookup && s.least.at.Time == VersionsTime {
+			continue
+		}
+		if end := s.least.at.Time - ahead; !found || end < r.end {
+			r.end, found = end, true
+		}
+	}
+	if !found || r.end > r.span.To {
+		return false
+	}
+	r.start = w.Start(r.end)
+	if w.Sliced() {
+		r.start = r.end - w.Every
+	}
+	for i := range r.lanes {
+		r.lanes[i].time, r.lanes[i].start = r.end+int64(i)*w.Every, max(r.start, -far)-int64(len(r.lanes)-1-i)*w.Every
+	}
+	return true
+}
+
+// join makes the rows of the present key in the present window.
+func (r *JoinReader) join() {
+	r.visit++
+	r.readKey()
+	switch {
+	case r.body.Join.Kind == plan.Lookup:
+		r.lookUp()
+	case r.crowded():
+		r.leaveOut(ErrCrowded)
+	case r.partnerless():
+	default:
+		for i := range r.passes {
+			r.run(&r.passes[i])
+		}
+	}
+}
+
+// readKey decodes the present key into the row.
+func (r *JoinReader) readKey() {
+	members, rest := r.row.KeyValues[:len(r.row.KeyValues)-1], r.key
+	r.null = false
+	for i := range members {
+		var err error
+		members[i], rest, err = crdt.CutKey(rest)
+		r.fail(err)
+		r.null = r.null || members[i].IsNull() && !mutant.On("null-keys-match")
+	}
+	plan.Fit(members, r.columns)
+}
+
+// own returns the records that a pass takes.
+func (r *JoinReader) own(p *pass) scan {
+	from, to := max(r.start, -far)-p.ago, min(r.end, far)-1-p.ago
+	if p.input == 1 { // their partners of the same times lie before them, and a cursor is slow to go back
+		partners := r.scan(0, from+max(p.low, 0), to+min(p.high, 0))
+		partners.next()
+	}
+	return r.scan(p.input, from, to)
+}
+
+// meet calls each with a record of a run and some of its partners, until it has had them all or returns false. It reads the partners of
+// the whole run once, so a hot key's pages are not read for each record.
+func (r *JoinReader) meet(p *pass, run []kept, each func(i int, partners []kept) bool) {
+	r.matched = append(r.matched[:0], make([]bool, len(run))...)
+	if r.null {
+		return
+	}
+	all := r.scan(1-p.input, run[0].time+p.low, run[len(run)-1].time+p.high)
+	for some := all.next(); len(some) > 0; some = all.next() {
+		for i := range run {
+			if partners := between(some, run[i].time+p.low, run[i].time+p.high); len(partners) > 0 && !each(i, partners) {
+				return
+			}
+		}
+	}
+}
+
+// run makes the rows of a pass.
+func (r *JoinReader) run(p *pass) {
+	own := r.own(p)
+	for run := own.next(); len(run) > 0; run = own.next() {
+		if p.pairs {
+			r.pairUp(p, run)
+		} else {
+			r.search(p, run, MaxPairs)
+		}
+		for i := range run {
+			if p.alone && !r.matched[i] {
+				r.alone(p.input, &run[i])
+			}
+		}
+	}
+}
+
+// pairUp makes a row of each record of a run with each of its partners, and notes which have any.
+func (r *JoinReader) pairUp(p *pass, run []kept) {
+	r.meet(p, run, func(i int, partners []kept) bool {
+		copy(r.side(p.input), run[i].values)
+		for j := range partners {
+			first, second := &run[i], &partners[j]
+			copy(r.side(1-p.input), second.values)
+			if p.input == 1 {
+				first, second = second, first
+			}
+			if r.meets() {
+				r.matched[i] = true
+				r.row.Key = record.AppendOfPair(r.openKey(), first.name, second.name)
+				r.give(first.time)
+			}
+		}
+		return r.err == nil
+	})
+}
+
+// search notes which records of a run have any partner, and returns how many `on` has rejected. It gives up after more than limit.
+func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
+	left := len(run)
+	r.meet(p, run, func(i int, partners []kept) bool {
+		copy(r.side(p.input), run[i].values)
+		for j := 0; j < len(partners) && !r.matched[i]; j++ {
+			copy(r.side(1-p.input), partners[j].values)
+			if fits, _ := r.fits(); fits { // an error is told where the pair belongs
+				r.matched[i] = true
+				left--
+			} else {
+				rejected++
+			}
+		}
+		return left > 0 && rejected <= limit
+	})
+	return rejected
+}
+
+// crowded reports whether the present key has more than MaxPairs in the present window. An interval join also counts the pairs that `on`
+// rejects while a record looks back over its reach for any partner: no single window bounds those.
+func (r *JoinReader) crowded() bool {
+	switch {
+	case r.null || mutant.On("pairs-unbounded"):
+		return false
+	case r.body.Join.Kind == plan.InWindow:
+		const root = 1000 // of MaxPairs: a key with many records in both inputs is known from its first pages
+		firsts, seconds := r.scan(0, -far, far), r.scan(1, -far, far)
+		n := firsts.count(root)
+		if n == 0 {
+			return false
+		}
+		m := seconds.count(MaxPairs / n)
+		if n > root && m > 0 && m <= MaxPairs/n {
+			n = firsts.count(MaxPairs / m)
+		}
+		return m > MaxPairs/n
+	}
+	pairs := 0
+	for i := range r.passes {
+		if p := &r.passes[i]; p.pairs || r.body.Join.On != nil {
+			pairs += r.tries(p, MaxPairs-pairs)
+		}
+	}
+	return pairs > MaxPairs
+}
+
+// partnerless reports whether the present key can have no row of an inner join in a window, however many records its first input has.
+func (r *JoinReader) partnerless() bool {
+	j := r.body.Join
+	return j.Kind == plan.InWindow && j.Type == plan.Inner && (r.null || r.scan(1, -far, far).count(0) == 0)
+}
+
+// tries returns how many pairs a pass makes or rejects, or some number above limit.
+func (r *JoinReader) tries(p *pass, limit int) (n int) {
+	own := r.own(p)
+	for run := own.next(); len(run) > 0 && n <= limit; run = own.next() {
+		if p.pairs {
+			r.meet(p, run, func(_ int, partners []kept) bool {
+				n += len(partners)
+				return n <= limit
+			})
+		} else {
+			n += r.search(p, run, limit-n)
+		}
+	}
+	return n
+}
+
+// side returns the part of the pair that one input gives.
+func (r *JoinReader) side(input int) []crdt.Value {
+	if input == 0 {
+		return r.pair[:len(r.body.Kept[0])]
+	}
+	return r.pair[len(r.body.Kept[0]):]
+}
+
+// fits reports whether `on` is true of the pair.
+func (r *JoinReader) fits() (bool, error) {
+	if r.body.Join.On == nil {
+		return true, nil
+	}
+	v, err := r.body.Join.On.Eval(r.pair)
+	return err == nil && v.Kind() == crdt.KindBool && v.Bool(), err
+}
+
+// meets is fits for a pair that would be a row, and tells of an error.
+func (r *JoinReader) meets() bool {
+	fits, err := r.fits()
+	if err != nil {
+		r.leaveOut(fmt.Errorf("join.on: %w", err))
+	}
+	return fits
+}
+
+// alone makes the row of a record without a partner.
+func (r *JoinReader) alone(input int, of *kept) {
+	copy(r.side(input), of.values)
+	clear(r.side(1 - input))
+	r.row.Key = append(r.openKey(), of.name...)
+	r.give(of.time)
+}
+
+// openKey returns the row's key up to its name.
+func (r *JoinReader) openKey() []byte { return record.Open(append(r.row.Key[:0], r.key...)) }
+
+// give completes the row of the pair, whose key ends with its name, and hands it on.
+func (r *JoinReader) give(time int64) {
+	if r.err != nil {
+		return
+	}
+	row := &r.row
+	for i, p := range r.body.Join.Values {
+		v, err := p.Eval(r.pair)
+		if err != nil {
+			r.leaveOut(fmt.Errorf("select.%s: %w", r.body.Gives[i].Name, err))
+			return
+		}
+		row.Values[i] = v
+	}
+	plan.Fit(row.Values, r.body.Gives)
+	row.KeyValues[len(row.KeyValues)-1] = record.Text(row.Key[len(r.key)+1:])
+	row.Key, row.Start, row.End, row.Time = record.Close(row.Key), r.start, r.end, time
+	if r.body.Join.Kind == plan.InWindow {
+		row.Time = r.end - 1
+	}
+	r.err = r.emit(row)
+}
+
+// leaveOut tells of rows that can't be made.
+func (r *JoinReader) leaveOut(why error) {
+	if r.span.LeftOut != nil && r.err == nil {
+		r.span.LeftOut(r.key, r.end, why)
+	}
+}

@@ -1,0 +1,228 @@
+package rows
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// A page ends when it has this many records or bytes.
+const pageRecords, pageBytes = 1024, 1 << 20
+
+// maxSeekers bounds the cursors that a join keeps open on each origin. Further lanes share them.
+const maxSeekers = 32
+
+// kept is a record that a join keeps.
+type kept struct {
+	time   int64
+	name   []byte
+	values []crdt.Value
+}
+
+// lane is one of the slot times that a window reads. An interval join has one for each slice of its reach, and other joins have one.
+type lane struct {
+	time  int64 // of its slots
+	start int64 // none of its records is earlier
+	pages [2]page
+}
+
+// page has the records of consecutive slots of one lane, key and input, in the order of time. Most keys have no more than a page, and so are read once.
+type page struct {
+	visit   uint64 // JoinReader.visit when it was filled
+	from    int64  // no earlier page has a record of this time or later
+	last    bool   // no page follows
+	final   []byte // else the name of its last slot,
+	until   int64  // before whose time no later page has a record
+	records []kept
+	values  []crdt.Value
+	bytes   []byte
+}
+
+// between returns those of some records whose times are in [from, to].
+func between(run []kept, from, to int64) []kept {
+	if len(run) > 0 && run[0].time < from {
+		run = run[sort.Search(len(run), func(i int) bool { return run[i].time >= from }):]
+	}
+	if len(run) > 0 && run[len(run)-1].time > to {
+		run = run[:sort.Search(len(run), func(i int) bool { return run[i].time > to })]
+	}
+	return run
+}
+
+// scan walks over the records of the present key and of one input, in a range of times. Only one scan of an input is under way at a time.
+type scan struct {
+	r        *JoinReader
+	input    int
+	from, to int64
+	lane     int
+	more     bool // the lane's next page is due
+}
+
+func (r *JoinReader) scan(input int, from, to int64) scan {
+	s := scan{r: r, input: input, from: from, to: to}
+	if first := r.lanes[0].start; len(r.lanes) > 1 && from > first {
+		s.lane = int((from - first) / r.body.Window.Every)
+	}
+	return s
+}
+
+// next returns some more records in the order of time, or none at the end and after an error. They are valid until the next call, whose
+// records may be earlier by less than a bundle's times.
+func (s *scan) next() []kept {
+	for r := s.r; s.lane < len(r.lanes) && r.lanes[s.lane].start <= s.to && s.from <= s.to && r.err == nil; {
+		p, from := &r.lanes[s.lane].pages[s.input], max(s.from, r.lanes[s.lane].start)
+		grain := int64(1) // a slot's records are later than its name's time by less than this
+		if r.bundles[s.input] && !mutant.On("bundle-has-one-time") {
+			from, grain = record.BundleTime(from), record.BundleTimes
+		}
+		switch {
+		case s.more:
+			r.sought = append(record.AppendName(append(r.sought[:0], r.key...), p.final), 0)
+			r.fill(s.lane, s.input, p.until+grain)
+		case p.visit != r.visit || from < p.from && !mutant.On("page-serves-earlier-times") || !p.last && from > p.until:
+			r.sought = record.AppendSeek(append(r.sought[:0], r.key...), s.input, from)
+			r.fill(s.lane, s.input, from)
+		}
+		s.more = !p.last && p.until <= s.to
+		if !s.more {
+			s.lane++
+		}
+		if run := between(p.records, s.from, s.to); len(run) > 0 {
+			return run
+		}
+	}
+	return nil
+}
+
+// count returns the number of the scan's records, or some number above limit.
+func (s scan) count(limit int) (n int) {
+	for n <= limit {
+		run := s.next()
+		if len(run) == 0 {
+			break
+		}
+		n += len(run)
+	}
+	return n
+}
+
+// fill reads a page, from the key r.sought on.
+func (r *JoinReader) fill(lane, input int, from int64) {
+	time, p := r.lanes[lane].time, &r.lanes[lane].pages[input]
+	*p = page{visit: r.visit, from: from, last: true, final: p.final, records: p.records[:0], values: p.values[:0], bytes: p.bytes[:0]}
+	s := r.seek(lane, time, r.sought)
+	r.within = within{seeker: s, time: time, prefix: r.sought[:len(r.key)+record.InputSize]}
+	if s == nil || !r.within.more() {
+		return
+	}
+	r.records.Reset(&r.within)
+	for len(p.records) < pageRecords && len(p.bytes) < pageBytes && r.records.Next() {
+		if Deletes(&r.records.Cell) && !mutant.On("deleted-row-joins") {
+			continue
+		}
+		if err := r.take(p, len(r.body.Kept[input])); err != nil {
+			r.fail(err)
+			return
+		}
+	}
+	s.passed(r.records.Slot.Key)
+	r.fail(r.records.Err())
+	p.last = r.err != nil || !r.within.more()
+	if !p.last {
+		p.final = append(p.final[:0], r.name()...)
+		_, p.until = record.Head(p.final)
+	}
+	if !slices.IsSortedFunc(p.records, byTime) && !mutant.On("page-by-source") {
+		slices.SortStableFunc(p.records, byTime)
+	}
+}
+
+func byTime(a, b kept) int { return cmp.Compare(a.time, b.time) }
+
+// name returns that of the slot that was read last.
+func (r *JoinReader) name() []byte {
+	_, name := record.Cut(r.records.Slot.Key[len(r.key):])
+	return name
+}
+
+// take copies the records of the slot that was read last into a page. Each keeps that many values.
+func (r *JoinReader) take(p *page, values int) error {
+	name, cell, b := r.name(), &r.records.Cell, &r.bundle
+	if cell.Members == nil {
+		_, time := record.Head(name)
+		start := len(p.bytes)
+		p.bytes = append(append(p.bytes, name...), cell.Values...)
+		return p.add(time, start, start+len(name), values)
+	}
+	for b.Reset(name, cell.Members); b.Next(); {
+		start, named := len(p.bytes), b.AppendName(p.bytes)
+		p.bytes = b.AppendValues(named)
+		if err := p.add(b.Time, start, len(named), values); err != nil {
+			return err
+		}
+	}
+	return b.Err()
+}
+
+// add notes the record at the end of the page's bytes: its name from start to end, and then that many values.
+func (p *page) add(time int64, start, end, values int) (err error) {
+	first := len(p.values)
+	p.values, err = crdt.DecodeValues(p.values, p.bytes[end:])
+	if err != nil {
+		return err
+	}
+	p.records = append(p.records, kept{time, p.bytes[start:end], p.values[first:]})
+	return checkKept(len(p.values)-first, values)
+}
+
+// checkKept fails if a cell has another number of values than the join keeps.
+func checkKept(has, wanted int) error {
+	if has != wanted {
+		return fmt.Errorf("%w: a cell keeps %d values, and not %d", crdt.ErrEncoding, has, wanted)
+	}
+	return nil
+}
+
+// seek moves a lane's seeker to the first slot at or after a time and key. It returns nil if there is none, and after an error.
+func (r *JoinReader) seek(lane int, time int64, key []byte) *seeker {
+	return r.move(&r.seekers[lane%maxSeekers], time, key)
+}
+
+// move is seek for any seeker, which it opens if it is nil.
+func (r *JoinReader) move(s **seeker, time int64, key []byte) *seeker {
+	if *s == nil {
+		opened, err := newSeeker(r.store)
+		if err != nil {
+			r.fail(err)
+			return nil
+		}
+		*s = opened
+	}
+	if !(*s).seek(time, key) {
+		r.fail((*s).err)
+		return nil
+	}
+	return *s
+}
+
+// nextKey sets the present key to the least one at or after r.after that may have a row in the present window, and reports whether there is one.
+func (r *JoinReader) nextKey() (found bool) {
+	for _, lane := range r.leading {
+		time := r.lanes[lane].time
+		s := r.seek(lane, time, r.after)
+		if s == nil || s.least.at.Time != time {
+			continue
+		}
+		if key, _ := record.Cut(s.least.at.Key); !found || bytes.Compare(key, r.key) < 0 {
+			r.key, found = append(r.key[:0], key...), true
+		}
+	}
+	r.after = record.AppendEnd(append(r.after[:0], r.key...))
+	return found && r.err == nil
+}

@@ -1,0 +1,66 @@
+package rows
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// lookUp makes the rows of a lookup for the present key and window. It takes the records of a page from the last to the first, since
+// versions come newest first: one seek serves all records that see the same version.
+func (r *JoinReader) lookUp() {
+	table := r.body.Join.Table
+	own := r.scan(1-table, -far, far)
+	for run := own.next(); len(run) > 0; run = own.next() {
+		since := int64(crdt.MaxTime) // the time of r.version
+		for i := range slices.Backward(run) {
+			if run[i].time < since && (since == crdt.MaxTime || !mutant.On("one-version-for-a-slice")) {
+				since = r.versionAsOf(run[i].time)
+			}
+			copy(r.side(1-table), run[i].values)
+			switch {
+			case r.version.Exists() && r.meetsVersion():
+				r.row.Key = append(r.openKey(), run[i].name...) // a correction then replaces the row
+				r.give(run[i].time)
+			case r.body.Join.Type != plan.Inner:
+				r.alone(1-table, &run[i])
+			}
+		}
+	}
+}
+
+// versionAsOf sets r.version to the present key's newest version at or before a time, and returns its time; crdt.MinTime if there is none.
+func (r *JoinReader) versionAsOf(time int64) int64 {
+	r.version.Reset()
+	if r.null {
+		return crdt.MinTime
+	}
+	if mutant.On("lookup-before-its-time") {
+		time--
+	}
+	r.sought = AppendVersionKey(append(r.sought[:0], r.key...), time)
+	s := r.move(&r.versions, VersionsTime, r.sought)
+	if s == nil || len(s.least.at.Key) != len(r.sought) || !bytes.HasPrefix(s.least.at.Key, r.key) {
+		return crdt.MinTime
+	}
+	for i := range s.origins {
+		if o := &s.origins[i]; o.live && bytes.Equal(o.at.Key, s.least.at.Key) {
+			r.fail(r.version.Merge(o.Cell()))
+		}
+	}
+	_, time, err := CutVersionKey(s.least.at.Key[len(r.key):])
+	r.fail(err)
+	return time
+}
+
+// meetsVersion puts the version into the pair, and reports whether `on` is true of that.
+func (r *JoinReader) meetsVersion() bool {
+	side := r.side(r.body.Join.Table)
+	values, err := r.version.AppendValues(side[:0:len(side)])
+	r.fail(cmp.Or(err, checkKept(len(values), len(side))))
+	return r.meets()
+}

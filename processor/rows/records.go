@@ -1,0 +1,85 @@
+package rows
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// Records walks over slots that keep one record each, and gives a slot that several origins have once: with the record that comes first
+// in record order, and with the Copies of all. Slots that differ in their class stay apart.
+type Records struct {
+	// Slot and Cell are the current record's. They are valid until Next.
+	Slot crdt.Slot
+	Cell record.Cell
+
+	from    Stream
+	ahead   bool // from stands at a slot that was not given yet
+	begun   bool
+	bytes   []byte // of Cell
+	sources record.Sources
+	err     error
+}
+
+// Reset begins a walk over s, at its next slot. It keeps the memory of the last walk.
+func (r *Records) Reset(s Stream) { r.from, r.begun, r.err = s, false, nil }
+
+// Next moves to the next record, and reports whether there is one.
+func (r *Records) Next() bool {
+	if !r.begun {
+		r.begun, r.ahead = true, r.from.Next()
+	}
+	if !r.ahead || r.err != nil {
+		return false
+	}
+	slot := r.from.Slot()
+	r.Slot = crdt.Slot{Time: slot.Time, Class: slot.Class, Key: append(r.Slot.Key[:0], slot.Key...)}
+	r.err = r.take()
+	for r.ahead = r.from.Next(); r.ahead && r.err == nil; r.ahead = r.from.Next() {
+		slot = r.from.Slot()
+		if slot.Time != r.Slot.Time || slot.Class != r.Slot.Class || !bytes.Equal(slot.Key, r.Slot.Key) || mutant.On("unique-by-origin") {
+			break
+		}
+		r.err = r.repeat()
+	}
+	return r.err == nil
+}
+
+// take makes the stream's cell the current one.
+func (r *Records) take() error {
+	r.bytes = append(r.bytes[:0], r.from.Cell()...)
+	return r.Cell.Read(r.bytes)
+}
+
+// repeat merges the stream's cell into the current one.
+func (r *Records) repeat() error {
+	var other record.Cell
+	if err := other.Read(r.from.Cell()); err != nil {
+		return err
+	}
+	held, err := r.Order()
+	if err != nil {
+		return err
+	}
+	at, err := r.sources.Order(&other)
+	copies := r.Cell.Copies + other.Copies
+	if err == nil && at.Compare(held) < 0 && !mutant.On("repeat-by-arrival") {
+		err = r.take()
+	}
+	r.Cell.Copies = copies
+	return err
+}
+
+// Order returns the current record's place among all records.
+func (r *Records) Order() (crdt.Order, error) { return r.sources.Order(&r.Cell) }
+
+// Err returns what ended the walk, or nil.
+func (r *Records) Err() error {
+	if r.err != nil {
+		return fmt.Errorf("read a record: %w", r.err)
+	}
+	return r.from.Err()
+}

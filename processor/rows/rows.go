@@ -1,0 +1,318 @@
+// Package rows makes a job's rows from the cells that shards keep, and writes them as JSON. It is pure.
+package rows
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// Stream is an ordered walk over slots: by time, key, class. A slot may come more than once, from several origins. What
+// Slot and Cell return is valid until Next. keyspace.Iter is one.
+type Stream interface {
+	Next() bool
+	Slot() crdt.Slot
+	Cell() []byte
+	Err() error
+}
+
+// ErrOrder reports a stream that is not in slot order.
+var ErrOrder = errors.New("slots out of order")
+
+// Span says which rows are wanted.
+type Span struct {
+	// From and To bound the rows' window ends: (From, To]. The global window ends at crdt.MaxTime.
+	From, To int64
+	// Horizon hides rows that end at or below it, and sessions that may have lost their first cells to it. It is the
+	// shard's; crdt.MinTime where nothing has expired.
+	Horizon int64
+	// Hidden asks for the rows that having hides too, with Row.Hidden set.
+	Hidden bool
+	// Lost, if set, is told of each session that is left out because it may have lost its first cells. It may keep the key.
+	Lost func(key []byte, end int64)
+	// Overflowed, if set, is told of each row in which a topk has overflowed, also if having hides it. It must not keep the key.
+	Overflowed func(key []byte, start, end int64)
+	// LeftOut, if set, is told of the rows of a join that can't be made: of all those of a key and window with ErrCrowded, and of each
+	// one for which an expression fails. It must not keep the key.
+	LeftOut func(key []byte, end int64, why error)
+}
+
+// OverflowWarning tells a user of that many rows in which a topk has overflowed.
+func OverflowWarning(rows uint64) string {
+	return fmt.Sprintf("rows whose topk is null, because it has more than 4 MiB of different values: %d", rows)
+}
+
+// Everything is the Span of all rows that having lets through, with nothing expired.
+func Everything() Span { return Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: crdt.MinTime} }
+
+// Row is one result of a job. It belongs to its producer and is valid until the next one: Clone it to keep it.
+type Row struct {
+	// Start and End bound the window in ms: [Start, End). For the global window they are crdt.MinTime and MaxTime.
+	Start, End int64
+	Key        []byte       // encoded, as in crdt.Slot
+	KeyValues  []crdt.Value // in the order of the key's members
+	Values     []crdt.Value // aggregates, then derived values; or those of them that the job shows
+	Revision   uint64       // number of records merged into the row
+	// Complete says that the window has closed with no region left out. This package leaves it false.
+	Complete bool
+	Hidden   bool // having is not true of it
+	// Time is the event time that the next stage gives the row: that of its record, or else its window's last millisecond.
+	Time int64
+	// Sweep is set only in a sweep, which a sink gets: the window end after which it voids rows, up to End.
+	Sweep int64
+}
+
+// Global reports whether r is a row of the global window.
+func (r *Row) Global() bool { return r.End == crdt.MaxTime }
+
+// Clone returns a deep copy of the row.
+func (r *Row) Clone() *Row {
+	c := *r
+	c.Key = bytes.Clone(r.Key)
+	c.KeyValues, c.Values = cloneValues(r.KeyValues), cloneValues(r.Values)
+	return &c
+}
+
+func cloneValues(values []crdt.Value) []crdt.Value {
+	values = append([]crdt.Value(nil), values...)
+	for i, v := range values {
+		values[i] = v.Clone()
+	}
+	return values
+}
+
+// Maker makes the rows of a stage whose body is Windows, or a Select. Of a Select, Windows has only the window and the trigger.
+type Maker struct {
+	plan.Windows
+	Inputs  []plan.Input
+	Slots   plan.Keys
+	Keys    int              // the members of the key
+	Columns []plan.RowColumn // of these, and of all aggregates and derived values, or of what is selected
+}
+
+// SlotTimes returns the least and greatest slot time that a walk for s over a window must cover; from > to if there is nothing to see.
+func SlotTimes(w keyspace.Window, s Span) (from, to int64) {
+	low := max(s.From, s.Horizon)
+	switch w.Kind {
+	case keyspace.Session:
+		// A session may begin any number of cells before its end, and is known to have ended from the cell after it.
+		_, to = w.SlotRange(s.To)
+		if s.To < crdt.MaxTime-2*w.Size {
+			to = max(to, to+w.Size)
+		}
+		if s.Horizon == crdt.MaxTime {
+			return crdt.MaxTime, crdt.MinTime
+		}
+		return s.Horizon + 1, to
+	default:
+		if low == crdt.MaxTime {
+			return crdt.MaxTime, crdt.MinTime
+		}
+		_, to = w.SlotRange(s.To)
+		return low + 1, to
+	}
+}
+
+// Rows walks s and calls emit for every row of span, by window end, window start, key. The walk must cover SlotTimes;
+// what lies outside is skipped. It keeps no more than the windows that are open at one slot: for tumbling and global
+// windows a single row, for hopping and cumulative ones the keys of a window's length, for sessions those of two cells. emit must not
+// keep the row. An error of emit ends the walk and is returned as it is.
+//
+// The walk may cover only some keys: the rows of other keys are not needed.
+func (m *Maker) Rows(span Span, s Stream, emit func(*Row) error) error {
+	if m.Slots.Named && !m.Slots.Grouped {
+		return m.selected(span, s, emit)
+	}
+	k, s := m.newWalk(span, emit), m.Cells(s)
+	var b builder
+	switch m.Window.Kind {
+	case keyspace.Hopping:
+		b = newHops(k)
+	case keyspace.Cumulative:
+		b = &growing{walk: k}
+	case keyspace.Session:
+		b = &sessions{walk: k, older: map[string]*run{}, newer: map[string]*run{}}
+	default:
+		one := &single{walk: k, cell: crdt.NewCell(k.schema)}
+		if from, ok := s.(Parted); ok && slices.Contains(k.schema.Ops, crdt.OpDistinct) {
+			parted := &partedSingle{single: one, Stream: s, from: from}
+			return build(parted, parted)
+		}
+		b = one
+	}
+	return build(b, s)
+}
+
+// build gives all slots to a builder.
+func build(b builder, s Stream) error {
+	last := crdt.Slot{Time: crdt.MinTime}
+	var key []byte
+	for s.Next() {
+		slot := s.Slot()
+		if c := compareSlots(slot, last); c < 0 {
+			return fmt.Errorf("make rows: %w", ErrOrder)
+		}
+		if err := b.add(slot, s.Cell()); err != nil {
+			return err
+		}
+		key = append(key[:0], slot.Key...)
+		last = crdt.Slot{Time: slot.Time, Key: key, Class: slot.Class}
+	}
+	if err := s.Err(); err != nil {
+		return fmt.Errorf("make rows: %w", err)
+	}
+	return b.close()
+}
+
+func compareSlots(a, b crdt.Slot) int {
+	if a.Time != b.Time {
+		return cmp.Compare(a.Time, b.Time)
+	}
+	return cmp.Or(bytes.Compare(a.Key, b.Key), int(a.Class)-int(b.Class))
+}
+
+// builder assembles the slots of one kind of window.
+type builder interface {
+	add(slot crdt.Slot, cell []byte) error
+	close() error
+}
+
+// walk is one pass over cells, which it turns into rows.
+type walk struct {
+	Maker
+	span   Span // From is not below the horizon
+	schema *crdt.Schema
+	emit   func(*Row) error
+	row    Row
+	record []crdt.Value // of the row: key members, aggregates, derived values
+	shown  []crdt.Value // the row's values, if the job has a Show
+	more   []crdt.Parts // of the sets of the next row
+}
+
+func (m *Maker) newWalk(span Span, emit func(*Row) error) *walk {
+	k := &walk{Maker: *m, span: span, emit: emit, schema: m.Schema()}
+	k.span.From = max(span.From, span.Horizon)
+	k.record = make([]crdt.Value, m.Keys+len(m.Aggregates)+len(m.Derived))
+	k.shown = make([]crdt.Value, len(m.Show))
+	return k
+}
+
+// wanted reports whether a window that ends at end is in the span.
+func (k *walk) wanted(end int64) bool { return end > k.span.From && end <= k.span.To }
+
+// firstWanted returns the end of the first window after the span's beginning that a slice may feed.
+func (k *walk) firstWanted(time int64, class uint16) int64 {
+	first, _ := k.Window.Windows(time, class)
+	if first <= k.span.From {
+		return k.Window.NextEnd(k.span.From)
+	}
+	return first
+}
+
+func (k *walk) fold(into *crdt.Cell, cell []byte) error {
+	if err := into.MergeEncoded(cell); err != nil {
+		return fmt.Errorf("make rows: read cell: %w", err)
+	}
+	return nil
+}
+
+// make computes derive and having over a merged cell and hands the row on.
+func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
+	keys := k.Keys
+	if err := cutKey(k.record[:keys], key); err != nil {
+		return fmt.Errorf("make rows: %w", err)
+	}
+	overflowed := false
+	for i := range k.Aggregates {
+		k.record[keys+i] = cell.Result(i)
+		overflowed = overflowed || k.record[keys+i].IsNull() && cell.Overflowed(i)
+	}
+	if k.more != nil {
+		if err := k.countParts(cell, k.record[keys:keys+len(k.Aggregates)]); err != nil {
+			return err
+		}
+	}
+	if overflowed && k.span.Overflowed != nil {
+		k.span.Overflowed(key, start, end)
+	}
+	plan.Fit(k.record[:keys+len(k.Aggregates)], k.Columns)
+	for i, d := range k.Derived {
+		v, err := d.Program.Eval(k.record)
+		if err != nil {
+			v = crdt.Null()
+		}
+		k.record[keys+len(k.Aggregates)+i] = v
+	}
+	if len(k.Derived) > 0 {
+		plan.Fit(k.record, k.Columns)
+	}
+	hidden := false
+	if k.Having != nil {
+		v, err := k.Having.Eval(k.record)
+		hidden = err != nil || v.Kind() != crdt.KindBool || !v.Bool()
+		if hidden && !k.span.Hidden {
+			return nil
+		}
+	}
+	values := k.record[keys:]
+	if k.Show != nil {
+		for i, at := range k.Show {
+			k.shown[i] = values[at]
+		}
+		values = k.shown
+	}
+	k.row = Row{Start: start, End: end, Key: key, KeyValues: k.record[:keys:keys], Values: values, Revision: cell.Records, Hidden: hidden, Time: end - 1}
+	return k.emit(&k.row)
+}
+
+// cutKey fills values with those of an encoded key, which must have no more.
+func cutKey(values []crdt.Value, key []byte) (err error) {
+	for i := range values {
+		if values[i], key, err = crdt.CutKey(key); err != nil {
+			return fmt.Errorf("read key: %w", err)
+		}
+	}
+	if len(key) > 0 {
+		return fmt.Errorf("read key: %w: more than %d values", crdt.ErrKey, len(values))
+	}
+	return nil
+}
+
+// single makes rows of windows that are one slot each: tumbling and global ones.
+type single struct {
+	*walk
+	open bool
+	end  int64
+	key  []byte
+	cell *crdt.Cell
+}
+
+func (b *single) add(slot crdt.Slot, cell []byte) error {
+	if b.open && (slot.Time != b.end || !bytes.Equal(slot.Key, b.key)) {
+		if err := b.close(); err != nil {
+			return err
+		}
+	}
+	if !b.wanted(slot.Time) {
+		return nil
+	}
+	if !b.open {
+		b.open, b.end, b.key = true, slot.Time, append(b.key[:0], slot.Key...)
+		b.cell.Reset()
+	}
+	return b.fold(b.cell, cell)
+}
+
+func (b *single) close() error {
+	if !b.open {
+		return nil
+	}
+	b.open = false
+	return b.make(b.Window.Start(b.end), b.end, b.key, b.cell)
+}

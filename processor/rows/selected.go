@@ -1,0 +1,100 @@
+package rows
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// textBlock bounds the blocks of memory that hold the texts of selected rows.
+const textBlock = 16 << 10
+
+// selection makes the rows of a select without a join: each slot is one.
+type selection struct {
+	*Maker
+	table   bool // the slots hold the current versions of a table's rows
+	row     Row
+	members []byte       // the key of the last row without its name, which record begins with
+	record  []crdt.Value // the members of the key, then the values
+	block   []byte       // values are immutable, so no byte of it is written twice
+}
+
+// selected is Rows for a select without a join.
+func (m *Maker) selected(span Span, s Stream, emit func(*Row) error) error {
+	b := selection{Maker: m, record: make([]crdt.Value, m.Keys, len(m.Columns))}
+	b.table = len(m.Inputs) > 0 && m.Inputs[0].Table
+	var r Records
+	for r.Reset(m.Cells(s)); r.Next(); {
+		if r.Slot.Time <= max(span.From, span.Horizon) || r.Slot.Time > span.To || !span.Hidden && b.deleted(&r) {
+			continue
+		}
+		if err := b.make(&r); err != nil {
+			return fmt.Errorf("make rows: %w", err)
+		}
+		if err := emit(&b.row); err != nil {
+			return err
+		}
+	}
+	if err := r.Err(); err != nil {
+		return fmt.Errorf("make rows: %w", err)
+	}
+	return nil
+}
+
+// deleted reports whether the current slot says that a table has no such row.
+func (b *selection) deleted(r *Records) bool { return b.table && Deletes(&r.Cell) }
+
+// make sets the row to that of the current record.
+func (b *selection) make(r *Records) (err error) {
+	members, name := record.Cut(r.Slot.Key)
+	if name == nil {
+		return fmt.Errorf("read key: %w: it ends with no name", crdt.ErrKey)
+	}
+	if b.row.Key == nil || !bytes.Equal(members, b.members) {
+		if err := cutKey(b.record[:b.Keys-1], members); err != nil {
+			return err
+		}
+		plan.Fit(b.record[:b.Keys-1], b.Columns)
+		b.members = append(b.members[:0], members...)
+	}
+	b.record[b.Keys-1] = record.Text(b.keep(name))
+	if b.deleted(r) {
+		b.record = b.record[:len(b.Columns)]
+		clear(b.record[b.Keys:])
+	} else {
+		b.record, err = crdt.DecodeValues(b.record[:b.Keys], b.keep(r.Cell.Values))
+	}
+	if err != nil {
+		return err
+	}
+	if len(b.record) != len(b.Columns) {
+		return fmt.Errorf("%w: a record of %d values", crdt.ErrEncoding, len(b.record)-b.Keys)
+	}
+	plan.Fit(b.record[b.Keys:], b.Columns[b.Keys:])
+	start := b.row.Start
+	if b.row.Key == nil || r.Slot.Time != b.row.End {
+		start = b.Window.Start(r.Slot.Time)
+	}
+	b.row = Row{Start: start, End: r.Slot.Time, Key: r.Slot.Key, KeyValues: b.record[:b.Keys:b.Keys], Values: b.record[b.Keys:],
+		Revision: r.Cell.Copies, Time: r.Cell.Time}
+	if b.table {
+		b.row.Hidden, b.row.Time = b.deleted(r), b.row.End-1
+	} else if !b.Slots.Parts && !mutant.On("late-row-keeps-its-time") {
+		b.row.Time = max(b.row.Time, start) // a late record was placed here, and the next stage may have closed its own time
+	}
+	return nil
+}
+
+// keep returns a copy of some bytes that stays as it is.
+func (b *selection) keep(part []byte) []byte {
+	if len(part) > cap(b.block)-len(b.block) {
+		b.block = make([]byte, 0, max(len(part), min(2*cap(b.block)+128, textBlock)))
+	}
+	start := len(b.block)
+	b.block = append(b.block, part...)
+	return b.block[start:]
+}

@@ -1,0 +1,100 @@
+package rows
+
+import (
+	"bytes"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// OldestLookup returns the earliest time as of which a stage can still read its table at a horizon. ok is false if the stage has no lookup,
+// or has dropped no window yet.
+func OldestLookup(s *plan.Stage, horizon int64) (time int64, ok bool) {
+	if !s.Body.Needs().Versions || horizon == crdt.MinTime {
+		return 0, false
+	}
+	return s.Cells().Window.LastEnd(horizon), true
+}
+
+// History is a Cursor over the slots of one origin of a lookup that knows which versions are obsolete: those that the origin has
+// replaced by the oldest time that can be looked up. Horizons only rise and versions only come, so an obsolete one stays so.
+type History struct {
+	Cursor
+	oldest   int64
+	key      []byte // the last primary key whose row as of oldest was passed
+	obsolete bool
+	err      error
+}
+
+// NewHistory returns the History of a cursor. oldest is the OldestLookup.
+func NewHistory(c Cursor, oldest int64) *History { return &History{Cursor: c, oldest: oldest} }
+
+// Obsolete reports whether the current slot is a version that no row needs.
+func (h *History) Obsolete() bool { return h.obsolete }
+
+// Key returns the primary key of an obsolete version. It is valid until the next move.
+func (h *History) Key() []byte { return h.key }
+
+// Next implements Stream.
+func (h *History) Next() bool { return h.Cursor.Next() && h.judge() }
+
+// SeekGE implements Cursor.
+func (h *History) SeekGE(s crdt.Slot) bool {
+	h.key = h.key[:0]
+	if key, time, err := CutVersionKey(s.Key); s.Time == VersionsTime && err == nil && time < h.oldest {
+		s.Key = bytes.Clone(s.Key) // it may be the cursor's own
+		if h.Cursor.SeekGE(crdt.Slot{Time: s.Time, Key: AppendVersionKey(bytes.Clone(key), h.oldest)}) && crdt.CompareSlots(h.Slot(), s) < 0 {
+			h.key = append(h.key, s.Key[:len(key)]...)
+		}
+	}
+	return h.Cursor.SeekGE(s) && h.judge()
+}
+
+// judge finds out whether the current slot is obsolete. It returns false for a slot that it can't read.
+func (h *History) judge() bool {
+	slot := h.Slot()
+	h.obsolete = false
+	if slot.Time != VersionsTime {
+		return true
+	}
+	key, time, err := CutVersionKey(slot.Key)
+	h.err = err
+	if err != nil || time > h.oldest {
+		return err == nil
+	}
+	h.obsolete = bytes.Equal(key, h.key) || mutant.On("last-version-trimmed")
+	h.key = append(h.key[:0], key...)
+	return true
+}
+
+// Err implements Stream.
+func (h *History) Err() error {
+	if h.err != nil {
+		return h.err
+	}
+	return h.Cursor.Err()
+}
+
+// Trimmed returns a cursor over one origin of a stage as if all versions were deleted that are obsolete at a horizon. So two copies
+// with the same points look alike above both their horizons, however far each has trimmed.
+func Trimmed(s *plan.Stage, horizon int64, c Cursor) Cursor {
+	if oldest, ok := OldestLookup(s, horizon); ok && !mutant.On("obsolete-versions-compared") {
+		return trimmed{NewHistory(c, oldest)}
+	}
+	return c
+}
+
+type trimmed struct{ *History }
+
+func (t trimmed) Next() bool              { return t.History.Next() && t.skip() }
+func (t trimmed) SeekGE(s crdt.Slot) bool { return t.History.SeekGE(s) && t.skip() }
+
+func (t trimmed) skip() bool {
+	for t.obsolete {
+		if !t.History.Next() {
+			return false
+		}
+	}
+	return true
+}

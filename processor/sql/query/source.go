@@ -1,0 +1,61 @@
+// Package query runs one SELECT over one relation, and answers as PostgreSQL would. It has no evaluator of its own: expressions are
+// translated to those of jobs, and aggregates are those of cells.
+package query
+
+import (
+	"context"
+	"errors"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// Source has the relations that queries read.
+type Source interface {
+	// Relations lists them by name. Those without rows are among them, so that a query can say why it fails.
+	Relations(ctx context.Context) ([]Relation, error)
+}
+
+// Column is a column of a relation or of a result. Its values are null, or of these kinds:
+//
+//	Bool, Int, Float, Text, List   the crdt.Kind of that name
+//	Decimal                        KindDecimal; KindFloat for a number that has too many digits for it
+//	Time                           KindText, of the form 2026-03-05T09:00:00.000Z
+//	Any                            any kind
+type Column struct {
+	Name string
+	Type scalar.Type
+}
+
+// Relation is a job or a table.
+type Relation struct {
+	Name    string
+	Table   bool
+	Columns []Column
+	// NoRows says why it can't be read, as a pipe can't. It has no Columns and no Scan then, and belongs in no catalog.
+	NoRows string
+	// Scan calls s.Row once with each row that is within s.Bounds, and perhaps with others. It ends at the first error, and returns it.
+	Scan func(ctx context.Context, s Scan) error
+}
+
+// Scan is what a query asks of a relation.
+type Scan struct {
+	Bounds []Bound                  // one for each column
+	Row    func([]crdt.Value) error // neither changes nor keeps the row
+	Notice func(text string)        // takes what the reader should know about the rows
+}
+
+// Bound says which values of a column can be in the result. The zero Bound allows all; no other allows null.
+type Bound struct {
+	Values    []crdt.Value // sorted, and each once; nil for any
+	Low, High crdt.Value   // inclusive; null for none. They enclose Values
+}
+
+// Errors of a Relation's Scan.
+var (
+	ErrGone    = errors.New("the relation was deleted")
+	ErrChanged = errors.New("the relation was made anew, with other columns")
+)
+
+// ErrEnough is the error of a Scan's Row when the query needs no more rows.
+var ErrEnough = errors.New("enough rows")

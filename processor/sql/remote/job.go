@@ -1,0 +1,255 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/apivalue"
+	"github.com/watershed-db/watershed/processor/sql/query"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// The places of a job's first columns. Its values, revision and complete follow the key.
+const (
+	windowStart = iota
+	windowEnd
+	firstKey
+)
+
+// stateWithin bounds the wait for a state that the query can do without.
+const stateWithin = time.Second
+
+// job is a job as it was listed.
+type job struct {
+	state   watershedv1.StateServiceClient
+	name    string
+	listed  *watershedv1.Columns
+	columns []query.Column
+}
+
+func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relation, error) {
+	j := &job{state: s.state, name: listed.GetName(), listed: listed.GetColumns()}
+	if listed.GetPipe() {
+		return query.Relation{Name: j.name, NoRows: j.name + " is a pipe, whose rows go to its topic alone"}, nil
+	}
+	if j.listed == nil {
+		var err error
+		j.listed, err = j.askColumns(ctx)
+		if status.Code(err) == codes.FailedPrecondition {
+			return query.Relation{Name: j.name, NoRows: status.Convert(err).Message()}, nil
+		}
+		if err != nil {
+			return query.Relation{}, err
+		}
+	}
+	j.columns = slices.Concat(
+		[]query.Column{{Name: "window_start", Type: timeType}, {Name: "window_end", Type: timeType}},
+		columnsOf(j.listed.GetKey(), j.listed.GetKeyTypes(), true),
+		columnsOf(j.listed.GetValues(), j.listed.GetValueTypes(), false),
+		[]query.Column{{Name: "revision", Type: intType}, {Name: "complete", Type: boolType}})
+	return query.Relation{Name: j.name, Columns: j.columns, Scan: j.scan}, nil
+}
+
+// askColumns returns the columns of a job that is listed without them: it has a fold, or the node is of an older build.
+func (j *job) askColumns(ctx context.Context) (*watershedv1.Columns, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := j.state.Scan(ctx, &watershedv1.ScanRequest{Selection: j.nothing()})
+	if err != nil {
+		return nil, err
+	}
+	first, err := stream.Recv()
+	if err == nil && first.GetColumns() == nil || errors.Is(err, io.EOF) {
+		err = errCutShort
+	}
+	return first.GetColumns(), err
+}
+
+// nothing returns a selection that costs a node little: of no window, and from any replica.
+func (j *job) nothing() *watershedv1.Selection {
+	return &watershedv1.Selection{
+		Job: j.name, FromMs: new(int64(0)), ToMs: new(int64(0)), OmitPoints: true, Consistency: watershedv1.Consistency_CONSISTENCY_LOCAL,
+	}
+}
+
+func columnsOf(names []string, types []*watershedv1.ColumnType, key bool) []query.Column {
+	columns := make([]query.Column, len(names))
+	for i, name := range names {
+		columns[i] = query.Column{Name: name, Type: typeOf(typeAt(types, i), key)}
+	}
+	return columns
+}
+
+// typeAt returns nil, which is of KIND_ANY, for a type that an older build has not sent.
+func typeAt(types []*watershedv1.ColumnType, i int) *watershedv1.ColumnType {
+	if i < len(types) {
+		return types[i]
+	}
+	return nil
+}
+
+// check fails if an answer has other columns than the job was listed with.
+func (j *job) check(c *watershedv1.Columns) error {
+	same := func(a, b []*watershedv1.ColumnType) bool {
+		return len(a) == 0 || len(b) == 0 || slices.EqualFunc(a, b, func(x, y *watershedv1.ColumnType) bool { return proto.Equal(x, y) })
+	}
+	if slices.Equal(c.GetKey(), j.listed.GetKey()) && slices.Equal(c.GetValues(), j.listed.GetValues()) &&
+		same(c.GetKeyTypes(), j.listed.GetKeyTypes()) && same(c.GetValueTypes(), j.listed.GetValueTypes()) || mutant.On("sql-columns-unchecked") {
+		return nil
+	}
+	return query.ErrChanged
+}
+
+// scan is the relation's Scan.
+func (j *job) scan(ctx context.Context, s query.Scan) error {
+	r := &reading{job: j, Scan: s, row: make([]crdt.Value, len(j.columns))}
+	err := r.run(ctx)
+	if errors.Is(err, query.ErrEnough) && !r.heard {
+		r.askState(ctx)
+	}
+	if len(r.missing) > 0 {
+		s.Notice(fmt.Sprintf("this region is cut off from %s: the rows may lack records from there", strings.Join(r.missing, ", ")))
+	}
+	if code := status.Code(err); code == codes.InvalidArgument || code == codes.FailedPrecondition || code == codes.Aborted {
+		// The job may have another key now, or a fold.
+		if now, failed := j.askColumns(ctx); failed == nil && j.check(now) != nil {
+			return query.ErrChanged
+		}
+	}
+	if status.Code(err) == codes.Aborted {
+		return status.Errorf(codes.Aborted, "job %s has switched to another generation during the query: run it again", j.name)
+	}
+	return scanError(err)
+}
+
+// reading is one scan of a job.
+type reading struct {
+	*job
+	query.Scan
+	row        []crdt.Value
+	start, end *int64   // of the window that row has
+	heard      bool     // a shard has told its state
+	missing    []string // regions that can't be reached
+	timeline   []byte   // of the first answer: all keys are read from it
+}
+
+func (r *reading) run(ctx context.Context) error {
+	keys, whole := r.wholeKeys(r.Bounds)
+	if !whole {
+		return r.stream(ctx, r.selection(r.Bounds, r.filters(r.Bounds)))
+	}
+	for _, key := range keys {
+		sel := r.selection(r.Bounds, key)
+		if !mutant.On("sql-keys-of-two-timelines") {
+			sel.Timeline = r.timeline
+		}
+		if err := r.get(ctx, sel); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// get reads the rows of one key.
+func (r *reading) get(ctx context.Context, sel *watershedv1.Selection) error {
+	answer, err := r.state.Get(ctx, &watershedv1.GetRequest{Selection: sel}, largeAnswers)
+	if status.Code(err) == codes.ResourceExhausted { // more rows than one answer holds
+		return r.stream(ctx, sel)
+	}
+	if err != nil {
+		return err
+	}
+	if err := r.check(answer.GetColumns()); err != nil {
+		return err
+	}
+	r.note(answer.GetShard())
+	return r.pass(answer.GetRows())
+}
+
+func (r *reading) stream(ctx context.Context, sel *watershedv1.Selection) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := r.state.Scan(ctx, &watershedv1.ScanRequest{Selection: sel}, largeAnswers)
+	for err == nil {
+		var m *watershedv1.ScanResponse
+		m, err = stream.Recv()
+		switch part := m.GetPart().(type) {
+		case *watershedv1.ScanResponse_Columns:
+			err = r.check(part.Columns)
+		case *watershedv1.ScanResponse_Rows:
+			err = r.pass(part.Rows.GetRows())
+		case *watershedv1.ScanResponse_Summary:
+			r.note(part.Summary.GetShards()...)
+			_, _ = stream.Recv() // the end of the stream, lest the node count the call as cancelled
+			return nil
+		}
+	}
+	return early(err)
+}
+
+// pass gives rows to the query.
+func (r *reading) pass(rows []*watershedv1.Row) error {
+	for _, m := range rows {
+		if len(m.GetKey()) != len(r.listed.GetKey()) || len(m.GetValues()) != len(r.listed.GetValues()) {
+			return query.ErrChanged
+		}
+		if m.WindowEndMs == nil {
+			r.row[windowStart], r.row[windowEnd], r.end = crdt.Null(), crdt.Null(), nil
+		} else if r.end == nil || *r.start != m.GetWindowStartMs() || *r.end != m.GetWindowEndMs() {
+			r.start, r.end = new(m.GetWindowStartMs()), m.WindowEndMs
+			r.row[windowStart], r.row[windowEnd] = query.Time(*r.start), query.Time(*r.end)
+		}
+		i := firstKey
+		for _, values := range [...][]*watershedv1.Value{m.GetKey(), m.GetValues()} {
+			for _, value := range values {
+				v, err := read(value, r.columns[i].Type)
+				if err != nil {
+					return err
+				}
+				r.row[i] = v
+				i++
+			}
+		}
+		r.row[i], r.row[i+1] = crdt.Int(int64(m.GetRevision())), crdt.Bool(m.GetComplete())
+		if err := r.Row(r.row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reading) note(states ...*watershedv1.ShardState) {
+	r.heard = true
+	for _, state := range states {
+		r.missing = append(r.missing, state.GetMissing()...)
+		r.timeline = state.GetTimeline()
+	}
+	slices.Sort(r.missing)
+	r.missing = slices.Compact(r.missing)
+}
+
+// askState asks one shard for its state, since a scan that is stopped early does not get the states at its end. The query has all its
+// rows, so it does not fail if there is no answer.
+func (r *reading) askState(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, stateWithin)
+	defer cancel()
+	sel := r.nothing()
+	sel.Key = lists.Map(r.listed.GetKey(), func(name string) *watershedv1.KeyFilter {
+		return &watershedv1.KeyFilter{Name: name, Value: apivalue.Of(crdt.Null()), Exact: true}
+	})
+	if answer, err := r.state.Get(ctx, &watershedv1.GetRequest{Selection: sel}, largeAnswers); err == nil {
+		r.note(answer.GetShard())
+	}
+}

@@ -1,0 +1,76 @@
+package remote
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/apivalue"
+	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// maxKeys bounds the keys that a query reads one by one. With more it scans.
+const maxKeys = 128
+
+var (
+	boolType   = scalar.Type{Kind: scalar.Bool}
+	intType    = scalar.Type{Kind: scalar.Int}
+	textType   = scalar.Type{Kind: scalar.Text}
+	timeType   = scalar.Type{Kind: scalar.Time}
+	numberType = scalar.Type{Kind: scalar.Decimal, Scale: -1}
+)
+
+// typeOf returns the type that a job's column has in the PostgreSQL sink.
+func typeOf(t *watershedv1.ColumnType, key bool) scalar.Type {
+	switch t.GetKind() {
+	case watershedv1.ColumnType_KIND_BOOL:
+		return boolType
+	case watershedv1.ColumnType_KIND_INT:
+		return intType
+	case watershedv1.ColumnType_KIND_FLOAT:
+		return scalar.Type{Kind: scalar.Float}
+	case watershedv1.ColumnType_KIND_NUMBER:
+		return numberType
+	case watershedv1.ColumnType_KIND_DECIMAL:
+		return scalar.Type{Kind: scalar.Decimal, Scale: int(t.GetScale())}
+	case watershedv1.ColumnType_KIND_TEXT:
+		return textType
+	case watershedv1.ColumnType_KIND_TIME:
+		return timeType
+	case watershedv1.ColumnType_KIND_LIST:
+		return scalar.Type{Kind: scalar.List}
+	}
+	if key {
+		return textType
+	}
+	return scalar.Type{Kind: scalar.Any}
+}
+
+// read returns a message's value as a column of that type holds it.
+func read(m *watershedv1.Value, t scalar.Type) (crdt.Value, error) {
+	v, err := apivalue.Read(m)
+	if err != nil {
+		return v, err
+	}
+	v, ok := query.Conform(v, t)
+	if !ok {
+		return v, query.ErrChanged
+	}
+	return v, nil
+}
+
+// spellings returns the keys that a column without a type shows as one of the texts: '7' is the text 7, or the number.
+func spellings(texts []crdt.Value) (keys []crdt.Value) {
+	for _, text := range texts {
+		keys = append(keys, text)
+		number, _ := crdt.ParseNumber(text.Text())
+		decimal, _ := crdt.ParseDecimal(text.Text())
+		for _, v := range []crdt.Value{crdt.Bool(true), crdt.Bool(false), number.Canonical(), decimal.Canonical()} {
+			if !v.IsNull() && v.Kind() != crdt.KindBig && string(v.AppendJSON(nil)) == text.Text() && !mutant.On("sql-key-only-as-text") {
+				keys = append(keys, v)
+				break
+			}
+		}
+	}
+	return keys
+}

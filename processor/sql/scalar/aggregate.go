@@ -1,0 +1,130 @@
+package scalar
+
+import (
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// Aggregate is a translated call of an aggregate.
+type Aggregate struct {
+	Name  string // as in a job file
+	Args  []Expr // as in a job file
+	Where string // the condition of FILTER; "" without
+	Type  Type
+}
+
+// String returns the call, without its condition.
+func (a Aggregate) String() string { return apply(a.Name, a.Type, a.Args...).Text }
+
+// signature is an aggregate of SQL.
+type signature struct {
+	name  string // in a job file
+	usage string
+	takes []Kind // as of a function
+	gives Kind   // Unknown: the type of its first argument
+}
+
+var aggregates = map[string]signature{
+	"count":       {"count", "count(*), count(x) or count(DISTINCT x)", []Kind{Any}, Int},
+	"sum":         {"sum", "sum(x)", []Kind{Float}, Unknown},
+	"avg":         {"avg", "avg(x)", []Kind{Float}, Float},
+	"stddev":      {"stddev", "stddev(x)", []Kind{Float}, Float},
+	"stddev_samp": {"stddev", "stddev_samp(x)", []Kind{Float}, Float},
+	"min":         {"min", "min(x)", []Kind{Any}, Unknown},
+	"max":         {"max", "max(x)", []Kind{Any}, Unknown},
+	"bool_and":    {"min", "bool_and(condition)", []Kind{Bool}, Bool},
+	"every":       {"min", "every(condition)", []Kind{Bool}, Bool},
+	"bool_or":     {"max", "bool_or(condition)", []Kind{Bool}, Bool},
+	"first":       {"first", "first(x)", []Kind{Any}, Unknown},
+	"first_value": {"first", "first_value(x)", []Kind{Any}, Unknown},
+	"any_value":   {"first", "any_value(x)", []Kind{Any}, Unknown},
+	"last":        {"last", "last(x)", []Kind{Any}, Unknown},
+	"last_value":  {"last", "last_value(x)", []Kind{Any}, Unknown},
+
+	"approx_count_distinct": {"approx_distinct", "approx_count_distinct(x)", []Kind{Any}, Int},
+	"approx_distinct":       {"approx_distinct", "approx_distinct(x)", []Kind{Any}, Int},
+	"quantile":              {"quantile", "quantile(x, 0.99)", []Kind{Float, Float}, Float},
+	"approx_quantile":       {"quantile", "approx_quantile(x, 0.99)", []Kind{Float, Float}, Float},
+	"approx_percentile":     {"quantile", "approx_percentile(x, 0.99)", []Kind{Float, Float}, Float},
+	"topk":                  {"topk", "topk(x, 10)", []Kind{Any, Int}, List},
+	"collect":               {"collect", "collect(x, 10)", []Kind{Any, Int}, List},
+	"topn":                  {"topn", "topn(x, by, 10) or topn(x, by, 10, 'ties')", []Kind{Any, Any, Int, Text}, List},
+	"bottomn":               {"bottomn", "bottomn(x, by, 10) or bottomn(x, by, 10, 'ties')", []Kind{Any, Any, Int, Text}, List},
+	"max_by":                {"argmax", "max_by(x, by)", []Kind{Any, Any}, Unknown},
+	"min_by":                {"argmin", "min_by(x, by)", []Kind{Any, Any}, Unknown},
+}
+
+const (
+	nearQuantile = "quantile(x, 0.5), whose error is below 0.4%"
+	byFirst      = "max_by(x, by) or min_by(x, by): systems disagree on the order of its arguments"
+	ofSample     = "stddev(x), which is that of a sample"
+)
+
+// lackingAggregates has what to write for aggregates of other systems.
+var lackingAggregates = map[string]string{
+	"percentile_cont": nearQuantile, "percentile_disc": nearQuantile, "percentile": nearQuantile, "median": nearQuantile, "mode": "topk(x, 1)",
+	"array_agg": "collect(x, 100)", "string_agg": "collect(x, 100)", "listagg": "collect(x, 100)", "json_agg": "collect(x, 100)",
+	"argmax": byFirst, "argmin": byFirst, "arg_max": byFirst, "arg_min": byFirst,
+	"stddev_pop": ofSample, "var_pop": ofSample, "var_samp": "stddev(x) * stddev(x)", "variance": "stddev(x) * stddev(x)",
+	"count_if": "count(*) FILTER (WHERE condition)",
+}
+
+// IsAggregate reports whether a call is one of an aggregate, be it one that TranslateAggregate refuses.
+func IsAggregate(c *sql.Call) bool {
+	return aggregates[c.Name].name != "" || lackingAggregates[c.Name] != ""
+}
+
+// TranslateAggregate translates a call of an aggregate, whose arguments are in the scope s.
+func TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
+	t := &translator{scope: s}
+	a := t.aggregate(c)
+	if c.Filter != nil {
+		a.Where = t.typed(c.Filter, Bool, "the condition of FILTER").Text
+	}
+	return a, t.err
+}
+
+func (t *translator) aggregate(c *sql.Call) Aggregate {
+	spec, ok := aggregates[c.Name]
+	a, given := Aggregate{Name: spec.name, Type: Type{Kind: spec.gives}}, len(c.Args)
+	switch {
+	case !ok:
+		t.fail(c, sql.Unsupported, lackingAggregates[c.Name], "aggregate %s is not supported", c.Name)
+	case c.OrderBy != nil:
+		t.fail(c, sql.Unsupported, "max_by(x, by), min_by(x, by) or topn(x, by, 10)", "ORDER BY in an aggregate is not supported")
+	case c.Distinct && a.Name != "count" && a.Name != "min" && a.Name != "max":
+		t.fail(c, sql.Unsupported, "count(DISTINCT x), or "+spec.usage, "DISTINCT in %s is not supported", c.Name)
+	case c.Name == "count" && !c.Distinct && (given == 0 || given == 1 && isStar(c.Args[0])):
+		return a
+	case given != len(spec.takes) && (given != 3 || len(spec.takes) != 4):
+		t.fail(c, sql.UnknownFunction, spec.usage, "%s with %d arguments", c.Name, given)
+	}
+	if t.err != nil {
+		return a
+	}
+	for i := range c.Args {
+		a.Args = append(a.Args, t.argument(c, i, spec.takes[i]))
+	}
+	of := a.Args[0].Type
+	if spec.gives == Unknown {
+		a.Type = of
+	}
+	switch {
+	case a.Name == "count" && c.Distinct:
+		a.Name = "distinct"
+	case a.Name == "avg" && of.Kind == Decimal:
+		a.Type = of.places(aggregate.QuotientPlaces)
+	case a.Name == "avg" && of.Kind == Any: // that of decimals would be a decimal
+		a.Args[0] = convert(a.Args[0], a.Type)
+	case a.Name == "quantile":
+		a.Args[1] = convert(a.Args[1], a.Type)
+	case a.Name == "argmax" || a.Name == "argmin":
+		a.Args[0], a.Args[1] = a.Args[1], a.Args[0]
+	}
+	return a
+}
+
+func isStar(e sql.Expr) bool {
+	_, ok := e.(*sql.Star)
+	return ok
+}

@@ -1,0 +1,225 @@
+package scalar
+
+import (
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+func (t *translator) literal(e *sql.Literal, want Type) Expr {
+	switch e.Kind {
+	case sql.Null:
+		return null
+	case sql.Bool:
+		return Expr{e.Text, boolean}
+	case sql.Number:
+		if x, ok := number(e.Text); ok {
+			return x
+		}
+		return t.fail(e, sql.WrongValue, "", "the number %s is out of range", strict.Shorten(e.Text))
+	}
+	x, ok := read(e.Text, want.Kind)
+	if !ok {
+		return t.fail(e, sql.WrongValue, map[Kind]string{Time: "a time such as '2026-03-05 09:00:00+00'"}[want.Kind], "'%s' is no %s", strict.Shorten(e.Text), want)
+	}
+	return x
+}
+
+var truths = map[string]string{"true": "true", "t": "true", "yes": "true", "y": "true", "on": "true", "1": "true",
+	"false": "false", "f": "false", "no": "false", "n": "false", "off": "false", "0": "false"}
+
+// read returns the constant that a text in quotes stands for where a kind is wanted.
+func read(s string, kind Kind) (Expr, bool) {
+	switch bare := strings.TrimSpace(s); kind {
+	case Bool:
+		truth, ok := truths[strings.ToLower(bare)]
+		return Expr{truth, boolean}, ok
+	case Int, Float, Decimal:
+		x, ok := number(bare)
+		if kind == Decimal && x.Type.Kind == Int {
+			x = convert(x, Type{Kind: Decimal})
+		} else if kind == Float {
+			x = convert(x, Type{Kind: Float})
+		}
+		return x, ok && (kind != Int || x.Type.Kind == Int)
+	case Time:
+		at, ok := instant(bare)
+		return apply("timestamp", Type{Kind: Time}, quoted(at.UTC().Format("2006-01-02T15:04:05.000Z"))), ok
+	case Unknown:
+		return Expr{Text: quoted(s).Text}, true
+	}
+	return quoted(s), kind != List
+}
+
+// instant reads a time as ISO 8601 and PostgreSQL write it. Without an offset it is in UTC.
+func instant(s string) (time.Time, bool) {
+	if s == "epoch" {
+		return time.Unix(0, 0), true
+	}
+	s = strings.Replace(strings.TrimSuffix(s, " UTC"), " ", "T", 1)
+	for _, clock := range []string{"T15:04:05", "T15:04", ""} {
+		for _, offset := range []string{"Z07:00", "", "Z07", "Z0700", " Z07:00", " Z07", " Z0700"} {
+			if at, err := time.Parse("2006-01-02"+clock+offset, s); err == nil {
+				return at, at.UTC().Year() >= 1 && at.UTC().Year() <= 9999
+			}
+		}
+	}
+	return time.Time{}, false
+}
+
+var numeral = regexp.MustCompile(`^([+-]?)([0-9]*)(?:\.([0-9]*))?([eE][+-]?[0-9]+)?$`)
+
+// number returns a constant: an integer, or a decimal if it has a point or is beyond 64 bits. It is a float if it has an exponent, or
+// more places than a decimal can have.
+func number(s string) (Expr, bool) {
+	if n, err := strconv.ParseInt(s, 10, 64); err == nil {
+		return whole(n), true
+	}
+	m := numeral.FindStringSubmatch(s)
+	f, err := strconv.ParseFloat(s, 64)
+	if m == nil || err != nil {
+		return null, false
+	}
+	digits, places := strings.TrimLeft(m[2], "0"), m[3]
+	if m[4] != "" || places != "" && len(digits)+len(places) > maxDigits {
+		return float(f), true
+	}
+	if digits == "" {
+		digits = "0"
+	}
+	digits = strings.TrimPrefix(m[1], "+") + strings.TrimSuffix(digits+"."+places, ".")
+	return decimal(quoted(digits), len(places)), true
+}
+
+func float(f float64) Expr {
+	s := strconv.FormatFloat(f, 'g', -1, 64)
+	if f == math.Trunc(f) && math.Abs(f) < 1e15 {
+		s = strconv.FormatFloat(f, 'f', 1, 64)
+	}
+	return Expr{s, Type{Kind: Float}}
+}
+
+func decimal(x Expr, scale int) Expr {
+	return apply("decimal", Type{Kind: Decimal, Scale: scale}, x, whole(int64(scale)))
+}
+
+var decimalConstant = regexp.MustCompile(`^decimal\("(-?[0-9]+\.?([0-9]*))", ([0-9]+)\)$`)
+
+// digitsOf returns the digits of a constant that is an integer or a decimal.
+func digitsOf(x Expr) (string, bool) {
+	if m := decimalConstant.FindStringSubmatch(x.Text); m != nil && len(m[2]) <= x.Type.Scale {
+		return m[1], true
+	}
+	_, ok := integer(x)
+	return x.Text, ok
+}
+
+// convert gives x a type that it has in common with others.
+func convert(x Expr, to Type) Expr {
+	digits, constant := digitsOf(x)
+	switch from := x.Type; {
+	case x.Text == null.Text:
+	case to.Kind == Float && constant:
+		f, _ := strconv.ParseFloat(digits, 64)
+		return float(f)
+	case to.Kind == Float && from.Kind != Float:
+		return apply("float", to, x)
+	case to.Kind == Decimal && to.Scale >= 0 && (from.Kind != Decimal || from.Scale != to.Scale):
+		if constant && from.Kind == Decimal {
+			x = quoted(digits)
+		}
+		return decimal(x, to.Scale)
+	case to.Kind == Decimal && from.Kind == Int:
+		x = decimal(x, 0)
+	case to.Kind == Time && from.Kind != Time:
+		return apply("timestamp", to, x)
+	}
+	return Expr{x.Text, to}
+}
+
+func (t *translator) cast(e *sql.Cast) Expr {
+	if e.To.Name == "date" { // there is no type of dates: one is its first instant
+		return apply("truncate_time", Type{Kind: Time, local: true}, t.castTo(e, Type{Kind: Time}), quoted("day"))
+	}
+	to, err := TypeOf(e.To)
+	if err != nil {
+		t.err = err
+		return null
+	}
+	if to.Kind == Time && len(e.To.Args) > 0 && e.To.Args[0] < 3 {
+		return t.fail(e.To, sql.Unsupported, "date_trunc('second', t), or the type without a precision", "a cast to a time of less than three places is not supported")
+	}
+	to.local = e.To.Name == "timestamp" || e.To.Name == "timestamp without time zone"
+	x := t.castTo(e, to)
+	if to.Kind == Text && len(e.To.Args) > 0 {
+		return apply("left", to, x, whole(int64(e.To.Args[0])))
+	}
+	return x
+}
+
+func (t *translator) castTo(e *sql.Cast, to Type) Expr {
+	x := t.expr(e.X, to)
+	from := x.Type.Kind
+	readable := from.numeric() || from == Text || from == Any
+	switch {
+	case x.Text == null.Text, from == to.Kind && from != Decimal, from == Any && to.Kind == Bool:
+		return Expr{x.Text, to}
+	case to.Kind == Text && from != List:
+		return asText(x)
+	case to.Kind == Bool && from == Int:
+		return infix(x, "!=", whole(0), to)
+	case to.Kind == Int && from == Bool:
+		return Expr{apply("isnull", boolean, x).Text + " ? null : " + operand(x, levelOr) + " ? 1 : 0", to}
+	case to.Kind == Time && (from == Text || from == Any):
+		return convert(x, to)
+	case to.Kind.numeric() && readable:
+		return asNumber(x, to)
+	}
+	expected := map[Kind]string{Time: "to_timestamp(seconds)", Bool: "a comparison"}[to.Kind]
+	if from == Time {
+		expected = "extract(epoch FROM t)"
+	}
+	return t.fail(e, sql.WrongType, expected, "%s can't be cast to %s", x.Type, to)
+}
+
+// asNumber casts a number or a text to a type of numbers.
+func asNumber(x Expr, to Type) Expr {
+	from := x.Type.Kind
+	if from == Text {
+		x = apply("trim", x.Type, x)
+	}
+	switch {
+	case to.Kind == Int && from == Float:
+		return apply("int", to, apply("round_even", x.Type, x))
+	case to.Kind == Int && from == Decimal:
+		return apply("int", to, apply("round", x.Type, x))
+	case to.Kind == Int:
+		return apply("int", to, decimal(x, 0))
+	case to.Kind == Float || to.Scale >= 0:
+		return convert(x, to)
+	case from == Int:
+		return decimal(x, 0)
+	case from == Text:
+		return apply("float", Type{Kind: Float}, x)
+	}
+	return x // numeric without a scale leaves a number as it is
+}
+
+// asText casts to text.
+func asText(x Expr) Expr {
+	switch typ := (Type{Kind: Text}); {
+	case x.Type.Kind == Text || x.Type.Kind == Unknown:
+		return Expr{x.Text, typ}
+	case x.Type.Kind != Time:
+		return apply("string", typ, x)
+	case x.Type.local:
+		return apply("format_time", typ, x, quoted("2006-01-02 15:04:05.999"))
+	default:
+		return apply("format_time", typ, x, quoted("2006-01-02 15:04:05.999-07"))
+	}
+}

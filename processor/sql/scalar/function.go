@@ -1,0 +1,185 @@
+package scalar
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// function is a function of SQL.
+type function struct {
+	usage    string
+	takes    []Kind // Float stands for every number; nil if write translates any number of arguments itself
+	optional int    // the last arguments that a call may leave out
+	write    writer
+}
+
+// writer writes a call whose arguments are translated.
+type writer func(t *translator, c *sql.Call, args []Expr) Expr
+
+// as writes a call of a job file's function with the same arguments.
+func as(name string, gives Kind) writer {
+	return func(_ *translator, _ *sql.Call, args []Expr) Expr { return apply(name, Type{Kind: gives}, args...) }
+}
+
+var functions map[string]function
+
+// The functions translate their arguments, which may call functions, so the table can't be a variable's initial value.
+func init() {
+	functions = map[string]function{
+		"coalesce": {"coalesce(x, y, ...)", nil, 0, oneOf},
+		"greatest": {"greatest(x, y, ...)", nil, 0, oneOf},
+		"least":    {"least(x, y, ...)", nil, 0, oneOf},
+		"nullif":   {"nullif(x, y)", nil, 0, nullif},
+		"row":      {"row(x, y, ...)", nil, 0, row},
+
+		"abs":     {"abs(x)", []Kind{Float}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return apply("abs", x[0].Type, x...) }},
+		"ceil":    {"ceil(x)", []Kind{Float}, 0, rounding("ceil")},
+		"ceiling": {"ceiling(x)", []Kind{Float}, 0, rounding("ceil")},
+		"floor":   {"floor(x)", []Kind{Float}, 0, rounding("floor")},
+		"round":   {"round(x) or round(x, places)", []Kind{Float, Int}, 1, round},
+		"sign":    {"sign(x)", []Kind{Float}, 0, sign},
+		"sqrt":    {"sqrt(x)", []Kind{Float}, 0, as("sqrt", Float)},
+		"div":     {"div(x, y)", []Kind{Float, Float}, 0, div},
+		"mod":     {"mod(x, y)", nil, 0, mod},
+		"geohash": {"geohash(latitude, longitude, length)", []Kind{Float, Float, Int}, 0, as("geohash", Text)},
+	}
+	maps.Copy(functions, textFunctions)
+	maps.Copy(functions, timeFunctions)
+}
+
+const (
+	noClock  = "the time of a record or a window: results depend on the log alone"
+	inexact  = "+ - * / and sqrt, which give the same digits on every machine"
+	asFields = "a column, or a.b for a member of a nested object"
+)
+
+// lacking has what to write for functions of other systems.
+var lacking = map[string]string{
+	"now": noClock, "current_timestamp": noClock, "current_date": noClock, "current_time": noClock, "localtimestamp": noClock,
+	"localtime": noClock, "proctime": noClock, "clock_timestamp": noClock,
+	"random": "a function of the record: results depend on the log alone",
+	"power":  inexact, "pow": inexact, "exp": inexact, "ln": inexact, "log": inexact, "log10": inexact, "sin": inexact, "cos": inexact,
+	"trunc": "floor(x), ceil(x) or div(x, 1)", "if": "CASE WHEN c THEN x ELSE y END", "ifnull": "coalesce(x, y)", "nvl": "coalesce(x, y)",
+	"concat_ws": "a || ',' || b", "regexp_match": "substring(s FROM 'pattern')", "regexp_matches": "substring(s FROM 'pattern')",
+	"date_format": "to_char(t, 'YYYY-MM-DD')", "age": "extract(epoch FROM a - b)", "timestampdiff": "extract(epoch FROM a - b)",
+	"time_bucket": "date_bin(INTERVAL '5' MINUTE, t, '2000-01-03')", "json_value": asFields, "json_extract_path_text": asFields,
+}
+
+func (t *translator) call(c *sql.Call) Expr {
+	f, ok := functions[c.Name]
+	switch given := len(c.Args); {
+	case IsAggregate(c):
+		return t.fail(c, sql.WrongGrouping, "aggregates in the select list and in HAVING, and not inside each other", "aggregate %s can't stand here", c.Name)
+	case lacking[c.Name] != "":
+		return t.fail(c, sql.Unsupported, lacking[c.Name], "function %s is not supported", c.Name)
+	case !ok:
+		names := slices.AppendSeq(slices.Collect(maps.Keys(functions)), maps.Keys(aggregates))
+		slices.Sort(names)
+		return t.fail(c, sql.UnknownFunction, "", "unknown function %q%s", strict.Shorten(c.Name), strict.DidYouMean(c.Name, names))
+	case c.Distinct || c.Filter != nil || c.OrderBy != nil:
+		return t.fail(c, sql.Syntax, f.usage, "DISTINCT, ORDER BY and FILTER are for aggregates, and %s is none", c.Name)
+	case given > expr.MaxArguments:
+		return t.fail(c, sql.TooComplex, fmt.Sprintf("at most %d", expr.MaxArguments), "%s with %d arguments", c.Name, given)
+	case f.takes == nil && given > 0:
+		return f.write(t, c, nil)
+	case given == 0 || given > len(f.takes) || given < len(f.takes)-f.optional:
+		return t.misuse(c)
+	}
+	args := make([]Expr, len(c.Args))
+	for i := range args {
+		args[i] = t.argument(c, i, f.takes[i])
+	}
+	return f.write(t, c, args)
+}
+
+func (t *translator) misuse(c *sql.Call) Expr {
+	return t.fail(c, sql.UnknownFunction, functions[c.Name].usage, "%s with %d arguments", c.Name, len(c.Args))
+}
+
+func (t *translator) argument(c *sql.Call, i int, kind Kind) Expr {
+	if kind == Any {
+		return t.expr(c.Args[i], Type{})
+	}
+	return t.typed(c.Args[i], kind, fmt.Sprintf("argument %d of %s", i+1, c.Name))
+}
+
+// constant returns the value of a text that must be written out. what describes it.
+func (t *translator) constant(e sql.Expr, what string) string {
+	s, ok := text(t.expr(e, Type{Kind: Text}))
+	if !ok {
+		t.fail(e, sql.Unsupported, "a constant in quotes", "%s that is computed is not supported", what)
+	}
+	return s
+}
+
+func oneOf(t *translator, c *sql.Call, _ []Expr) Expr {
+	args, typ := t.either(c.Args, Type{}, c.Name)
+	return apply(c.Name, typ, args...)
+}
+
+func nullif(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 2 {
+		return t.misuse(c)
+	}
+	args, typ := t.comparable(c.Args, c.Name)
+	if typ.Kind == Decimal && args[0].Type.Kind == Decimal {
+		typ = args[0].Type
+	}
+	return apply("nullif", typ, convert(args[0], typ), args[1])
+}
+
+func row(t *translator, c *sql.Call, _ []Expr) Expr {
+	args := make([]Expr, len(c.Args))
+	for i := range args {
+		args[i] = t.argument(c, i, Any)
+	}
+	return apply("row", Type{Kind: List}, args...)
+}
+
+// rounded returns the type of a number that is made whole. PostgreSQL rounds an integer as a float.
+func rounded(typ Type) Type {
+	typ.Scale, typ.fraction = min(typ.Scale, 0), typ.Kind == Int
+	return typ
+}
+
+func rounding(name string) writer {
+	return func(_ *translator, _ *sql.Call, args []Expr) Expr { return apply(name, rounded(args[0].Type), args...) }
+}
+
+func round(t *translator, c *sql.Call, args []Expr) Expr {
+	x := args[0]
+	switch {
+	case len(args) == 1 && x.Type.Kind == Float:
+		return apply("round_even", x.Type, x)
+	case len(args) == 1:
+		return apply("round", rounded(x.Type), x)
+	}
+	places, ok := integer(args[1])
+	switch {
+	case !ok || places > maxDigits || places < -maxDigits:
+		return t.fail(c.Args[1], sql.Unsupported, fmt.Sprintf("a constant from -%d to %[1]d", maxDigits), "these places of round are not supported")
+	case places < 0:
+		x = apply("round", x.Type, args...)
+	}
+	return decimal(x, int(max(places, 0)))
+}
+
+func sign(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return apply("sign", Type{Kind: Int, fraction: true}, args...)
+}
+
+func div(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return apply("div", Type{Kind: Int, fraction: true}, args...)
+}
+
+func mod(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 2 {
+		return t.misuse(c)
+	}
+	return t.arithmetic(&sql.Binary{Pos: c.Pos, Op: "%", X: c.Args[0], Y: c.Args[1]})
+}

@@ -1,0 +1,149 @@
+package scalar
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+func (t *translator) unary(e *sql.Unary, want Type) Expr {
+	switch e.Op {
+	case "IS NULL":
+		t.refuseRow(e.X, "IS NULL")
+		return apply("isnull", boolean, t.expr(e.X, Type{}))
+	case "NOT":
+		return not(t.typed(e.X, Bool, "the operand of NOT"))
+	case "IS TRUE":
+		return apply("coalesce", boolean, t.typed(e.X, Bool, "the operand of IS TRUE"), Expr{Text: "false"})
+	case "IS FALSE":
+		return not(apply("coalesce", boolean, t.typed(e.X, Bool, "the operand of IS FALSE"), Expr{Text: "true"}))
+	}
+	x := t.expr(e.X, want)
+	t.wantNumber(e, x.Type, "the operand of "+e.Op)
+	if e.Op == "+" {
+		return x
+	}
+	return Expr{"-" + operand(x, levelAtom), x.Type}
+}
+
+func (t *translator) wantNumber(at sql.Node, typ Type, what string) {
+	if !typ.Kind.numeric() && typ.Kind != Any && typ.Kind != Unknown {
+		t.fail(at, sql.WrongType, "a number", "%s is %s", what, typ)
+	}
+}
+
+func (t *translator) binary(e *sql.Binary) Expr {
+	both := func(kind Kind) (x, y Expr) {
+		return t.typed(e.X, kind, "the left of "+e.Op), t.typed(e.Y, kind, "the right of "+e.Op)
+	}
+	switch e.Op {
+	case "AND", "OR":
+		x, y := both(Bool)
+		return infix(x, map[string]string{"AND": "&&", "OR": "||"}[e.Op], y, boolean)
+	case "=", "<>", "<", "<=", ">", ">=":
+		return t.comparison(e)
+	case "IS DISTINCT FROM":
+		operands, _ := t.comparable([]sql.Expr{e.X, e.Y}, e.Op)
+		return not(apply("same", boolean, operands...))
+	case "||":
+		return t.concatenation(e)
+	case "LIKE":
+		x, y := both(Text)
+		return apply("like", boolean, x, y)
+	case "ILIKE":
+		x, y := both(Text)
+		return apply("like", boolean, apply("lower", x.Type, x), apply("lower", y.Type, y))
+	case "~", "~*":
+		return t.matches(t.typed(e.X, Text, "the left of "+e.Op), e.Y, e.Op == "~*")
+	case "AT TIME ZONE":
+		return t.atTimeZone(e.X, e.Y)
+	}
+	if x, ok := t.shift(e); ok {
+		return x
+	}
+	return t.arithmetic(e)
+}
+
+// comparable is alike for what is compared or computed with. Integers need no conversion there.
+func (t *translator) comparable(list []sql.Expr, what string) ([]Expr, Type) {
+	for _, e := range list {
+		t.refuseRow(e, what)
+	}
+	out, all := t.alike(list, Type{}, what)
+	for i, x := range out {
+		if all.Kind == Time || all.Kind == Float && x.Type.Kind == Decimal {
+			out[i] = convert(x, all)
+		}
+	}
+	return out, all
+}
+
+// refuseRow refuses (a, b) as an operand. SQL would type and test its items one by one, and a job file takes it as one value.
+func (t *translator) refuseRow(e sql.Expr, op string) {
+	if c, ok := e.(*sql.Call); ok && c.Name == "row" && !mutant.On("sql-row-compared-whole") {
+		t.fail(e, sql.Unsupported, "a condition for each item, such as a = 1 AND b = 2", "%s of a row is not supported", op)
+	}
+}
+
+func (t *translator) comparison(e *sql.Binary) Expr {
+	operands, typ := t.comparable([]sql.Expr{e.X, e.Y}, e.Op)
+	op, equality := map[string]string{"=": "==", "<>": "!="}[e.Op]
+	if !equality && (typ.Kind == Bool || typ.Kind == List) {
+		return t.fail(e, sql.Unsupported, "= or <>", "%s of %s is not supported", e.Op, typ)
+	}
+	if operands[0].Text == null.Text || operands[1].Text == null.Text { // a job file refuses == null
+		return Expr{null.Text, boolean}
+	}
+	return infix(operands[0], cmp.Or(op, e.Op), operands[1], boolean)
+}
+
+func (t *translator) in(e *sql.In) Expr {
+	for _, item := range e.List {
+		if _, constant := item.(*sql.Literal); constant {
+			t.parts--
+		}
+	}
+	items, _ := t.comparable(slices.Concat([]sql.Expr{e.X}, e.List), "IN")
+	list := Expr{Text: "[" + joined(items[1:]) + "]"}
+	if !slices.ContainsFunc(items[1:], func(x Expr) bool { _, isText := text(x); _, isInteger := integer(x); return !isText && !isInteger }) {
+		t.listed += len(list.Text)
+	}
+	return infix(items[0], "in", list, boolean)
+}
+
+// concatenation translates ||, which casts to text what stands beside a text.
+func (t *translator) concatenation(e *sql.Binary) Expr {
+	typ := Type{Kind: Text}
+	x, y := t.expr(e.X, typ), t.expr(e.Y, typ)
+	kinds := []Kind{x.Type.Kind, y.Type.Kind}
+	if slices.Contains(kinds, List) || !slices.ContainsFunc(kinds, func(k Kind) bool { return k == Text || k == Any || k == Unknown }) {
+		return t.fail(e, sql.WrongType, "a text on one side", "|| between %s and %s", x.Type, y.Type)
+	}
+	return infix(asText(x), "+", asText(y), typ)
+}
+
+func (t *translator) arithmetic(e *sql.Binary) Expr {
+	operands, typ := t.comparable([]sql.Expr{e.X, e.Y}, e.Op)
+	x, y := operands[0], operands[1]
+	if typ.Kind == Time {
+		return t.fail(e, sql.Unsupported, "extract(epoch FROM a - b) for the seconds between two times, or a time plus or minus INTERVAL '1' HOUR",
+			"%s between times is not supported", e.Op)
+	}
+	t.wantNumber(e, typ, "an operand of "+e.Op)
+	switch {
+	case e.Op == "%" && typ.Kind == Float:
+		return t.fail(e, sql.WrongType, "integers or decimals", "%% of %s", typ)
+	case e.Op == "/" && typ.Kind == Int && typ.fraction:
+		typ = Type{Kind: Float}
+	case e.Op == "/" && typ.Kind == Int && !mutant.On("sql-integers-divide-as-floats"):
+		return apply("div", typ, x, y)
+	case e.Op == "/" && typ.Kind == Decimal && typ.Scale >= 0:
+		typ = x.Type.places(aggregate.QuotientPlaces)
+	case e.Op == "*" && typ.Kind == Decimal:
+		typ = x.Type.places(y.Type.Scale)
+	}
+	return infix(x, e.Op, y, typ)
+}

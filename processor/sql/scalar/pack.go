@@ -1,0 +1,69 @@
+package scalar
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/processor/expr"
+)
+
+// Pack returns x in the form that is cheapest to keep and to compare: a time is its milliseconds, and all else stays as it is.
+func Pack(x Expr) Expr {
+	if x.Type.Kind == Time {
+		return millis(x)
+	}
+	return x
+}
+
+// Unpack returns the value of a type whose packed form a field holds.
+func Unpack(field string, typ Type) Expr {
+	x := Expr{field, typ}
+	if typ.Kind == Time {
+		return apply("timestamp", typ, x, quoted("ms"))
+	}
+	return x
+}
+
+// Row returns one value that holds others. Those that are too many for one call are put into rows within it.
+func Row(items ...Expr) Expr {
+	if len(items) <= expr.MaxArguments {
+		return apply("row", Type{Kind: List}, items...)
+	}
+	var rows []Expr
+	for some := range slices.Chunk(items, expr.MaxArguments) {
+		rows = append(rows, Row(some...))
+	}
+	return Row(rows...)
+}
+
+// Item returns item i of a Row of n packed values.
+func Item(row string, i, n int, typ Type) Expr { return Unpack(row+indexes(i, n), typ) }
+
+// Typed returns an Item so that a job file knows its type. In derive, the items of a list have none.
+func Typed(x Expr) Expr {
+	switch name := map[Kind]string{Int: "int", Float: "float", Text: "string"}[x.Type.Kind]; {
+	case name != "":
+		return apply(name, x.Type, x)
+	case x.Type.Kind == Bool:
+		return infix(x, "==", Expr{Text: "true"}, x.Type)
+	case x.Type.Kind == Decimal && x.Type.Scale >= 0:
+		return decimal(x, x.Type.Scale)
+	}
+	return x
+}
+
+func indexes(i, n int) string {
+	const most = expr.MaxArguments
+	last := "[" + whole(int64(i%most)).Text + "]"
+	if n <= most {
+		return last
+	}
+	return indexes(i/most, (n+most-1)/most) + last
+}
+
+// Reversed returns a packed value that sorts the other way round, and whether its type has one.
+func Reversed(x Expr) (Expr, bool) {
+	if x.Type.Kind == Bool {
+		return not(x), true
+	}
+	return Expr{"-" + operand(x, levelAtom), x.Type}, x.Type.Kind.numeric()
+}

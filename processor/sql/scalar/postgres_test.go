@@ -1,0 +1,227 @@
+package scalar
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/big"
+	"math/rand/v2"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/processor/times"
+)
+
+var (
+	seed  = flag.Uint64("seed", 1, "of the expressions and rows that are compared with PostgreSQL's")
+	trees = flag.Int("trees", 600, "expressions that are compared with PostgreSQL's, beside their parts")
+)
+
+// grammar has the forms of expressions by their type: I, F, D, S, B and T for integers, floats, decimals, texts, booleans and times. {I} is a
+// part, {i} a leaf, and {a|b} one of the two. It leaves out what docs/reference/expressions.md lists as different.
+var grammar = map[byte][]string{
+	'I': {"{I} {+|-|*|/|%} {I}", "{i} {+|-|*|/|%} {i} {+|-|*|/|%} {i}", "-{I}", "abs({I})", "mod({I}, {I})", "{F}::bigint", "CAST({D} AS bigint)", "{B}::int::bigint",
+		"length({S})::bigint", "position({S} IN {S})::bigint", "{i}::text::bigint", "sign({D})::bigint", "div({D}, {D})::bigint",
+		"extract({year|quarter|month|week|day|doy|dow|isodow|hour|minute|milliseconds} FROM {T})::bigint", "extract(hour FROM {T} AT TIME ZONE {z})::bigint"},
+	'F': {"{F} {+|-|*|/} {F}", "{F} {+|-|*|/} {I}", "{D} {+|-|*|/} {F}", "-{F}", "{abs|ceil|floor|round|sqrt}({F})", "{I}::float8", "{D}::float8", "floor({j}) / 4",
+		"extract({epoch|second} FROM {T})::float8", "extract(epoch FROM {T} - {T})::float8", "date_part('minute', {T}) / 60", "coalesce({F}, {D}, {I})",
+		"(floor(extract(epoch FROM {T}) / 60) * 60)::float8"},
+	'D': {"{D} {+|-|*|%} {D}", "{D} {+|-|*|%} {I}", "-{D}", "{abs|ceil|floor|round}({D})", "round({D}, {0|1|4|-1})", "round({d} / {d}, 1)", "round({j} / {d}, 1)",
+		"{d}::numeric(18,1)", "{j}::numeric", "{f}::numeric(18,2)", "round({f}::numeric, 1)", "{d}::text::numeric(18,1)", "CASE WHEN {B} THEN {D} ELSE {j} END"},
+	'S': {"{S} || {S}", "{S} || {i}", "{d} || {S}", "concat({S}, {I}, {B}, {d}, {T})", "{lower|upper}(u)", "{btrim|ltrim|rtrim}({S}{|, 'a%é'})", "trim(LEADING 'a' FROM {S})",
+		"{left|right}({S}, {n})", "{lpad|rpad}({S}, {n}{|, s})", "substring({S} FROM {n}{| FOR 2})", "substr({S}, {n}, {n})", "replace({S}, {S}, {S})",
+		"split_part({S}, {S}, {1|2|3|-1|-2})", "substring({S} FROM {r})", `regexp_replace({S}, '(a)(.)', '\2$\1\&'{|, 'g'|, 'gi'})`, "regexp_replace({S}, {r}, ''{|, 'g'})",
+		"{B}::text", "{T}::text", "{S}::varchar(2)::text", "({T} AT TIME ZONE {z})::text",
+		`to_char({T}, '{YYYY-MM-DD"T"HH24:MI:SS.MS|Dy, DD Mon YY|FMDay FMMonth DDD|hh12:mi AM TZH:TZM|YYYYMMDD}')`},
+	'B': {"{I} {c} {I}", "{F} {c} {F}", "{D} {c} {D}", "{D} {c} {I}", "{F} {c} {D}", "{F} {c} {j}", `{S} {c} {S}`, "{T} {c} {T}", "{B} {=|<>} {B}", "{T} {c} '2026-03-29 03:00+02'",
+		"{I} {c} '2'", "{D} {c} '0.1'", "{B} {AND|OR} {B}", "{b} OR NOT {b} AND {B}", "NOT {B}", "{I} IS {|NOT} NULL", "{S} IS NULL", "{B} IS {|NOT} {TRUE|FALSE}", "{j}::int::bool",
+		"{I} IS {|NOT} DISTINCT FROM {I}", "{T} IS DISTINCT FROM {T}", "{I} {|NOT} IN ({I}, {i}{|, NULL})", "{S} {|NOT} IN ('a', '', {S})", "{D} IN (0.1, 2, {d})",
+		"{I} {|NOT} IN (0, 1, 2, 3, 4, 5, 6, 7, -1)", "{D} {|NOT} BETWEEN {D} AND {I}", "{T} BETWEEN '2024-01-01' AND {T}", "{I} = NULL",
+		"{S} {|NOT} LIKE {S}", `{S} LIKE '{a%|%b_|\%%|%a%a%|_}'`, "u ILIKE '{a%|%B%}'", "{S} {~|!~} {r}", "u ~* {r}", "starts_with({S}, {S})"},
+	'T': {"{T} {+|-} INTERVAL '{1 hour|90 seconds|1 month|13 months 2 days|1 year}'", "date_trunc('{second|minute|hour|day|week|month|quarter|year}', {T}{|, {z}})",
+		"date_bin(INTERVAL '{7 minutes|1 day}', {T}, {T})", "{T}::date::timestamptz", "to_timestamp({j})", "({T} AT TIME ZONE {z})::timestamptz", "{T}::text::timestamptz",
+		"date_trunc('day', {T} AT TIME ZONE {z}) AT TIME ZONE {z}", "to_timestamp(to_char({T}, 'DD.MM.YYYY HH24'), 'DD.MM.YYYY HH24')"},
+}
+
+// choices are forms of every type, for which * stands.
+var choices = []string{"CASE WHEN {B} THEN {*} WHEN {B} THEN {*} END", "CASE {I} WHEN 1 THEN {*} ELSE {*} END", "coalesce({*}, {*})", "nullif({*}, {*})", "{greatest|least}({*}, {*})"}
+
+var leaves = map[byte][]string{
+	'i': {"i", "i", "j", "j", "2::bigint", "(-3)::bigint", "0::bigint"}, 'j': {"j"}, 'f': {"f", "g", "0.5::float8"}, 'd': {"d", "e", "0.10", "2.5", "(-0.005)"},
+	's': {"s", "s", "u", "'a'::text", "''::text"}, 'b': {"b", "b", "true", "false"}, 't': {"t", "w", "TIMESTAMPTZ '2026-01-31 23:59:59.999+00'"},
+	'n': {"j::int", "0", "1", "2", "5", "-1"}, 'c': {"=", "<>", "<", "<=", ">", ">="}, 'r': {"'a.'", "'^(a+)b'", "'[0-9%]+'", "'(x)?b$'"},
+	'z': {"'Europe/Zurich'", "'america/new_york'", "'Asia/Kolkata'", "'UTC'"},
+}
+
+// values has what each column may hold, beside null.
+var values = map[string][]string{
+	"i": {"0", "1", "-1", "2", "7", "-7", "3037000500", "9223372036854775807", "-9223372036854775808"}, "j": {"0", "1", "-1", "2", "3", "-4", "10"},
+	"f": {"0", "0.1", "0.5", "1.5", "2.5", "-2.5", "-0.125", "12345.678"}, "g": {"0", "1", "-3", "0.25", "2.675", "1e9"},
+	"d": {"0.00", "0.10", "0.25", "-0.50", "2.50", "-7.05", "9999999999.99"}, "e": {"0.000", "0.100", "2.000", "-1.005", "0.049"},
+	"s": {"", "a", "aab", " a b ", "é€a", "%", "a_b", "a\nb", "12", "abab"}, "u": {"", "A", "ab", "Ab,aB,", "b", "%a"}, "b": {"true", "false"},
+	"t": {"2026-03-29T01:00:00.000Z", "2026-10-25T01:30:45.678Z", "2024-02-29T23:59:59.999Z", "1969-12-31T23:59:59.500Z", "2027-01-01T00:00:00.000Z"},
+	"w": {"2026-03-29T00:59:59.999Z", "2026-11-01T05:30:00.010Z", "2025-08-31T12:00:00.000Z", "1970-01-01T00:00:00.000Z"},
+}
+
+// part is an expression, and the numbers of the parts that it is made of.
+type part struct {
+	text  string
+	parts []int
+}
+
+type generator struct {
+	*rand.Rand
+	all []part // each after its own parts
+}
+
+func (g *generator) pick(list []string) string { return list[g.IntN(len(list))] }
+
+var hole = regexp.MustCompile(`\{[^{}]*\}`)
+
+// expression adds an expression of a type, and returns its number.
+func (g *generator) expression(typ byte, depth int) int {
+	p := part{text: g.pick(grammar[typ])}
+	if g.IntN(5) == 0 && typ != 'B' {
+		p.text = strings.ReplaceAll(g.pick(choices), "*", string(typ))
+	}
+	for hole.MatchString(p.text) {
+		p.text = hole.ReplaceAllStringFunc(p.text, func(h string) string {
+			switch {
+			case len(h) > 3:
+				return g.pick(strings.Split(h[1:len(h)-1], "|"))
+			case leaves[h[1]] != nil || depth == 0 || g.IntN(3) == 0:
+				return g.pick(leaves[h[1]|' '])
+			}
+			p.parts = append(p.parts, g.expression(h[1], depth-1))
+			return "(" + g.all[p.parts[len(p.parts)-1]].text + ")"
+		})
+	}
+	g.all = append(g.all, p)
+	return len(g.all) - 1
+}
+
+func literal(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
+
+// row returns a row, and its values in SQL.
+func (g *generator) row() (row []crdt.Value, written []string) {
+	for _, c := range columns[:len(values)] {
+		s := g.pick(values[c.name])
+		v := crdt.Text(s)
+		switch c.Kind {
+		case Bool:
+			v = crdt.Bool(s == "true")
+		case Int:
+			v, _ = crdt.ParseNumber(s)
+		case Float:
+			f, _ := strconv.ParseFloat(s, 64)
+			v = crdt.Float(f)
+		case Decimal:
+			v, _ = crdt.ParseDecimal(s)
+		}
+		if s = literal(s); g.IntN(7) == 0 {
+			v, s = crdt.Null(), "NULL"
+		}
+		row, written = append(row, v), append(written, s)
+	}
+	return row, written
+}
+
+// answers is a function that gives a JSON array with an item for each row: its value in an array, or the error.
+const answers = `CREATE FUNCTION answers(e text) RETURNS jsonb LANGUAGE plpgsql SET timezone = 'UTC' AS $$
+DECLARE all_ jsonb = '[]'; one jsonb; n int;
+BEGIN
+  FOR n IN SELECT id FROM r ORDER BY id LOOP
+    BEGIN EXECUTE 'SELECT jsonb_build_array(' || e || ') FROM r WHERE id = ' || n INTO one;
+    EXCEPTION WHEN data_exception THEN one = to_jsonb(SQLERRM); END;
+    all_ = all_ || jsonb_build_array(one);
+  END LOOP;
+  RETURN all_;
+END $$`
+
+func TestExpressionsGiveWhatPostgreSQLGives(t *testing.T) {
+	server := postgres.Serve(t)
+	g := &generator{Rand: rand.New(rand.NewPCG(*seed, 0))}
+	var rows [][]crdt.Value
+	var inserted []string
+	for id := range 16 {
+		row, written := g.row()
+		rows, inserted = append(rows, row), append(inserted, fmt.Sprintf("(%d, %s)", id, strings.Join(written, ", ")))
+	}
+	for i := range *trees {
+		g.expression("IFDSBT"[i%6], 2)
+	}
+	declared := lists.Map(columns[:len(values)], func(c column) string { return c.name + " " + c.declared })
+	server.Query(t, "CREATE TABLE r (id int, "+strings.Join(declared, ", ")+")")
+	server.Query(t, "INSERT INTO r VALUES "+strings.Join(inserted, ", "))
+	server.Query(t, answers)
+	texts := strings.Join(lists.Map(g.all, func(p part) string { return literal(p.text) }), ", ")
+	decoder := json.NewDecoder(strings.NewReader(server.Query(t, "SELECT jsonb_agg(answers(e) ORDER BY n)::text FROM unnest(ARRAY["+texts+"]) WITH ORDINALITY a(e, n)")))
+	decoder.UseNumber()
+	var theirs [][]any
+	if err := decoder.Decode(&theirs); err != nil {
+		t.Fatal(err)
+	}
+	compare(t, g.all, rows, inserted, theirs)
+}
+
+// compare excuses an expression on a row where one of its parts fails, or where a decimal is beyond 64 bits, unless both sides have a value.
+func compare(t *testing.T, all []part, rows [][]crdt.Value, inserted []string, theirs [][]any) {
+	type place struct{ part, row int }
+	failed, counts := make(map[place]bool), make(map[string]int)
+	for i, p := range all {
+		x, err := translate(p.text)
+		program, err2 := compile(x.Text)
+		if err != nil || err2 != nil {
+			t.Errorf("%s\n  as %s: %v, %v", p.text, x.Text, err, err2)
+			continue
+		}
+		for r, row := range rows {
+			v, err := program.Eval(row)
+			want, has := theirs[i][r].([]any)
+			inPart := !lists.All(p.parts, func(n int) bool { return !failed[place{n, r}] })
+			failed[place{i, r}] = err != nil || !has || inPart
+			switch {
+			case err == nil && has && equal(v, x.Type, want[0]):
+				counts[map[bool]string{false: "equal", true: "both null"}[v.IsNull()]]++
+			case err != nil && !has:
+				counts["both fail"]++
+			case (err != nil || !has) && inPart, err != nil && strings.Contains(err.Error(), "places is beyond 64 bits"):
+				counts["excused"]++
+			case counts["different"] < 20:
+				t.Errorf("%s\n  as %s\n  of %q\n  gives %s, %v; PostgreSQL %q", p.text, x.Text, inserted[r], v.AppendJSON(nil), err, theirs[i][r])
+				fallthrough
+			default:
+				counts["different"]++
+			}
+		}
+	}
+	if t.Logf("%d expressions: %v", len(all), counts); counts["equal"] < 20*counts["excused"] {
+		t.Error("too many results are excused")
+	}
+}
+
+// equal reports whether a value is of its type, and the one that PostgreSQL gives in JSON.
+func equal(v crdt.Value, typ Type, want any) bool {
+	switch want := want.(type) {
+	case bool:
+		return typ.Kind == Bool && v == crdt.Bool(want)
+	case string:
+		if at, ok := instant(want); typ.Kind == Time {
+			return ok && v == crdt.Text(times.Text(at.UnixMilli()))
+		}
+		return typ.Kind == Text && v == crdt.Text(want)
+	case json.Number:
+		if f, _ := want.Float64(); typ.Kind == Float {
+			return v == crdt.Float(f)
+		}
+		exact, _ := new(big.Rat).SetString(string(want))
+		got, ok := new(big.Rat).SetString(string(v.AppendJSON(nil)))
+		return ok && got.Cmp(exact) == 0 && (typ.Kind == Int && v.Kind() == crdt.KindInt || typ.Kind == Decimal && v.Kind() == crdt.KindDecimal && v.Scale() == typ.Scale)
+	}
+	return v.IsNull()
+}

@@ -1,0 +1,188 @@
+// Package scalar types the expressions of SQL as PostgreSQL does, and writes them as the expressions of a job file with `nulls: sql`.
+// What it writes for a text never changes, since a running job must apply again. The package is pure.
+package scalar
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// Expr is a translated expression.
+type Expr struct {
+	Text string // an expression of a job file with `nulls: sql`
+	Type Type
+}
+
+// Scope is asked first about every node, and answers for columns, parameters, aggregates and what is grouped by. want is what the
+// context suggests.
+type Scope func(e sql.Expr, want Type) (x Expr, ok bool, err error)
+
+// maxParts bounds the nodes that are translated for one expression, beside the constants in its lists.
+const maxParts = 2000
+
+// Translate translates an expression. A constant without a type of its own takes the type want; anything else keeps its type. Errors
+// are *sql.Error, or those of the scope.
+func Translate(e sql.Expr, want Type, s Scope) (Expr, error) {
+	t := &translator{scope: s}
+	x := t.expr(e, want)
+	return x, t.err
+}
+
+// translator keeps the first error. After it, all that is translated is null.
+type translator struct {
+	scope  Scope
+	err    error
+	parts  int // translated so far; BETWEEN and CASE x WHEN have their operand several times
+	listed int // bytes of the constants in lists
+}
+
+var null = Expr{Text: "null"}
+
+func (t *translator) fail(at sql.Node, code sql.Code, expected, format string, args ...any) Expr {
+	if t.err == nil {
+		t.err = sql.Errorf(at, code, expected, format, args...)
+	}
+	return null
+}
+
+func (t *translator) expr(e sql.Expr, want Type) Expr {
+	if t.err != nil {
+		return null
+	}
+	x := null
+	t.parts++
+	if t.parts <= maxParts {
+		x = t.node(e, want)
+	}
+	if t.parts > maxParts || len(x.Text) > expr.MaxBytes+t.listed {
+		return t.fail(e, sql.TooComplex, fmt.Sprintf("at most %d parts and %d bytes as a job file writes it, beside the constants after IN", maxParts, expr.MaxBytes),
+			"the expression is too large")
+	}
+	return x
+}
+
+func (t *translator) node(e sql.Expr, want Type) Expr {
+	switch x, ok, err := t.scope(e, want); {
+	case err != nil:
+		t.err = err
+		return null
+	case ok:
+		return x
+	}
+	switch e := e.(type) {
+	case *sql.Literal:
+		return t.literal(e, want)
+	case *sql.Unary:
+		return t.unary(e, want)
+	case *sql.Binary:
+		return t.binary(e)
+	case *sql.In:
+		return t.in(e)
+	case *sql.Case:
+		return t.choice(e, want)
+	case *sql.Cast:
+		return t.cast(e)
+	case *sql.Index:
+		return t.index(e)
+	case *sql.Call:
+		return t.call(e)
+	case *sql.Interval:
+		return t.fail(e, sql.Unsupported, "a time plus or minus an interval", "an interval is no value of its own")
+	case *sql.Column:
+		return t.fail(e, sql.UnknownColumn, "", "unknown column %q", e.Path[len(e.Path)-1].Text)
+	case *sql.Param:
+		return t.fail(e, sql.Unsupported, "a constant", "there is no parameter $%d", e.Number)
+	}
+	return t.fail(e, sql.Syntax, "a column or an expression", "* can't stand here")
+}
+
+// typed translates what must be of one kind. what names its place in messages.
+func (t *translator) typed(e sql.Expr, kind Kind, what string) Expr {
+	x := t.expr(e, Type{Kind: kind})
+	switch has := x.Type.Kind; {
+	case kind == Time && has == Any:
+		return convert(x, Type{Kind: Time})
+	case has == kind, has == Any, has == Unknown, kind == Float && has.numeric():
+		return x
+	case kind == Float:
+		return t.fail(e, sql.WrongType, "a number", "%s is %s", what, x.Type)
+	}
+	return t.fail(e, sql.WrongType, Type{Kind: kind}.String(), "%s is %s", what, x.Type)
+}
+
+// alike translates expressions that must have a type in common, and returns that too. Constants and parameters take it from the
+// others, or else from want. what names their place in messages.
+func (t *translator) alike(list []sql.Expr, want Type, what string) ([]Expr, Type) {
+	out := make([]Expr, len(list))
+	var all Type
+	for _, adapts := range []bool{false, true} {
+		for i, e := range list {
+			if isUntyped(e) != adapts {
+				continue
+			}
+			if all.Kind != Unknown {
+				want = all
+			}
+			out[i] = t.expr(e, want)
+			if adapts && out[i].Type.Kind == Time {
+				out[i].Type.local = want.local
+			}
+			both, ok := common(all, out[i].Type)
+			if !ok {
+				t.fail(e, sql.WrongType, "a cast of one of them", "%s has both %s and %s", what, all, out[i].Type)
+			}
+			all = both
+		}
+	}
+	return out, all
+}
+
+// either is alike for expressions of which one is the result, so that each must have exactly the common type.
+func (t *translator) either(list []sql.Expr, want Type, what string) ([]Expr, Type) {
+	out, all := t.alike(list, want, what)
+	for i := range out {
+		out[i] = convert(out[i], all)
+	}
+	return out, all
+}
+
+// isUntyped reports whether an expression takes its type from its context.
+func isUntyped(e sql.Expr) bool {
+	switch e := e.(type) {
+	case *sql.Param:
+		return true
+	case *sql.Literal:
+		return e.Kind == sql.String || e.Kind == sql.Null
+	}
+	return false
+}
+
+// choice translates CASE.
+func (t *translator) choice(e *sql.Case, want Type) Expr {
+	conditions := make([]Expr, len(e.When))
+	for i, when := range e.When {
+		conditions[i] = t.typed(when, Bool, "the condition of WHEN")
+	}
+	otherwise := e.Else
+	if otherwise == nil {
+		otherwise = &sql.Literal{Pos: e.Pos, Kind: sql.Null}
+	}
+	results, typ := t.either(append(e.Then[:len(e.Then):len(e.Then)], otherwise), want, "CASE")
+	var b strings.Builder
+	for i, condition := range conditions {
+		b.WriteString(operand(condition, levelOr) + " ? " + operand(results[i], levelOr) + " : ")
+	}
+	return Expr{b.String() + results[len(conditions)].Text, typ}
+}
+
+// index translates x[n], which counts from 1.
+func (t *translator) index(e *sql.Index) Expr {
+	list, at := t.typed(e.X, List, "what is indexed"), t.typed(e.At, Int, "the index")
+	if n, ok := integer(at); !ok || n < 1 {
+		return t.fail(e.At, sql.Unsupported, "a constant from 1", "this index is not supported")
+	}
+	return Expr{operand(list, levelAtom) + "[" + fromZero(at).Text + "]", Type{Kind: Any}}
+}

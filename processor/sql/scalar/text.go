@@ -1,0 +1,182 @@
+package scalar
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+var textFunctions = map[string]function{
+	"length":           {"length(s)", []Kind{Text}, 0, as("len", Int)},
+	"char_length":      {"char_length(s)", []Kind{Text}, 0, as("len", Int)},
+	"character_length": {"character_length(s)", []Kind{Text}, 0, as("len", Int)},
+	"lower":            {"lower(s)", []Kind{Text}, 0, as("lower", Text)},
+	"upper":            {"upper(s)", []Kind{Text}, 0, as("upper", Text)},
+	"btrim":            {"trim(s) or btrim(s, characters)", []Kind{Text, Text}, 1, trimming("trim")},
+	"ltrim":            {"ltrim(s) or ltrim(s, characters)", []Kind{Text, Text}, 1, trimming("ltrim")},
+	"rtrim":            {"rtrim(s) or rtrim(s, characters)", []Kind{Text, Text}, 1, trimming("rtrim")},
+	"lpad":             {"lpad(s, length, fill)", []Kind{Text, Int, Text}, 1, as("lpad", Text)},
+	"rpad":             {"rpad(s, length, fill)", []Kind{Text, Int, Text}, 1, as("rpad", Text)},
+	"left":             {"left(s, count)", []Kind{Text, Int}, 0, as("left", Text)},
+	"right":            {"right(s, count)", []Kind{Text, Int}, 0, as("right", Text)},
+	"replace":          {"replace(s, old, new)", []Kind{Text, Text, Text}, 0, as("replace", Text)},
+	"concat":           {"concat(x, y, ...)", nil, 0, concat},
+	"strpos":           {"position(part IN s)", []Kind{Text, Text}, 0, strpos},
+	"starts_with":      {"starts_with(s, prefix)", []Kind{Text, Text}, 0, startsWith},
+	"split_part":       {"split_part(s, separator, n)", []Kind{Text, Text, Int}, 0, splitPart},
+	"string_to_array":  {"string_to_array(s, separator)", []Kind{Text, Text}, 0, as("split", List)},
+	"substr":           {"substr(s, from, count)", []Kind{Text, Int, Int}, 1, substr},
+	"substring":        {"substring(s FROM from FOR count) or substring(s FROM 'pattern')", nil, 0, substring},
+	"regexp_like":      {"regexp_like(s, 'pattern', 'i')", nil, 0, regexpLike},
+	"regexp_extract":   {"regexp_extract(s, 'pattern', group)", nil, 0, regexpExtract},
+	"regexp_replace":   {"regexp_replace(s, 'pattern', 'replacement', 'gi')", nil, 0, regexpReplace},
+}
+
+// trimming writes a function that takes only spaces off by default, where a job file's takes all white space.
+func trimming(name string) writer {
+	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
+		return apply(name, Type{Kind: Text}, append(args, quoted(" "))[:2]...)
+	}
+}
+
+func concat(t *translator, c *sql.Call, _ []Expr) Expr {
+	args := make([]Expr, len(c.Args))
+	for i, arg := range c.Args {
+		switch args[i] = t.expr(arg, Type{Kind: Text}); args[i].Type.Kind {
+		case Time:
+			args[i] = asText(args[i])
+		case Bool: // t or f
+			args[i] = apply("left", Type{Kind: Text}, asText(args[i]), whole(1))
+		}
+	}
+	return apply("concat", Type{Kind: Text}, args...)
+}
+
+func strpos(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return infix(apply("position", Type{Kind: Int}, args...), "+", whole(1), Type{Kind: Int})
+}
+
+func startsWith(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return infix(args[0], "startsWith", args[1], boolean)
+}
+
+func splitPart(t *translator, c *sql.Call, args []Expr) Expr {
+	switch n, ok := integer(args[2]); {
+	case !ok || n == 0:
+		return t.fail(c.Args[2], sql.Unsupported, "a constant from 1, or from -1 for the last part", "this part of split_part is not supported")
+	case n > 0:
+		args[2] = fromZero(args[2])
+	}
+	return apply("split", Type{Kind: Text}, args...)
+}
+
+func substr(_ *translator, _ *sql.Call, args []Expr) Expr {
+	args[1] = fromZero(args[1])
+	return apply("substring", Type{Kind: Text}, args...)
+}
+
+func substring(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) < 2 || len(c.Args) > 3 {
+		return t.misuse(c)
+	}
+	if second, ok := c.Args[1].(*sql.Literal); ok && second.Kind == sql.String && len(c.Args) == 2 {
+		return regexpExtract(t, c, nil)
+	}
+	args := []Expr{t.argument(c, 0, Text), t.argument(c, 1, Int)}
+	if len(c.Args) == 3 {
+		args = append(args, t.argument(c, 2, Int))
+	}
+	return substr(t, c, args)
+}
+
+// pattern translates a regular expression, and counts its groups. PostgreSQL's point matches the end of a line too.
+func (t *translator) pattern(e sql.Expr, ignoreCase bool) (_ Expr, groups int) {
+	s, flags := t.constant(e, "a regular expression"), ""
+	if ignoreCase {
+		flags = "i"
+	}
+	if strings.Contains(strings.NewReplacer(`\\`, "", `\.`, "").Replace(s), ".") {
+		flags += "s"
+	}
+	if flags != "" {
+		s = "(?" + flags + ")" + s
+	}
+	re, problem := expr.Pattern(s)
+	if problem != nil {
+		return t.fail(e, sql.WrongValue, problem.Expected, "%s", problem.What), 0
+	}
+	return quoted(s), re.NumSubexp()
+}
+
+func (t *translator) matches(x Expr, pattern sql.Expr, ignoreCase bool) Expr {
+	translated, _ := t.pattern(pattern, ignoreCase)
+	return infix(x, "matches", translated, boolean)
+}
+
+// flags returns the flags in an argument, which a call may leave out.
+func (t *translator) flags(c *sql.Call, i int, known string) string {
+	if i >= len(c.Args) {
+		return ""
+	}
+	flags := t.constant(c.Args[i], "a flag")
+	if strings.Trim(flags, known) != "" {
+		t.fail(c.Args[i], sql.Unsupported, "no others than '"+known+"'", "the flags '%s' are not supported", strict.Shorten(flags))
+	}
+	return flags
+}
+
+func regexpLike(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) < 2 || len(c.Args) > 3 {
+		return t.misuse(c)
+	}
+	return t.matches(t.argument(c, 0, Text), c.Args[1], t.flags(c, 2, "i") != "")
+}
+
+func regexpExtract(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) < 2 || len(c.Args) > 3 {
+		return t.misuse(c)
+	}
+	x := t.argument(c, 0, Text)
+	pattern, groups := t.pattern(c.Args[1], false)
+	args := []Expr{x, pattern}
+	if len(c.Args) == 3 {
+		args = append(args, t.argument(c, 2, Int))
+		if n, ok := integer(args[2]); !ok || n < 0 || n > int64(groups) {
+			return t.fail(c.Args[2], sql.WrongValue, fmt.Sprintf("a constant from 0 to %d", groups), "the regular expression has no such group")
+		}
+	}
+	return apply("extract", Type{Kind: Text}, args...)
+}
+
+var replacementEscape = regexp.MustCompile(`\\[1-9&\\]|\$`)
+
+func regexpReplace(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) < 3 || len(c.Args) > 4 {
+		return t.misuse(c)
+	}
+	x, flags := t.argument(c, 0, Text), t.flags(c, 3, "gi")
+	pattern, groups := t.pattern(c.Args[1], strings.Contains(flags, "i"))
+	with := replacementEscape.ReplaceAllStringFunc(t.constant(c.Args[2], "a replacement"), func(escape string) string {
+		switch escape {
+		case "$":
+			return "$$"
+		case `\\`:
+			return `\`
+		case `\&`:
+			return "$0"
+		}
+		if int(escape[1]-'0') > groups {
+			return ""
+		}
+		return "$" + escape[1:]
+	})
+	args := []Expr{x, pattern, quoted(with)}
+	if !strings.Contains(flags, "g") {
+		args = append(args, whole(1))
+	}
+	return apply("regexp_replace", Type{Kind: Text}, args...)
+}

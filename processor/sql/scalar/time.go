@@ -1,0 +1,226 @@
+package scalar
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/internal/zone"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/times"
+)
+
+var timeFunctions = map[string]function{
+	"extract":      {"extract(hour FROM t)", nil, 0, extract},
+	"date_part":    {"date_part('hour', t)", nil, 0, extract},
+	"year":         {"year(t)", []Kind{Time}, 0, as("year", Int)},
+	"month":        {"month(t)", []Kind{Time}, 0, as("month", Int)},
+	"day":          {"day(t)", []Kind{Time}, 0, as("day", Int)},
+	"hour":         {"hour(t)", []Kind{Time}, 0, as("hour", Int)},
+	"minute":       {"minute(t)", []Kind{Time}, 0, as("minute", Int)},
+	"second":       {"second(t)", []Kind{Time}, 0, as("second", Int)},
+	"date":         {"date(t)", nil, 0, date},
+	"date_trunc":   {"date_trunc('day', t) or date_trunc('day', t, 'zone')", nil, 0, dateTrunc},
+	"date_bin":     {"date_bin(INTERVAL '5' MINUTE, t, origin)", nil, 0, dateBin},
+	"timezone":     {"t AT TIME ZONE 'zone'", nil, 0, timezone},
+	"to_char":      {"to_char(t, 'YYYY-MM-DD')", nil, 0, toChar},
+	"to_timestamp": {"to_timestamp(seconds) or to_timestamp(s, 'YYYY-MM-DD')", nil, 0, toTimestamp},
+}
+
+func millis(x Expr) Expr { return apply("millis", Type{Kind: Int}, x) }
+
+// zone translates the name of a time zone, in any letter case.
+func (t *translator) zone(e sql.Expr) Expr {
+	name, names := t.constant(e, "a time zone"), zone.Names()
+	i := slices.IndexFunc(names, func(known string) bool { return strings.EqualFold(known, name) })
+	if i < 0 {
+		return t.fail(e, sql.WrongValue, "a name such as 'Europe/Zurich'", "unknown time zone '%s'%s", strict.Shorten(name), strict.DidYouMean(name, names))
+	}
+	return quoted(names[i])
+}
+
+// atTimeZone gives what the clocks of a zone show at an instant, or the instant at which they show a local time.
+func (t *translator) atTimeZone(at, in sql.Expr) Expr {
+	x, name := t.typed(at, Time, "the left of AT TIME ZONE"), "to_zone"
+	if x.Type.local {
+		name = "from_zone"
+	}
+	return apply(name, Type{Kind: Time, local: !x.Type.local}, x, t.zone(in))
+}
+
+func timezone(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 2 {
+		return t.misuse(c)
+	}
+	return t.atTimeZone(c.Args[1], c.Args[0])
+}
+
+// shift translates a time plus or minus an interval. It reports whether e is that.
+func (t *translator) shift(e *sql.Binary) (Expr, bool) {
+	from := e.X
+	by, ok := e.Y.(*sql.Interval)
+	if !ok && e.Op == "+" {
+		from = e.Y
+		by, ok = e.X.(*sql.Interval)
+	}
+	if !ok || e.Op != "+" && e.Op != "-" {
+		return null, false
+	}
+	x, months := t.typed(from, Time, "what an interval is added to"), by.Months
+	typ := Type{Kind: Time, local: x.Type.local}
+	if e.Op == "-" {
+		months = -months
+	}
+	if months != 0 {
+		x = apply("add_months", typ, x, whole(months))
+	}
+	if by.Millis != 0 {
+		x = apply("timestamp", typ, infix(millis(x), e.Op, whole(by.Millis), Type{Kind: Int}), quoted("ms"))
+	}
+	return x, true
+}
+
+// timeParts has the function of a job file for each field of extract that is one.
+var timeParts = map[string]string{"year": "year", "quarter": "quarter", "month": "month", "week": "week", "day": "day", "doy": "yearday",
+	"isodow": "weekday", "hour": "hour", "minute": "minute"}
+
+func extract(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 2 {
+		return t.misuse(c)
+	}
+	field := strings.TrimSuffix(strings.ToLower(t.constant(c.Args[0], "a field")), "s")
+	count, seconds := Type{Kind: Int, fraction: true}, Type{Kind: Float}
+	if between, ok := c.Args[1].(*sql.Binary); ok && between.Op == "-" && field == "epoch" {
+		if _, shifted := between.Y.(*sql.Interval); !shifted {
+			end, start := t.typed(between.X, Time, "the left of -"), t.typed(between.Y, Time, "the right of -")
+			return infix(infix(millis(end), "-", millis(start), count), "/", whole(1000), seconds)
+		}
+	}
+	x := t.argument(c, 1, Time)
+	ofMinute := infix(millis(x), "-", millis(apply("truncate_time", x.Type, x, quoted("minute"))), count)
+	switch field {
+	case "epoch":
+		return infix(millis(x), "/", whole(1000), seconds)
+	case "second":
+		return infix(ofMinute, "/", whole(1000), seconds)
+	case "millisecond":
+		return ofMinute
+	case "dow":
+		return infix(apply("weekday", count, x), "%", whole(7), count)
+	}
+	if timeParts[field] == "" {
+		return t.fail(c.Args[0], sql.Unsupported, "epoch, dow, second, milliseconds, "+strings.Join(slices.Sorted(maps.Keys(timeParts)), ", "),
+			"the field '%s' is not supported", strict.Shorten(field))
+	}
+	return apply(timeParts[field], count, x)
+}
+
+func date(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 1 {
+		return t.misuse(c)
+	}
+	return t.cast(&sql.Cast{Pos: c.Pos, X: c.Args[0], To: sql.Type{Pos: c.Pos, Name: "date"}})
+}
+
+var timeUnits = []string{"second", "minute", "hour", "day", "week", "month", "quarter", "year"}
+
+func dateTrunc(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) < 2 || len(c.Args) > 3 {
+		return t.misuse(c)
+	}
+	unit := strings.TrimSuffix(strings.ToLower(t.constant(c.Args[0], "a unit")), "s")
+	if !slices.Contains(timeUnits, unit) {
+		return t.fail(c.Args[0], sql.Unsupported, strings.Join(timeUnits, ", "), "the unit '%s' is not supported", strict.Shorten(unit))
+	}
+	x := t.argument(c, 1, Time)
+	if len(c.Args) == 3 {
+		return apply("truncate_time", Type{Kind: Time}, x, quoted(unit), t.zone(c.Args[2]))
+	}
+	return apply("truncate_time", Type{Kind: Time, local: x.Type.local}, x, quoted(unit))
+}
+
+func dateBin(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 3 {
+		return t.misuse(c)
+	}
+	stride, ok := c.Args[0].(*sql.Interval)
+	if !ok || stride.Months != 0 || stride.Millis <= 0 {
+		return t.fail(c.Args[0], sql.WrongValue, "a positive interval without months, such as INTERVAL '5' MINUTE", "date_bin can't have this stride")
+	}
+	x, origin := t.argument(c, 1, Time), t.argument(c, 2, Time)
+	return apply("bin_time", Type{Kind: Time, local: x.Type.local}, x, whole(stride.Millis), origin)
+}
+
+func toChar(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 2 {
+		return t.misuse(c)
+	}
+	return apply("format_time", Type{Kind: Text}, t.argument(c, 0, Time), t.layout(c.Args[1]))
+}
+
+func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
+	switch typ := (Type{Kind: Time}); len(c.Args) {
+	case 1:
+		return apply("timestamp", typ, t.argument(c, 0, Float), quoted("s"))
+	case 2:
+		x, layout := t.argument(c, 0, Text), t.layout(c.Args[1])
+		if s, _ := text(layout); !times.KeepsDate(s) {
+			return t.fail(c.Args[1], sql.Unsupported, "a year, a month and a day", "a pattern without a date is not supported")
+		}
+		return apply("parse_time", typ, x, layout)
+	}
+	return t.misuse(c)
+}
+
+// layouts has the patterns of to_char as parts of a layout, each before those that it begins with.
+var layouts = [][2]string{
+	{"YYYY", "2006"}, {"YY", "06"}, {"MM", "01"}, {"DDD", "002"}, {"DD", "02"}, {"HH24", "15"}, {"HH12", "03"}, {"HH", "03"}, {"MI", "04"},
+	{"SS", "05"}, {".MS", ".000"}, {".FF3", ".000"}, {".US", ".000000"}, {"AM", "PM"}, {"PM", "PM"}, {"am", "pm"}, {"pm", "pm"},
+	{"FMMonth", "January"}, {"FMDay", "Monday"}, {"FMMM", "1"}, {"FMDD", "2"}, {"FMHH12", "3"}, {"Mon", "Jan"}, {"Dy", "Mon"},
+	{"TZH:TZM", "-07:00"}, {"TZH", "-07"}, {"OF", "-07"},
+}
+
+// layout translates a pattern of to_char. A layout has no quotes, so a pattern is refused if its text would be read as a part of the time.
+func (t *translator) layout(e sql.Expr) Expr {
+	pattern := t.constant(e, "a pattern")
+	probe := time.Date(1987, 11, 28, 9, 47, 58, 987e6, time.FixedZone("", 3*3600))
+	var layout, wanted strings.Builder
+	for rest := pattern; rest != ""; {
+		part, size := cutPattern(rest)
+		if size == 0 || strings.HasPrefix(rest, "Month") || strings.HasPrefix(rest, "SSSS") {
+			return t.fail(e, sql.Unsupported, `YYYY, MM, DD, HH24, HH12, MI, SS, .MS, AM, Mon, FMMonth, Dy, FMDay, DDD, TZH:TZM, and "text"`,
+				"the pattern at '%s' is not supported", strict.Shorten(rest))
+		}
+		if part != "" {
+			wanted.WriteString(probe.Format(part))
+		} else {
+			part = strings.Trim(rest[:size], `"`)
+			wanted.WriteString(part)
+		}
+		layout.WriteString(part)
+		rest = rest[size:]
+	}
+	if probe.Format(layout.String()) != wanted.String() {
+		return t.fail(e, sql.Unsupported, "its digits and names joined to it with ||", "the pattern '%s' is not supported", strict.Shorten(pattern))
+	}
+	return quoted(layout.String())
+}
+
+// cutPattern returns the size of what a pattern begins with, 0 if that is not known, and its layout, "" for text.
+func cutPattern(s string) (layout string, size int) {
+	for _, l := range layouts {
+		numeric := !strings.ContainsAny(l[1], "JMp") // only names have a letter case
+		if strings.HasPrefix(s, l[0]) || numeric && strings.HasPrefix(s, strings.ToLower(l[0])) {
+			return l[1], len(l[0])
+		}
+	}
+	switch c := s[0] | ' '; {
+	case s[0] == '"' && strings.Contains(s[1:], `"`):
+		return "", strings.Index(s[1:], `"`) + 2
+	case c >= 'a' && c <= 'z', s[0] == '"':
+		return "", 0
+	}
+	return "", 1
+}

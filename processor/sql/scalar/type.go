@@ -1,0 +1,108 @@
+package scalar
+
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// Kind is a type without its parameters.
+type Kind uint8
+
+// The kinds. Int has 64 bits, and Time is an instant in milliseconds.
+const (
+	Unknown Kind = iota // an untyped literal, NULL or parameter
+	Bool
+	Int
+	Float
+	Decimal
+	Text
+	Time
+	List
+	Any // a column whose values may be of any kind
+)
+
+func (k Kind) numeric() bool { return k == Int || k == Float || k == Decimal }
+
+// Type is the type of an expression. Compare types by their Kind and Scale.
+type Type struct {
+	Kind  Kind
+	Scale int // of a Decimal; -1 if it is not known
+
+	local    bool // a Time that PostgreSQL has without a zone, which AT TIME ZONE reads as a local one
+	fraction bool // an Int that is no integer to PostgreSQL, as what extract gives: / keeps the fraction
+}
+
+var boolean = Type{Kind: Bool}
+
+// maxDigits bounds the digits of a decimal that is declared or written.
+const maxDigits = 18
+
+// String returns the type's name in SQL.
+func (t Type) String() string {
+	return [...]string{"unknown", "boolean", "bigint", "double precision", "numeric", "text", "timestamp", "a list", "of any type"}[t.Kind]
+}
+
+var kinds = map[string]Kind{
+	"bool": Bool, "boolean": Bool,
+	"tinyint": Int, "smallint": Int, "int": Int, "integer": Int, "bigint": Int, "int2": Int, "int4": Int, "int8": Int,
+	"real": Float, "float": Float, "double": Float, "double precision": Float, "float4": Float, "float8": Float,
+	"decimal": Decimal, "dec": Decimal, "numeric": Decimal,
+	"text": Text, "string": Text, "varchar": Text, "character varying": Text, "name": Text,
+	"timestamp": Time, "timestamp without time zone": Time, "timestamptz": Time, "timestamp with time zone": Time,
+	"timestamp_ltz": Time, "timestamp with local time zone": Time,
+}
+
+// TypeOf returns the type that a name stands for.
+func TypeOf(t sql.Type) (Type, error) {
+	kind, ok := kinds[t.Name]
+	switch {
+	case !ok:
+		return Type{}, sql.Errorf(t, sql.Unsupported, "BOOLEAN, INT, BIGINT, DOUBLE, DECIMAL(p,s), TEXT, VARCHAR or TIMESTAMP", "type %s is not supported", t.Name)
+	case kind != Decimal:
+		return Type{Kind: kind}, nil
+	case len(t.Args) == 0:
+		return Type{Kind: Decimal, Scale: -1}, nil
+	}
+	precision, scale := t.Args[0], 0
+	if len(t.Args) > 1 {
+		scale = t.Args[1]
+	}
+	if len(t.Args) > 2 || precision < 1 || precision > maxDigits || scale < 0 || scale > precision {
+		return Type{}, sql.Errorf(t, sql.WrongValue, fmt.Sprintf("DECIMAL(p,s) with p from 1 to %d, and s from 0 to p", maxDigits), "a decimal of %d digits and %d places", precision, scale)
+	}
+	return Type{Kind: Decimal, Scale: scale}, nil
+}
+
+// common returns the type that holds the values of two, and whether there is one.
+func common(a, b Type) (Type, bool) {
+	if a.Kind > b.Kind {
+		a, b = b, a
+	}
+	switch {
+	case a.Kind == Unknown:
+		return b, true
+	case a.Kind == Time && b.Kind == Any:
+		return a, true
+	case b.Kind == Any:
+		return b, true
+	case a.Kind == Float && b.Kind == Decimal:
+		return a, true
+	case a.Kind == Decimal && b.Kind == Decimal && min(a.Scale, b.Scale) < 0:
+		return Type{Kind: Decimal, Scale: -1}, true
+	}
+	both := Type{Kind: b.Kind, Scale: b.Scale, local: a.local && b.local, fraction: b.Kind == Int && (a.fraction || b.fraction)}
+	if a.Kind == Decimal {
+		both.Scale = max(a.Scale, b.Scale)
+	}
+	return both, a.Kind == b.Kind || a.Kind.numeric() && b.Kind.numeric()
+}
+
+// places returns the scale of the result of an operation on a decimal, which is not known if the decimal's is not.
+func (t Type) places(more int) Type {
+	if t.Scale < 0 || more < 0 || t.Scale+more > expr.MaxPlaces {
+		return Type{Kind: Decimal, Scale: -1}
+	}
+	return Type{Kind: Decimal, Scale: t.Scale + more}
+}
