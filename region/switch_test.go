@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -94,7 +95,7 @@ func newSwitchRig(t *testing.T) *switchRig {
 	r.a, r.b = regions[0], regions[1]
 	owns(t, r.a, 0, "a", "a", "b")
 	for _, c := range regions {
-		c.raise(registry.LineageFormat)
+		c.raise(format.Lineages)
 	}
 	r.a.apply(0, toyJob+"retention: 1m\n")
 	until(t, "replay", func(ctx context.Context) error {

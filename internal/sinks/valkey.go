@@ -4,15 +4,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-)
 
-// RefillFormat is the first shard format in which an outbox can be told that its sink has lost rows.
-const RefillFormat = 12
+	"github.com/watershed-db/watershed/internal/format"
+)
 
 var valkey = &Kind{
 	Name:    "valkey",
 	Version: 1,
-	Format:  RefillFormat,
+	Format:  format.Refill,
 	parse:   parseValkey,
 	Settings: []Setting{
 		{Name: "url", Form: Secret},

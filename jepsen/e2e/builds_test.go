@@ -2,50 +2,30 @@ package e2e
 
 import (
 	"fmt"
-	"github.com/watershed-db/watershed/internal/long"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
-var (
-	shardRow = regexp.MustCompile("(?m)^\\| `shard` \\| (\\d+) \\|.*")
-	ofCommit = regexp.MustCompile(`(\d+) (?:is )?that of ([0-9a-f]{7,})`)
-)
-
-// formatCommits returns the commits that docs/upgrade.md names, by format, and the newest format. TestEveryFormatIsDocumented holds that
-// number to the binary's.
-func formatCommits(t testing.TB) (commits map[int]string, newest int) {
-	t.Helper()
-	page, err := os.ReadFile("../../docs/upgrade.md")
-	row := shardRow.FindStringSubmatch(string(page))
-	if row == nil {
-		t.Fatalf("docs/upgrade.md has no row for the formats of a shard: %v", err)
-	}
-	commits = map[int]string{}
-	for _, m := range ofCommit.FindAllStringSubmatch(row[0], -1) {
-		format, _ := strconv.Atoi(m[1])
-		commits[format] = m[2]
-	}
-	newest, _ = strconv.Atoi(row[1])
-	return commits, newest
-}
+// formatCommits returns the commit of each format, and the newest format.
+func formatCommits() (commits map[int]string, newest int) { return format.Commits, format.Newest }
 
 // The newest format may lack its commit for a while, since no commit can name itself.
 func TestEveryFormatHasACommitAndAUse(t *testing.T) {
-	commits, newest := formatCommits(t)
+	commits, newest := formatCommits()
 	if len(additions) != newest {
 		t.Errorf("there are %d formats, and additions says what %d of them have added", newest, len(additions))
 	}
 	for format := 1; format <= newest; format++ {
 		commit, named := commits[format]
 		if !named && format < newest {
-			t.Errorf("docs/upgrade.md names no commit for format %d", format)
+			t.Errorf("internal/format names no commit for format %d", format)
 		}
 		if named && long.Wanted() {
 			inHistory(t, commit)
@@ -67,10 +47,10 @@ var building sync.Mutex
 func buildOf(t testing.TB, format int) string {
 	t.Helper()
 	binary(t)
-	commits, _ := formatCommits(t)
+	commits, _ := formatCommits()
 	commit := commits[format]
 	if commit == "" {
-		t.Fatalf("docs/upgrade.md names no commit for format %d", format)
+		t.Fatalf("internal/format names no commit for format %d", format)
 	}
 	inHistory(t, commit)
 	cache, err := os.UserCacheDir()

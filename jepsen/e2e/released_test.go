@@ -283,7 +283,7 @@ func upgradeFrom(t *testing.T, format int, additions []addition, killed bool) {
 		t.Errorf("a deployment that began with format %d is raised without being told: %s", format, said)
 	}
 	u.step(3, func() {
-		_, u.format = formatCommits(t)
+		_, u.format = formatCommits()
 		u.ok(u.old, east, "upgrade", "--to", fmt.Sprint(u.format))
 		u.awaitFormat(u.format)
 		u.writeAll(u.old, west, "raised")
@@ -318,7 +318,7 @@ func TestEveryFormatIsUpgraded(t *testing.T) {
 	if os.Getenv(everyFormatEnv) == "" {
 		t.Skipf("a series of its own: set %s=1", everyFormatEnv)
 	}
-	_, newest := formatCommits(t)
+	_, newest := formatCommits()
 	for format := 1; format <= newest; format++ {
 		t.Run(fmt.Sprint(format), func(t *testing.T) { upgradeFrom(t, format, additions[:format], true) })
 	}

@@ -57,7 +57,7 @@ func upgradeSays(r *testRegion) (inForce int, knows []int) {
 func TestARollingUpgradeWorksUnderEventsAndWrites(t *testing.T) {
 	t.Parallel()
 	old := binary(t)
-	_, newest := formatCommits(t)
+	_, newest := formatCommits()
 	next, err := nextBuild()
 	if err != nil {
 		t.Fatal(err)

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/leftout"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 )
 
@@ -30,7 +30,7 @@ func cacheOf(t *testing.T, primary func() *valkey.Server) *killedSink {
 		}
 		return rows
 	}
-	return &killedSink{item: "{valkey: {target: cache, keep: windows}}, {valkey: {target: cache, prefix: latest}}", format: sinks.RefillFormat,
+	return &killedSink{item: "{valkey: {target: cache, keep: windows}}, {valkey: {target: cache, prefix: latest}}", format: format.Refill,
 		read: func() []sinkRow { return read("kills:*") },
 		more: func(want map[string]sinkRow) {
 			newest := map[string]sinkRow{}

@@ -29,6 +29,7 @@ var may = map[string][]string{
 	"internal/cputime":  {},
 	"internal/durable":  {},
 	"processor/flush":   {"crdt"},
+	"internal/format":   {},
 	"internal/lists":    {},
 	"internal/prefetch": {},
 	"internal/loan":     {},
@@ -235,7 +236,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
+var everywhere = []string{"internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

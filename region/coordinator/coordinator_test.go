@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/log"
@@ -566,7 +567,7 @@ func TestAStoppedSourceResumesOnceItsLogFitsAgain(t *testing.T) {
 		f.propose(&shard.SourceStopped{Generation: id, Source: source(int32(p)), Reason: reason})
 	}
 	w.awaitSources(t, 0)
-	f.propose(&shard.Raise{Format: resumeFormat})
+	f.propose(&shard.Raise{Format: format.Resume})
 	w.awaitSources(t, 2)
 	f.propose(&seals.Freeze{Log: source(2)})
 	w.awaitSources(t, 1)

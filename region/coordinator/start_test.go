@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
@@ -42,7 +43,7 @@ func newStamped(t *testing.T, others ...crdt.RegionID) *fixture {
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 1})
 	f.c.o.Logs = stampedLogs{fakeLogs: f.logs}
 	for i := range f.shards.Shards() {
-		if _, err := f.shards.Propose(t.Context(), keyspace.ShardID(i), &shard.Raise{Format: registry.LineageFormat}); err != nil {
+		if _, err := f.shards.Propose(t.Context(), keyspace.ShardID(i), &shard.Raise{Format: format.Lineages}); err != nil {
 			t.Fatal(err)
 		}
 	}

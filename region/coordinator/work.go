@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -265,7 +266,7 @@ func stopped(reg *registry.Registry, t Task) string {
 func (c *Coordinator) resume(ctx context.Context, t Task) {
 	state := c.o.Shards.State(0)
 	reason := stopped(state.Registry(), t)
-	if state.Format < resumeFormat || !log.Mends(reason) {
+	if state.Format < format.Resume || !log.Mends(reason) {
 		return
 	}
 	if c.propose(ctx, 0, &shard.SourceResumed{Generation: t.Generation, Source: t.Source}) {
@@ -357,9 +358,6 @@ func (c *Coordinator) reassignLocked(reg *registry.Registry) {
 	}
 }
 
-// resumeFormat is the first format in which a stopped source can continue.
-const resumeFormat = 2
-
 // tasksOf lists the own sources of all live jobs, without those that are stopped for good. It includes sources whose log did
 // not fit: their workers check regularly whether it fits again, until a seal of the log is proposed.
 func tasksOf(state *shard.State) []Task {
@@ -369,7 +367,7 @@ func tasksOf(state *shard.State) []Task {
 		for _, sp := range liveSources(reg, e.Generation) {
 			t := Task{e.Generation, sp.Source}
 			if why := stopped(reg, t); why == "" ||
-				state.Format >= resumeFormat && log.Mends(why) && !state.Seals().Frozen(registry.LogOf(t.Source)) {
+				state.Format >= format.Resume && log.Mends(why) && !state.Seals().Frozen(registry.LogOf(t.Source)) {
 				out = append(out, t)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -88,7 +89,7 @@ func newMachineOf(t *testing.T, file string) *machine {
 		t.Fatal(err)
 	}
 	if len(m.j.Stages()) > 1 {
-		m.must(&shard.Raise{Format: shard.StageFormat})
+		m.must(&shard.Raise{Format: format.Stages})
 	}
 	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})
 	m.j = m.j.First()

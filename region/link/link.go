@@ -18,6 +18,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
@@ -58,7 +59,7 @@ var _ worker.Region = (*Link)(nil)
 // Points returns a shard's points in a generation.
 func (l *Link) Points(ctx context.Context, id int, g crdt.GenerationID) (worker.Progress, error) {
 	at, err := l.Router.Points(ctx, keyspace.ShardID(id), g)
-	if at.Format >= shard.ExpiryFormat {
+	if at.Format >= format.Expiry {
 		l.takesExpiry.Store(id, true)
 	}
 	return worker.Progress{Points: at.Points, Known: at.Known, Ahead: at.Ahead, Idle: at.Idle, Horizon: at.Horizon}, err
@@ -76,7 +77,7 @@ func (l *Link) Horizon(id int, g crdt.GenerationID) (int64, bool) {
 func (l *Link) Advance(ctx context.Context, id int, a *crdt.Advance) (worker.Reply, []crdt.Source, error) {
 	c := &shard.Advance{Advance: *a}
 	if _, takes := l.takesExpiry.Load(id); !takes {
-		if st := l.Router.State(keyspace.ShardID(id)); st == nil || st.Format < shard.ExpiryFormat {
+		if st := l.Router.State(keyspace.ShardID(id)); st == nil || st.Format < format.Expiry {
 			c.Expiry = nil
 		}
 	}

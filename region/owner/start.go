@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -50,7 +51,7 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 
 // goOnUnconfirmed draws a provisional epoch, once. It is random because an earlier start, now forgotten, may have drawn one too.
 func (s *Shard) goOnUnconfirmed() {
-	if s.o.Replica.State().Format < registry.ProvisionalFormat || mutant.On("unconfirmed-in-its-epoch") {
+	if s.o.Replica.State().Format < format.Provisional || mutant.On("unconfirmed-in-its-epoch") {
 		s.logger.Warn("jobs and tables are changed although the other region has not answered since the start: " +
 			"if these disks are an old copy, the regions' lists will differ (docs/operations/restore.md)")
 		return

@@ -12,9 +12,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -88,18 +88,18 @@ func TestAnOvertakenOwnerAddsNoEntryToTheRegistry(t *testing.T) {
 
 // Of two regions the owner accepts jobs during a cut. Their ids can't be those of entries that it has forgotten.
 func TestAnUnconfirmedOwnerEntersUnderAProvisionalEpoch(t *testing.T) {
-	for format, provisional := range map[uint32]bool{registry.ProvisionalFormat - 1: false, registry.ProvisionalFormat: true} {
+	for inForce, provisional := range map[uint32]bool{format.Provisional - 1: false, format.Provisional: true} {
 		synctest.Test(t, func(t *testing.T) {
 			w := startThree(t, election.Default(), time.Hour)
 			w.setCut("a", true)
 			s := restart(t, w, "a", "b")
-			s.o.Replica.Submit(t.Context(), nil, shard.Encode(&shard.Raise{Format: format}))
+			s.o.Replica.Submit(t.Context(), nil, shard.Encode(&shard.Raise{Format: inForce}))
 			if err := s.MayEnter(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			own, got := s.o.Replica.State().Epoch(), election.Epoch(s.EntryEpoch())
 			if got < own || (got > own) != provisional || got.Counter() != own.Counter() {
-				t.Errorf("in format %d the owner of %v enters under %v", format, own, got)
+				t.Errorf("in format %d the owner of %v enters under %v", inForce, own, got)
 			}
 		})
 	}

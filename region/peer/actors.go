@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 )
@@ -20,9 +21,6 @@ import (
 // steadyFor is how long a shard must have had leaders without a break to prove that its whole region was not started from
 // old disks.
 const steadyFor = 30 * time.Second
-
-// drawnFormat is the first format that has drawn actors.
-const drawnFormat = 2
 
 // leadership is one uninterrupted period of leading the shard.
 type leadership struct {
@@ -43,7 +41,7 @@ func (s *Shard) Actor() table.Actor {
 	st, now := s.o.Replica.State(), s.leadership.Load()
 	t := st.Tables()
 	switch {
-	case st.Format < drawnFormat:
+	case st.Format < format.DrawnActors:
 		return table.Actor(s.Member())
 	case now == nil:
 		return 0

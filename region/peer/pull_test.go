@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -79,7 +80,7 @@ func TestAnExpiryStaysInItsRegion(t *testing.T) {
 	a := peertest.Source("a", 0)
 	step := j.Step(a, "x", 0, 5, "k")
 	step.Expiry = &crdt.Expiry{Horizon: crdt.MinTime}
-	w.Region("a").Must(&shard.Raise{Format: shard.ExpiryFormat}, step)
+	w.Region("a").Must(&shard.Raise{Format: format.Expiry}, step)
 	w.Region("b").AwaitOffset(j, a, 5)
 	if v := w.Region("b").Shard.Peers()[0]; v.Joined > 0 {
 		t.Error("region b took state where the log had all")

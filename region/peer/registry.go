@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -20,13 +21,13 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	if len(list) == 0 || s.replica.Config().Shard != 0 || s.low > 0 {
 		return nil
 	}
-	format := s.replica.State().Format
+	inForce := s.replica.State().Format
 	for _, b := range list {
 		e, err := registry.DecodeEntry(b)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrProtocol, err)
 		}
-		if format < registry.TagFormat { // the job is called as it was before, in this region's Kafka
+		if inForce < format.Tags { // the job is called as it was before, in this region's Kafka
 			e.Tag = registry.Tag{}
 		}
 		if n := len(s.registry); n > 0 && e.Position != s.registry[n-1].Position+1 { // the peer begins afresh
@@ -67,9 +68,9 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	}
 	res, err := s.replica.Propose(ctx, &shard.RegistryCopy{Entries: s.registry})
 	switch {
-	case errors.Is(err, shard.ErrInvalid) && format < shard.Format: // records continue meanwhile
-		s.logger.Warn("the registry of a region is not taken before a later format is in force here", "format", format, "error", err)
-		s.low = format
+	case errors.Is(err, shard.ErrInvalid) && inForce < shard.Format: // records continue meanwhile
+		s.logger.Warn("the registry of a region is not taken before a later format is in force here", "format", inForce, "error", err)
+		s.low = inForce
 		return nil
 	case err != nil:
 		return err

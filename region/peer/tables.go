@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/router"
@@ -87,7 +88,7 @@ func (s *session) rewindEarly() bool {
 // compareTables compares what the peer holds of tables with what the shard holds, and fetches the state if entries can't
 // close the gap. It reports whether nothing is missing.
 func (s *session) compareTables(ctx context.Context, st *shard.State, b *peerSummaries) (level bool, err error) {
-	if b.tips.Drawn() && st.Format < drawnFormat || s.higher > 0 {
+	if b.tips.Drawn() && st.Format < format.DrawnActors || s.higher > 0 {
 		return false, nil
 	}
 	g, t := &s.tables, st.Tables()

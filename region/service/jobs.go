@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -324,7 +325,7 @@ func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[k
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied
 		src.Troubled = !work.Reads && work.Waits != ""
 		src.Expired = expired[at.Source]
-		if states[0].Format < shard.ExpiryFormat {
+		if states[0].Format < format.Expiry {
 			src.Expired = work.Expired
 		}
 		src.Idle = src.Idle || job.PinsAPipe(e.Pinned) && work.Idle // the shards keep no idle flags of a pipe

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -78,16 +79,13 @@ func (s clusterService) AddNode(ctx context.Context, in *watershedv1.AddNodeRequ
 			if in.GetBySelf() {
 				return t.Announce(n)
 			}
-			if format := s.o.Router.State(0).Format; t.Removes(n.ID) && format < takeBackFormat {
+			if inForce := s.o.Router.State(0).Format; t.Removes(n.ID) && inForce < format.TakeBack {
 				return nil, fmt.Errorf("node %s %w. Taking it back needs format %d, and %d is in force: use another id, or see `watershed upgrade`",
-					n.ID, placement.ErrGone, takeBackFormat, format)
+					n.ID, placement.ErrGone, format.TakeBack, inForce)
 			}
 			return t.Add(n, o)
 		})
 }
-
-// takeBackFormat is the first format at which a removed node can be taken back. Older builds refuse its name until they restart.
-const takeBackFormat = 5
 
 // FoundRegion implements the service.
 func (s clusterService) FoundRegion(ctx context.Context, in *watershedv1.FoundRegionRequest) (*watershedv1.FoundRegionResponse, error) {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -39,7 +40,7 @@ func TestAStageIsRefusedUntilEveryShardHasFedIt(t *testing.T) {
 		}
 		return checkFed(m.State().Generation(id).Result())
 	}
-	_ = apply(&shard.Raise{Format: shard.StageFormat})
+	_ = apply(&shard.Raise{Format: format.Stages})
 	_ = apply(&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()})
 	feed := shard.Feed{Generation: id, Stage: 1, Cursor: shard.FeedCursor{Index: 1}}
 	if err := apply(&feed); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "shard 1 has not fed the stage (last)") {

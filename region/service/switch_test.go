@@ -6,6 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -30,7 +31,7 @@ func TestAnExtentCountsAsClosedWhatTheFirstStageHasYetToFeed(t *testing.T) {
 	}
 	defer m.Close()
 	id := registry.GenerationOf(1, 1)
-	commands := []shard.Command{&shard.Raise{Format: shard.StageFormat},
+	commands := []shard.Command{&shard.Raise{Format: format.Stages},
 		&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}}
 	for _, region := range []crdt.RegionID{"a", "b"} {
 		s := crdt.Source{Region: region, Topic: "t"}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace/table"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -26,8 +27,8 @@ func (s tableService) parse(ctx context.Context, name string, file []byte) (d ta
 	d, err := table.Parse(name, file)
 	if err != nil {
 		problems = strings.Split(err.Error(), "\n")
-	} else if d.Parts > 0 && s.Workflows.CommonFormat(ctx) < registry.PartsFormat {
-		problems = []string{fmt.Sprintf("%s: parts need format %d, which is not in force in every region: run watershed upgrade", name, registry.PartsFormat)}
+	} else if d.Parts > 0 && s.Workflows.CommonFormat(ctx) < format.TableParts {
+		problems = []string{fmt.Sprintf("%s: parts need format %d, which is not in force in every region: run watershed upgrade", name, format.TableParts)}
 	}
 	return d, problems
 }

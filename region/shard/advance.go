@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
@@ -143,7 +144,7 @@ func (a *applier) add(g *Generation, c *Advance) {
 
 // inParts reports whether the store may keep the large sets of a generation's first stage in parts.
 func (a *applier) inParts(g *Generation) bool {
-	return (a.st.Format >= SetPartsFormat || mutant.On("sets-in-parts-before-the-raise")) && g.Job.Maker().CountsInParts()
+	return (a.st.Format >= format.CellParts || mutant.On("sets-in-parts-before-the-raise")) && g.Job.Maker().CountsInParts()
 }
 
 // touch marks the rows of a stage that deltas change.

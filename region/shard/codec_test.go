@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/members"
@@ -121,9 +122,9 @@ func TestAnExpiryNeedsItsFormatAndIsNotSentToOtherRegions(t *testing.T) {
 			t.Errorf("as a command of the first format: %v", err)
 		}
 	}
-	for format, refused := range map[uint32]bool{ExpiryFormat - 1: true, ExpiryFormat: false} {
-		if err := new(Config).Validate(&State{Format: format}, &c); errors.Is(err, ErrInvalid) != refused {
-			t.Errorf("in format %d: %v", format, err)
+	for inForce, refused := range map[uint32]bool{format.Expiry - 1: true, format.Expiry: false} {
+		if err := new(Config).Validate(&State{Format: inForce}, &c); errors.Is(err, ErrInvalid) != refused {
+			t.Errorf("in format %d: %v", inForce, err)
 		}
 	}
 	c.Expiry.Records = []uint64{1, 2}

@@ -14,12 +14,10 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// From EraFormat on, a command stores all marks that it moves sources to in one row. An origin's rows are grouped in eras, which are kept
+// From format.Eras on, a command stores all marks that it moves sources to in one row. An origin's rows are grouped in eras, which are kept
 // and pinned whole. An era's first row has the marks of all sources. Era 0 stands for the marks of earlier formats (marks.go).
 
 const (
-	// EraFormat is the first format that stores marks in eras.
-	EraFormat = 11
 	// KindPinEras is the kind of PinEras.
 	KindPinEras Kind = 155
 

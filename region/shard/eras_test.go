@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
@@ -154,7 +155,7 @@ func TestOffsetsAreFoundInTheLatestAndThePinnedEras(t *testing.T) {
 		for range rapid.IntRange(0, 4).Draw(rt, "old marks") {
 			x.advance(x.sources...)
 		}
-		x.apply(&Raise{EraFormat})
+		x.apply(&Raise{format.Eras})
 		for range 5 {
 			if len(x.sources) < 3 && rapid.Bool().Draw(rt, "another source") {
 				x.addSource()
@@ -172,7 +173,7 @@ func TestOffsetsAreFoundInTheLatestAndThePinnedEras(t *testing.T) {
 func TestARegionStandsInTheEraOfItsSlowestSource(t *testing.T) {
 	x := newErasModel(t, t)
 	defer closeMachine(t, x.m)
-	x.apply(&Raise{EraFormat})
+	x.apply(&Raise{format.Eras})
 	x.addSource() // era 1
 	x.advance(x.sources...)
 	x.addSource() // in era 2
@@ -198,7 +199,7 @@ func TestARegionStandsInTheEraOfItsSlowestSource(t *testing.T) {
 func TestErasGoWithTheirPointsAndWithTheirGeneration(t *testing.T) {
 	for _, discard := range []bool{true, false} {
 		x := newErasModel(t, t)
-		x.apply(&Raise{EraFormat})
+		x.apply(&Raise{format.Eras})
 		x.addSource()
 		x.advance(x.sources...)
 		before := x.rows(name(nameEra))

@@ -10,9 +10,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// ExpiryFormat is the first format in which an Advance may have a crdt.Expiry.
-const ExpiryFormat = 6
-
 // expiryMark begins the body of an Advance with an Expiry. No crdt encoding begins with it.
 const expiryMark = 0
 

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -44,7 +45,7 @@ func feedExamples(tb testing.TB) []Command {
 func TestFeedsDecodeToThemselvesAndMalformedOnesDoNot(t *testing.T) {
 	for _, c := range feedExamples(t) {
 		raw := Encode(c)
-		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != StageFormat {
+		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != format.Stages {
 			t.Errorf("%+v came back as %+v, %v", c, got, err)
 		}
 		for i := range raw {
@@ -101,7 +102,7 @@ func newFedShard(tb testing.TB, file []byte) *fedShard {
 	x.m = openMachine(tb, Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 2, Owner: true}, x.fs)
 	x.m.o.Observe = func(c Change) { x.changed = len(c.Added) }
 	tb.Cleanup(func() { closeMachine(tb, x.m) })
-	x.do(Applied, &Raise{Format: StageFormat})
+	x.do(Applied, &Raise{Format: format.Stages})
 	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: file, Meaning: x.job.Meaning(), Pinned: x.job.Builtins()})
 	return x
 }

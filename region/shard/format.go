@@ -3,11 +3,11 @@ package shard
 import (
 	"fmt"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
 // A shard's log and store have a format, a number that rises whenever they may contain something new: a kind of command, a
@@ -16,34 +16,28 @@ import (
 // side by side, and the newer build can be rolled back until the region raises its format. Likewise, a job pins only
 // versions of built-ins that every node knows.
 
-// newest is the format that this code introduces. docs/upgrade.md says what each format holds.
-const newest = 12
-
-// SetPartsFormat is the format from which on a store may keep the sets of large cells in parts.
-const SetPartsFormat = 12
-
 // FormatOf returns the format that must be in force for a command.
 func FormatOf(c Command) uint32 { return uint32(commandFormat(c)) }
 
 // commandFormat is the first format that has a command: its kind, and what its body holds.
 func commandFormat(c Command) byte {
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
-		return registry.PartsFormat
+		return format.TableParts
 	}
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
-		return ExpiryFormat
+		return format.Expiry
 	}
 	if outbox.Refills(c) {
-		return outbox.RefillFormat
+		return format.Refill
 	}
 	if outbox.Staged(c) {
-		return StageFormat
+		return format.Stages
 	}
 	if outbox.Shared(c) {
-		return registry.LineageFormat
+		return format.Lineages
 	}
 	if x, ok := c.(interface{ Drawn() bool }); ok && x.Drawn() {
-		return max(rules[kind(c)].format, tables.DrawnFormat)
+		return max(rules[kind(c)].format, format.DrawnActors)
 	}
 	return rules[kind(c)].format
 }

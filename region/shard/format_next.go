@@ -2,13 +2,16 @@
 
 package shard
 
-import "github.com/watershed-db/watershed/region/internal/state/registry"
+import (
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
 
 // This file makes the build after this one, for tests of upgrades: it knows one more format, which has one more kind of
 // command, without effect.
 
 // Format is the highest format that this build knows; see registry.ErrNewer.
-const Format = newest + 1
+const Format = format.Newest + 1
 
 // KindNext is a command of the format that only this build knows.
 const KindNext = kindEnd

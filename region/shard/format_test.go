@@ -144,7 +144,7 @@ func TestPinsOfANewerFormatAreRefusedUntilItIsInForce(t *testing.T) {
 			t.Errorf("released versions while format %d is in force: %v", format, err)
 		}
 	}
-	if !slices.Equal(job.BuiltinsAt(1), job.Released()) || !slices.Equal(job.BuiltinsAt(newest), job.Announced()) {
+	if !slices.Equal(job.BuiltinsAt(1), job.Released()) || !slices.Equal(job.BuiltinsAt(Format), job.Announced()) {
 		t.Error("a format has the versions of another one")
 	}
 	for format := uint32(1); format <= 5; format++ {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -92,7 +93,7 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID)...) {
 		a.Clear(keyspace.PrefixRange(prefix))
 	}
-	if a.st.Format >= EraFormat {
+	if a.st.Format >= format.Eras {
 		a.Clear(keyspace.PrefixRange(name(nameEra, c.ID[:])))
 	}
 	if len(g.stages) > 0 {
@@ -135,7 +136,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 			if err := e.CheckFormat(s.Format); err != nil {
 				return fmt.Errorf("%w: %w", ErrInvalid, err)
 			}
-			if s.Format < registry.TagFormat && e.Tag != (registry.Tag{}) {
+			if s.Format < format.Tags && e.Tag != (registry.Tag{}) {
 				return fmt.Errorf("%w: job %s has a tag, which format 2 brings, in force is %d", ErrInvalid, e.Name, s.Format)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -59,7 +60,7 @@ func newJoinRig(tb testing.TB, m *Machine, members string) *joinRig {
 	j, err := job.Parse("j", file)
 	r := &joinRig{TB: tb, m: m, job: j, id: registry.GenerationOf(1, 1), fed: map[joinWindow][]string{}}
 	r.must(err)
-	r.apply(&Raise{StageFormat})
+	r.apply(&Raise{format.Stages})
 	r.apply(&AddGeneration{ID: r.id, Name: "j", File: file, Meaning: j.Meaning(), Pinned: j.Builtins()})
 	var sources []crdt.SourcePoint
 	for i := range r.feeds {

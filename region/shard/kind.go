@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strconv"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -104,12 +105,12 @@ var rules = [Kinds]rule{
 	KindSourceResumed:    ruleFor(2, "source_resumed", (*applier).sourceResumed),
 	KindTableSweep:       onTables(2, "table_sweep", (*tables.Step).Sweep),
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
-	KindPinMarks:         ruleFor(PinFormat, "pin_marks", (*applier).pinMarks),
-	KindPinEras:          ruleFor(EraFormat, "pin_eras", (*applier).pinEras),
-	KindTrim:             ruleFor(StageFormat, "trim", (*applier).trim),
-	KindFeed:             ruleFor(StageFormat, "feed", (*applier).feed),
-	KindFeedDone:         ruleFor(StageFormat, "feed_done", (*applier).feedDone),
-	KindWholeFrom:        ruleFor(registry.LineageFormat, "whole_from", (*applier).wholeFrom),
+	KindPinMarks:         ruleFor(format.PinnedMarks, "pin_marks", (*applier).pinMarks),
+	KindPinEras:          ruleFor(format.Eras, "pin_eras", (*applier).pinEras),
+	KindTrim:             ruleFor(format.Stages, "trim", (*applier).trim),
+	KindFeed:             ruleFor(format.Stages, "feed", (*applier).feed),
+	KindFeedDone:         ruleFor(format.Stages, "feed_done", (*applier).feedDone),
+	KindWholeFrom:        ruleFor(format.Lineages, "whole_from", (*applier).wholeFrom),
 }
 
 // kinds has the kind of each type of command.

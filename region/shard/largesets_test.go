@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -74,8 +75,8 @@ func TestLargeSetsCountAlikeInParts(t *testing.T) {
 		format uint32
 		parted int
 	}{
-		{"{tumbling: 1s}", SetPartsFormat, 2}, {"{global: true, every: 1s}", SetPartsFormat, 2},
-		{"{tumbling: 1s}", SetPartsFormat - 1, 0}, {"{global: true, count: 5}", SetPartsFormat, 0}, {"{session: 1s}", SetPartsFormat, 0},
+		{"{tumbling: 1s}", format.CellParts, 2}, {"{global: true, every: 1s}", format.CellParts, 2},
+		{"{tumbling: 1s}", format.CellParts - 1, 0}, {"{global: true, count: 5}", format.CellParts, 0}, {"{session: 1s}", format.CellParts, 0},
 	} {
 		s := newVisitors(t, c.window, c.format)
 		s.visit("a", "large", 0, 40_000)

@@ -8,27 +8,26 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// The marks that a source has stood at prove that another region's lower point lies on the same history. Before EraFormat
+// The marks that a source has stood at prove that another region's lower point lies on the same history. Before format.Eras
 // each source has a Ring of its own, and each mark a row.
 
 const (
 	// KeptMarks is how many of a source's latest marks are kept, and the most that one Pin holds.
 	KeptMarks = 1 << 16
-	// PinFormat is the first format that has PinMarks.
-	PinFormat = 7
 )
 
 // KeptMarks returns how many of a source's latest marks are kept.
 func (c *Config) KeptMarks() uint64 { return cmp.Or(c.Marks, KeptMarks) }
 
-// keepMark notes a source's next mark. Before EraFormat it writes it, and deletes the one that the source's ring lets go.
+// keepMark notes a source's next mark. Before format.Eras it writes it, and deletes the one that the source's ring lets go.
 func (a *applier) keepMark(g *Generation, st *SourceState, m crdt.Mark) {
-	if a.st.Format >= EraFormat {
+	if a.st.Format >= format.Eras {
 		a.origin(g, st.Source.Region).moved.add(st.Source, m)
 		return
 	}
@@ -38,7 +37,7 @@ func (a *applier) keepMark(g *Generation, st *SourceState, m crdt.Mark) {
 	}
 }
 
-// dropSourceMarks deletes the marks that an origin's sources have from before EraFormat.
+// dropSourceMarks deletes the marks that an origin's sources have from before format.Eras.
 func (a *applier) dropSourceMarks(g *Generation, region crdt.RegionID) {
 	var inputs []uint16
 	for _, st := range g.SourceStates(region) {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -111,7 +112,7 @@ func TestOnlyTheLatestAndThePinnedMarksAreKept(t *testing.T) {
 		defer closeMachine(t, m)
 		x := &marksModel{t: rt, m: m, id: registry.GenerationOf(1, 1), source: sourceOf("a", 0),
 			held: map[uint64]bool{0: true}, pins: map[crdt.RegionID][]uint64{}}
-		x.apply(&Raise{PinFormat})
+		x.apply(&Raise{format.PinnedMarks})
 		x.apply(&AddGeneration{ID: x.id, Name: j.Name, File: j.File, Meaning: j.Meaning()})
 		x.apply(&AddSources{x.id, "a", []crdt.SourcePoint{{Source: x.source, Point: x.point(0)}}})
 		for range 6 {

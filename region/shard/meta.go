@@ -20,7 +20,7 @@ import (
 //	'f' generation                            its job file
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
-//	'h' generation source count (8)          a mark the source stood at, before EraFormat
+//	'h' generation source count (8)          a mark the source stood at, before format.Eras
 //	'H' generation region era (8) [count (8)] marks that sources stood at
 //	'F' generation stage shard                what a later stage was fed by a shard
 //	'd' ..., 'D' ...                          of region/internal/state/outbox

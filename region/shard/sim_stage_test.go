@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -139,7 +140,7 @@ func newChainWorld(t *testing.T, seed uint64, stats map[string]int) *chainWorld 
 				fs: vfs.NewCrashableMem(), told: crdt.MinTime, sink: chainRows{}}
 			x.m = openMachine(t, x.cfg, x.fs)
 			w.shards[r] = append(w.shards[r], x)
-			w.must(x, &Raise{Format: StageFormat})
+			w.must(x, &Raise{Format: format.Stages})
 			w.must(x, &AddGeneration{ID: w.id, Name: "chain", File: file, Meaning: j.Meaning(), Pinned: j.Builtins()})
 			for _, origin := range chainRegions {
 				source := sourceOf(string(origin), 0)

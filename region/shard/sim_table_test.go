@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/format"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -203,7 +204,7 @@ func (r *tableRegion) tables() *tables.State { return r.m.State().Tables() }
 // actor returns the number under which the region is to write: one drawn for its leader, from format 2 on.
 func (r *tableRegion) actor() table.Actor {
 	t := r.tables()
-	if r.m.State().Format < tables.DrawnFormat {
+	if r.m.State().Format < format.DrawnActors {
 		return table.Actor(r.member)
 	}
 	if _, used := t.Tips[r.drawn]; r.drawn == 0 || used && t.Actor != r.drawn {
@@ -262,7 +263,7 @@ func (w *tableWorld) step() {
 	case n < 96:
 		r.cut = !r.cut
 	case n < 98:
-		c := tableCopy{dir: fmt.Sprintf("copy-%d-%d", len(r.raft), w.rng.Uint32()), held: maps.Clone(r.held), raised: r.m.State().Format >= tables.DrawnFormat}
+		c := tableCopy{dir: fmt.Sprintf("copy-%d-%d", len(r.raft), w.rng.Uint32()), held: maps.Clone(r.held), raised: r.m.State().Format >= format.DrawnActors}
 		if t := r.tables(); t.Begun && t.Actor.Member() == r.member {
 			c.begun = t.Actor
 		}

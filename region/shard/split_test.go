@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
@@ -218,7 +219,7 @@ func TestASplitRefusesWhatItHasNoRuleFor(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for i, c := range []Command{&Raise{Format: StageFormat},
+			for i, c := range []Command{&Raise{Format: format.Stages},
 				&AddGeneration{ID: registry.GenerationOf(1, 1), Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: j.Builtins()}} {
 				if res := m.Apply(uint64(i+1), Encode(c)).(Result); res.Code != Applied {
 					t.Fatalf("%T: %+v", c, res)

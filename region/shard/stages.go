@@ -13,9 +13,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// StageFormat is the first format whose shards keep records and later stages.
-const StageFormat = 10
-
 // fedOrigin is the origin of the copies that hold later stages, each under its number. No region can have that name.
 const fedOrigin crdt.RegionID = "_"
 

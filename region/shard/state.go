@@ -86,8 +86,8 @@ type SourceState struct {
 	Point  crdt.Point
 	First  *crdt.Point // where it began; nil if the source came by a state join and nobody has said yet
 	Idle   bool        // flagged idle at Point
-	Ring               // of its marks from before EraFormat
-	// Expired counts the expired records that this region's workers have read of it, since ExpiryFormat.
+	Ring               // of its marks from before format.Eras
+	// Expired counts the expired records that this region's workers have read of it, since format.Expiry.
 	Expired uint64
 
 	superseded bool // see Generation.Superseded

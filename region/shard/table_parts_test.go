@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -44,8 +45,8 @@ func TestCommandsWithPartsDecodeAndNeedTheirFormat(t *testing.T) {
 			t.Errorf("%T came back as %+v, %v", c, got, err)
 		}
 		cfg, st := &Config{Shards: 1}, newState()
-		for _, st.Format = range []uint32{registry.PartsFormat - 1, registry.PartsFormat} {
-			if err := cfg.Validate(st, c); errors.Is(err, ErrInvalid) != (st.Format < registry.PartsFormat) {
+		for _, st.Format = range []uint32{format.TableParts - 1, format.TableParts} {
+			if err := cfg.Validate(st, c); errors.Is(err, ErrInvalid) != (st.Format < format.TableParts) {
 				t.Errorf("%T while format %d is in force: %v", c, st.Format, err)
 			}
 		}

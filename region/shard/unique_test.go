@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -37,7 +38,7 @@ func newWorkedShard(t *testing.T, file string) *workedShard {
 	t.Cleanup(func() { closeMachine(t, w.m) })
 	j, err := job.Parse("test", []byte(file))
 	w.must(err)
-	w.apply(&Raise{Format: StageFormat})
+	w.apply(&Raise{Format: format.Stages})
 	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: j.Builtins()})
 	for _, region := range cfg.Regions {
 		w.feeds[region] = processor.NewFeed(j.Plan().First(), w.id, region, cfg.Shards)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/peer"
@@ -24,7 +25,7 @@ func TestALastStageThatAnotherRegionSendsKeepsWhatItsPresentOwnerHasNotSent(t *t
 	}
 	j.Add.Pinned = parsed.Builtins()
 	epoch := election.EpochOf(3, 2)
-	b.apply(&shard.Raise{Format: shard.StageFormat}, j.Add, &ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: epoch}},
+	b.apply(&shard.Raise{Format: format.Stages}, j.Add, &ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: epoch}},
 		&shard.Feed{Generation: j.ID, Stage: 1, Cursor: shard.FeedCursor{Index: 1, To: 9000}, Watermark: 9000, Settled: crdt.MinTime, Horizon: crdt.MinTime})
 	wantFloor := func(want int64) {
 		t.Helper()

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -43,7 +44,7 @@ type pinRound struct {
 
 // commands returns what brings the pins up to date.
 func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
-	if p.replica.State().Format < shard.PinFormat {
+	if p.replica.State().Format < format.PinnedMarks {
 		return nil, nil
 	}
 	snap, err := p.replica.Snapshot()
@@ -54,7 +55,7 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 	r := &pinRound{pinner: p, snap: snap, last: p.looked}
 	p.looked = map[pinOf]lookup{}
 	for _, g := range snap.Generations() {
-		if snap.Format >= shard.EraFormat {
+		if snap.Format >= format.Eras {
 			list = append(list, r.pinEras(g, peers)...)
 		} else {
 			list = append(list, r.pinMarks(g, peers)...)
@@ -118,7 +119,7 @@ func offsetSum(points crdt.Frontier, origin crdt.RegionID) (sum uint64) {
 	return sum
 }
 
-// pinMarks is pinEras for the formats before shard.EraFormat.
+// pinMarks is pinEras for the formats before format.Eras.
 func (r *pinRound) pinMarks(g *shard.Generation, peers []peer.View) (list []shard.Command) {
 	var sources []*shard.SourceState
 	for _, origin := range g.Origins() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -31,7 +32,7 @@ func TestVersionsAreTrimmedOnceNoLookupCanReadThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	j.Add.Pinned = parsed.Builtins()
-	a.Must(&shard.Raise{Format: shard.StageFormat}, j.Add,
+	a.Must(&shard.Raise{Format: format.Stages}, j.Add,
 		&shard.AddSources{Generation: j.ID, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 
 	const many = shard.TrimSlots + 10

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
@@ -120,7 +121,7 @@ func (w *Runner) unheld(ctx context.Context, name string) (l registry.Lineage, e
 
 // holdFor returns the hold that a request asks for.
 func (w *Runner) holdFor(l registry.Lineage, in *watershedv1.SwitchRequest) (h registry.Hold, err error) {
-	invalid := func(format string, args ...any) error { return status.Errorf(codes.InvalidArgument, format, args...) }
+	invalid := func(text string, args ...any) error { return status.Errorf(codes.InvalidArgument, text, args...) }
 	h = registry.Hold{After: registry.NextWindow, Keep: defaultKeep.Milliseconds()}
 	if in.AfterMs != nil {
 		h.After = in.GetAfterMs()
@@ -140,8 +141,8 @@ func (w *Runner) holdFor(l registry.Lineage, in *watershedv1.SwitchRequest) (h r
 		return h, invalid("the time to keep the replaced generation is negative, or more than ten years")
 	case in.GetUndo() == (in.GetTo() != ""), in.GetUndo() && in.AfterMs != nil:
 		return h, invalid("a switch names a generation, or it is an undo, which has neither a generation nor a time")
-	case w.Router.State(0).Format < registry.LineageFormat:
-		return h, refuse("a switch needs format %d, which is not in force: run watershed upgrade", registry.LineageFormat)
+	case w.Router.State(0).Format < format.Lineages:
+		return h, refuse("a switch needs format %d, which is not in force: run watershed upgrade", format.Lineages)
 	case !in.GetUndo() && !known:
 		return h, status.Errorf(codes.NotFound, "job %s has no generation %.128q, only %v: watershed job replay %[1]s begins one", l.Job, in.GetTo(),
 			lists.Map(l.Generations, registry.Generation.Label))

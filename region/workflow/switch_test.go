@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -48,7 +49,7 @@ func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
 		}
 		return registry.JobApply{Name: name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
 	}
-	if err := w.raise(t.Context(), registry.LineageFormat); err != nil {
+	if err := w.raise(t.Context(), format.Lineages); err != nil {
 		t.Fatal(err)
 	}
 	const file = "name: j\nsources: [{topic: in, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}]\nwindow: {tumbling: 1s}\n"

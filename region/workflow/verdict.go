@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -81,8 +82,8 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 			return fmt.Errorf("every region has to agree, and %s does not answer", r.Name)
 		}
 	}
-	if w.CommonFormat(ctx) < registry.VerdictFormat {
-		return fmt.Errorf("that needs format %d in every region (watershed upgrade)", registry.VerdictFormat)
+	if w.CommonFormat(ctx) < format.Verdicts {
+		return fmt.Errorf("that needs format %d in every region (watershed upgrade)", format.Verdicts)
 	}
 	_, err := w.enterVerdict(ctx, v)
 	return err

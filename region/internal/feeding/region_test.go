@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
@@ -84,7 +85,7 @@ func newRegion(t testing.TB, shards int, file string, l limits) *region {
 	}
 	for _, id := range keyspace.Shards(shards) {
 		r.machines = append(r.machines, r.newMachine(id, shards))
-		r.apply(id, &shard.Raise{Format: shard.StageFormat})
+		r.apply(id, &shard.Raise{Format: format.Stages})
 		r.apply(id, &shard.AddGeneration{ID: r.id, Name: "a", File: []byte(file), Meaning: r.job.Meaning(), Pinned: r.job.Builtins()})
 		r.apply(id, &shard.AddSources{Generation: r.id, Origin: "a", Sources: sources})
 		r.elect(id)

@@ -5,16 +5,13 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/region"
 )
 
 const (
-	// cursorFormat is the first format in which cursors are kept in a separate topic. Builds that do not know it read them
-	// there, but write them next to the rows, so the separate cursor would go stale and might be mistaken for the newer
-	// one.
-	cursorFormat = 4
 	// cursorsEvery is the interval between checks of whether cursors are kept separately.
 	cursorsEvery = 5 * time.Second
 	// cursorsRefused is the pause after the cluster has refused.
@@ -27,7 +24,7 @@ func (n *Node) keepCursorsApart(ctx context.Context, env *region.Env) error {
 	return nil
 }
 
-func (k *cluster) keepCursorsApart(ctx context.Context, format func() uint32, every time.Duration) {
+func (k *cluster) keepCursorsApart(ctx context.Context, inForce func() uint32, every time.Duration) {
 	ok := k.await(ctx)
 	client, err := k.asKafka()
 	if err != nil { // Pulsar has no cursors, and a part must not end before its node
@@ -36,7 +33,7 @@ func (k *cluster) keepCursorsApart(ctx context.Context, format func() uint32, ev
 	}
 	for told := false; ok; {
 		pause := every
-		if format() >= cursorFormat || mutant.On("cursors-apart-too-early") {
+		if inForce() >= format.CursorTopic || mutant.On("cursors-apart-too-early") {
 			if err := client.UseCursorTopic(ctx); err != nil && ctx.Err() == nil {
 				if !told {
 					k.logger.Warn("cursors stay beside the rows, so lag tools show sinks as lagging", "topic", kafka.CursorTopic, "error", err)

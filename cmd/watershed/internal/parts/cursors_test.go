@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -27,15 +28,15 @@ func TestCursorsMoveWithTheFormat(t *testing.T) {
 	if err := k.connect(ctx); err != nil {
 		t.Fatal(err)
 	}
-	var format atomic.Uint32
-	format.Store(cursorFormat - 1)
+	var inForce atomic.Uint32
+	inForce.Store(format.CursorTopic - 1)
 	looked := make(chan struct{})
 	go k.keepCursorsApart(ctx, func() uint32 {
 		select {
 		case looked <- struct{}{}:
 		case <-ctx.Done():
 		}
-		return format.Load()
+		return inForce.Load()
 	}, time.Millisecond)
 	there := func() bool {
 		t.Helper()
@@ -51,7 +52,7 @@ func TestCursorsMoveWithTheFormat(t *testing.T) {
 	if there() {
 		t.Error("cursors lie apart before the format is in force")
 	}
-	format.Store(cursorFormat)
+	inForce.Store(format.CursorTopic)
 	for !there() {
 		<-looked
 	}

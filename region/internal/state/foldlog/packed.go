@@ -7,10 +7,8 @@ import (
 	"io"
 
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/format"
 )
-
-// PackedFormat is the first format of a shard in which a head may be packed.
-const PackedFormat = 7
 
 const (
 	// packedVersion begins a head that is too large for a row as it is. The rest is its usual encoding, compressed with DEFLATE: a
@@ -21,13 +19,13 @@ const (
 )
 
 // value returns the head as a row's value in a shard of a format. It fails if it doesn't fit.
-func (h *Head) value(format uint32) ([]byte, error) {
+func (h *Head) value(inForce uint32) ([]byte, error) {
 	plain := h.encode()
 	if len(plain) <= ownedtable.MaxValue {
 		return plain, nil
 	}
 	advice := "run watershed upgrade"
-	if format >= PackedFormat {
+	if inForce >= format.PackedHeads {
 		packed := bytes.NewBuffer([]byte{packedVersion})
 		w, _ := flate.NewWriter(packed, flate.BestSpeed) // the level is valid, and a buffer takes every write
 		_, _ = w.Write(plain)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -104,7 +103,7 @@ func (s Set) Append(b []byte) []byte {
 		return b
 	}
 	b = wire.AppendList(b, s[1:], func(o State, b []byte) []byte { return o.Append(wire.AppendBytes(b, o.Outlet)) })
-	for i := 0; i < len(s) && corrected; i++ { // since registry.LineageFormat
+	for i := 0; i < len(s) && corrected; i++ { // since format.Lineages
 		b = binary.AppendUvarint(wire.AppendBool(s[i].Corrections.append(b), s[i].Void), s[i].Rescan)
 	}
 	return b
@@ -149,7 +148,7 @@ func To(outlet string, c Command) Body {
 	return &For{Outlet: outlet, Command: c}
 }
 
-// Shared reports whether an entry of a shard's log is about the outbox of a shared sink in a way that needs registry.LineageFormat.
+// Shared reports whether an entry of a shard's log is about the outbox of a shared sink in a way that needs format.Lineages.
 func Shared(c Body) bool {
 	inherit, ok := bare(c).(*Inherit)
 	return ok && inherit.shared()
@@ -160,9 +159,6 @@ func Staged(c Body) bool {
 	done, ok := bare(c).(*Done)
 	return ok && done.All
 }
-
-// RefillFormat is the first format with InheritLost.
-const RefillFormat = sinks.RefillFormat
 
 // Refills reports whether an entry of a shard's log says that a sink has lost rows.
 func Refills(c Body) bool {

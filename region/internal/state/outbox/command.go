@@ -49,10 +49,10 @@ const (
 	// InheritShown notes, of a region that sends, that another one may have sent rows up to Shown.
 	InheritShown
 	// InheritReturned notes, of a region that sends, that it has the keys of all lost owners, and that these may have sent rivals' rows
-	// up to Shown. It belongs to registry.LineageFormat.
+	// up to Shown. It belongs to format.Lineages.
 	InheritReturned
 	// InheritLost notes, of a region that sends, that its sink may have lost rows: everything above the horizon is sent again. It belongs
-	// to RefillFormat.
+	// to format.Refill.
 	InheritLost
 )
 
@@ -66,7 +66,7 @@ type Inherit struct {
 	Full, Partial, Shown int64
 	At                   []crdt.SourcePoint
 	Dirty                []DirtyRow
-	// These two are the former owner's, and zero below registry.LineageFormat. Timeline is the Digest of its Share, which must be the shard's.
+	// These two are the former owner's, and zero below format.Lineages. Timeline is the Digest of its Share, which must be the shard's.
 	Timeline    uint64
 	Corrections Corrections
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
@@ -26,11 +27,11 @@ type opRule struct {
 
 // CheckFormat fails if a shard may not store the entry's op, Lineage or Table while a format is in force.
 func (e Entry) CheckFormat(inForce uint32) error {
-	if e.Lineage != nil && inForce < LineageFormat {
-		return fmt.Errorf("a pause, start or replay of job %s, which format %d brings, in force is %d", e.Lineage.Job, LineageFormat, inForce)
+	if e.Lineage != nil && inForce < format.Lineages {
+		return fmt.Errorf("a pause, start or replay of job %s, which format %d brings, in force is %d", e.Lineage.Job, format.Lineages, inForce)
 	}
-	if e.Table.Parts > 0 && inForce < PartsFormat {
-		return fmt.Errorf("table %s has parts, which format %d brings, in force is %d", e.Name, PartsFormat, inForce)
+	if e.Table.Parts > 0 && inForce < format.TableParts {
+		return fmt.Errorf("table %s has parts, which format %d brings, in force is %d", e.Name, format.TableParts, inForce)
 	}
 	if rule := ops[e.Op]; inForce < rule.format {
 		return fmt.Errorf("%s, which format %d brings, in force is %d", rule.noun, rule.format, inForce)
@@ -78,7 +79,7 @@ var formatMarks = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
 // format returns the format that the entry's encoding names. Up to format 5 it says nothing of the op.
 func (e Entry) format() uint32 {
 	if e.Lineage != nil {
-		return max(LineageFormat, FormatOf(e.Pinned))
+		return max(format.Lineages, FormatOf(e.Pinned))
 	}
 	if f := ops[e.Op].format; f > uint32(len(formatMarks)) {
 		return max(f, FormatOf(e.Pinned))
@@ -131,7 +132,7 @@ func (e Entry) AppendTo(b []byte) []byte {
 	if e.Tag != (Tag{}) {
 		b = append(b, e.Tag[:]...)
 	}
-	if e.format() >= LineageFormat {
+	if e.format() >= format.Lineages {
 		if b = wire.AppendBool(b, e.Lineage != nil); e.Lineage != nil {
 			b = e.Lineage.AppendTo(b)
 		}
@@ -149,7 +150,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 // Entry reads an entry, which shares the buffer's bytes.
 func (r *Reader) Entry() (e Entry) {
 	e.Epoch, e.Position = r.Uvarint(), r.Uvarint()
-	op, format, hasTag := r.kind()
+	op, written, hasTag := r.kind()
 	e.Op = op
 	e.Generation, e.Name, e.File = r.Take16(), r.Text(MaxName), r.Bytes(MaxFile)
 	if e.Op == TableAdded || e.Op == TableDropped {
@@ -163,12 +164,12 @@ func (r *Reader) Entry() (e Entry) {
 	if hasTag {
 		e.Tag = r.Tag()
 	}
-	if format >= LineageFormat && r.Bool() {
+	if written >= format.Lineages && r.Bool() {
 		l := r.storedLineage()
 		e.Lineage = &l
 	}
-	if r.Err == nil && format != e.format() {
-		r.Fail("registry entry of format %d with the pins of another format", format)
+	if r.Err == nil && written != e.format() {
+		r.Fail("registry entry of format %d with the pins of another format", written)
 	}
 	if read := ops[e.Op].value; read != nil && r.Err == nil {
 		value := Reader{wire.Reader{B: e.File}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -21,9 +22,6 @@ import (
 // deployments of one name would use the same names and fence each other. It is drawn when a job is applied and is stored in
 // the job's registry entries, so that all regions have it. Jobs that were applied under format 1 have none, the zero Tag.
 type Tag [8]byte
-
-// TagFormat is the first format of shards that has tags.
-const TagFormat = 2
 
 // Suffix returns the end of such a name, after the generation or the job.
 func (t Tag) Suffix() string {
@@ -107,7 +105,7 @@ func (c *JobApply) Prepare(o Owner) (Command, error) {
 		return nil, errors.New("the job file does not mean what the command says")
 	}
 	c.Epoch = o.Epoch
-	if o.Format < TagFormat {
+	if o.Format < format.Tags {
 		return c, nil
 	}
 	withTag := &JobApplyTagged{JobApply: *c}

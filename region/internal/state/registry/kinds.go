@@ -1,6 +1,9 @@
 package registry
 
-import "github.com/watershed-db/watershed/crdt"
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+)
 
 // This file lists all that the registry knows. Numbers, names and formats are stored or exported, and never change.
 // Registry commands share their numbers with a shard's other commands: new ones take numbers from 128 up.
@@ -13,16 +16,16 @@ var Commands = []CommandKind{
 	{Kind: Kind{24, 1, "unregister_table"}, New: newCommand[UnregisterTable]},
 	{Kind: Kind{42, 1, ""}, New: newCommand[ChangeRegion]},
 	{Kind: Kind{44, 1, ""}, New: newCommand[SealLog]},
-	{Kind: Kind{51, TagFormat, "job_apply_tagged"}, New: newCommand[JobApplyTagged], Grows: true},
-	{Kind: Kind{53, VerdictFormat, "enter_verdict"}, New: newCommand[EnterVerdict]},
-	{Kind: Kind{128, LineageFormat, "set_lineage"}, New: newCommand[SetLineage]},
-	{Kind: Kind{129, LineageFormat, "job_begin"}, New: newCommand[JobBegin], Grows: true},
+	{Kind: Kind{51, format.Tags, "job_apply_tagged"}, New: newCommand[JobApplyTagged], Grows: true},
+	{Kind: Kind{53, format.Verdicts, "enter_verdict"}, New: newCommand[EnterVerdict]},
+	{Kind: Kind{128, format.Lineages, "set_lineage"}, New: newCommand[SetLineage]},
+	{Kind: Kind{129, format.Lineages, "job_begin"}, New: newCommand[JobBegin], Grows: true},
 }
 
 // Tells has a row for each part of the registry that every shard keeps as it was told.
 var Tells = []TellKind{
-	{Kind: Kind{54, VerdictFormat, "tell_verdicts"}, New: newTell[TellVerdicts], Op: VerdictEntered, Record: "V"},
-	{Kind: Kind{130, LineageFormat, "tell_lineages"}, New: newTell[TellLineages], Op: JobSet, Record: "RL"},
+	{Kind: Kind{54, format.Verdicts, "tell_verdicts"}, New: newTell[TellVerdicts], Op: VerdictEntered, Record: "V"},
+	{Kind: Kind{130, format.Lineages, "tell_lineages"}, New: newTell[TellLineages], Op: JobSet, Record: "RL"},
 }
 
 // What registry entries do. The numbers are on disk.
@@ -51,8 +54,8 @@ var ops = map[EntryOp]opRule{
 	RegionLeaves:   {format: 1, enter: (*Registry).enterRegion},
 	RegionRemoved:  {format: 1, enter: (*Registry).enterRegion},
 	LogSealed:      {format: 1, enter: (*Registry).enterSeal, value: func(r *Reader) { r.Seal() }},
-	VerdictEntered: {format: VerdictFormat, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }, noun: "a verdict"},
-	JobSet:         {format: LineageFormat, enter: func(*Registry, Entry) {}},
+	VerdictEntered: {format: format.Verdicts, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }, noun: "a verdict"},
+	JobSet:         {format: format.Lineages, enter: func(*Registry, Entry) {}},
 }
 
 // parts holds what ops keep in a Registry. Its clones share the values, so an op replaces a value and never changes it.

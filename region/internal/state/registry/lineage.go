@@ -14,9 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
-// LineageFormat is the first format of shards that has lineages.
-const LineageFormat = 9
-
 // MaxGenerations bounds the live generations of one job.
 const MaxGenerations = 16
 

@@ -7,10 +7,6 @@ import "github.com/watershed-db/watershed/crdt"
 // one with the counter of its own, and a higher number in place of its member's. That ranks above what it has forgotten, and below
 // every later owner.
 
-// ProvisionalFormat is the first format whose builds all go on under a provisional epoch. An older one would add an entry of a
-// lower epoch, which no region copies.
-const ProvisionalFormat = 8
-
 const (
 	memberBits     = 1<<16 - 1 // of an epoch
 	provisionalBit = 1 << 15

@@ -40,9 +40,6 @@ func (r *Registry) enterTable(e Entry) {
 	}
 }
 
-// PartsFormat is the first format of shards that has sets with parts.
-const PartsFormat = 11
-
 // hasParts is added to the type of a table with parts, which builds that know none refuse.
 const hasParts = 0x80
 
@@ -91,7 +88,7 @@ func (c *RegisterTable) ReadBody(r *Reader) {
 	c.Epoch, c.File, c.Def = r.Uvarint(), r.Bytes(table.MaxFileBytes), r.Table()
 }
 
-// Parted reports whether the command needs PartsFormat.
+// Parted reports whether the command needs format.TableParts.
 func (c *RegisterTable) Parted() bool { return c.Def.Parts > 0 }
 
 // Prepare checks the table's file.

@@ -15,9 +15,6 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
-// VerdictFormat is the first format of shards that has verdicts.
-const VerdictFormat = 5
-
 // MaxVerdictReason bounds the bytes of a Verdict's Reason.
 const MaxVerdictReason = 400
 

@@ -1,8 +1,6 @@
 package tables
 
-import (
-	"github.com/watershed-db/watershed/crdt/table"
-)
+import "github.com/watershed-db/watershed/crdt/table"
 
 // Shard is what a command on tables needs of the machine that applies it. A command that is not ended otherwise was applied.
 type Shard interface {
@@ -24,9 +22,6 @@ type Shard interface {
 	// FormatInForce is the shard's.
 	FormatInForce() uint32
 }
-
-// DrawnFormat is the first format of shards that knows drawn actors (table.Actor).
-const DrawnFormat = 2
 
 // Step applies one command. Copy and Refusal are a part of its result.
 type Step struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard/shardtest"
@@ -78,7 +79,7 @@ func (m *shard) ForPeers(table.Actor, table.Tip) {}
 
 func (m *shard) Leaves() bool { return m.leaves }
 
-func (m *shard) FormatInForce() uint32 { return DrawnFormat }
+func (m *shard) FormatInForce() uint32 { return format.DrawnActors }
 
 var (
 	clicks = Live{tabledef.IDOf(1, 1), tabledef.Def{Name: "clicks", Type: tabledef.Counter, MaxBytes: 1 << 10}}

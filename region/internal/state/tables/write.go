@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 )
@@ -277,14 +278,14 @@ func (s *Step) Begin(c *Begin) {
 		delete(tips, c.Actor)
 	}
 	closed := max(c.Floor, t.sessions.Floor())
-	if s.FormatInForce() >= DrawnFormat { // before, a replica that was opened again took more than the others
+	if s.FormatInForce() >= format.DrawnActors { // before, a replica that was opened again took more than the others
 		closed = max(closed, c.Closed, t.promised(c.Actor.Member()))
 	}
 	if _, err := tips.Begin(c.Actor, closed); err != nil {
 		s.refuse(RefusedActor, "%v", err)
 		return
 	}
-	if s.FormatInForce() >= DrawnFormat {
+	if s.FormatInForce() >= format.DrawnActors {
 		t.sessions.Close(closed)
 	}
 	if c.Floor > t.sessions.Floor() {

@@ -1,0 +1,47 @@
+// Package format numbers the formats of a shard's log and store, and names what each one brings.
+//
+// A format rises whenever a log or a store may contain something new. A build writes nothing above the format that is in
+// force, so two builds work side by side. A format that has landed never changes, and a release adds at most one.
+// The versions that jobs pin have their formats in processor/job/builtins.go.
+package format
+
+// Newest is the format that this code introduces.
+const Newest = 13
+
+// Each constant is the first format that has a feature.
+const (
+	Tags        = 2  // a job has a random tag in its names in Kafka
+	DrawnActors = 2  // a region draws the actor of its writes to tables
+	Resume      = 2  // a stopped source can continue
+	CursorTopic = 4  // the cursors of Kafka sinks have a topic of their own; earlier builds write them beside the rows
+	Verdicts    = 5  // regions can skip a record that crashes its processor
+	TakeBack    = 5  // a removed node can be added again; earlier builds refuse its name until they restart
+	Expiry      = 6  // an Advance says by which horizon its worker judged it
+	PinnedMarks = 7  // a shard pins the marks that other regions need
+	PackedHeads = 7  // a fold's progress may be compressed
+	Provisional = 8  // the registry goes on under a provisional epoch; earlier builds add entries that no region copies
+	Lineages    = 9  // a job has several generations and a timeline
+	Stages      = 10 // a shard keeps records and later stages
+	Eras        = 11 // marks are stored in eras
+	TableParts  = 11 // a table's sets may have parts
+	Refill      = 12 // an outbox can be told that its sink has lost rows
+	CellParts   = 12 // a store may keep the sets of large cells in parts
+	Repair      = 13 // sinks are repaired, sources are left out one by one, and switches keep history
+)
+
+// Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.
+// The newest format may lack its commit for a while, since no commit can name itself.
+var Commits = map[int]string{
+	1:  "8bd1cb2",
+	2:  "ff515ea",
+	3:  "a2bd10d",
+	4:  "77fead8",
+	5:  "6acecce",
+	6:  "69d68d2",
+	7:  "394d83c",
+	8:  "340b1fc",
+	9:  "254c07a",
+	10: "5651b3b",
+	11: "ca37fa0",
+	12: "037a23a",
+}
