@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -38,8 +37,8 @@ func advances(n int, next func() uint64) []*Writes {
 
 func benchStore(b *testing.B) *Store {
 	b.Helper()
-	cache := pebble.NewCache(64 << 20)
-	defer cache.Unref()
+	cache := NewCache(64 << 20)
+	defer cache.Release()
 	o := Options{Dir: b.TempDir() + "/store", FS: vfs.Default, Cache: cache, Fatal: func(err error) { b.Error(err) }}
 	return must[*Store](b)(Open(o))
 }

@@ -31,7 +31,7 @@ func (s *Store) Checkpoint(dir string) (index uint64, chain crdt.Hash, err error
 	s.mu.Unlock()
 	err = e.db.Flush()
 	if err == nil {
-		err = e.db.Checkpoint(dir)
+		err = dbOf(e).Checkpoint(dir)
 	}
 	if err := errors.Join(err, e.release()); err != nil {
 		return 0, chain, fmt.Errorf("write checkpoint %s: %w", dir, err)
@@ -57,9 +57,9 @@ func inspect(fsys vfs.FS, dir string, look func(*pebble.DB, position) error) (at
 	if err != nil {
 		return at, err
 	}
-	at, err = readPosition(e.db)
+	at, err = readPosition(dbOf(e))
 	if err == nil {
-		err = look(e.db, at)
+		err = look(dbOf(e), at)
 	}
 	return at, errors.Join(err, e.release())
 }
@@ -132,7 +132,7 @@ func (s *Store) stage(dir, path string) (*engine, position, error) {
 	}
 	e, err := openEngine(path, s.engineOptions())
 	if err == nil && mutant.On("slots-of-another-checkpoint") { // of one from before the first slot
-		err = e.db.DeleteRange([]byte{rowData}, []byte{rowData + 1}, pebble.NoSync)
+		err = dbOf(e).DeleteRange([]byte{rowData}, []byte{rowData + 1}, pebble.NoSync)
 	}
 	if err == nil && mutant.On("restore-keeps-old-keys") {
 		err = s.keepOld(e)
@@ -142,15 +142,15 @@ func (s *Store) stage(dir, path string) (*engine, position, error) {
 
 // keepOld is a seeded bug: the restored store also keeps the rows of the one it replaces.
 func (s *Store) keepOld(e *engine) (err error) {
-	it, err := s.mu.engine.db.NewIter(&pebble.IterOptions{LowerBound: []byte{rowData}, UpperBound: []byte{rowData + 1}})
+	it, err := dbOf(s.mu.engine).NewIter(&pebble.IterOptions{LowerBound: []byte{rowData}, UpperBound: []byte{rowData + 1}})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok := it.First(); ok; ok = it.Next() {
-		if _, closer, err := e.db.Get(it.Key()); err == nil {
+		if _, closer, err := dbOf(e).Get(it.Key()); err == nil {
 			_ = closer.Close()
-		} else if err := e.db.Set(it.Key(), it.Value(), pebble.NoSync); err != nil {
+		} else if err := dbOf(e).Set(it.Key(), it.Value(), pebble.NoSync); err != nil {
 			return err
 		}
 	}

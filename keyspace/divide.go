@@ -49,7 +49,7 @@ func (v *View) Divide(fsys vfs.FS, dirs []string, d Divider) (err error) {
 		}
 		parts = append(parts, p)
 	}
-	it, err := v.snap.NewIter(nil)
+	it, err := snapshotOf(v.snap).NewIter(nil)
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func openPart(fsys vfs.FS, dir string, chain crdt.Hash) (*dividedPart, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.batch = p.engine.db.NewBatch()
+	p.batch = dbOf(p.engine).NewBatch()
 	return p, nil
 }
 
@@ -159,7 +159,7 @@ func (p *dividedPart) commit() error {
 // flush writes what the database holds in memory. Left to itself it would retry on a full disk for ever.
 func (p *dividedPart) flush() error {
 	p.held = 0
-	flushed, err := p.engine.db.AsyncFlush()
+	flushed, err := dbOf(p.engine).AsyncFlush()
 	if err != nil {
 		return err
 	}

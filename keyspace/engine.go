@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
@@ -36,11 +35,11 @@ var (
 type engine struct {
 	fs          vfs.FS
 	dir         string
-	db          *pebble.DB
+	db          database
 	splits      splits
 	large       *largeSlots
 	ingestBytes int64
-	fileOptions sstable.WriterOptions // of files that are ingested
+	fileOptions any // the sstable.WriterOptions of files that are ingested
 	refs        atomic.Int64
 	dispose     atomic.Bool // remove the directory when it is closed
 }
@@ -48,7 +47,7 @@ type engine struct {
 // engineOptions says how to open a database.
 type engineOptions struct {
 	fs             vfs.FS
-	cache          *pebble.Cache
+	cache          *Cache
 	pebbleMemtable uint64
 	ingestBytes    int64
 	largeBytes     int
@@ -63,7 +62,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	large := &largeSlots{bytes: cmp.Or(o.largeBytes, defaultLargeBytes)}
 	opts := &pebble.Options{
 		FS:                 o.fs,
-		Cache:              o.cache,
+		Cache:              blocksOf(o.cache),
 		DisableWAL:         true,
 		Merger:             cellMerger(large),
 		MemTableSize:       o.pebbleMemtable,
@@ -90,14 +89,18 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	// Without a log of the database's own, ingested files must not wait in memory behind a batch that is not flushed.
 	opts.Experimental.DisableIngestAsFlushable = func() bool { return true }
 	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes}
-	opts.Experimental.SpanPolicyFunc = e.splits.policy
+	opts.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
+		return pebble.SpanPolicy{}, e.splits.fileEnd(start), nil
+	}
 	db, err := pebble.Open(dir, opts)
 	if err != nil {
 		return nil, fmt.Errorf("open database %s: %w", dir, err)
 	}
 	opts.EnsureDefaults()
-	e.db, e.fileOptions = db, opts.MakeWriterOptions(0, db.TableFormat())
-	e.fileOptions.BlockSize = ingestBlock
+	fileOptions := opts.MakeWriterOptions(0, db.TableFormat())
+	fileOptions.BlockSize = ingestBlock
+	e.db = db
+	e.fileOptions = fileOptions
 	e.refs.Store(1)
 	if o.create {
 		err = db.Set(keyFormat, binary.BigEndian.AppendUint32(nil, formatVersion), pebble.NoSync)
@@ -128,7 +131,7 @@ func checkFormat(db *pebble.DB) error {
 }
 
 // getCopy returns a copy of a key's value, nil if there is none.
-func getCopy(r pebble.Reader, key []byte) ([]byte, error) {
+func getCopy(r snapshot, key []byte) ([]byte, error) {
 	b, closer, err := r.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil
@@ -147,7 +150,7 @@ type position struct {
 }
 
 // readPosition returns the position of a database: zero if it never applied anything.
-func readPosition(r pebble.Reader) (p position, err error) {
+func readPosition(r snapshot) (p position, err error) {
 	b, err := getCopy(r, keyApplied)
 	if err != nil || b == nil {
 		return p, err
@@ -194,9 +197,9 @@ func (e *engine) write(tables []*memtable) error {
 	for _, t := range tables {
 		size += t.bytes
 	}
-	b := e.db.NewBatchWithSize(int(min(size, 1<<26)))
+	b := dbOf(e).NewBatchWithSize(int(min(size, 1<<26)))
 	for _, t := range tables {
-		if err := errors.Join(appendDeletions(b, t), e.appendSlots(b, t)); err != nil {
+		if err := errors.Join(appendDeletions(b, t), appendSlots(e, b, t)); err != nil {
 			return errors.Join(fmt.Errorf("gather batch up to index %d: %w", t.last, err), b.Close())
 		}
 	}
@@ -216,7 +219,7 @@ func (e *engine) writeApart(t *memtable) error {
 	if !index && !points {
 		return nil
 	}
-	b := e.db.NewBatch()
+	b := dbOf(e).NewBatch()
 	if points {
 		if err := appendMeta(b, t.meta); err != nil {
 			return errors.Join(err, b.Close())
@@ -258,7 +261,7 @@ func appendDeletions(b *pebble.Batch, t *memtable) error {
 }
 
 // appendSlots appends what a frozen memtable added, in key order, which is fastest for the database.
-func (e *engine) appendSlots(b *pebble.Batch, t *memtable) error {
+func appendSlots(e *engine, b *pebble.Batch, t *memtable) error {
 	for c, ct := range t.copies {
 		for _, time := range slices.Sorted(maps.Keys(ct.times)) {
 			r, err := ct.times[time].merged()

@@ -18,7 +18,7 @@ func TestDataOfANewerVersionIsRefusedWithBothVersions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	check(t, s.mu.engine.db.Set(keyFormat, []byte{0, 0, 0, formatVersion + 1}, pebble.NoSync))
+	check(t, dbOf(s.mu.engine).Set(keyFormat, []byte{0, 0, 0, formatVersion + 1}, pebble.NoSync))
 	check(t, s.mu.engine.db.Flush())
 	check(t, s.Close())
 	_, store := Open(o)

@@ -55,7 +55,7 @@ func (e *engine) forIngest(tables []*memtable) (*memtable, error) {
 			size += r.size()
 		}
 	}
-	if size < e.ingestBytes || e.db.Metrics().Levels[0].Sublevels >= ingestSublevels {
+	if size < e.ingestBytes || dbOf(e).Metrics().Levels[0].Sublevels >= ingestSublevels {
 		return nil, nil
 	}
 	return all, nil
@@ -74,7 +74,7 @@ func (e *engine) ingest(t *memtable) error {
 		err = f.addMeta(t)
 	}
 	if err = errors.Join(err, f.end()); err == nil {
-		err = e.db.Ingest(context.Background(), f.paths)
+		err = dbOf(e).Ingest(context.Background(), f.paths)
 	}
 	if err != nil {
 		return fmt.Errorf("ingest up to index %d: %w", t.last, err) // the store fails, and the next Open removes the files
@@ -105,7 +105,7 @@ func (f *sstableWriter) open() (*sstable.Writer, error) {
 		f.buffer = bufio.NewWriterSize(nil, 128<<10)
 	}
 	f.buffer.Reset(file)
-	f.paths, f.writer = append(f.paths, path), sstable.NewWriter(syncedFile{file, f.buffer}, e.fileOptions)
+	f.paths, f.writer = append(f.paths, path), sstable.NewWriter(syncedFile{file, f.buffer}, fileOptionsOf(e))
 	return f.writer, nil
 }
 

@@ -44,7 +44,7 @@ func TestLargeTimesGoToTheLowestLevel(t *testing.T) {
 			must[uint64](t)(s.awaitWritten())
 		}
 	}
-	levels, err := s.mu.engine.db.SSTables()
+	levels, err := dbOf(s.mu.engine).SSTables()
 	check(t, err)
 	if n := len(levels[len(levels)-1]); n != 6 {
 		t.Errorf("%d files in the lowest level, want one for each time", n)

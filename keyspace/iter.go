@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/watershed-db/watershed/crdt"
 )
 
@@ -55,7 +53,7 @@ func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
 	}
 	prefix := appendCopy(nil, c)
 	lower := appendTime(bytes.Clone(prefix), low)
-	iter, err := v.snap.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: copyEnd(c, to)})
+	iter, err := newIterator(v.snap, lower, copyEnd(c, to))
 	if err != nil {
 		return nil, fmt.Errorf("read slots of %s: %w", c, err)
 	}
@@ -257,7 +255,7 @@ func (c *memtableCursor) seek(time int64, tail []byte) {
 
 // dbCursor walks over the database's slots of one copy. Without an iter it is empty.
 type dbCursor struct {
-	iter   *pebble.Iterator
+	iter   iterator
 	prefix []byte
 	lower  []byte // the iterator's bound
 	seeked []byte

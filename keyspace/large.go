@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -84,10 +83,10 @@ func writeParts(rows []partRow, w slotWriter) error {
 
 // partReader reads the parts of a copy's slots in a snapshot. It must be closed.
 type partReader struct {
-	snap   *pebble.Snapshot
+	snap   snapshot
 	copy   Copy
-	iter   *pebble.Iterator // nil until the first read
-	sought []byte           // iter stands at the first row at or after this key
+	iter   iterator // nil until the first read
+	sought []byte   // iter stands at the first row at or after this key
 	key    []byte
 }
 
@@ -103,7 +102,7 @@ func (r *partReader) of(time int64, tail []byte) crdt.Parts {
 // read returns the cell under r.key, nil if there is none.
 func (r *partReader) read() (cell []byte, err error) {
 	if r.iter == nil {
-		r.iter, err = r.snap.NewIter(&pebble.IterOptions{LowerBound: appendCopy(nil, r.copy), UpperBound: copyEnd(r.copy, crdt.MaxTime)})
+		r.iter, err = newIterator(r.snap, appendCopy(nil, r.copy), copyEnd(r.copy, crdt.MaxTime))
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/watershed-db/watershed/crdt"
 )
 
@@ -24,7 +25,7 @@ func grownSet(t *testing.T, fs vfs.FS, members int) *Store {
 		check(t, s.Apply(w))
 		if from%500 == 0 {
 			must[uint64](t)(s.awaitWritten())
-			check(t, s.mu.engine.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+			check(t, dbOf(s.mu.engine).Compact(t.Context(), []byte{0}, []byte{0xff}, false))
 		}
 	}
 	must[uint64](t)(s.awaitWritten())
@@ -35,7 +36,7 @@ func TestNoRowGrowsWithASet(t *testing.T) {
 	const members = 10_000
 	v := must[*View](t)(grownSet(t, vfs.NewMem(), members).View())
 	defer func() { check(t, v.Close()) }()
-	rows, err := v.snap.NewIter(nil)
+	rows, err := snapshotOf(v.snap).NewIter(nil)
 	check(t, err)
 	for ok := rows.First(); ok; ok = rows.Next() {
 		if n := len(rows.Value()); n > 3*smallLarge {
@@ -100,13 +101,13 @@ func TestASeekInAnOldViewStepsOverNoNewerSlotAfterItsEnd(t *testing.T) {
 	w.Add(partedCopy, deltas)
 	check(t, s.Apply(w))
 	must[uint64](t)(s.awaitWritten())
-	check(t, s.mu.engine.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+	check(t, dbOf(s.mu.engine).Compact(t.Context(), []byte{0}, []byte{0xff}, false))
 	it := must[*Iter](t)(old.Iter(partedCopy, 0, 0))
 	it.EndAfter(deltas[9].Slot.Key)
 	if it.SeekGE(deltas[0].Slot) {
 		t.Errorf("the old view has %+v", it.Slot())
 	}
-	if stepped := it.db.iter.Stats().InternalStats.PointCount; stepped > 10 {
+	if stepped := it.db.iter.(*pebble.Iterator).Stats().InternalStats.PointCount; stepped > 10 {
 		t.Errorf("the seek has stepped over %d slots", stepped)
 	}
 	check(t, it.Close())

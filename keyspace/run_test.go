@@ -84,7 +84,7 @@ func TestACopyThatIsWrittenMuchHasFilesOfItsOwn(t *testing.T) {
 	must[uint64](t)(s.awaitWritten())
 	check(t, s.mu.engine.db.Flush())
 
-	levels, err := s.mu.engine.db.SSTables()
+	levels, err := dbOf(s.mu.engine).SSTables()
 	check(t, err)
 	prefix, own := appendCopy(nil, testCopies[0]), 0
 	for _, f := range slices.Concat(levels...) {

@@ -23,7 +23,7 @@ func (s *Store) Verify(ctx context.Context, pace func(ctx context.Context, bytes
 	}
 	e := s.mu.engine.acquire()
 	s.mu.Unlock()
-	tables, err := liveTables(e.db)
+	tables, err := liveTables(dbOf(e))
 	if err == nil {
 		err = VerifyTables(ctx, e.fs, e.dir, tables, pace)
 	}

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"slices"
 	"sync/atomic"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // splits tells the database at which keys to end a file.
@@ -43,12 +41,12 @@ func (s *splits) note(tables []*memtable) {
 	}
 }
 
-// policy implements pebble.SpanPolicyFunc.
-func (s *splits) policy(start []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+// fileEnd returns the key before which a file that begins at start must end, or nil.
+func (s *splits) fileEnd(start []byte) (end []byte) {
 	if bounds := s.bounds.Load(); bounds != nil {
 		if i := slices.IndexFunc(*bounds, func(b []byte) bool { return bytes.Compare(b, start) > 0 }); i >= 0 {
 			end = (*bounds)[i]
 		}
 	}
-	return pebble.SpanPolicy{}, end, nil
+	return end
 }

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
@@ -34,9 +33,9 @@ type Options struct {
 	// must end the process and not return. It is called with locks held: it must not call the store.
 	Fatal func(error)
 
-	FS     vfs.FS        // default: the operating system's
-	Cache  *pebble.Cache // of read blocks, shared by the stores of a process; default: a small one for this store
-	Logger hclog.Logger  // default: none
+	FS     vfs.FS       // default: the operating system's
+	Cache  *Cache       // of read blocks, shared by the stores of a process; default: a small one for this store
+	Logger hclog.Logger // default: none
 	// TableBytes is about how large the active memtable grows before it is frozen; up to two more wait to be written. Default
 	// 16 MiB.
 	TableBytes int64
@@ -122,7 +121,7 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open store %s: %w", o.Dir, err), s.lock.Close())
 	}
-	at, err := readPosition(e.db)
+	at, err := readPosition(dbOf(e))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open store %s: %w", o.Dir, err), e.release(), s.lock.Close())
 	}
@@ -252,7 +251,7 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 			return value, ok, nil
 		}
 	}
-	value, err = getCopy(e.db, key)
+	value, err = getCopy(dbOf(e), key)
 	return value, value != nil, err
 }
 
@@ -316,7 +315,7 @@ type Metrics struct {
 	Stalls     uint64
 	Batches    uint64
 	Folds      uint64
-	Database   *pebble.Metrics
+	DiskBytes  uint64
 }
 
 // Metrics returns the store's current metrics. Stalls counts the calls of Apply that had to wait, Batches the background
@@ -333,6 +332,6 @@ func (s *Store) Metrics() (Metrics, error) {
 	}
 	e := s.mu.engine.acquire()
 	s.mu.Unlock()
-	m.Database = e.db.Metrics()
+	m.DiskBytes = dbOf(e).Metrics().DiskSpaceUsage()
 	return m, e.release()
 }

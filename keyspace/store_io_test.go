@@ -93,7 +93,7 @@ func TestAViewShowsWholeCommandsWhileOthersAreApplied(t *testing.T) {
 	check(t, g.Wait())
 	check(t, lookAtView(s, commands))
 	m := must[Metrics](t)(s.Metrics())
-	if m.Batches == 0 || m.Database == nil {
+	if m.Batches == 0 || m.DiskBytes == 0 {
 		t.Errorf("%d batches were written behind", m.Batches)
 	}
 	check(t, s.Close())
@@ -423,7 +423,7 @@ func TestOpenRefusesALockedNewerOrDamagedStoreAndBadOptions(t *testing.T) {
 	if _, err := Open(o); err == nil {
 		t.Error("opened twice at once")
 	}
-	check(t, s.mu.engine.db.Set(keyFormat, []byte{0, 0, 0, formatVersion + 1}, pebble.NoSync))
+	check(t, dbOf(s.mu.engine).Set(keyFormat, []byte{0, 0, 0, formatVersion + 1}, pebble.NoSync))
 	_, _, err := s.Checkpoint("/checkpoint")
 	if !errors.Is(err, ErrFormat) {
 		t.Errorf("checkpoint of a newer format: %v", err)
@@ -453,7 +453,7 @@ func TestAStoredRowKeepsItsByteFormat(t *testing.T) {
 	check(t, s.Apply(both(1)))
 	must[uint64](t)(s.awaitWritten())
 	key := AppendDataKey(nil, testCopies[0], crdt.Slot{Time: 1, Key: []byte("k")})
-	value := must[[]byte](t)(getCopy(s.mu.engine.db, key))
+	value := must[[]byte](t)(getCopy(dbOf(s.mu.engine), key))
 	wantKey := append(append([]byte{'d', 1}, make([]byte, 15)...), 1, 'a', 0, 0, 0, 0, 0x80, 0, 0, 0, 0, 0, 0, 1, 'k', 0, 0)
 	if !bytes.Equal(key, wantKey) || !bytes.Equal(value, append([]byte{1, 1, 0}, cellOf(1)...)) {
 		t.Errorf("row %x: %x", key, value)

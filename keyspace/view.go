@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
@@ -16,7 +14,7 @@ import (
 // be closed, by one of them, after all have done so: an open View keeps old data on disk.
 type View struct {
 	tables []*memtable // frozen, newest first
-	snap   *pebble.Snapshot
+	snap   snapshot
 	engine *engine
 	at     position
 	merge  func() // runs on Close, when nobody waits for a lock that the reader holds; may be nil
@@ -32,7 +30,7 @@ func (s *Store) View() (*View, error) {
 	}
 	s.freezeLocked()
 	frozen, written, writing := s.mu.frozen, s.mu.written, s.mu.writing > 0
-	v := &View{snap: s.mu.engine.db.NewSnapshot(), engine: s.mu.engine.acquire(), at: s.mu.applied, closed: s.views.Done}
+	v := &View{snap: dbOf(s.mu.engine).NewSnapshot(), engine: s.mu.engine.acquire(), at: s.mu.applied, closed: s.views.Done}
 	if len(frozen)-s.mu.writing > mergeAbove {
 		v.merge = s.mergeFrozen
 	}
@@ -97,7 +95,7 @@ func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err err
 	tables := slices.Clone(v.tables)
 	slices.Reverse(tables)
 	over := sumOfMeta(tables, from, to)
-	it, err := v.snap.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
+	it, err := newIterator(v.snap, from, to)
 	if err != nil {
 		return fmt.Errorf("scan small values: %w", err)
 	}

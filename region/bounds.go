@@ -106,7 +106,7 @@ func (n *Node) exportBounds() {
 	n.bounds.Show("peer_window_bytes", func() int64 { return peer.Window }, n.peers.QueuedBytes, nil)
 	n.bounds.Mention("message_bytes", func() int64 { return router.MaxMessage }, func() int64 { return 0 }, nil)
 	n.bounds.Mention("block_cache_bytes", func() int64 { return int64(c.BlockCache()) },
-		func() int64 { return n.cache.Metrics().Size }, nil)
+		func() int64 { return n.cache.Size() }, nil)
 }
 
 // maxOverShards returns the highest value among the shards.

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
@@ -132,7 +131,7 @@ type Node struct {
 	commands        *metrics.Commands
 	scrubber        *integrity.Scrubber
 	lock            *os.File
-	cache           *pebble.Cache
+	cache           *keyspace.Cache
 	bounds          *limit.Set
 	disk            *limit.Disk
 	readMemory      *limit.Limit
@@ -231,7 +230,7 @@ func (n *Node) openHost() (err error) {
 	if err != nil {
 		return err
 	}
-	n.cache = pebble.NewCache(int64(c.BlockCache()))
+	n.cache = keyspace.NewCache(int64(c.BlockCache()))
 	return nil
 }
 
@@ -460,7 +459,7 @@ func (n *Node) close() error {
 		n.env.Guard.Close()
 	}
 	if n.cache != nil {
-		n.cache.Unref()
+		n.cache.Release()
 	}
 	if n.lock != nil {
 		errs = append(errs, n.lock.Close())

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/semaphore"
 
@@ -32,7 +31,7 @@ type Options struct {
 	Found []group.Seat
 	// Await keeps an empty replica out of its group until it is admitted or its group is founded; see group.Host.Await.
 	Await bool
-	Cache *pebble.Cache // shared by the stores of the node; nil for one of its own
+	Cache *keyspace.Cache // shared by the stores of the node; nil for one of its own
 	// TableBytes is the size of the store's in-memory table; 0 for the default.
 	TableBytes int64
 	// ReadMemory, if set, bounds what the reads of all the node's replicas hold.

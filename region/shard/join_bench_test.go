@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -17,8 +16,8 @@ const joinSeconds, joinRate = 30, 10_000
 
 // filledJoin returns a snapshot of a join whose records have the keys that a function draws. All but the last seconds are in the database's files.
 func filledJoin(b *testing.B, members string, keyOf func(rng *rand.Rand, input int, n int64) int64) (*Snapshot, *Generation) {
-	cache := pebble.NewCache(128 << 20)
-	defer cache.Unref()
+	cache := keyspace.NewCache(128 << 20)
+	defer cache.Release()
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Cache: cache, Fatal: func(err error) { b.Error(err) }})
 	if err != nil {
 		b.Fatal(err)

@@ -262,7 +262,7 @@ func (m *Machine) DiskBytes() (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return x.Database.DiskSpaceUsage(), nil
+	return x.DiskBytes, nil
 }
 
 // Restore atomically replaces everything with the checkpoint in dir.

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -96,8 +95,8 @@ func newRegion(t testing.TB, shards int, file string, l limits) *region {
 
 func (r *region) newMachine(id keyspace.ShardID, shards int) *machine {
 	fatal := func(err error) { r.t.Errorf("fatal: %v", err) }
-	cache := pebble.NewCache(256 << 20)
-	r.t.Cleanup(cache.Unref)
+	cache := keyspace.NewCache(256 << 20)
+	r.t.Cleanup(cache.Release)
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Cache: cache, Fatal: fatal})
 	r.must(err)
 	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal,

@@ -24,11 +24,11 @@ func TestTheFilesOfALogDoNotOverlap(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := s.db.Flush(); err != nil {
+		if err := dbOf(s).Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if m := s.db.Metrics(); m.Levels[0].Sublevels != 1 || m.Levels[0].TablesCount < shards*flushes {
+	if m := dbOf(s).Metrics(); m.Levels[0].Sublevels != 1 || m.Levels[0].TablesCount < shards*flushes {
 		t.Errorf("want a file for each shard and flush, side by side:\n%s", m)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"sync"
@@ -24,7 +25,7 @@ import (
 // LogStore holds the Raft logs of all groups of a node in one Pebble with a synced WAL. Groups that write at the same time share an
 // fsync. Its methods may be called concurrently, but the writes of one shard by one goroutine at a time.
 type LogStore struct {
-	db       *pebble.DB
+	db       io.Closer // see dbOf
 	dir      string
 	splits   *logSplits
 	watchdog *Watchdog
@@ -36,6 +37,10 @@ type LogStore struct {
 		shards map[uint32]*ShardLog
 	}
 }
+
+// dbOf returns a store's database. No field or method names a type of Pebble: every importer would then compile Pebble's
+// generic code again.
+func dbOf(s *LogStore) *pebble.DB { return s.db.(*pebble.DB) }
 
 // OpenLogStore opens or creates the log store in dir. A nil fs is the disk. memory is the size of its cache, and of each of its
 // tables in memory (default 16 MiB).
@@ -59,7 +64,9 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 	// The default scheduler checks ten times a second whether more compactions are allowed, which never changes here.
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	splits := new(logSplits)
-	opts.Experimental.SpanPolicyFunc = splits.policy
+	opts.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
+		return pebble.SpanPolicy{}, splits.fileEnd(start), nil
+	}
 	opts.EventListener = &pebble.EventListener{
 		// A failed flush or compaction is not repeated: the next one could count pages as written that are lost.
 		BackgroundError: func(err error) { dog.fail(fmt.Errorf("log store background work: %w", err)) },
@@ -111,7 +118,7 @@ func (s *LogStore) Close() error {
 		return nil // a write may still hang in there; the process is on its way out
 	}
 	// What is in tables has checksums; at the end of a WAL damage and a torn write look alike.
-	if err := errors.Join(s.db.Flush(), s.db.Close()); err != nil {
+	if err := errors.Join(dbOf(s).Flush(), dbOf(s).Close()); err != nil {
 		return fmt.Errorf("close log store: %w", err)
 	}
 	return nil
@@ -182,7 +189,7 @@ var (
 )
 
 func (l *ShardLog) load() error {
-	iter, err := l.store.db.NewIter(&pebble.IterOptions{
+	iter, err := dbOf(l.store).NewIter(&pebble.IterOptions{
 		LowerBound: appendShardKey(nil, l.shard),
 		UpperBound: upperBound(l.shard, math.MaxUint64),
 	})
@@ -256,7 +263,7 @@ func (l *ShardLog) GetLog(index uint64, entry *raft.Log) error {
 
 func (l *ShardLog) read(index uint64, entry *raft.Log) error {
 	var key [logKeySize]byte
-	value, closer, err := l.store.db.Get(appendLogKey(key[:0], l.shard, index))
+	value, closer, err := dbOf(l.store).Get(appendLogKey(key[:0], l.shard, index))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return raft.ErrLogNotFound // not wrapped: Raft compares it
 	}
@@ -308,26 +315,27 @@ func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 
 // write makes entries of about size bytes durable.
 func (l *ShardLog) write(entries []*raft.Log, size int) error {
-	fill := func(batch *pebble.Batch) error {
-		for _, entry := range entries {
-			op := batch.SetDeferred(logKeySize, codec.EntrySize(entry))
-			appendLogKey(op.Key[:0], l.shard, entry.Index)
-			codec.PutEntry(op.Value, entry)
-			if err := op.Finish(); err != nil {
-				return fmt.Errorf("store log entries: %w", err)
-			}
-		}
-		return nil
-	}
 	if size <= maxRoundWrite {
-		return l.writeInRound(fill)
+		return l.writeInRound(entries)
 	}
 	l.burst.Swap(nil).Arrive(nil)
-	batch := l.store.db.NewBatchWithSize(size)
-	if err := fill(batch); err != nil {
+	batch := dbOf(l.store).NewBatchWithSize(size)
+	if err := appendEntries(batch, l.shard, entries); err != nil {
 		return l.store.watchdog.fail(err)
 	}
-	return l.store.commit("store log entries", batch)
+	return commit(l.store, "store log entries", batch)
+}
+
+func appendEntries(batch *pebble.Batch, shard uint32, entries []*raft.Log) error {
+	for _, entry := range entries {
+		op := batch.SetDeferred(logKeySize, codec.EntrySize(entry))
+		appendLogKey(op.Key[:0], shard, entry.Index)
+		codec.PutEntry(op.Value, entry)
+		if err := op.Finish(); err != nil {
+			return fmt.Errorf("store log entries: %w", err)
+		}
+	}
+	return nil
 }
 
 // DeleteRange drops the entries from low to high, both included: from the log's start (compaction), to its end (a
@@ -357,14 +365,14 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 		l.mu.last, l.mu.lastTerm = low-1, 0 // the leader's entries follow at once
 	}
 	l.mu.Unlock()
-	batch := l.store.db.NewBatch()
+	batch := dbOf(l.store).NewBatch()
 	if err := batch.DeleteRange(appendLogKey(nil, l.shard, low), upperBound(l.shard, high), nil); err != nil {
 		return l.store.watchdog.fail(fmt.Errorf("delete log entries: %w", err))
 	}
-	return l.store.commit("delete log entries", batch)
+	return commit(l.store, "delete log entries", batch)
 }
 
-func (s *LogStore) commit(what string, batch *pebble.Batch) error {
+func commit(s *LogStore, what string, batch *pebble.Batch) error {
 	return s.watchdog.do(what, func() error {
 		durably := pebble.Sync
 		if mutant.On("acknowledged-before-fsync") {

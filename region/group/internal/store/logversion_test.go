@@ -46,7 +46,7 @@ func newerLogStore(t *testing.T) error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(store.db.Set(storeVersionKey, newer, pebble.Sync), store.Close()); err != nil {
+	if err := errors.Join(dbOf(store).Set(storeVersionKey, newer, pebble.Sync), store.Close()); err != nil {
 		t.Fatal(err)
 	}
 	_, err = openTestLog("log", fs, fatal)

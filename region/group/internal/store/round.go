@@ -1,9 +1,11 @@
 package store
 
 import (
+	"io"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
@@ -23,7 +25,7 @@ type rounds struct {
 
 // round is one batch of the log store. The goroutine that begins it also commits it.
 type round struct {
-	batch *pebble.Batch
+	batch io.Closer // a *pebble.Batch; see dbOf
 	logs  []*ShardLog
 	due   chan struct{} // signalled when nobody else is expected
 	done  chan struct{}
@@ -56,20 +58,20 @@ func (l *ShardLog) AfterRounds(call func(*clock.Burst)) {
 	l.onRound.Store(&call)
 }
 
-// writeInRound adds what fill writes to the next round, and returns when that is durable.
-func (l *ShardLog) writeInRound(fill func(*pebble.Batch) error) error {
+// writeInRound adds entries to the next round, and returns when that is durable.
+func (l *ShardLog) writeInRound(entries []*raft.Log) error {
 	rs := &l.store.rounds
 	l.inRound.Store(true)
 	defer l.inRound.Store(false)
 	rs.mu.Lock()
 	r, begins := rs.open, rs.open == nil
 	if begins {
-		r = &round{batch: l.store.db.NewBatch(), due: make(chan struct{}, 1), done: make(chan struct{})}
+		r = &round{batch: dbOf(l.store).NewBatch(), due: make(chan struct{}, 1), done: make(chan struct{})}
 		rs.open = r
 	}
 	r.logs = append(r.logs, l)
 	if r.err == nil {
-		r.err = fill(r.batch)
+		r.err = appendEntries(r.batch.(*pebble.Batch), l.shard, entries)
 	}
 	rs.mu.Unlock()
 	l.burst.Swap(nil).Arrive(func() { clock.Wake(r.due) })
@@ -95,7 +97,7 @@ func (s *LogStore) finish(r *round) {
 		r.err = s.watchdog.fail(r.err)
 		return
 	}
-	r.err = s.commit("store log entries", r.batch)
+	r.err = commit(s, "store log entries", r.batch.(*pebble.Batch))
 	if r.err != nil || len(r.logs) < 2 {
 		return
 	}

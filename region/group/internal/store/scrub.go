@@ -7,7 +7,7 @@ func (s *LogStore) Tables() (dir string, names []string, err error) {
 	if err := s.watchdog.err(); err != nil {
 		return "", nil, err
 	}
-	levels, err := s.db.SSTables()
+	levels, err := dbOf(s).SSTables()
 	if err != nil {
 		return "", nil, fmt.Errorf("list tables of the log: %w", err)
 	}
