@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
@@ -43,6 +44,11 @@ var ofJobs = registered{"job", job.Parse, (*client.Client).ValidateJob, (*client
 // openText returns a file as nodes get it: translated if it is SQL, and with the schemas that it names.
 func openText(name string, text []byte) (*sqljob.File, error) {
 	return sqljob.Open(name, text, dump.SchemaFilesBeside(name))
+}
+
+// openAt is openText for a file that goes to a deployment.
+func openAt(d sqljob.Deployment, name string, text []byte) (*sqljob.File, error) {
+	return sqljob.OpenAt(d, name, text, dump.SchemaFilesBeside(name))
 }
 
 // named returns a name as the value of the member "job" or "pipe" of the output.
@@ -165,10 +171,12 @@ func reworded(f *sqljob.File, messages []string) []string {
 func (k registered) validateThere(ctx context.Context, c *client.Client, files []string, texts [][]byte) ([]validation, error) {
 	out := make([]validation, len(files))
 	for i, name := range files {
-		f, err := openText(name, texts[i])
-		if err != nil {
+		f, err := openAt(replays.Deployment(ctx, c), name, texts[i])
+		if _, wrong := errors.AsType[job.ErrorList](err); wrong {
 			out[i] = invalid(name, err)
 			continue
+		} else if err != nil {
+			return nil, fmt.Errorf("validate %s: %w", name, err)
 		}
 		answer, err := k.validate(c, ctx, name, f.Text)
 		if err != nil {
@@ -176,7 +184,7 @@ func (k registered) validateThere(ctx context.Context, c *client.Client, files [
 		}
 		out[i] = validation{
 			File: name, named: k.named(answer.GetName()), Valid: len(answer.GetProblems()) == 0,
-			Problems: reworded(f, answer.GetProblems()), Warnings: reworded(f, answer.GetWarnings()),
+			Problems: reworded(f, answer.GetProblems()), Warnings: append(reworded(f, answer.GetWarnings()), f.Warnings...),
 		}
 		if j, err := k.parse(name, f.Text); err == nil && out[i].Valid { // the node's build may know more
 			out[i].Stages = plannedStages(j)
@@ -308,7 +316,7 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 	}
 	var done []applyResult
 	for i, name := range files {
-		file, err := openText(name, texts[i])
+		file, err := openAt(replays.Deployment(ctx, c), name, texts[i])
 		var a applyResult
 		if err == nil {
 			a, err = k.applyOne(ctx, c, file)
@@ -332,7 +340,7 @@ func (k registered) applyOne(ctx context.Context, c *client.Client, file *sqljob
 	return applyResult{
 		named: k.named(answer.GetJob().GetName()), Generation: jobview.ID(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
 		Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
-		Warnings: reworded(file, answer.GetWarnings()),
+		Warnings: append(reworded(file, answer.GetWarnings()), file.Warnings...),
 	}, nil
 }
 

@@ -131,7 +131,7 @@ func (o *replaceOptions) ask(ctx context.Context, c *client.Client, file *sqljob
 
 // foresee returns what applying a file would do, or why it would be refused.
 func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, name string, text []byte) (x change, err error) {
-	x.file, err = openText(name, text)
+	x.file, err = openAt(replays.Deployment(ctx, c), name, text)
 	if err != nil {
 		return x, err
 	}

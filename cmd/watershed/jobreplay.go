@@ -87,6 +87,7 @@ func (r replayJSON) from() string {
 func newJobReplay() *cobra.Command {
 	var o replayFlags
 	var name string
+	var text []byte
 	var in *watershedv1.ReplayRequest
 	file := &sqljob.File{}
 	cmd := &cobra.Command{
@@ -104,7 +105,7 @@ func newJobReplay() *cobra.Command {
 		if in, err = o.request(cmd); err != nil || name == "" {
 			return err
 		}
-		text, err := readFile("job", name)
+		text, err = readFile("job", name)
 		if err == nil {
 			file, err = openText(name, text)
 		}
@@ -112,13 +113,20 @@ func newJobReplay() *cobra.Command {
 	}
 	o.flags(cmd)
 	cmd.Flags().StringVar(&name, "job", "", "the job's new `FILE`, in YAML or SQL (default the running one)")
-	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) (err error) {
+		if name != "" {
+			anew := sqljob.Deployment{Accepts: replays.Deployment(ctx, c).Accepts}
+			if file, err = openAt(anew, name, text); err != nil {
+				return fmt.Errorf("replay %s: %w", args[0], err)
+			}
+		}
 		in.Name, in.FileName, in.File = args[0], name, file.Text
 		answer, err := c.ReplayJob(ctx, in)
 		if err != nil {
 			return fmt.Errorf("replay %s: %w", args[0], file.RewordError(err))
 		}
 		r := newReplayJSON(answer, file)
+		r.Warnings = append(r.Warnings, file.Warnings...)
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, r)
 		}

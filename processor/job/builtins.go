@@ -125,7 +125,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"unique", 1, 10},
 	{"window", 1, 5},
 	{"zones", 1, 2},
-})
+}, correctionVersions())
 
 type builtinRow struct {
 	name    string

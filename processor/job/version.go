@@ -61,6 +61,10 @@ func (j *Job) Builtins() []Pinned {
 	for _, p := range j.SyntaxPins() {
 		used[p.Name] = p.Version
 	}
+	corrected, _ := j.corrections()
+	for _, c := range corrected {
+		used[c.name] = j.versions.of(c.name)
+	}
 	return sortedPins(used)
 }
 

@@ -1,7 +1,7 @@
 // Package sqljob translates a job in SQL into a job file, which is all that nodes ever see. It checks only what SQL adds: the job's
 // parser checks the rest, and its messages are taken back to the SQL. The package is pure.
 //
-// A running job is applied again through a later build's translation, so what a text translates to keeps its meaning for good.
+// A running job is applied again by a later build. So a version of the translation never changes, and OpenAt finds the one that runs.
 package sqljob
 
 import (
@@ -14,13 +14,15 @@ import (
 
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // File is a job file as nodes get it, in whichever language it was written.
 type File struct {
-	Name   string
-	Text   []byte  // YAML
-	places []place // nil if it was written in YAML
+	Name     string
+	Text     []byte   // YAML
+	Warnings []string // why OpenAt has chosen an earlier translation
+	places   []place  // nil if it was written in YAML
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -29,9 +31,13 @@ func IsSQL(name string) bool { return strings.EqualFold(filepath.Ext(name), ".sq
 // Open returns the job file of what a user wrote, with the schemas that it names. beside reads those, as for job.Bundle. The error
 // is a job.ErrorList; only SQL can have one here.
 func Open(name string, written []byte, beside func(name string) ([]byte, error)) (*File, error) {
+	return open(scalar.Newest, name, written, beside)
+}
+
+func open(v scalar.Version, name string, written []byte, beside func(name string) ([]byte, error)) (*File, error) {
 	f := &File{Name: name, Text: written}
 	if IsSQL(name) {
-		root, err := translate(decode(written))
+		root, err := translate(v, decode(written))
 		if e, ok := errors.AsType[*sql.Error](err); ok {
 			return nil, job.ErrorList{{File: name, Line: e.Line, Column: e.Column, What: e.What, Expected: e.Expected}}
 		} else if err != nil {

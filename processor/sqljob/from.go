@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // Bounds of the work on one file. Views that name each other's columns twice would double it each time.
@@ -17,6 +18,7 @@ const (
 
 // planner turns queries into a chain of stages.
 type planner struct {
+	version scalar.Version
 	inPipe  bool
 	defined []*definition // all that the file has
 	depth   int
@@ -33,9 +35,9 @@ type definition struct {
 }
 
 // plan returns the stages of a query, each with its node.
-func plan(relations []sql.Statement, q *sql.Select, inPipe bool) ([]*stage, error) {
-	p := &planner{inPipe: inPipe}
-	if err := p.defineAll(relations); err != nil {
+func plan(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {
+	p := &planner{version: file.version, inPipe: inPipe}
+	if err := p.defineAll(file.relations); err != nil {
 		return nil, err
 	}
 	s, err := p.query(q, slices.Clone(p.defined), true)
@@ -136,12 +138,12 @@ func findDefinition(f *sql.From, sees []*definition) (*definition, error) {
 
 // topic returns the records of a source.
 func (p *planner) topic(c *sql.CreateSource, f *sql.From) (*stage, error) {
-	in, err := newSource(c, p.inPipe)
+	in, err := newSource(p.version, c, p.inPipe)
 	if err != nil {
 		return nil, err
 	}
 	items := lists.Map(in.columns, func(c *column) sql.Item { return sql.Item{Expr: c.at(f.Name), As: sql.Name{Text: c.name}} })
-	return &stage{Pos: f.Name.Pos, in: in, items: items}, nil
+	return &stage{Pos: f.Name.Pos, version: p.version, in: in, items: items}, nil
 }
 
 // view returns the rows of a view. A stage that ends in it gets its name.

@@ -49,7 +49,7 @@ func (p *planner) join(q *sql.Select, first *stage, left *relation, sees []*defi
 			return nil, nil, err
 		}
 	}
-	s := &stage{Pos: q.Pos, join: j, windows: first.windows}
+	s := &stage{Pos: q.Pos, version: p.version, join: j, windows: first.windows}
 	if err := j.shareWindows(right); err != nil {
 		return nil, nil, err
 	}
@@ -88,7 +88,7 @@ func (j *join) newSide(s *stage, f *sql.From) (_ *side, err error) {
 	}
 	side := &side{stage: s, as: freeName(plainName(cmp.Or(f.As.Text, f.Name.Text, s.in.create.Name.Text)), taken), asOf: f.AsOf}
 	s.in.node.add(text(f.Name, "as", side.as))
-	side.inPair, err = newSource(s.in.create, false, side.as)
+	side.inPair, err = newSource(s.version, s.in.create, false, side.as)
 	return side, err
 }
 
@@ -229,7 +229,7 @@ func (s *stage) writeJoin(items []sql.Item) error {
 		n.add(list(j, "between", text(j, "", strict.FormatDuration(j.low)), text(j, "", strict.FormatDuration(j.high))))
 	}
 	s.node.add(n)
-	return cmp.Or(addCondition(n, "on", "ON", j.on, j.scope), s.writeSelect(rest, j.scope))
+	return cmp.Or(s.addCondition(n, "on", "ON", j.on, j.scope), s.writeSelect(rest, j.scope))
 }
 
 // isKey reports whether an expression is a member of the key in every row, also in those that lack a side.

@@ -248,7 +248,7 @@ func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	terms := make([]scalar.Expr, len(order))
 	greatest = slices.ContainsFunc(order, func(o sql.Order) bool { return o.Descending })
 	for i, o := range slices.Backward(order) {
-		if terms[i], err = scalar.Translate(o.Expr, scalar.Type{}, s.in.scope); err != nil {
+		if terms[i], err = s.version.Translate(o.Expr, scalar.Type{}, s.in.scope); err != nil {
 			return scalar.Expr{}, false, err
 		}
 		terms[i] = scalar.Pack(terms[i])

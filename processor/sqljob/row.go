@@ -44,7 +44,7 @@ func (s *stage) writeGroups(items []sql.Item) error {
 		switch i := indexOf(groups, item.Expr); {
 		case i >= 0:
 			groups = slices.Delete(groups, i, i+1)
-			err = addMember(&r.keys, item, s.in.scope)
+			err = addMember(r.version, &r.keys, item, s.in.scope)
 		case isAggregate(item.Expr):
 			err = r.addAggregate(item.Expr.(*sql.Call), item.As)
 		default:
@@ -58,11 +58,11 @@ func (s *stage) writeGroups(items []sql.Item) error {
 		return err
 	}
 	for _, item := range rest {
-		if err := addMember(&r.derived, item, r.scope); err != nil {
+		if err := addMember(r.version, &r.derived, item, r.scope); err != nil {
 			return err
 		}
 	}
-	if err := addCondition(s.node, "having", "HAVING", s.having, r.scope); err != nil {
+	if err := s.addCondition(s.node, "having", "HAVING", s.having, r.scope); err != nil {
 		return err
 	}
 	return r.write()
@@ -75,15 +75,15 @@ func (r *row) addKeys(groups []sql.Expr) error {
 	}
 	for _, e := range groups {
 		name := sql.Name{Pos: e.Place(), Text: r.freeName(stemOf(e))}
-		if err := addMember(&r.keys, sql.Item{Expr: e, As: name}, r.in.scope); err != nil {
+		if err := addMember(r.version, &r.keys, sql.Item{Expr: e, As: name}, r.in.scope); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func addMember(to *[]member, item sql.Item, scope scalar.Scope) error {
-	x, err := scalar.Translate(item.Expr, scalar.Type{}, scope)
+func addMember(v scalar.Version, to *[]member, item sql.Item, scope scalar.Scope) error {
+	x, err := v.Translate(item.Expr, scalar.Type{}, scope)
 	n := text(item.Expr, item.As.Text, x.Text)
 	n.nameAt = item.As.Pos
 	*to = append(*to, member{n, item.Expr, x.Type, true})
@@ -95,7 +95,7 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	if len(r.aggregates) == job.MaxAggregates {
 		return sql.Errorf(call, sql.TooComplex, "", "more than %d aggregates", job.MaxAggregates)
 	}
-	a, err := scalar.TranslateAggregate(call, r.in.scope)
+	a, err := r.version.TranslateAggregate(call, r.in.scope)
 	if err != nil {
 		return err
 	}

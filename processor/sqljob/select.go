@@ -253,7 +253,7 @@ func (s *stage) group(at sql.Node, by []sql.Expr) error {
 		by = rest
 	}
 	for _, e := range by {
-		if _, err := scalar.Translate(e, scalar.Type{}, s.in.scope); err != nil {
+		if _, err := s.version.Translate(e, scalar.Type{}, s.in.scope); err != nil {
 			return err
 		}
 		if indexOf(s.groups, e) < 0 {

@@ -18,6 +18,7 @@ import (
 // source is what a stage reads: its entry in the job file, and the columns that expressions can name. It is a CREATE SOURCE, or the rows
 // of the stage before.
 type source struct {
+	version scalar.Version
 	node    *node
 	columns []*column
 
@@ -71,8 +72,8 @@ const (
 var typeNames = map[scalar.Kind]string{scalar.Bool: "bool", scalar.Int: "int", scalar.Float: "float", scalar.Text: "text"}
 
 // newSource returns the source of a topic. A pipe's has no event time.
-func newSource(c *sql.CreateSource, inPipe bool, prefix ...string) (*source, error) {
-	s := &source{create: c, names: []string{c.Name.Text}, metadata: map[string]*column{}, prefix: prefix, time: recordTime}
+func newSource(v scalar.Version, c *sql.CreateSource, inPipe bool, prefix ...string) (*source, error) {
+	s := &source{version: v, create: c, names: []string{c.Name.Text}, metadata: map[string]*column{}, prefix: prefix, time: recordTime}
 	s.clock = mapping(c, "time", text(c, "field", recordTime))
 	s.node = tall(mapping(c, "", s.clock))
 	if err := setOptions(s.node, c.Options, sourceSays); err != nil {
@@ -141,7 +142,7 @@ func (s *source) computed(def sql.ColumnDef) (*column, error) {
 			return new(*c), nil
 		}
 	}
-	x, err := scalar.Translate(def.As, scalar.Type{}, s.scope)
+	x, err := s.version.Translate(def.As, scalar.Type{}, s.scope)
 	return &column{Expr: x, given: s.needsFunction(def.As) != nil}, err
 }
 
@@ -336,7 +337,7 @@ func (s *source) setUnique() error {
 	var x scalar.Expr
 	e, err := sql.ParseExpr("(" + n.value + ")")
 	if err == nil {
-		x, err = scalar.Translate(e, scalar.Type{}, s.scope)
+		x, err = s.version.Translate(e, scalar.Type{}, s.scope)
 	}
 	if wrong, ok := errors.AsType[*sql.Error](err); ok {
 		return sql.Errorf(n, wrong.Code, "the columns of a record's id: 'order_id', or 'shop, number'", "unique: %s", wrong.What)

@@ -15,6 +15,7 @@ import (
 // view computes for it. So a projection or a filter costs no stage.
 type stage struct {
 	sql.Pos
+	version scalar.Version
 	name    string
 	in      *source // nil with a join
 	join    *join
@@ -68,7 +69,8 @@ func (s *stage) close(more ...*sql.Expr) (*stage, error) {
 			return nil, err
 		}
 	}
-	next := &stage{Pos: s.Pos, in: &source{before: s, node: tall(mapping(s, ""))}, windows: s.windows.next(), items: slices.Clone(s.items)}
+	rows := &source{version: s.version, before: s, node: tall(mapping(s, ""))}
+	next := &stage{Pos: s.Pos, version: s.version, in: rows, windows: s.windows.next(), items: slices.Clone(s.items)}
 	s.next = next
 	if s.join != nil { // what is left of WHERE comes after the join
 		next.where, s.where = s.where, nil
@@ -141,11 +143,11 @@ func isConstant(e sql.Expr) bool {
 // typeOf returns the type of an expression of the stage.
 func (s *stage) typeOf(e sql.Expr) (scalar.Type, error) {
 	record := new(source).scope
-	x, err := scalar.Translate(e, scalar.Type{}, func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
+	x, err := s.version.Translate(e, scalar.Type{}, func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
 		if !isAggregate(e) {
 			return record(e, want)
 		}
-		a, err := scalar.TranslateAggregate(e.(*sql.Call), record)
+		a, err := s.version.TranslateAggregate(e.(*sql.Call), record)
 		return scalar.Expr{Text: a.Name, Type: a.Type}, true, err
 	})
 	return x.Type, err

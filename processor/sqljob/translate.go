@@ -7,10 +7,12 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // script has the statements of a file.
 type script struct {
+	version   scalar.Version
 	relations []sql.Statement // sources and plain views
 	view      *sql.CreateView // the materialized one
 	pipe      *sql.CreateSink // the one with a query
@@ -20,12 +22,12 @@ type script struct {
 const viewExample = "CREATE MATERIALIZED VIEW name AS SELECT ..."
 
 // translate returns the file of the job or pipe in a text. An error is an *sql.Error.
-func translate(text string) (*node, error) {
+func translate(v scalar.Version, text string) (*node, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	var s script
+	s := script{version: v}
 	for _, statement := range statements {
 		if err := s.add(statement); err != nil {
 			return nil, err
@@ -85,7 +87,7 @@ func (s *script) jobFile() (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	stages, err := plan(s.relations, s.view.Select, false)
+	stages, err := plan(s, s.view.Select, false)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +119,7 @@ func (s *script) pipeFile() (*node, error) {
 	if s.sinks != nil {
 		return nil, sql.Errorf(s.sinks[0], sql.Unsupported, viewAndSink, "a second sink of a pipe is not supported")
 	}
-	stages, err := plan(s.relations, s.pipe.Select, true)
+	stages, err := plan(s, s.pipe.Select, true)
 	if err != nil {
 		return nil, err
 	}

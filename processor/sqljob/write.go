@@ -53,15 +53,15 @@ func (s *stage) writeWhere() error {
 	if e := s.in.needsFunction(s.where); e != nil {
 		return sql.Errorf(e, sql.Unsupported, "FILTER (WHERE ...) after an aggregate", "WHERE comes before the source's function, which gives this column")
 	}
-	return addCondition(s.in.node, "where", "WHERE", s.where, s.in.scope)
+	return s.addCondition(s.in.node, "where", "WHERE", s.where, s.in.scope)
 }
 
 // addCondition adds the condition of a clause to a node, unless it is nil.
-func addCondition(to *node, name, clause string, e sql.Expr, scope scalar.Scope) error {
+func (s *stage) addCondition(to *node, name, clause string, e sql.Expr, scope scalar.Scope) error {
 	if e == nil {
 		return nil
 	}
-	x, err := scalar.Translate(e, scalar.Type{Kind: scalar.Bool}, scope)
+	x, err := s.version.Translate(e, scalar.Type{Kind: scalar.Bool}, scope)
 	if k := x.Type.Kind; err == nil && k != scalar.Bool && k != scalar.Unknown && k != scalar.Any {
 		err = sql.Errorf(e, sql.WrongType, "a condition such as x > 0", "%s is neither true nor false", clause)
 	}
@@ -98,7 +98,7 @@ func takeKey(items []sql.Item, key []sql.Expr, is func(member int, e sql.Expr) b
 func (s *source) addKey(names []sql.Name, key []sql.Expr) error {
 	var members []member
 	for i, e := range key {
-		if err := addMember(&members, sql.Item{Expr: e, As: names[i]}, s.scope); err != nil {
+		if err := addMember(s.version, &members, sql.Item{Expr: e, As: names[i]}, s.scope); err != nil {
 			return err
 		}
 	}
@@ -110,7 +110,7 @@ func (s *source) addKey(names []sql.Name, key []sql.Expr) error {
 func (s *stage) writeSelect(items []sql.Item, scope scalar.Scope) error {
 	var values []member
 	for _, item := range items {
-		if err := addMember(&values, item, scope); err != nil {
+		if err := addMember(s.version, &values, item, scope); err != nil {
 			return err
 		}
 		if m := values[len(values)-1]; s.next != nil {

@@ -18,6 +18,12 @@ func (c *Client) ValidateJob(ctx context.Context, name string, file []byte) (*wa
 	return ask(ctx, c, quick, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Validate, in)
 }
 
+// ValidateReplay is ValidateJob for a new generation, which keeps none of the versions that the running one has pinned.
+func (c *Client) ValidateReplay(ctx context.Context, name string, file []byte) (*watershedv1.ValidateJobResponse, error) {
+	in := &watershedv1.ValidateJobRequest{FileName: name, File: file, Replay: true}
+	return ask(ctx, c, quick, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Validate, in)
+}
+
 // ApplyJob registers a job and returns when every reachable region runs it. A file that is refused is INVALID_ARGUMENT, a
 // changed meaning FAILED_PRECONDITION.
 func (c *Client) ApplyJob(ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error) {

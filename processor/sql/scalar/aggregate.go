@@ -75,13 +75,18 @@ func IsAggregate(c *sql.Call) bool {
 }
 
 // TranslateAggregate translates a call of an aggregate, whose arguments are in the scope s.
-func TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
-	t := &translator{scope: s}
+func (v Version) TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
+	t := &translator{version: v, scope: s}
 	a := t.aggregate(c)
 	if c.Filter != nil {
 		a.Where = t.typed(c.Filter, Bool, "the condition of FILTER").Text
 	}
 	return a, t.err
+}
+
+// TranslateAggregate is that of the Newest version.
+func TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
+	return Newest.TranslateAggregate(c, s)
 }
 
 func (t *translator) aggregate(c *sql.Call) Aggregate {

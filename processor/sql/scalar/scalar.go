@@ -1,5 +1,5 @@
 // Package scalar types the expressions of SQL as PostgreSQL does, and writes them as the expressions of a job file with `nulls: sql`.
-// What it writes for a text never changes, since a running job must apply again. The package is pure.
+// What a Version writes for a text never changes, since a running job must apply again. The package is pure.
 package scalar
 
 import (
@@ -23,20 +23,34 @@ type Scope func(e sql.Expr, want Type) (x Expr, ok bool, err error)
 // maxParts bounds the nodes that are translated for one expression, beside the constants in its lists.
 const maxParts = 2000
 
+// Version is a version of the translation.
+type Version uint8
+
+// The versions. Reads and new jobs get the Newest.
+const (
+	First     Version = iota + 1
+	Corrected         // its files may need format 13
+	Newest    = Corrected
+)
+
 // Translate translates an expression. A constant without a type of its own takes the type want; anything else keeps its type. Errors
 // are *sql.Error, or those of the scope.
-func Translate(e sql.Expr, want Type, s Scope) (Expr, error) {
-	t := &translator{scope: s}
+func (v Version) Translate(e sql.Expr, want Type, s Scope) (Expr, error) {
+	t := &translator{version: v, scope: s}
 	x := t.expr(e, want)
 	return x, t.err
 }
 
+// Translate is that of the Newest version.
+func Translate(e sql.Expr, want Type, s Scope) (Expr, error) { return Newest.Translate(e, want, s) }
+
 // translator keeps the first error. After it, all that is translated is null.
 type translator struct {
-	scope  Scope
-	err    error
-	parts  int // translated so far; BETWEEN and CASE x WHEN have their operand several times
-	listed int // bytes of the constants in lists
+	version Version
+	scope   Scope
+	err     error
+	parts   int // translated so far; BETWEEN and CASE x WHEN have their operand several times
+	listed  int // bytes of the constants in lists
 }
 
 var null = Expr{Text: "null"}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -32,7 +33,7 @@ type checkedJob struct {
 // only a text whose proposal was shown is applied.
 func (p *sqlPage) checkJob(v *visit, extension string) error {
 	wantsFile := false
-	file, err := sqljob.Open(textName+extension, []byte(p.Text), func(name string) ([]byte, error) {
+	file, err := sqljob.OpenAt(v.deployment(), textName+extension, []byte(p.Text), func(name string) ([]byte, error) {
 		if mutant.On("console-reads-schema-files") {
 			return os.ReadFile(name)
 		}
@@ -50,9 +51,9 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 		return err
 	}
 	c := &checkedJob{outline: outlineOf(j), Kind: j.Kind(), Name: j.Name, Path: jobPath(j.Name)}
-	service, apply := watershedv1.NewJobServiceClient(v.api), watershedv1.JobService_Apply_FullMethodName
-	if !j.Needs().Shards {
-		service, apply = watershedv1.NewPipeServiceClient(v.api), watershedv1.PipeService_Apply_FullMethodName
+	service, apply := v.serviceOf(j)
+	for _, w := range file.Warnings {
+		p.report(warning, w)
 	}
 	c.Command = v.command(c.Kind, "apply", j.Name+extension)
 	if sqljob.IsSQL(file.Name) {
@@ -99,4 +100,31 @@ func (p *sqlPage) applyJob(v *visit, service watershedv1.JobServiceClient, file 
 	result := map[bool]string{true: " is applied.", false: " runs with this text already."}[answer.GetChanged()]
 	c.Outcome, p.Checked = withRemarks("The "+c.Kind+" "+c.Name+result, answer), c
 	return nil
+}
+
+// serviceOf returns the service of a job or of a pipe, and the name of the method that applies it.
+func (v *visit) serviceOf(j *job.Job) (_ watershedv1.JobServiceClient, apply string) {
+	if j.Needs().Shards {
+		return watershedv1.NewJobServiceClient(v.api), watershedv1.JobService_Apply_FullMethodName
+	}
+	return watershedv1.NewPipeServiceClient(v.api), watershedv1.PipeService_Apply_FullMethodName
+}
+
+// deployment lets sqljob.OpenAt ask the API as the visitor.
+func (v *visit) deployment() sqljob.Deployment {
+	return sqljob.Deployment{
+		Running: func(j *job.Job) ([]byte, error) {
+			service, _ := v.serviceOf(j)
+			answer, err := service.Show(v.ctx, &watershedv1.ShowJobRequest{Name: j.Name, OmitPoints: true})
+			if status.Code(err) == codes.NotFound {
+				return nil, nil
+			}
+			return answer.GetJob().GetFile(), err
+		},
+		Accepts: func(j *job.Job) (bool, error) {
+			service, _ := v.serviceOf(j)
+			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File, Replay: true})
+			return len(answer.GetProblems()) == 0, err
+		},
+	}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/processor/dump"
+	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -76,13 +78,31 @@ func needsReplay(err error) bool {
 	return strings.Contains(message, "runs with another meaning") || strings.Contains(message, "runs with older versions")
 }
 
-// replayJob replays a job with an edited file, and switches to that: for all windows if it can, and else for the next ones.
-func (d *Deployment) replayJob(ctx context.Context, f jobFile) error {
+// jobClient returns a client of the first region.
+func (d *Deployment) jobClient() (*client.Client, error) {
 	access := ""
 	if d.options.TLS {
 		access = d.Access()
 	}
-	c, err := client.New(d.Endpoints().Regions[d.layout.Regions[0].Name].GRPC, client.WithAccess(access), client.WithPatience(d.options.ReadyWithin))
+	return client.New(d.Endpoints().Regions[d.layout.Regions[0].Name].GRPC, client.WithAccess(access), client.WithPatience(d.options.ReadyWithin))
+}
+
+// translation returns a file as the nodes need it, whose folders may be those of an earlier build.
+func (d *Deployment) translation(ctx context.Context, f jobFile) (*sqljob.File, error) {
+	if !sqljob.IsSQL(f.Name) {
+		return f.File, nil
+	}
+	c, err := d.jobClient()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return sqljob.OpenAt(replays.Deployment(ctx, c), f.Name, f.written, dump.SchemaFilesBeside(f.Name))
+}
+
+// replayJob replays a job with an edited file, and switches to that: for all windows if it can, and else for the next ones.
+func (d *Deployment) replayJob(ctx context.Context, f jobFile) error {
+	c, err := d.jobClient()
 	if err != nil {
 		return err
 	}

@@ -25,8 +25,9 @@ import (
 // jobFile is a checked job file.
 type jobFile struct {
 	*sqljob.File
-	job  *job.Job
-	pipe bool // it was given as a pipe, and goes to that service
+	written []byte
+	job     *job.Job
+	pipe    bool // it was given as a pipe, and goes to that service
 }
 
 // readJobs reads and checks the files of pipes and jobs, so that nothing starts if one is wrong. Pipes come first: a job that does not
@@ -60,7 +61,7 @@ func readJob(name string, pipe bool) (_ jobFile, text []byte, err error) {
 	if err == nil {
 		err = j.RequireTopics(name)
 	}
-	return jobFile{f, j, pipe}, f.Text, f.RewordError(err)
+	return jobFile{f, text, j, pipe}, f.Text, f.RewordError(err)
 }
 
 // topics lists what jobs read and write, sorted.
@@ -131,6 +132,12 @@ const retryPause = 200 * time.Millisecond
 // applyJob applies a file, and reports whether it has replaced a running job or pipe. If the file has another meaning, a job is replayed.
 // With anew it is deleted instead, and so is a pipe.
 func (d *Deployment) applyJob(ctx context.Context, f jobFile, anew bool) (replaced bool, err error) {
+	if f.File, err = d.translation(ctx, f); err != nil {
+		return false, fmt.Errorf("apply %s: %w", f.job.Name, err)
+	}
+	for _, w := range f.Warnings {
+		d.event("%s: warning: %s", f.Name, w)
+	}
 	err = d.tryApply(ctx, f, anew)
 	if replaced = needsReplay(err); replaced && !f.pipe {
 		err = d.replayJob(ctx, f)

@@ -1,0 +1,34 @@
+package replays
+
+import (
+	"context"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sqljob"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// Deployment lets sqljob.OpenAt ask a client's nodes, so that unchanged SQL needs no replay.
+func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
+	return sqljob.Deployment{
+		Running: func(j *job.Job) ([]byte, error) {
+			list := c.ListPipes
+			if j.Needs().Shards {
+				list = c.ListJobs
+			}
+			all, err := list(ctx)
+			running, _ := lists.Find(all, func(r *watershedv1.Job) bool { return r.GetName() == j.Name })
+			return running.GetFile(), err
+		},
+		Accepts: func(j *job.Job) (bool, error) {
+			validate := c.ValidatePipe
+			if j.Needs().Shards {
+				validate = c.ValidateReplay
+			}
+			answer, err := validate(ctx, j.Name, j.File)
+			return len(answer.GetProblems()) == 0, err
+		},
+	}
+}

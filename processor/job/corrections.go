@@ -1,0 +1,64 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+// correction is a version that mends wrong results. A new job pins it if it is concerned. A running job keeps what it has pinned, since
+// all builds must give a record one outcome, and is told that a replay would correct it.
+type correction struct {
+	builtinRow
+	// wrong says what a job without the version does.
+	wrong string
+	// concerns is asked of each stage. It must hold wherever the version changes a result, and with or without the version alike.
+	concerns func(stage *Job) bool
+}
+
+// corrections are rows of builtins too.
+var corrections = []correction{
+	{builtinRow{"format.csv", 3, format.Repair}, "a whole number that CSV writes as 5.0 is invalid", readsCSVIntegers},
+}
+
+func correctionVersions() []builtinRow {
+	return lists.Map(corrections, func(c correction) builtinRow { return c.builtinRow })
+}
+
+// corrections returns those that concern the job, by whether it has their versions.
+func (j *Job) corrections() (has, lacks []correction) {
+	for _, c := range corrections {
+		switch {
+		case !slices.ContainsFunc(j.Stages(), c.concerns):
+		case j.versions.of(c.name) >= c.version:
+			has = append(has, c)
+		default:
+			lacks = append(lacks, c)
+		}
+	}
+	return has, lacks
+}
+
+// correctionWarnings says what the job gets wrong by the versions that it has pinned, and how to correct that.
+func (j *Job) correctionWarnings() []string {
+	_, lacks := j.corrections()
+	if lacks == nil {
+		return nil
+	}
+	how := "a replay corrects that: watershed job replay " + j.Name + " --job FILE, and then watershed job switch " + j.Name
+	if j.Pipe != nil {
+		how = "a pipe under a new name does not"
+	}
+	wrong := strings.Join(lists.Map(lacks, func(c correction) string { return c.wrong }), "; ")
+	needs := slices.Max(lists.Map(lacks, func(c correction) uint32 { return c.format }))
+	return []string{fmt.Sprintf("the %s keeps the faults of the versions that it began with: %s. With format %d in force, %s", j.Kind(), wrong, needs, how)}
+}
+
+func readsCSVIntegers(j *Job) bool {
+	return slices.ContainsFunc(j.Inputs, func(in Input) bool {
+		return in.Format == CSV && slices.ContainsFunc(in.Fields, func(f Field) bool { return f.Type == Integer })
+	})
+}

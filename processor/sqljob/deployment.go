@@ -1,0 +1,84 @@
+package sqljob
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// Deployment is what OpenAt asks of the nodes that get a file.
+type Deployment struct {
+	// Running returns the file of the job or pipe that runs under j's name, or nil. It is nil itself for a replay, which keeps nothing.
+	Running func(j *job.Job) ([]byte, error)
+	// Accepts reports whether the nodes find j's file valid for a new generation.
+	Accepts func(j *job.Job) (bool, error)
+}
+
+// OpenAt is Open for a file that goes to a deployment. SQL gets its first translation if that is running, or if the nodes take no other.
+// They are asked only if the translations differ.
+func OpenAt(d Deployment, name string, written []byte, beside func(name string) ([]byte, error)) (*File, error) {
+	newest, refusal := Open(name, written, beside)
+	if !IsSQL(name) {
+		return newest, refusal
+	}
+	first, err := open(scalar.First, name, written, beside)
+	if err != nil || (refusal == nil && bytes.Equal(first.Text, newest.Text)) {
+		return newest, refusal
+	}
+	old, err := first.ParseEither()
+	if err != nil {
+		return newest, refusal
+	}
+
+	switch runs, err := d.runs(old); {
+	case err != nil:
+		return nil, err
+	case runs && refusal != nil:
+		first.Warnings = []string{fmt.Sprintf("the %s runs on, but a new one would be refused: %v", old.Kind(), refusal)}
+		return first, nil
+	case runs:
+		how := "apply it under a new name"
+		if old.Needs().Shards {
+			how = fmt.Sprintf("watershed job replay %s --job %s", old.Name, name)
+		}
+		first.Warnings = []string{fmt.Sprintf("the %s keeps an earlier translation of its SQL; for the corrected one, %s", old.Kind(), how)}
+		return first, nil
+	case refusal != nil:
+		return nil, refusal
+	}
+
+	if only, err := d.acceptsOnly(old, newest); err != nil || !only {
+		return newest, err
+	}
+	first.Warnings = []string{fmt.Sprintf("the %s gets an earlier translation of its SQL; the corrected one needs format %d in every region (watershed upgrade)",
+		old.Kind(), format.Repair)}
+	return first, nil
+}
+
+// runs reports whether a job runs with j's meaning.
+func (d Deployment) runs(j *job.Job) (bool, error) {
+	if d.Running == nil {
+		return false, nil
+	}
+	file, err := d.Running(j)
+	if err != nil {
+		return false, err
+	}
+	running, err := job.ParseEither(j.Name, file)
+	return err == nil && running.Meaning() == j.Meaning(), nil
+}
+
+// acceptsOnly reports whether the nodes accept a job, and refuse a newer file that this build finds valid.
+func (d Deployment) acceptsOnly(old *job.Job, newer *File) (bool, error) {
+	j, invalid := newer.ParseEither()
+	if invalid != nil {
+		return false, nil
+	}
+	if accepted, err := d.Accepts(j); err != nil || accepted {
+		return false, err
+	}
+	return d.Accepts(old)
+}
