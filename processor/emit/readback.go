@@ -1,0 +1,65 @@
+package emit
+
+import (
+	"context"
+	"errors"
+
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Readable is an Opener whose targets can be read back, so that a repair writes only what differs.
+type Readable interface {
+	// Read opens the target of the spec's first sink. It fences nobody and changes nothing, and works beside the outlets. The spec's
+	// Shard and Epoch mean nothing. A target that does not exist yet is empty.
+	Read(ctx context.Context, spec Spec) (Target, error)
+}
+
+// Target is what a sink holds of the rows that name one generation (see Spec.Named). It shows nobody else's rows.
+type Target interface {
+	// History reports whether the target keeps every version, so that consumers rank them, perhaps over the targets of several regions.
+	// Otherwise it keeps the current rows.
+	History() bool
+	// Scan calls see with all shards' versions and sweeps whose windows end after a time, in any order. It covers all that was
+	// committed before the call, in constant memory. see must not keep its argument, and its error ends the scan.
+	Scan(ctx context.Context, after int64, see func(*Held) error) error
+	// Expect returns what a Scan would show of each of about a thousand rows, none of them Hidden. It is called after Scan, and is
+	// safe for concurrent use.
+	Expect(ctx context.Context, rows []job.Row) ([]Expected, error)
+	// Close releases the target's connections.
+	Close()
+}
+
+// Held is a version of a row that a target holds, or a sweep.
+type Held struct {
+	// Row has Start, End, Key, Revision, Complete, Hidden and Sweep, as the outlet got them.
+	job.Row
+	Epoch uint64
+	// Sum is a hash of the row's values in the target's types, the same in every region. It covers neither rank nor Complete.
+	// It is 0, which equals nothing, if the row has other members than the job's.
+	Sum uint64
+	// Shard is what a later stage's row calls its shard; see Spec.ShardName.
+	Shard string
+	// Guessed says that the target can't tell this Key from another one, such as 7 from "7". The version comes once for each.
+	Guessed bool
+}
+
+// Expected is what a target holds of a row that was written to it.
+type Expected struct {
+	Sum uint64 // as in Held
+	// Kept is false if the target is right to lack the row: it has expired there, or its values are rejected.
+	Kept bool
+}
+
+// Neighbors is an Outlet to a target that regions can share.
+type Neighbors interface {
+	// OtherCursors returns the cursors that other regions have there now under the outlet's ID. It is called between transactions.
+	// They tell a new owner which windows are new, without a scan.
+	OtherCursors(ctx context.Context) ([]string, error)
+}
+
+var (
+	// ErrUnreadable says that a target can't be read until somebody changes that: its kind can't be, or the login may not.
+	ErrUnreadable = errors.New("the target can't be read back")
+	// ErrLost says that the target's cursor is not the one that the outlet has last read or written, so it has lost commits.
+	ErrLost = errors.New("the target has lost what it had committed")
+)
