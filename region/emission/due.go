@@ -29,8 +29,8 @@ func (e *Emission) Due() (list []stall.Sight) {
 			if !st.Emits(whole) {
 				s.Cause = "no region is known to own the shard"
 			}
-			if r, runs := e.runners.Load(outletID{whole.ID, outlet}); runs && !mutant.On("long-batch-stalls") {
-				s.Steps = r.(*runner).steps.Total()
+			if r, runs := e.runners.Runner(outletID{whole.ID, outlet}); runs && !mutant.On("long-batch-stalls") {
+				s.Steps = r.steps.Total()
 			}
 			list = append(list, s)
 		}

@@ -12,8 +12,6 @@ package emission
 import (
 	"cmp"
 	"context"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/internal/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -88,11 +87,8 @@ const (
 type Emission struct {
 	c            Config
 	owner        Owner // nil: its epoch can't be raised
-	running      atomic.Bool
-	pauses       chan *pauseRequest
-	ended        chan struct{} // signalled when a runner has ended
 	reasons      reasons
-	runners      sync.Map      // by outletID, for Due
+	runners      *supervisor.Supervisor[outletID, *runner]
 	retractBatch int           // rows that one command has taken back: maxRetractBatch, less in tests
 	renew        time.Duration // renewEvery, less in tests
 	probe        time.Duration // probeEvery, other in tests
@@ -111,64 +107,32 @@ func New(c Config) *Emission {
 	if c.Others == nil {
 		c.Others = noOthers{}
 	}
-	return &Emission{c: c, pauses: make(chan *pauseRequest), ended: make(chan struct{}, 1), reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery, probe: probeEvery}
+	e := &Emission{c: c, reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery, probe: probeEvery}
+	e.runners = supervisor.New(supervisor.Config[outletID, *runner]{
+		Changed: c.Replica.Changed, Rest: minCheckInterval, Wanted: e.wanted, Start: e.start, Quiesce: quiesce, Exempt: (*runner).needsNoOwner,
+	})
+	return e
 }
 
 // Run emits while this node leads the shard: until ctx ends. Each outlet has a goroutine of its own, so that a slow
 // sink holds up nothing else. It may be called again when it has returned.
 func (e *Emission) Run(ctx context.Context, owner Owner) {
 	e.owner = owner
-	e.running.Store(true)
-	defer e.running.Store(false)
-	running := make(map[outletID]*runner)
-	defer func() {
-		for _, r := range running { // ctx has ended them all
-			r.stop()
-		}
-	}()
-	for {
-		changed := e.c.Replica.Changed()
-		st := e.c.Replica.State()
-		for n, r := range running {
-			if g := n.in(st); g == nil || !needsRunner(st, g) {
-				r.cancel()
-			}
-			if r.stopped() { // until then the outlet gets no other runner
-				delete(running, n)
-			}
-		}
-		e.startAll(ctx, st, running)
-		select {
-		case h := <-e.pauses:
-			st = e.c.Replica.State()
-			e.startAll(ctx, st, running) // the region may have become the owner just now, and has to inherit first
-			e.servePause(ctx, st, running, h)
-		case <-changed:
-		case <-e.ended:
-		case <-ctx.Done():
-			return
-		}
-		if !clock.Sleep(ctx, minCheckInterval) {
-			return
-		}
-	}
+	e.runners.Run(ctx)
 }
 
-// startAll starts a runner for each outlet that needs one and has none.
-func (e *Emission) startAll(ctx context.Context, st *shard.State, running map[outletID]*runner) {
-	for _, g := range st.Generations() {
-		for outlet := range g.Outboxes() {
-			if n := (outletID{g.ID, outlet}); running[n] == nil && needsRunner(st, n.in(st)) {
-				running[n] = e.start(ctx, n, g.Job.Name)
-			}
-		}
-	}
-}
-
-// needsRunner reports whether there is anything to do for an outlet: the region sends its rows, or left a batch open when it lost the
+// wanted lists the outlets for which there is anything to do: the region sends their rows, or left a batch open when it lost the
 // shard, and with it a transaction that consumers may wait for.
-func needsRunner(st *shard.State, g *shard.Generation) bool {
-	return st.Emits(g) || g.Outbox.Open != nil
+func (e *Emission) wanted() (list []outletID) {
+	st := e.c.Replica.State()
+	for _, g := range st.Generations() {
+		for outlet, box := range g.Outboxes() {
+			if st.Emits(g) || box.Open != nil {
+				list = append(list, outletID{g.ID, outlet})
+			}
+		}
+	}
+	return list
 }
 
 // awaitChange waits for a change, and no less than minCheckInterval; false when ctx has ended.

@@ -31,8 +31,6 @@ type runner struct {
 	job      string // the name of the job
 	volatile bool   // see refill.go
 	logger   hclog.Logger
-	cancel   context.CancelFunc
-	done     chan struct{}
 	warned   time.Time
 	steps    stall.Steps // within the open batch
 
@@ -91,39 +89,24 @@ func termsOf(st *shard.State, g *shard.Generation) terms {
 	return terms{st.Epoch(), g.Outbox.Share.Digest(), g.Outbox.Corrections}
 }
 
-func (e *Emission) start(ctx context.Context, n outletID, job string) *runner {
-	ctx, cancel := context.WithCancel(ctx)
-	r := &runner{e: e, outletID: n, job: job, volatile: sinks.Volatile(n.sink), logger: e.c.Logger.With("sink", n.sink), cancel: cancel, done: make(chan struct{}), own: sent{end: crdt.MinTime}}
+func (e *Emission) newRunner(n outletID, job string) *runner {
+	return &runner{e: e, outletID: n, job: job, volatile: sinks.Volatile(n.sink), logger: e.c.Logger.With("sink", n.sink), own: sent{end: crdt.MinTime}}
+}
+
+// start makes the runner of an outlet for the supervisor.
+func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
+	g := n.in(e.c.Replica.State())
+	if g == nil {
+		return nil, nil
+	}
+	r := e.newRunner(n, g.Job.Name)
 	e.c.Metrics.begin(r.job, r.sink)
-	e.runners.Store(n, r)
-	go func() {
-		defer func() {
-			e.runners.Delete(n)
-			close(r.done)
-			clock.Wake(e.ended)
-		}()
-		defer func() {
-			st := e.c.Replica.State()
-			e.c.Metrics.end(r.job, r.sink, st.Generation(r.id) == nil, r.in(st) == nil)
-		}()
-		defer r.setWaitReason(nil)
-		defer r.outlet.Close()
+	return r, func() {
 		r.run(ctx)
-	}()
-	return r
-}
-
-func (r *runner) stop() {
-	r.cancel()
-	<-r.done
-}
-
-func (r *runner) stopped() bool {
-	select {
-	case <-r.done:
-		return true
-	default:
-		return false
+		r.outlet.Close()
+		r.setWaitReason(nil)
+		st := e.c.Replica.State()
+		e.c.Metrics.end(r.job, r.sink, st.Generation(r.id) == nil, r.in(st) == nil)
 	}
 }
 

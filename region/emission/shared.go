@@ -39,8 +39,8 @@ func fences(err error) bool {
 // awaitsRival reports whether the outlet must not send yet, because of another generation that writes to its sink.
 func (r *runner) awaitsRival(st *shard.State, g *shard.Generation) bool {
 	return st.AwaitsRival(g) || slices.ContainsFunc(st.Rivals(g), func(rival *shard.Generation) bool {
-		other, runs := r.e.runners.Load(outletID{rival.ID, r.sink})
-		return st.Emits(rival) && (!runs || other.(*runner).mustFence(st, rival))
+		other, runs := r.e.runners.Runner(outletID{rival.ID, r.sink})
+		return st.Emits(rival) && (!runs || other.mustFence(st, rival))
 	})
 }
 

@@ -81,7 +81,7 @@ func (r *simRegion) lead() {
 	for _, v := range r.w.versions {
 		n := outletID{v.id, job.KafkaKind}
 		r.runners[v.id] = &runner{e: r.e, outletID: n, job: "counts", logger: hclog.NewNullLogger(), own: sent{end: crdt.MinTime}}
-		r.e.runners.Store(n, r.runners[v.id])
+		r.e.runners.Adopt(n, r.runners[v.id])
 	}
 }
 

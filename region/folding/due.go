@@ -33,8 +33,8 @@ func (f *Folding) Due() (list []stall.Sight) {
 		if err != nil {
 			due = []stall.Sight{{Part: stepsOf(g), Due: stall.Endless, What: "its state can't be read", Cause: err.Error()}}
 		}
-		if r, runs := f.runners.Load(g.ID); runs {
-			r.(*runner).explain(due)
+		if r, runs := f.runners.Runner(g.ID); runs {
+			r.explain(due)
 		}
 		list = append(list, due...)
 	}

@@ -6,10 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,10 +15,10 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
+	"github.com/watershed-db/watershed/region/internal/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -81,10 +78,8 @@ const (
 type Folding struct {
 	c       Config
 	owner   Owner
-	running atomic.Bool
-	pauses  chan *pauseRequest
-	runners sync.Map // by generation, for Due
-	maxRows int      // bytes that a batch of keys may give
+	runners *supervisor.Supervisor[crdt.GenerationID, *runner]
+	maxRows int // bytes that a batch of keys may give
 
 	// The constants, but in tests.
 	commitBytes, orderedBytes uint64
@@ -94,103 +89,65 @@ type Folding struct {
 // New returns the folding of a shard.
 func New(c Config) *Folding {
 	c.Logger = c.Logger.Named("fold").With("shard", c.Replica.Config().Shard)
-	return &Folding{c: c, pauses: make(chan *pauseRequest), maxRows: maxWaiting, commitBytes: commitBytes, orderedBytes: orderedBytes,
-		handoverWithin: handoverWithin}
+	f := &Folding{c: c, maxRows: maxWaiting, commitBytes: commitBytes, orderedBytes: orderedBytes, handoverWithin: handoverWithin}
+	f.runners = supervisor.New(supervisor.Config[crdt.GenerationID, *runner]{
+		Changed: c.Replica.Changed, Rest: checkEvery, Wanted: f.wanted, Start: f.supervised, Outdated: (*runner).outdated,
+		Quiesce: func(ctx context.Context, r *runner, _ func()) error { return r.finish(ctx) },
+	})
+	return f
 }
 
 // Run folds while this node leads the shard: until ctx ends. It may be called again when it has returned.
 func (f *Folding) Run(ctx context.Context, owner Owner) {
 	f.owner = owner
-	f.running.Store(true)
-	defer f.running.Store(false)
 	var sweeping sync.WaitGroup
 	defer sweeping.Wait()
 	sweeping.Go(func() { f.sweeps(ctx) })
-	running := make(map[crdt.GenerationID]*runner)
-	defer func() {
-		for _, r := range running {
-			r.stop()
-		}
-	}()
-	for ctx.Err() == nil {
-		changed := f.c.Replica.Changed()
-		f.follow(ctx, running)
-		if h := f.await(ctx, changed); h != nil {
-			f.follow(ctx, running)
-			h.serve(ctx, running)
-		}
-	}
+	f.runners.Run(ctx)
 }
 
-// await waits for a hold, or until a little after a change.
-func (f *Folding) await(ctx context.Context, changed <-chan struct{}) *pauseRequest {
-	var rested <-chan time.Time
-	for {
-		select {
-		case h := <-f.pauses:
-			return h
-		case <-changed:
-			changed, rested = nil, time.After(checkEvery)
-		case <-rested:
-			return nil
-		case <-ctx.Done():
-			return nil
+// wanted lists the generations that are folds.
+func (f *Folding) wanted() (list []crdt.GenerationID) {
+	for _, g := range f.c.Replica.State().Generations() {
+		if g.Job.Needs().Owner {
+			list = append(list, g.ID)
 		}
 	}
+	return list
 }
 
-// follow keeps one runner for each fold. A new epoch or job file gets a new one.
-func (f *Folding) follow(ctx context.Context, running map[crdt.GenerationID]*runner) {
+// supervised starts a fold's runner for the supervisor.
+func (f *Folding) supervised(ctx context.Context, id crdt.GenerationID) (*runner, func()) {
 	st := f.c.Replica.State()
-	epoch := st.Epoch()
-	if !st.Owns() {
-		epoch = 0
+	g := st.Generation(id)
+	if g == nil {
+		return nil, nil
 	}
-	for id, r := range running {
-		if g := st.Generation(id); g == nil || g.Job != r.job || epoch != r.epoch {
-			r.stop()
-			delete(running, id)
-		}
-	}
-	for _, g := range st.Generations() {
-		if g.Job.Needs().Owner && running[g.ID] == nil {
-			running[g.ID] = f.start(ctx, g, epoch)
-		}
+	r := f.start(ctx, g, ownEpoch(st))
+	return r, func() {
+		<-ctx.Done()
+		r.stop()
 	}
 }
 
-// pauseRequest is a demand that nothing more is folded or sent under the current epoch.
-type pauseRequest struct {
-	ctx      context.Context
-	stopped  chan error    // buffered: the answer
-	released chan struct{} // closed when folding may continue
+// outdated reports whether the epoch or the job's file has changed since the runner began.
+func (r *runner) outdated() bool {
+	st := r.c.Replica.State()
+	g := st.Generation(r.id)
+	return g == nil || g.Job != r.job || ownEpoch(st) != r.epoch
+}
+
+// ownEpoch returns the epoch by which the region owns the shard, or 0.
+func ownEpoch(st *shard.State) election.Epoch {
+	if !st.Owns() {
+		return 0
+	}
+	return st.Epoch()
 }
 
 // Hold stops folding and sending until release is called; the region calls it before it hands the shard over. When it returns nil, the
 // owned log says which rows the sinks have, so the next owner sends none of them again. Call release after an error too.
-func (f *Folding) Hold(ctx context.Context) (release func(), err error) {
-	if !f.running.Load() {
-		return func() {}, nil
-	}
-	h := &pauseRequest{ctx: ctx, stopped: make(chan error, 1), released: make(chan struct{})}
-	release = sync.OnceFunc(func() { close(h.released) })
-	select {
-	case f.pauses <- h:
-		return release, <-h.stopped
-	case <-ctx.Done():
-		return release, fmt.Errorf("stop folding: %w", ctx.Err())
-	}
-}
-
-// serve carries out a hold until it is released.
-func (h *pauseRequest) serve(ctx context.Context, running map[crdt.GenerationID]*runner) {
-	h.stopped <- errors.Join(lists.Concurrently(slices.Collect(maps.Values(running)), func(r *runner) error { return r.finish(h.ctx) })...)
-	for id, r := range running {
-		r.stop()
-		delete(running, id)
-	}
-	clock.Await(ctx, h.released)
-}
+func (f *Folding) Hold(ctx context.Context) (release func(), err error) { return f.runners.Hold(ctx) }
 
 // withSnapshot calls do with a snapshot of the shard.
 func (f *Folding) withSnapshot(do func(*shard.Snapshot) error) (err error) {

@@ -64,7 +64,6 @@ func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election
 	for _, name := range g.Job.FoldOutlets() {
 		r.steps[name] = new(stall.Steps)
 	}
-	f.runners.Store(g.ID, r)
 	f.c.Metrics.begin(g.Job.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
 	working, stopStepping := context.WithCancel(ctx)
@@ -105,7 +104,6 @@ func (r *runner) abort(ctx context.Context) {
 func (r *runner) stop() {
 	r.cancel()
 	r.tasks.Wait()
-	r.runners.Delete(r.id)
 	for task := range r.mu.waits {
 		r.setWaitReason(task, nil)
 	}

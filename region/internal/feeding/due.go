@@ -48,11 +48,10 @@ func (e *Feeding) sight(id feederID, g *shard.Generation, work stall.Work) stall
 	} else {
 		s.Pace = time.Duration(g.Job.Trigger.Every) * time.Millisecond
 	}
-	running, ok := e.feeders.Load(id)
+	f, ok := e.feeders.Runner(id)
 	if !ok {
 		return s
 	}
-	f := running.(*feeder)
 	s.Steps, s.Pace = f.steps.Total(), max(s.Pace, time.Duration(f.rest.Load()))
 	if cause := f.cause.Load(); cause != nil {
 		s.Cause, s.Fails = (*cause).Error(), true

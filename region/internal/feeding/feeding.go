@@ -7,14 +7,13 @@ package feeding
 import (
 	"cmp"
 	"context"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -49,7 +48,7 @@ const lookEvery = 50 * time.Millisecond
 type Feeding struct {
 	c       Config
 	limits  limits
-	feeders sync.Map // by feederID, for Due
+	feeders *supervisor.Supervisor[feederID, *feeder]
 }
 
 // feederID names the feeder of a stage on this shard.
@@ -69,31 +68,29 @@ func New(c Config) *Feeding {
 	if c.Metrics == nil {
 		c.Metrics = NewMetrics(nil)
 	}
-	return &Feeding{c: c, limits: usualLimits}
+	e := &Feeding{c: c, limits: usualLimits}
+	e.feeders = supervisor.New(supervisor.Config[feederID, *feeder]{Changed: c.Replica.Changed, Rest: lookEvery, Wanted: e.wanted, Start: e.start})
+	return e
 }
 
 // Run feeds while this node leads the shard: until ctx ends. It may be called again when it has returned.
-func (e *Feeding) Run(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	for {
-		changed := e.c.Replica.Changed()
-		for _, g := range e.c.Replica.State().Generations() {
-			for outlet := range g.Feeders() {
-				id := feederID{g.ID, outlet}
-				if _, runs := e.feeders.Load(id); runs {
-					continue
-				}
-				f := e.newFeeder(id, g.For(outlet))
-				e.feeders.Store(id, f)
-				running.Go(func() {
-					defer e.feeders.Delete(id)
-					f.run(ctx)
-				})
-			}
-		}
-		if clock.Await(ctx, changed) != nil || !clock.Sleep(ctx, lookEvery) {
-			return
+func (e *Feeding) Run(ctx context.Context) { e.feeders.Run(ctx) }
+
+// wanted lists the feeders of all generations.
+func (e *Feeding) wanted() (list []feederID) {
+	for _, g := range e.c.Replica.State().Generations() {
+		for outlet := range g.Feeders() {
+			list = append(list, feederID{g.ID, outlet})
 		}
 	}
+	return list
+}
+
+func (e *Feeding) start(ctx context.Context, id feederID) (*feeder, func()) {
+	g := id.in(e.c.Replica.State())
+	if g == nil {
+		return nil, nil
+	}
+	f := e.newFeeder(id, g)
+	return f, func() { f.run(ctx) }
 }

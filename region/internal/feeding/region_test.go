@@ -155,7 +155,7 @@ func (r *region) elect(id keyspace.ShardID) {
 	e.limits, r.feeders[id] = r.limits, nil
 	for outlet := range g.Feeders() {
 		f := e.newFeeder(feederID{r.id, outlet}, g.For(outlet))
-		e.feeders.Store(f.feederID, f)
+		e.feeders.Adopt(f.feederID, f)
 		r.feeders[id] = append(r.feeders[id], f)
 	}
 }
