@@ -39,6 +39,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/pgwire"
 	"github.com/watershed-db/watershed/region/internal/replicaset"
 	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/internal/standby"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/metrics"
 	"github.com/watershed-db/watershed/region/owner"
@@ -290,6 +291,8 @@ func (n *Node) wire() (err error) {
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
 		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
 	}
+	o.TrySink = n.o.Parts.trySink
+	o.Logs, _ = n.o.Parts.Logs.(standby.Logs)
 	o.Audit = audit.Options{Logs: n.o.Parts.Reread, Dir: filepath.Join(c.Data, datadir.RecountFolder), Room: n.disk.Room, Fatal: n.o.Fatal,
 		Every: n.o.AuditEvery}
 	o.Checkpoints, err = n.openCheckpoints()

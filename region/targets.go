@@ -23,6 +23,14 @@ func (p Parts) fitSink(ctx context.Context, spec emit.Spec) error {
 	return nil
 }
 
+// trySink returns why the parts could not write to a sink.
+func (p Parts) trySink(ctx context.Context, spec emit.Spec) error {
+	if t, ok := p.Sinks.(emit.Trier); ok {
+		return t.Try(ctx, spec)
+	}
+	return p.checkSink(spec.Sinks[0])
+}
+
 // placeOf returns where a sink's target is, or "" if the parts don't know.
 func (p Parts) placeOf(sink job.Sink) string {
 	if l, ok := p.Sinks.(emit.Locator); ok {

@@ -125,6 +125,9 @@ func addSources(p *output.Page, sources []jobview.Source) {
 		state := s.State()
 		if s.Stopped != "" && p.Width > 0 {
 			state, reasons = "stopped", append(reasons, s.Name()+" is "+state)
+		} else if s.Troubled && !s.Paused && p.Width > 0 {
+			reasons = append(reasons, s.Name()+" is "+state)
+			state = "waiting"
 		}
 		rows = append(rows, []any{s.Name(), s.Offset, s.Behind, s.Watermark, s.Counted, s.Filtered, s.Late,
 			s.Implausible, s.Invalid, s.Events, s.Expired, s.Worker, state})

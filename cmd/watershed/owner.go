@@ -236,12 +236,19 @@ func newOwnerFlip() *cobra.Command {
 		Long: "Hand one shard or all of them over to another region. The owner stops accepting writes, waits until the other\n" +
 			"region holds everything, and then gives the shard up. Nothing that was acknowledged is lost. A flip that can't\n" +
 			"be finished is undone by itself. With --all, shards that the region already owns are skipped, and the first\n" +
-			"failure ends the command.",
+			"failure ends the command. It first makes the check of `region ready`, and flips nothing if the region can't write to\n" +
+			"a sink or call a fold that works for the present owner.",
 		Example: "  watershed owner flip --to eu-west --all --endpoint 127.0.0.1:7401",
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the new owner")
+	skipCheck := cmd.Flags().Bool("skip-check", false, "do not ask whether the region is ready")
 	s.flags(cmd, "all shards")
 	return s.movesTo(cmd, &to, func(ctx context.Context, c *client.Client, f output.Format, shards []uint32) error {
+		if !*skipCheck {
+			if err := checkReady(ctx, cmd, c, to); err != nil {
+				return err
+			}
+		}
 		return flipAll(ctx, cmd.OutOrStdout(), c, f, shards, to, s.all)
 	})
 }

@@ -32,6 +32,7 @@ type Source struct {
 	Implausible uint64  `json:"implausible"`
 	Invalid     uint64  `json:"invalid"`
 	Expired     uint64  `json:"expired"` // counted records whose windows were gone, of those that the answering region has read
+	Troubled    bool    `json:"-"`       // it is not being read, and Waits says why
 	Paused      bool    `json:"-"`
 }
 
@@ -42,7 +43,7 @@ func NewSource(s *watershedv1.JobSource) Source {
 		Input: p.GetInput(), Region: p.GetRegion(), Topic: p.GetTopic(), Partition: p.GetPartition(),
 		Incarnation: p.GetIncarnation(), Offset: p.GetOffset(),
 		Watermark: output.TimeOrNull(p.GetWatermarkMs()), Worker: s.GetWorker(), Idle: s.GetIdle(), Waits: s.GetWaits(), Stopped: s.GetStopped(),
-		Sealed: s.GetSealed(), Copied: s.GetCopied(), Expired: s.GetExpired(),
+		Sealed: s.GetSealed(), Copied: s.GetCopied(), Expired: s.GetExpired(), Troubled: s.GetTroubled(),
 	}
 	if end := s.GetLogEnd(); end >= 0 {
 		src.LogEnd, src.Behind = &end, new(offsets.Between(max(s.GetRead(), src.Offset), end))
@@ -77,6 +78,8 @@ func (s Source) State() string {
 		return "sealed"
 	case s.Paused:
 		return "paused"
+	case s.Troubled:
+		return "waiting: " + s.Waits
 	case s.Idle:
 		return "idle"
 	case s.Copied:

@@ -439,13 +439,13 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 		}
 		at := sourceProgress{offset: offsets[s.ID], read: EmptyRange{offsets[s.ID], s.taken}, end: s.end.Committed, idle: s.state == idle, heard: s.heard}
 		switch {
-		case t.f.copied():
 		case !s.open && s.openError != "":
 			at.waits, at.fails = unreadable(s.openError), true
 		case s.readError != "" && s.state == awake: // in other states all is taken
 			at.waits, at.fails = unreadable(s.readError), true
 		case !s.open:
 			at.waits = "its log can't be read yet"
+		case t.f.copied():
 		case t.callers[int(s.ID.Input)].waits() != "":
 			at.waits, at.unanswered = t.callers[int(s.ID.Input)].waits(), true
 		default:

@@ -93,6 +93,12 @@ func (c *Client) DeleteJob(ctx context.Context, name string) (*watershedv1.Delet
 	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Delete, &watershedv1.DeleteJobRequest{Name: name})
 }
 
+// ForceDeleteJob is DeleteJob that also deletes a replaced generation whose rows are not all sent.
+func (c *Client) ForceDeleteJob(ctx context.Context, name string) (*watershedv1.DeleteJobResponse, error) {
+	in := &watershedv1.DeleteJobRequest{Name: name, Force: true}
+	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Delete, in)
+}
+
 // Raise puts a format in force in the answering node's region, for good, without asking some of the other regions; see
 // watershedv1.ClusterServiceClient.
 func (c *Client) Raise(ctx context.Context, format uint32, without ...string) error {

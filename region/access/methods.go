@@ -87,10 +87,11 @@ var Methods = map[string]Row{
 	table + "Apply":    {Least: secure.Editor},
 	table + "Drop":     {Least: secure.Editor},
 
-	overview + "Overview": {Least: secure.Reader},
-	overview + "Events":   {Least: secure.Reader},
-	overview + "Figures":  {Least: secure.Reader},
-	overview + "Caller":   {Least: secure.Reader},
+	overview + "Overview":  {Least: secure.Reader},
+	overview + "Events":    {Least: secure.Reader},
+	overview + "Figures":   {Least: secure.Reader},
+	overview + "Caller":    {Least: secure.Reader},
+	overview + "Readiness": {Least: secure.Reader},
 
 	cluster + "Topology":    {Least: secure.Reader},
 	cluster + "Checkpoints": {Least: secure.Reader},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -63,8 +64,9 @@ type Policy struct {
 // Keeper makes a region's checkpoints. It runs on the leader of shard 0; two at once do no harm. It is safe for concurrent
 // use.
 type Keeper struct {
-	o     KeeperOptions
-	place keyLayout
+	o       KeeperOptions
+	place   keyLayout
+	failure atomic.Pointer[error] // the outcome of the last round; nil before the first
 
 	mu      sync.Mutex // held during a round
 	note    *uploaders // nil if it has to be read
@@ -107,6 +109,7 @@ func NewKeeper(o KeeperOptions) *Keeper {
 
 // Run makes a checkpoint every interval until ctx ends. Failures are counted, and logged at most once a minute.
 func (k *Keeper) Run(ctx context.Context) {
+	k.failure.Store(nil)
 	k.forget()
 	defer k.o.Metrics.stopped()
 	k.observeNewest(ctx)
@@ -132,6 +135,19 @@ func (k *Keeper) observeNewest(ctx context.Context) {
 	if cut, _, err := readCut(ctx, k.o.Store, k.place.checkpoint(id)); err == nil {
 		k.o.Metrics.found(cut.At)
 	}
+}
+
+// Try returns why the last checkpoint has failed, or why the newest one can't be read.
+func (k *Keeper) Try(ctx context.Context) error {
+	if err := k.failure.Load(); err != nil && *err != nil {
+		return *err
+	}
+	id, err := newest(ctx, k.o.Store, k.place.checkpoints())
+	if err != nil || id == 0 {
+		return err
+	}
+	_, _, err = readCut(ctx, k.o.Store, k.place.checkpoint(id))
+	return err
 }
 
 // forget makes the next round read everything again.
@@ -203,6 +219,9 @@ func (k *Keeper) round(ctx context.Context, all bool) (cut *Cut, err error) {
 	began := k.o.Now()
 	defer func() {
 		k.o.Metrics.done("cut", k.o.Now().Sub(began), err)
+		if ctx.Err() == nil {
+			k.failure.Store(new(err))
+		}
 		if err != nil {
 			k.note, k.last = nil, nil // another keeper may have changed them: read them again
 			return

@@ -60,7 +60,7 @@ func (s *Server) checkReportRequest(in *reportv1.ReportRequest) error {
 // collect returns a report of each region, in about a second whatever hangs. It works for all callers who share the result, so no
 // caller's context ends it.
 func (s *Server) collect(in *reportv1.ReportRequest) []*reportv1.RegionReport {
-	ctx, cancel := context.WithTimeout(context.Background(), regionReportWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), regionReportWithin+trialTime(in))
 	defer cancel()
 	in.Deployment = s.o.Deployment
 	return lists.Concurrently(s.Workflows.Present(), func(r config.Region) *reportv1.RegionReport {
@@ -88,7 +88,7 @@ func silence(err error) string {
 var errAnother = errors.New("another one answers at its address")
 
 func (s *Server) collectOwnRegion(ctx context.Context, in *reportv1.ReportRequest) *reportv1.RegionReport {
-	ctx, cancel := context.WithTimeout(ctx, nodeReportWithin)
+	ctx, cancel := context.WithTimeout(ctx, nodeReportWithin+trialTime(in))
 	defer cancel()
 	nodes, placement := s.nodes()
 	reports := lists.Concurrently(nodes, func(n *watershedv1.Node) *reportv1.NodeReport {

@@ -323,7 +323,7 @@ func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[k
 		}
 		work := s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: at.Source})
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied
-		src.Troubled = !work.Reads && work.Waits != ""
+		src.Troubled = (!work.Reads || work.Fails) && work.Waits != ""
 		src.Expired = expired[at.Source]
 		if states[0].Format < format.Expiry {
 			src.Expired = work.Expired

@@ -21,6 +21,7 @@ import (
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/internal/history"
+	"github.com/watershed-db/watershed/region/internal/standby"
 	"github.com/watershed-db/watershed/region/internal/summary"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -50,6 +51,9 @@ type Reporter struct {
 	rates   atomic.Pointer[history.Rates]
 	looks   shared[*reportv1.NodeReport]
 
+	trials      *standby.Trials
+	freshTrials shared[*reportv1.Trial]
+
 	// Only look uses these, and looks runs one at a time.
 	seen  history.Sight
 	still map[crdt.GenerationID]standstill
@@ -62,15 +66,18 @@ func newReporter(s *Server) *Reporter {
 	r := &Reporter{Server: s, started: time.Now(), writes: map[string]float64{}}
 	r.events.Region, r.events.Node = s.o.Region, s.o.Node
 	r.looks.keep, r.looks.logger = shareLooks, s.o.Logger
+	r.trials = standby.New(s.takeoverChecks, s.o.Registerer)
+	r.freshTrials.logger = s.o.Logger
 	return r
 }
 
-// Run samples the figures and looks for changes until ctx ends.
+// Run samples the figures, looks for changes and repeats the trial, until ctx ends.
 func (r *Reporter) Run(ctx context.Context) {
 	// The first look after the node has caught up is what later ones are compared with, so it should not wait for a step.
 	defer clock.Beside(ctx, func(ctx context.Context) {
 		if r.o.Router.Replica(0).AwaitReady(ctx) == nil {
 			r.current(ctx)
+			r.trials.Run(ctx)
 		}
 	})()
 	r.rates.Store(r.rates.Load().Next(time.Now().UnixMilli(), r.counts()))
@@ -92,6 +99,12 @@ func (r *Reporter) current(ctx context.Context) (*reportv1.NodeReport, error) {
 // report returns the parts that a request names. The caller may change the message of the node, but nothing else.
 func (r *Reporter) report(ctx context.Context, in *reportv1.ReportRequest) (*reportv1.NodeReport, error) {
 	out := &reportv1.NodeReport{Node: r.name()}
+	if in.GetStatus() {
+		var err error
+		if out.Trial, err = r.trial(ctx, in.GetFreshTrial()); err != nil {
+			return nil, err
+		}
+	}
 	if in.GetStatus() || in.GetEvents() != nil { // a look records events
 		look, err := r.current(ctx)
 		if err != nil {

@@ -37,6 +37,7 @@ import (
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/audit"
 	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/internal/standby"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/workflow"
@@ -85,6 +86,9 @@ type Options struct {
 	Targets func(job.Sink) error
 	// Fits asks whether a shared sink can take a job's rows, as emit.Fitter does. It may be nil.
 	Fits func(context.Context, emit.Spec) error
+	// TrySink returns why this node could not write to a sink, as emit.Trier does. It may be nil, and so may Logs.
+	TrySink func(context.Context, emit.Spec) error
+	Logs    standby.Logs
 	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
 	Places    func(job.Sink) string
 	Carrier   *carrier.Carrier

@@ -49,6 +49,7 @@ func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.Sh
 		ctx, cancel := withHalfTimeout(ctx, readWithin)
 		defer cancel()
 		j.Stalls, _, j.Warnings = s.stalls(ctx, ref.generation.ID)
+		j.Warnings = append(j.Warnings, s.Reporter.takeoverWarnings(ref.name())...)
 	}
 	return &watershedv1.ShowJobResponse{Job: j}, nil
 }

@@ -1826,7 +1826,8 @@ func (x *CheckRegionRequest) GetRegion() string {
 
 type CheckRegionResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lost          []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"` // one line for each loss; empty if nothing would be lost
+	Lost          []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"`                 // one line for each loss; empty if nothing would be lost
+	Unreplayable  []string               `protobuf:"bytes,2,rep,name=unreplayable,proto3" json:"unreplayable,omitempty"` // as in RemoveRegionResponse
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1864,6 +1865,13 @@ func (*CheckRegionResponse) Descriptor() ([]byte, []int) {
 func (x *CheckRegionResponse) GetLost() []string {
 	if x != nil {
 		return x.Lost
+	}
+	return nil
+}
+
+func (x *CheckRegionResponse) GetUnreplayable() []string {
+	if x != nil {
+		return x.Unreplayable
 	}
 	return nil
 }
@@ -1929,9 +1937,11 @@ func (x *RemoveRegionRequest) GetShard() uint32 {
 }
 
 type RemoveRegionResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lost          []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"`       // what was lost
-	Missing       []string               `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"` // regions that have yet to hear of it
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Lost    []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"`       // what was lost
+	Missing []string               `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"` // regions that have yet to hear of it
+	// Jobs that keep records of the region, which a replay can then take only from their cells or from a mirror's copy.
+	Unreplayable  []string `protobuf:"bytes,3,rep,name=unreplayable,proto3" json:"unreplayable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1976,6 +1986,13 @@ func (x *RemoveRegionResponse) GetLost() []string {
 func (x *RemoveRegionResponse) GetMissing() []string {
 	if x != nil {
 		return x.Missing
+	}
+	return nil
+}
+
+func (x *RemoveRegionResponse) GetUnreplayable() []string {
+	if x != nil {
+		return x.Unreplayable
 	}
 	return nil
 }
@@ -4047,17 +4064,19 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x06points\x18\x04 \x03(\v2\x19.watershed.v1.SourcePointR\x06points\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\",\n" +
 	"\x12CheckRegionRequest\x12\x16\n" +
-	"\x06region\x18\x01 \x01(\tR\x06region\")\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\"M\n" +
 	"\x13CheckRegionResponse\x12\x12\n" +
-	"\x04lost\x18\x01 \x03(\tR\x04lost\"h\n" +
+	"\x04lost\x18\x01 \x03(\tR\x04lost\x12\"\n" +
+	"\funreplayable\x18\x02 \x03(\tR\funreplayable\"h\n" +
 	"\x13RemoveRegionRequest\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x19\n" +
 	"\x05shard\x18\x03 \x01(\rH\x00R\x05shard\x88\x01\x01B\b\n" +
-	"\x06_shard\"D\n" +
+	"\x06_shard\"h\n" +
 	"\x14RemoveRegionResponse\x12\x12\n" +
 	"\x04lost\x18\x01 \x03(\tR\x04lost\x12\x18\n" +
-	"\amissing\x18\x02 \x03(\tR\amissing\"*\n" +
+	"\amissing\x18\x02 \x03(\tR\amissing\x12\"\n" +
+	"\funreplayable\x18\x03 \x03(\tR\funreplayable\"*\n" +
 	"\x10AddRegionRequest\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\"-\n" +
 	"\x11AddRegionResponse\x12\x18\n" +

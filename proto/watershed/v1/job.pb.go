@@ -495,6 +495,7 @@ type Lineage struct {
 	Generations   []*Generation          `protobuf:"bytes,3,rep,name=generations,proto3" json:"generations,omitempty"` // the oldest first
 	Timeline      []*Segment             `protobuf:"bytes,4,rep,name=timeline,proto3" json:"timeline,omitempty"`       // a window belongs to the last segment that begins before its end
 	Held          bool                   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`              // no window closes, since a switch is being decided
+	Dropped       []*DroppedHistory      `protobuf:"bytes,6,rep,name=dropped,proto3" json:"dropped,omitempty"`         // by region
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -564,6 +565,66 @@ func (x *Lineage) GetHeld() bool {
 	return false
 }
 
+func (x *Lineage) GetDropped() []*DroppedHistory {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
+// DroppedHistory says that a switch has given up records of a region.
+type DroppedHistory struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	Generation    string                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"` // that the last such switch was to
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DroppedHistory) Reset() {
+	*x = DroppedHistory{}
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DroppedHistory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DroppedHistory) ProtoMessage() {}
+
+func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
+func (*DroppedHistory) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *DroppedHistory) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *DroppedHistory) GetGeneration() string {
+	if x != nil {
+		return x.Generation
+	}
+	return ""
+}
+
 type Generation struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // such as NAME-v2
@@ -580,7 +641,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -592,7 +653,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -605,7 +666,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Generation) GetName() string {
@@ -660,7 +721,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -672,7 +733,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -685,7 +746,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -716,7 +777,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -728,7 +789,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -741,7 +802,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -796,7 +857,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -808,7 +869,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -821,7 +882,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Stall) GetKind() string {
@@ -899,7 +960,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -911,7 +972,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -924,7 +985,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -1017,7 +1078,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1029,7 +1090,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1042,7 +1103,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -1083,7 +1144,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1095,7 +1156,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1108,7 +1169,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -1139,7 +1200,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1151,7 +1212,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1164,7 +1225,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -1206,7 +1267,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1279,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1231,7 +1292,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -1258,13 +1319,14 @@ func (x *ShowJobResponse) GetNextShard() uint32 {
 type DeleteJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Force         bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"` // delete a replaced generation although sinks lack some of its rows or retractions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1276,7 +1338,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1289,7 +1351,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -1297,6 +1359,13 @@ func (x *DeleteJobRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *DeleteJobRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 type DeleteJobResponse struct {
@@ -1309,7 +1378,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1390,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1403,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -1398,13 +1467,19 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\ftime_left_ms\x18\x06 \x01(\x03H\x01R\n" +
 	"timeLeftMs\x88\x01\x01B\x10\n" +
 	"\x0e_whole_from_msB\x0f\n" +
-	"\r_time_left_ms\"\xae\x01\n" +
+	"\r_time_left_ms\"\xe6\x01\n" +
 	"\aLineage\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12:\n" +
 	"\vgenerations\x18\x03 \x03(\v2\x18.watershed.v1.GenerationR\vgenerations\x121\n" +
 	"\btimeline\x18\x04 \x03(\v2\x15.watershed.v1.SegmentR\btimeline\x12\x12\n" +
-	"\x04held\x18\x05 \x01(\bR\x04held\"\xb9\x01\n" +
+	"\x04held\x18\x05 \x01(\bR\x04held\x126\n" +
+	"\adropped\x18\x06 \x03(\v2\x1c.watershed.v1.DroppedHistoryR\adropped\"H\n" +
+	"\x0eDroppedHistory\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\tR\n" +
+	"generation\"\xb9\x01\n" +
 	"\n" +
 	"Generation\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -1472,9 +1547,10 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\v2\x11.watershed.v1.JobR\x03job\x120\n" +
 	"\x06shards\x18\x02 \x03(\v2\x18.watershed.v1.ShardStateR\x06shards\x12\x1d\n" +
 	"\n" +
-	"next_shard\x18\x03 \x01(\rR\tnextShard\"&\n" +
+	"next_shard\x18\x03 \x01(\rR\tnextShard\"<\n" +
 	"\x10DeleteJobRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"G\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\"G\n" +
 	"\x11DeleteJobResponse\x12\x18\n" +
 	"\aexisted\x18\x01 \x01(\bR\aexisted\x12\x18\n" +
 	"\amissing\x18\x02 \x03(\tR\amissing2\xfc\x02\n" +
@@ -1504,7 +1580,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -1513,60 +1589,62 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*Job)(nil),                 // 4: watershed.v1.Job
 	(*Progress)(nil),            // 5: watershed.v1.Progress
 	(*Lineage)(nil),             // 6: watershed.v1.Lineage
-	(*Generation)(nil),          // 7: watershed.v1.Generation
-	(*Segment)(nil),             // 8: watershed.v1.Segment
-	(*LeftOut)(nil),             // 9: watershed.v1.LeftOut
-	(*Stall)(nil),               // 10: watershed.v1.Stall
-	(*JobSource)(nil),           // 11: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 12: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 13: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 14: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 15: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 16: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 17: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 18: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 19: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 20: watershed.v1.ShardState
+	(*DroppedHistory)(nil),      // 7: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 8: watershed.v1.Generation
+	(*Segment)(nil),             // 9: watershed.v1.Segment
+	(*LeftOut)(nil),             // 10: watershed.v1.LeftOut
+	(*Stall)(nil),               // 11: watershed.v1.Stall
+	(*JobSource)(nil),           // 12: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 13: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 14: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 15: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 16: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 17: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 18: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 19: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 20: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 21: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	4,  // 0: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	11, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	9,  // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	10, // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	18, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	12, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	10, // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	11, // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	19, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
 	6,  // 5: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
 	5,  // 6: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	7,  // 7: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	8,  // 8: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	19, // 9: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	4,  // 10: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	4,  // 11: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	20, // 12: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 13: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 14: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	12, // 15: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	14, // 16: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	16, // 17: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 18: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 19: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	12, // 20: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	14, // 21: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	16, // 22: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 23: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 24: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	13, // 25: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	15, // 26: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	17, // 27: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 28: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 29: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	13, // 30: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	15, // 31: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	17, // 32: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	23, // [23:33] is the sub-list for method output_type
-	13, // [13:23] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	8,  // 7: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	9,  // 8: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	7,  // 9: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	20, // 10: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	4,  // 11: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	4,  // 12: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	21, // 13: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 14: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 15: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	13, // 16: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	15, // 17: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	17, // 18: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 19: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 20: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	13, // 21: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	15, // 22: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	17, // 23: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 24: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 25: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	14, // 26: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	16, // 27: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	18, // 28: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 29: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 30: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	14, // 31: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	16, // 32: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	18, // 33: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	24, // [24:34] is the sub-list for method output_type
+	14, // [14:24] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -1576,16 +1654,16 @@ func file_watershed_v1_job_proto_init() {
 	}
 	file_watershed_v1_state_proto_init()
 	file_watershed_v1_job_proto_msgTypes[5].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[7].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[12].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[14].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[8].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[13].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

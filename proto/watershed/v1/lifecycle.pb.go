@@ -372,11 +372,13 @@ type SwitchRequest struct {
 	To    string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`     // the name of a generation; "" with undo
 	// Windows that end after this time are the generation's. Unset: after the last window that any region has closed.
 	// The least int64 means as early as the generation is whole.
-	AfterMs       *int64   `protobuf:"varint,3,opt,name=after_ms,json=afterMs,proto3,oneof" json:"after_ms,omitempty"`
-	KeepMs        *int64   `protobuf:"varint,4,opt,name=keep_ms,json=keepMs,proto3,oneof" json:"keep_ms,omitempty"` // how long the replaced generation runs on; unset: an hour
-	Without       []string `protobuf:"bytes,5,rep,name=without,proto3" json:"without,omitempty"`                    // regions that are not asked
-	Undo          bool     `protobuf:"varint,6,opt,name=undo,proto3" json:"undo,omitempty"`                         // switch back, at the boundary of the last switch
-	Force         bool     `protobuf:"varint,7,opt,name=force,proto3" json:"force,omitempty"`                       // switch a fold although a stretch of time then has no rows
+	AfterMs *int64   `protobuf:"varint,3,opt,name=after_ms,json=afterMs,proto3,oneof" json:"after_ms,omitempty"`
+	KeepMs  *int64   `protobuf:"varint,4,opt,name=keep_ms,json=keepMs,proto3,oneof" json:"keep_ms,omitempty"` // how long the replaced generation runs on; unset: an hour
+	Without []string `protobuf:"bytes,5,rep,name=without,proto3" json:"without,omitempty"`                    // regions that are not asked
+	Undo    bool     `protobuf:"varint,6,opt,name=undo,proto3" json:"undo,omitempty"`                         // switch back, at the boundary of the last switch
+	Force   bool     `protobuf:"varint,7,opt,name=force,proto3" json:"force,omitempty"`                       // switch a fold or a join although rows around the boundary are then missing or repeated
+	// Switch although the generation lacks records of these regions, which are lost or removed or have a sealed log.
+	DropHistory   []string `protobuf:"bytes,8,rep,name=drop_history,json=dropHistory,proto3" json:"drop_history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -458,6 +460,13 @@ func (x *SwitchRequest) GetForce() bool {
 		return x.Force
 	}
 	return false
+}
+
+func (x *SwitchRequest) GetDropHistory() []string {
+	if x != nil {
+		return x.DropHistory
+	}
+	return nil
 }
 
 type SwitchResponse struct {
@@ -587,7 +596,7 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\arecords\x18\b \x01(\x03H\x00R\arecords\x88\x01\x01\x12\x16\n" +
 	"\x06copies\x18\t \x01(\bR\x06copiesB\n" +
 	"\n" +
-	"\b_records\"\xce\x01\n" +
+	"\b_records\"\xf1\x01\n" +
 	"\rSwitchRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x1e\n" +
@@ -595,7 +604,8 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\akeep_ms\x18\x04 \x01(\x03H\x01R\x06keepMs\x88\x01\x01\x12\x18\n" +
 	"\awithout\x18\x05 \x03(\tR\awithout\x12\x12\n" +
 	"\x04undo\x18\x06 \x01(\bR\x04undo\x12\x14\n" +
-	"\x05force\x18\a \x01(\bR\x05forceB\v\n" +
+	"\x05force\x18\a \x01(\bR\x05force\x12!\n" +
+	"\fdrop_history\x18\b \x03(\tR\vdropHistoryB\v\n" +
 	"\t_after_msB\n" +
 	"\n" +
 	"\b_keep_ms\"\xcc\x01\n" +

@@ -323,10 +323,10 @@ func (x *Answer) GetCounts() map[string]uint32 {
 // Finding is one thing that is wrong.
 type Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// serving:   region | node | leader | majority | owner | takeover | disk | limit | certificate | kafka
+	// serving:   region | node | leader | majority | owner | takeover | standby | disk | limit | certificate | kafka
 	// late:      watermark | stall | rows
 	// apart:     link
-	// decisions: conflict | source | replica | held | resync
+	// decisions: outage | conflict | source | replica | held | resync
 	// any:       unknown
 	Kind          string   `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Level         string   `protobuf:"bytes,2,opt,name=level,proto3" json:"level,omitempty"` // unknown | warning | critical
@@ -2001,6 +2001,247 @@ func (x *CallerResponse) GetVersion() string {
 	return ""
 }
 
+type ReadinessRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadinessRequest) Reset() {
+	*x = ReadinessRequest{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadinessRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadinessRequest) ProtoMessage() {}
+
+func (x *ReadinessRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadinessRequest.ProtoReflect.Descriptor instead.
+func (*ReadinessRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{21}
+}
+
+type ReadinessResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Regions       []*RegionReadiness     `protobuf:"bytes,1,rep,name=regions,proto3" json:"regions,omitempty"` // those that hold data, in the order of the answering node's file
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadinessResponse) Reset() {
+	*x = ReadinessResponse{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadinessResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadinessResponse) ProtoMessage() {}
+
+func (x *ReadinessResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadinessResponse.ProtoReflect.Descriptor instead.
+func (*ReadinessResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ReadinessResponse) GetRegions() []*RegionReadiness {
+	if x != nil {
+		return x.Regions
+	}
+	return nil
+}
+
+type RegionReadiness struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`         // ready | unready: it has a warning | unknown: a node has tried nothing, as with an older build
+	Owned         uint32                 `protobuf:"varint,3,opt,name=owned,proto3" json:"owned,omitempty"`        // shards that it owns
+	Obstacles     []*Obstacle            `protobuf:"bytes,4,rep,name=obstacles,proto3" json:"obstacles,omitempty"` // the 100 worst, the worst first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegionReadiness) Reset() {
+	*x = RegionReadiness{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegionReadiness) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegionReadiness) ProtoMessage() {}
+
+func (x *RegionReadiness) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegionReadiness.ProtoReflect.Descriptor instead.
+func (*RegionReadiness) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *RegionReadiness) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *RegionReadiness) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *RegionReadiness) GetOwned() uint32 {
+	if x != nil {
+		return x.Owned
+	}
+	return 0
+}
+
+func (x *RegionReadiness) GetObstacles() []*Obstacle {
+	if x != nil {
+		return x.Obstacles
+	}
+	return nil
+}
+
+// Obstacle is something that would not work if a region took over.
+type Obstacle struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Check         string                 `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`                              // region | sink | function | source | mirror | checkpoints
+	Level         string                 `protobuf:"bytes,2,opt,name=level,proto3" json:"level,omitempty"`                              // warning | unknown | note: it was never set up, which may be meant
+	Job           string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`                                  // "" if it is not about one job
+	Subject       string                 `protobuf:"bytes,4,opt,name=subject,proto3" json:"subject,omitempty"`                          // the sink, the function or the topic
+	Text          string                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`                                // a sentence; it may quote users' names and errors
+	Nodes         []string               `protobuf:"bytes,6,rep,name=nodes,proto3" json:"nodes,omitempty"`                              // that have met it
+	BlocksFlip    bool                   `protobuf:"varint,7,opt,name=blocks_flip,json=blocksFlip,proto3" json:"blocks_flip,omitempty"` // rows that the present owner sends would wait after a flip to this region
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Obstacle) Reset() {
+	*x = Obstacle{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Obstacle) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Obstacle) ProtoMessage() {}
+
+func (x *Obstacle) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
+func (*Obstacle) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *Obstacle) GetCheck() string {
+	if x != nil {
+		return x.Check
+	}
+	return ""
+}
+
+func (x *Obstacle) GetLevel() string {
+	if x != nil {
+		return x.Level
+	}
+	return ""
+}
+
+func (x *Obstacle) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Obstacle) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *Obstacle) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Obstacle) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *Obstacle) GetBlocksFlip() bool {
+	if x != nil {
+		return x.BlocksFlip
+	}
+	return false
+}
+
 var File_watershed_v1_overview_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_overview_proto_rawDesc = "" +
@@ -2194,12 +2435,30 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x06region\x18\x06 \x01(\tR\x06region\x12\x12\n" +
 	"\x04node\x18\a \x01(\tR\x04node\x12\x12\n" +
 	"\x04grpc\x18\b \x01(\tR\x04grpc\x12\x18\n" +
-	"\aversion\x18\t \x01(\tR\aversion2\xae\x02\n" +
+	"\aversion\x18\t \x01(\tR\aversion\"\x12\n" +
+	"\x10ReadinessRequest\"L\n" +
+	"\x11ReadinessResponse\x127\n" +
+	"\aregions\x18\x01 \x03(\v2\x1d.watershed.v1.RegionReadinessR\aregions\"\x8b\x01\n" +
+	"\x0fRegionReadiness\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
+	"\x05owned\x18\x03 \x01(\rR\x05owned\x124\n" +
+	"\tobstacles\x18\x04 \x03(\v2\x16.watershed.v1.ObstacleR\tobstacles\"\xad\x01\n" +
+	"\bObstacle\x12\x14\n" +
+	"\x05check\x18\x01 \x01(\tR\x05check\x12\x14\n" +
+	"\x05level\x18\x02 \x01(\tR\x05level\x12\x10\n" +
+	"\x03job\x18\x03 \x01(\tR\x03job\x12\x18\n" +
+	"\asubject\x18\x04 \x01(\tR\asubject\x12\x12\n" +
+	"\x04text\x18\x05 \x01(\tR\x04text\x12\x14\n" +
+	"\x05nodes\x18\x06 \x03(\tR\x05nodes\x12\x1f\n" +
+	"\vblocks_flip\x18\a \x01(\bR\n" +
+	"blocksFlip2\xfc\x02\n" +
 	"\x0fOverviewService\x12I\n" +
 	"\bOverview\x12\x1d.watershed.v1.OverviewRequest\x1a\x1e.watershed.v1.OverviewResponse\x12C\n" +
 	"\x06Events\x12\x1b.watershed.v1.EventsRequest\x1a\x1c.watershed.v1.EventsResponse\x12F\n" +
 	"\aFigures\x12\x1c.watershed.v1.FiguresRequest\x1a\x1d.watershed.v1.FiguresResponse\x12C\n" +
-	"\x06Caller\x12\x1b.watershed.v1.CallerRequest\x1a\x1c.watershed.v1.CallerResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
+	"\x06Caller\x12\x1b.watershed.v1.CallerRequest\x1a\x1c.watershed.v1.CallerResponse\x12L\n" +
+	"\tReadiness\x12\x1e.watershed.v1.ReadinessRequest\x1a\x1f.watershed.v1.ReadinessResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
 
 var (
 	file_watershed_v1_overview_proto_rawDescOnce sync.Once
@@ -2213,30 +2472,34 @@ func file_watershed_v1_overview_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_overview_proto_rawDescData
 }
 
-var file_watershed_v1_overview_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_watershed_v1_overview_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_watershed_v1_overview_proto_goTypes = []any{
-	(*OverviewRequest)(nil),  // 0: watershed.v1.OverviewRequest
-	(*OverviewResponse)(nil), // 1: watershed.v1.OverviewResponse
-	(*Answer)(nil),           // 2: watershed.v1.Answer
-	(*Finding)(nil),          // 3: watershed.v1.Finding
-	(*Subject)(nil),          // 4: watershed.v1.Subject
-	(*RegionOverview)(nil),   // 5: watershed.v1.RegionOverview
-	(*NodeOverview)(nil),     // 6: watershed.v1.NodeOverview
-	(*LimitUse)(nil),         // 7: watershed.v1.LimitUse
-	(*RegionLink)(nil),       // 8: watershed.v1.RegionLink
-	(*JobOverview)(nil),      // 9: watershed.v1.JobOverview
-	(*WatermarkHolder)(nil),  // 10: watershed.v1.WatermarkHolder
-	(*WaitingRows)(nil),      // 11: watershed.v1.WaitingRows
-	(*TableOverview)(nil),    // 12: watershed.v1.TableOverview
-	(*EventsRequest)(nil),    // 13: watershed.v1.EventsRequest
-	(*EventsResponse)(nil),   // 14: watershed.v1.EventsResponse
-	(*Event)(nil),            // 15: watershed.v1.Event
-	(*FiguresRequest)(nil),   // 16: watershed.v1.FiguresRequest
-	(*FiguresResponse)(nil),  // 17: watershed.v1.FiguresResponse
-	(*Figure)(nil),           // 18: watershed.v1.Figure
-	(*CallerRequest)(nil),    // 19: watershed.v1.CallerRequest
-	(*CallerResponse)(nil),   // 20: watershed.v1.CallerResponse
-	nil,                      // 21: watershed.v1.Answer.CountsEntry
+	(*OverviewRequest)(nil),   // 0: watershed.v1.OverviewRequest
+	(*OverviewResponse)(nil),  // 1: watershed.v1.OverviewResponse
+	(*Answer)(nil),            // 2: watershed.v1.Answer
+	(*Finding)(nil),           // 3: watershed.v1.Finding
+	(*Subject)(nil),           // 4: watershed.v1.Subject
+	(*RegionOverview)(nil),    // 5: watershed.v1.RegionOverview
+	(*NodeOverview)(nil),      // 6: watershed.v1.NodeOverview
+	(*LimitUse)(nil),          // 7: watershed.v1.LimitUse
+	(*RegionLink)(nil),        // 8: watershed.v1.RegionLink
+	(*JobOverview)(nil),       // 9: watershed.v1.JobOverview
+	(*WatermarkHolder)(nil),   // 10: watershed.v1.WatermarkHolder
+	(*WaitingRows)(nil),       // 11: watershed.v1.WaitingRows
+	(*TableOverview)(nil),     // 12: watershed.v1.TableOverview
+	(*EventsRequest)(nil),     // 13: watershed.v1.EventsRequest
+	(*EventsResponse)(nil),    // 14: watershed.v1.EventsResponse
+	(*Event)(nil),             // 15: watershed.v1.Event
+	(*FiguresRequest)(nil),    // 16: watershed.v1.FiguresRequest
+	(*FiguresResponse)(nil),   // 17: watershed.v1.FiguresResponse
+	(*Figure)(nil),            // 18: watershed.v1.Figure
+	(*CallerRequest)(nil),     // 19: watershed.v1.CallerRequest
+	(*CallerResponse)(nil),    // 20: watershed.v1.CallerResponse
+	(*ReadinessRequest)(nil),  // 21: watershed.v1.ReadinessRequest
+	(*ReadinessResponse)(nil), // 22: watershed.v1.ReadinessResponse
+	(*RegionReadiness)(nil),   // 23: watershed.v1.RegionReadiness
+	(*Obstacle)(nil),          // 24: watershed.v1.Obstacle
+	nil,                       // 25: watershed.v1.Answer.CountsEntry
 }
 var file_watershed_v1_overview_proto_depIdxs = []int32{
 	2,  // 0: watershed.v1.OverviewResponse.answers:type_name -> watershed.v1.Answer
@@ -2247,7 +2510,7 @@ var file_watershed_v1_overview_proto_depIdxs = []int32{
 	15, // 5: watershed.v1.OverviewResponse.events:type_name -> watershed.v1.Event
 	4,  // 6: watershed.v1.Answer.about:type_name -> watershed.v1.Subject
 	3,  // 7: watershed.v1.Answer.findings:type_name -> watershed.v1.Finding
-	21, // 8: watershed.v1.Answer.counts:type_name -> watershed.v1.Answer.CountsEntry
+	25, // 8: watershed.v1.Answer.counts:type_name -> watershed.v1.Answer.CountsEntry
 	4,  // 9: watershed.v1.Finding.about:type_name -> watershed.v1.Subject
 	6,  // 10: watershed.v1.RegionOverview.nodes:type_name -> watershed.v1.NodeOverview
 	7,  // 11: watershed.v1.NodeOverview.limits:type_name -> watershed.v1.LimitUse
@@ -2256,19 +2519,23 @@ var file_watershed_v1_overview_proto_depIdxs = []int32{
 	15, // 14: watershed.v1.EventsResponse.events:type_name -> watershed.v1.Event
 	4,  // 15: watershed.v1.Event.about:type_name -> watershed.v1.Subject
 	18, // 16: watershed.v1.FiguresResponse.figures:type_name -> watershed.v1.Figure
-	0,  // 17: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
-	13, // 18: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
-	16, // 19: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
-	19, // 20: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
-	1,  // 21: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
-	14, // 22: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
-	17, // 23: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
-	20, // 24: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
-	21, // [21:25] is the sub-list for method output_type
-	17, // [17:21] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	23, // 17: watershed.v1.ReadinessResponse.regions:type_name -> watershed.v1.RegionReadiness
+	24, // 18: watershed.v1.RegionReadiness.obstacles:type_name -> watershed.v1.Obstacle
+	0,  // 19: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
+	13, // 20: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
+	16, // 21: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
+	19, // 22: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
+	21, // 23: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
+	1,  // 24: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
+	14, // 25: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
+	17, // 26: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
+	20, // 27: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
+	22, // 28: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
+	24, // [24:29] is the sub-list for method output_type
+	19, // [19:24] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_overview_proto_init() }
@@ -2284,7 +2551,7 @@ func file_watershed_v1_overview_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_overview_proto_rawDesc), len(file_watershed_v1_overview_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

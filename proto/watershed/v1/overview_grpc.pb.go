@@ -19,10 +19,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	OverviewService_Overview_FullMethodName = "/watershed.v1.OverviewService/Overview"
-	OverviewService_Events_FullMethodName   = "/watershed.v1.OverviewService/Events"
-	OverviewService_Figures_FullMethodName  = "/watershed.v1.OverviewService/Figures"
-	OverviewService_Caller_FullMethodName   = "/watershed.v1.OverviewService/Caller"
+	OverviewService_Overview_FullMethodName  = "/watershed.v1.OverviewService/Overview"
+	OverviewService_Events_FullMethodName    = "/watershed.v1.OverviewService/Events"
+	OverviewService_Figures_FullMethodName   = "/watershed.v1.OverviewService/Figures"
+	OverviewService_Caller_FullMethodName    = "/watershed.v1.OverviewService/Caller"
+	OverviewService_Readiness_FullMethodName = "/watershed.v1.OverviewService/Readiness"
 )
 
 // OverviewServiceClient is the client API for OverviewService service.
@@ -40,6 +41,9 @@ type OverviewServiceClient interface {
 	Figures(ctx context.Context, in *FiguresRequest, opts ...grpc.CallOption) (*FiguresResponse, error)
 	// Caller says who is calling, and which methods the caller may use. It asks no other node.
 	Caller(ctx context.Context, in *CallerRequest, opts ...grpc.CallOption) (*CallerResponse, error)
+	// Readiness says whether each region could take over now. Every node tries its targets, functions and logs first, so the call
+	// may take 8 seconds.
+	Readiness(ctx context.Context, in *ReadinessRequest, opts ...grpc.CallOption) (*ReadinessResponse, error)
 }
 
 type overviewServiceClient struct {
@@ -90,6 +94,16 @@ func (c *overviewServiceClient) Caller(ctx context.Context, in *CallerRequest, o
 	return out, nil
 }
 
+func (c *overviewServiceClient) Readiness(ctx context.Context, in *ReadinessRequest, opts ...grpc.CallOption) (*ReadinessResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadinessResponse)
+	err := c.cc.Invoke(ctx, OverviewService_Readiness_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // OverviewServiceServer is the server API for OverviewService service.
 // All implementations must embed UnimplementedOverviewServiceServer
 // for forward compatibility.
@@ -105,6 +119,9 @@ type OverviewServiceServer interface {
 	Figures(context.Context, *FiguresRequest) (*FiguresResponse, error)
 	// Caller says who is calling, and which methods the caller may use. It asks no other node.
 	Caller(context.Context, *CallerRequest) (*CallerResponse, error)
+	// Readiness says whether each region could take over now. Every node tries its targets, functions and logs first, so the call
+	// may take 8 seconds.
+	Readiness(context.Context, *ReadinessRequest) (*ReadinessResponse, error)
 	mustEmbedUnimplementedOverviewServiceServer()
 }
 
@@ -126,6 +143,9 @@ func (UnimplementedOverviewServiceServer) Figures(context.Context, *FiguresReque
 }
 func (UnimplementedOverviewServiceServer) Caller(context.Context, *CallerRequest) (*CallerResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Caller not implemented")
+}
+func (UnimplementedOverviewServiceServer) Readiness(context.Context, *ReadinessRequest) (*ReadinessResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Readiness not implemented")
 }
 func (UnimplementedOverviewServiceServer) mustEmbedUnimplementedOverviewServiceServer() {}
 func (UnimplementedOverviewServiceServer) testEmbeddedByValue()                         {}
@@ -220,6 +240,24 @@ func _OverviewService_Caller_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _OverviewService_Readiness_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadinessRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OverviewServiceServer).Readiness(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: OverviewService_Readiness_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OverviewServiceServer).Readiness(ctx, req.(*ReadinessRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // OverviewService_ServiceDesc is the grpc.ServiceDesc for OverviewService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -242,6 +280,10 @@ var OverviewService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Caller",
 			Handler:    _OverviewService_Caller_Handler,
+		},
+		{
+			MethodName: "Readiness",
+			Handler:    _OverviewService_Readiness_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -102,6 +102,17 @@ func TestAFlipOfAllShardsSkipsThoseThatAreThereAndStopsAtAFailure(t *testing.T) 
 	}
 }
 
+func TestAFlipAfterWhichRowsWouldWaitIsRefused(t *testing.T) {
+	f := newFake(t)
+	f.answer("OverviewService/Readiness", &watershedv1.ReadinessResponse{Regions: []*watershedv1.RegionReadiness{
+		{Region: "ap-south", Obstacles: []*watershedv1.Obstacle{{Text: "It lacks the lake.", BlocksFlip: true}}},
+	}})
+	f.post(actionPath("flip?to=ap-south"), nil).expect(t, http.StatusConflict, "problem", "It lacks the lake.", "--skip-check")
+	if n := len(f.called("ClusterService/Flip")); n > 0 {
+		t.Errorf("%d shards were flipped", n)
+	}
+}
+
 func TestAFlipBetweenUnequalStatesIsNoSuccess(t *testing.T) {
 	f := newFake(t)
 	f.answer("ClusterService/Flip", &watershedv1.FlipResponse{Certificate: &watershedv1.FlipCertificate{

@@ -20,6 +20,7 @@ const (
 
 // decisionKinds describes the kinds of findings that wait for a decision, in the order of the page.
 var decisionKinds = []decisionGroup{
+	{Kind: "outage", Title: "Lost regions", Means: "The others no longer hear them"},
 	{Kind: "conflict", Title: "Lost writes", Means: "Writes that a new owner did not have"},
 	{Kind: "source", Title: "Stopped sources", Means: "Logs that are no longer the ones that were read"},
 	{Kind: "replica", Title: "Damaged replicas", Means: "Out of service until they are rebuilt"},

@@ -47,6 +47,7 @@ func newFake(t testing.TB) *fake {
 		who.Methods = append(who.Methods, a.method)
 	}
 	f.answer("OverviewService/Caller", who)
+	f.answer("OverviewService/Readiness", &watershedv1.ReadinessResponse{})
 	f.show(healthy(8))
 	return f
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -54,6 +55,9 @@ var flip = action{watershedv1.ClusterService_Flip_FullMethodName, func(v *visit)
 		Command: append([]string{"owner", "flip", "--to", to}, flags...),
 		Button:  "Flip",
 		run: func() (string, error) {
+			if err := v.checkReady(to); err != nil {
+				return "", err
+			}
 			flipped, err := v.flipAll(first, end, to)
 			if err != nil {
 				s := status.Convert(err)
@@ -63,6 +67,16 @@ var flip = action{watershedv1.ClusterService_Flip_FullMethodName, func(v *visit)
 		},
 	}, nil
 }}
+
+// checkReady refuses a flip after which rows would wait.
+func (v *visit) checkReady(to string) error {
+	answer, err := watershedv1.NewOverviewServiceClient(v.api).Readiness(v.ctx, &watershedv1.ReadinessRequest{})
+	if why := client.FlipObstacles(answer, to); len(why) > 0 {
+		return status.Errorf(codes.FailedPrecondition, "Nothing was flipped, since rows would wait. %s To flip all the same, add --skip-check to the command.",
+			strings.Join(why, " "))
+	}
+	return err
+}
 
 // flipAll flips the shards from first up to end, until one fails. It returns how many have changed hands.
 func (v *visit) flipAll(first, end int, to string) (int64, error) {

@@ -181,6 +181,8 @@ func (s listedSource) Badge() badge {
 	switch state := s.State(); {
 	case s.Stopped != "":
 		return badge{critical, "Stopped"}
+	case s.Troubled && !s.Paused:
+		return badge{warning, "Waiting"}
 	case strings.HasPrefix(state, "running"):
 		return badge{fine, sentence(state)}
 	default:

@@ -11,6 +11,7 @@ import (
 func (s *Summary) judgeDecisions() {
 	s.calm[decisions] = "Nothing waits for a decision."
 	for _, r := range s.regions {
+		s.judgeOutage(r)
 		s.judgeLedger(r)
 		s.judgeReplicas(r)
 		for _, peer := range s.regions {
@@ -22,6 +23,21 @@ func (s *Summary) judgeDecisions() {
 			s.find(decisions, "resync", warning, about, "Region %s does not take the state of %s in %s: nothing proves that both have read the same records",
 				r.name, peer.name, Shards(unproved)).Command = "watershed region resync " + r.name
 		}
+	}
+}
+
+// judgeOutage names the choices while a region with data is lost.
+func (s *Summary) judgeOutage(r *region) {
+	missed := slices.ContainsFunc(s.regions, func(other *region) bool { return s.isDown(other.name, r.name) })
+	if !r.silent() || !missed {
+		return
+	}
+	s.find(decisions, "outage", warning, r.about(nil), "Region %s is away, and jobs that wait for it send no new windows. Wait for it, go on "+
+		"with partial rows, restore it from a checkpoint, or give it up with watershed region remove %[1]s --force", r.name,
+	).Command = "watershed region away " + r.name
+	if r.view.GetOwned() > 0 {
+		s.find(decisions, "outage", critical, r.about(nil), "No region has taken over %s from %s", count(r.view.GetOwned(), "shard"),
+			r.name).Command = "watershed owner force --all --to REGION"
 	}
 }
 

@@ -30,8 +30,8 @@ var (
 	levels    = []string{fine, unknown, warning, critical}
 	// kinds orders findings of the same level: causes come before their effects.
 	kinds = []string{
-		"region", "leader", "owner", "disk", "kafka", "node", "majority", "takeover", "limit", "certificate",
-		"rows", "watermark", "stall", "link", "conflict", "source", "replica", "held", "resync", "unknown",
+		"region", "leader", "owner", "disk", "kafka", "node", "majority", "takeover", "standby", "limit", "certificate",
+		"rows", "watermark", "stall", "link", "outage", "conflict", "source", "replica", "held", "resync", "unknown",
 	}
 )
 
@@ -83,7 +83,7 @@ func (s *Summary) answer(question string, most int) *watershedv1.Answer {
 	case question == changes: // what is known has changed all the same
 		out.Text += " " + all[0].GetText()
 	case len(all) > 1:
-		out.Text = fmt.Sprintf("%s And %d more.", all[0].GetText(), len(all)-1)
+		out.Text = fmt.Sprintf("%s See %s.", all[0].GetText(), count(len(all)-1, "other finding"))
 	default:
 		out.Text = all[0].GetText()
 	}

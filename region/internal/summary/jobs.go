@@ -167,6 +167,9 @@ func (s *Summary) judgeStalls(j *job) {
 			}
 			about.Sink = x.GetSubject()
 		case stall.Peer:
+			if s.isDown(x.GetRegion(), x.GetSubject()) {
+				continue // the link has one finding for all jobs
+			}
 			about.Peer = x.GetSubject()
 		}
 		f := s.find(late, "stall", warning, about, "Work of %s has stalled in %s for %s%s%s", cmp.Or(j.view.GetName(), "tables"),

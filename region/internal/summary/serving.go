@@ -132,10 +132,11 @@ func (s *Summary) resilience() string {
 	} else if len(holders) == 2 {
 		serves = "Regions " + names + " serve"
 	}
-	thin, found := lists.Find(holders, func(r *region) bool { return cmp.Or(int(r.view.GetReplication()), len(r.nodes)) < 3 })
+	thin := lists.Filter(holders, func(r *region) bool { return cmp.Or(int(r.view.GetReplication()), len(r.nodes)) < 3 })
 	switch {
-	case found:
-		return sentence("%s. With fewer than 3 replicas of a shard, %s would not bear the loss of a node", serves, thin.name)
+	case len(thin) > 0:
+		names = and(lists.Map(thin, func(r *region) string { return r.name }))
+		return sentence("%s. With fewer than 3 replicas of a shard, %s would not bear the loss of a node", serves, names)
 	case len(holders) < 2:
 		return sentence("%s, and would bear the loss of a node", serves)
 	case len(s.regions) < 3:

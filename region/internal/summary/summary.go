@@ -51,6 +51,7 @@ func New(in Input) *Summary {
 	s.regions = lists.Map(in.Regions, func(r *reportv1.RegionReport) *region { return newRegion(r, in.Shards) })
 	s.findOwners()
 	s.judgeServing()
+	s.judgeStandbys()
 	s.judgeLinks()
 	s.judgeDecisions()
 	s.judgeJobs()

@@ -133,7 +133,7 @@ var faults = []struct {
 	want   []string
 }{
 	{"a node is lost", func(w *world) { w.lose("a2", "a0") }, "MMMMMM", []string{
-		"serving warning Node a2 does not answer. And 1 more.",
+		"serving warning Node a2 does not answer. See 1 other finding.",
 		"changes unknown No node has seen a change in the last hour. The events of node a2 are missing.",
 	}},
 	{"a region has no majority", func(w *world) {
@@ -141,14 +141,14 @@ var faults = []struct {
 		w.lose("a2", "")
 		w.node("a0").Status.Shards, w.node("a0").Status.Links = nil, nil
 	}, "LLLLLL", []string{
-		"serving critical Region a has no leader for 6 shards, with 1 of 3 nodes up. And 2 more.",
+		"serving critical Region a has no leader for 6 shards, with 1 of 3 nodes up. See 2 other findings.",
 		"late unknown Results may be late unseen: nothing is known of 6 shards in a.",
 		"apart unknown Region a has not said how far it is behind b.",
 		"decisions unknown Something may wait unseen: nothing is known of 6 shards in a.",
 		"changes unknown No node has seen a change in the last hour. The events of node a1 are missing.",
 	}},
 	{"some shards have no leader", func(w *world) { w.lose("a2", "") }, "MMLMML", []string{
-		"serving critical Region a has no leader for shards 2 and 5, with 2 of 3 nodes up. And 2 more.",
+		"serving critical Region a has no leader for shards 2 and 5, with 2 of 3 nodes up. See 2 other findings.",
 		"late unknown Results may be late unseen: nothing is known of shards 2 and 5 in a.",
 		"apart unknown Region a has not said how far it is behind in shards 2 and 5.",
 		"decisions unknown Something may wait unseen: nothing is known of shards 2 and 5 in a.",
@@ -176,7 +176,7 @@ var faults = []struct {
 	}},
 	{"a disk is full, which is worse than a certificate that ends", func(w *world) {
 		w.node("a0").Node.CertificateEndsMs, w.node("b1").Node.DiskFreeBytes = now+hour, 5<<20
-	}, "......", []string{"serving critical Node b1 takes no new writes: its disk has 5 MiB free, and needs 1024 MiB. And 1 more."}},
+	}, "......", []string{"serving critical Node b1 takes no new writes: its disk has 5 MiB free, and needs 1024 MiB. See 1 other finding."}},
 	{"a certificate ends soon", func(w *world) {
 		w.node("a0").Node.CertificateEndsMs, w.node("a1").Node.CertificateEndsMs = now+72*hour, now+certificateNotice
 	}, "......", []string{"serving warning Node a0 has a certificate that ends in 3 days."}},

@@ -276,6 +276,7 @@ class Lineage(_message.Message):
     GENERATIONS_FIELD_NUMBER: _builtins.int
     TIMELINE_FIELD_NUMBER: _builtins.int
     HELD_FIELD_NUMBER: _builtins.int
+    DROPPED_FIELD_NUMBER: _builtins.int
     job: _builtins.str
     id: _builtins.bytes
     """rises with each change, 16 bytes"""
@@ -289,6 +290,10 @@ class Lineage(_message.Message):
     def timeline(self) -> _containers.RepeatedCompositeFieldContainer[Global___Segment]:
         """a window belongs to the last segment that begins before its end"""
 
+    @_builtins.property
+    def dropped(self) -> _containers.RepeatedCompositeFieldContainer[Global___DroppedHistory]:
+        """by region"""
+
     def __init__(
         self,
         *,
@@ -297,14 +302,40 @@ class Lineage(_message.Message):
         generations: _abc.Iterable[Global___Generation] | None = ...,
         timeline: _abc.Iterable[Global___Segment] | None = ...,
         held: _builtins.bool = ...,
+        dropped: _abc.Iterable[Global___DroppedHistory] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["generations", b"generations", "held", b"held", "id", b"id", "job", b"job", "timeline", b"timeline"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dropped", b"dropped", "generations", b"generations", "held", b"held", "id", b"id", "job", b"job", "timeline", b"timeline"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___Lineage: _TypeAlias = Lineage  # noqa: Y015
+
+@_typing.final
+class DroppedHistory(_message.Message):
+    """DroppedHistory says that a switch has given up records of a region."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REGION_FIELD_NUMBER: _builtins.int
+    GENERATION_FIELD_NUMBER: _builtins.int
+    region: _builtins.str
+    generation: _builtins.str
+    """that the last such switch was to"""
+    def __init__(
+        self,
+        *,
+        region: _builtins.str = ...,
+        generation: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["generation", b"generation", "region", b"region"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DroppedHistory: _TypeAlias = DroppedHistory  # noqa: Y015
 
 @_typing.final
 class Generation(_message.Message):
@@ -656,15 +687,19 @@ class DeleteJobRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     NAME_FIELD_NUMBER: _builtins.int
+    FORCE_FIELD_NUMBER: _builtins.int
     name: _builtins.str
+    force: _builtins.bool
+    """delete a replaced generation although sinks lack some of its rows or retractions"""
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
+        force: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["force", b"force", "name", b"name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -2777,6 +2777,7 @@ type Extent struct {
 	Sent          int64                  `protobuf:"zigzag64,8,opt,name=sent,proto3" json:"sent,omitempty"`
 	Senders       []uint32               `protobuf:"varint,9,rep,packed,name=senders,proto3" json:"senders,omitempty"`
 	Due           int64                  `protobuf:"zigzag64,10,opt,name=due,proto3" json:"due,omitempty"`
+	Lacks         []*Lack                `protobuf:"bytes,11,rep,name=lacks,proto3" json:"lacks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2879,6 +2880,106 @@ func (x *Extent) GetDue() int64 {
 		return x.Due
 	}
 	return 0
+}
+
+func (x *Extent) GetLacks() []*Lack {
+	if x != nil {
+		return x.Lacks
+	}
+	return nil
+}
+
+// Lack is a switching.Lack.
+type Lack struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Of            []byte                 `protobuf:"bytes,1,opt,name=of,proto3" json:"of,omitempty"`
+	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	Cause         uint32                 `protobuf:"varint,3,opt,name=cause,proto3" json:"cause,omitempty"`
+	Log           string                 `protobuf:"bytes,4,opt,name=log,proto3" json:"log,omitempty"`
+	Offset        int64                  `protobuf:"varint,5,opt,name=offset,proto3" json:"offset,omitempty"`
+	Until         int64                  `protobuf:"zigzag64,6,opt,name=until,proto3" json:"until,omitempty"`
+	Coming        bool                   `protobuf:"varint,7,opt,name=coming,proto3" json:"coming,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lack) Reset() {
+	*x = Lack{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lack) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lack) ProtoMessage() {}
+
+func (x *Lack) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lack.ProtoReflect.Descriptor instead.
+func (*Lack) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *Lack) GetOf() []byte {
+	if x != nil {
+		return x.Of
+	}
+	return nil
+}
+
+func (x *Lack) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *Lack) GetCause() uint32 {
+	if x != nil {
+		return x.Cause
+	}
+	return 0
+}
+
+func (x *Lack) GetLog() string {
+	if x != nil {
+		return x.Log
+	}
+	return ""
+}
+
+func (x *Lack) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Lack) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *Lack) GetComing() bool {
+	if x != nil {
+		return x.Coming
+	}
+	return false
 }
 
 var File_watershed_peer_v1_peer_proto protoreflect.FileDescriptor
@@ -3125,7 +3226,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x18\n" +
 	"\alineage\x18\x03 \x01(\fR\alineage\"E\n" +
 	"\x0eSurveyResponse\x123\n" +
-	"\aextents\x18\x01 \x03(\v2\x19.watershed.peer.v1.ExtentR\aextents\"\xfb\x01\n" +
+	"\aextents\x18\x01 \x03(\v2\x19.watershed.peer.v1.ExtentR\aextents\"\xaa\x02\n" +
 	"\x06Extent\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\x12R\x06closed\x12\x1c\n" +
 	"\twatermark\x18\x02 \x01(\x12R\twatermark\x12\x14\n" +
@@ -3138,7 +3239,16 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x04sent\x18\b \x01(\x12R\x04sent\x12\x18\n" +
 	"\asenders\x18\t \x03(\rR\asenders\x12\x10\n" +
 	"\x03due\x18\n" +
-	" \x01(\x12R\x03due2\x92\b\n" +
+	" \x01(\x12R\x03due\x12-\n" +
+	"\x05lacks\x18\v \x03(\v2\x17.watershed.peer.v1.LackR\x05lacks\"\x9c\x01\n" +
+	"\x04Lack\x12\x0e\n" +
+	"\x02of\x18\x01 \x01(\fR\x02of\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x14\n" +
+	"\x05cause\x18\x03 \x01(\rR\x05cause\x12\x10\n" +
+	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
+	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x14\n" +
+	"\x05until\x18\x06 \x01(\x12R\x05until\x12\x16\n" +
+	"\x06coming\x18\a \x01(\bR\x06coming2\x92\b\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12I\n" +
 	"\x05State\x12\x1f.watershed.peer.v1.StateRequest\x1a\x1d.watershed.peer.v1.StateChunk0\x01\x12L\n" +
@@ -3166,7 +3276,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
@@ -3208,6 +3318,7 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*SurveyRequest)(nil),    // 37: watershed.peer.v1.SurveyRequest
 	(*SurveyResponse)(nil),   // 38: watershed.peer.v1.SurveyResponse
 	(*Extent)(nil),           // 39: watershed.peer.v1.Extent
+	(*Lack)(nil),             // 40: watershed.peer.v1.Lack
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -3237,37 +3348,38 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	36, // 24: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
 	0,  // 25: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
 	39, // 26: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	2,  // 27: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	6,  // 28: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	9,  // 29: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	12, // 30: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	16, // 31: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	18, // 32: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	20, // 33: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	22, // 34: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	25, // 35: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	28, // 36: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	30, // 37: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	33, // 38: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	37, // 39: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 40: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	7,  // 41: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	10, // 42: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	15, // 43: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	17, // 44: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	19, // 45: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	21, // 46: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	24, // 47: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	26, // 48: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	29, // 49: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	31, // 50: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	34, // 51: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	38, // 52: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	40, // [40:53] is the sub-list for method output_type
-	27, // [27:40] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	40, // 27: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	2,  // 28: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	6,  // 29: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	9,  // 30: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	12, // 31: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	16, // 32: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	18, // 33: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	20, // 34: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	22, // 35: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	25, // 36: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	28, // 37: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	30, // 38: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	33, // 39: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	37, // 40: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 41: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	7,  // 42: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	10, // 43: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	15, // 44: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	17, // 45: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	19, // 46: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	21, // 47: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	24, // 48: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	26, // 49: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	29, // 50: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	31, // 51: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	34, // 52: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	38, // 53: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	41, // [41:54] is the sub-list for method output_type
+	28, // [28:41] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -3283,7 +3395,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -30,6 +30,7 @@ type ReportRequest struct {
 	Events        *v1.EventsRequest      `protobuf:"bytes,3,opt,name=events,proto3" json:"events,omitempty"`
 	Figures       *v1.FiguresRequest     `protobuf:"bytes,4,opt,name=figures,proto3" json:"figures,omitempty"`
 	FiguresEndMs  int64                  `protobuf:"varint,5,opt,name=figures_end_ms,json=figuresEndMs,proto3" json:"figures_end_ms,omitempty"` // the time of the last value
+	FreshTrial    bool                   `protobuf:"varint,6,opt,name=fresh_trial,json=freshTrial,proto3" json:"fresh_trial,omitempty"`         // with status: make a Trial first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -99,6 +100,13 @@ func (x *ReportRequest) GetFiguresEndMs() int64 {
 	return 0
 }
 
+func (x *ReportRequest) GetFreshTrial() bool {
+	if x != nil {
+		return x.FreshTrial
+	}
+	return false
+}
+
 type RegionReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        *v1.RegionOverview     `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"` // only name, witness, stage, note and replication
@@ -159,6 +167,7 @@ type NodeReport struct {
 	MoreEvents    bool                   `protobuf:"varint,4,opt,name=more_events,json=moreEvents,proto3" json:"more_events,omitempty"`
 	LastCall      *v1.Event              `protobuf:"bytes,5,opt,name=last_call,json=lastCall,proto3" json:"last_call,omitempty"` // with events
 	Figures       []*v1.Figure           `protobuf:"bytes,6,rep,name=figures,proto3" json:"figures,omitempty"`
+	Trial         *Trial                 `protobuf:"bytes,7,opt,name=trial,proto3" json:"trial,omitempty"` // with status; unset before the first, and from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -231,6 +240,13 @@ func (x *NodeReport) GetLastCall() *v1.Event {
 func (x *NodeReport) GetFigures() []*v1.Figure {
 	if x != nil {
 		return x.Figures
+	}
+	return nil
+}
+
+func (x *NodeReport) GetTrial() *Trial {
+	if x != nil {
+		return x.Trial
 	}
 	return nil
 }
@@ -684,11 +700,57 @@ func (x *StoppedSource) GetReason() string {
 	return ""
 }
 
+// Trial is what a node has found when it last tried what a takeover needs.
+type Trial struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Without nodes. text follows the region's name. blocks_flip says only that an owner needs it.
+	Obstacles     []*v1.Obstacle `protobuf:"bytes,1,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trial) Reset() {
+	*x = Trial{}
+	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trial) ProtoMessage() {}
+
+func (x *Trial) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trial.ProtoReflect.Descriptor instead.
+func (*Trial) Descriptor() ([]byte, []int) {
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Trial) GetObstacles() []*v1.Obstacle {
+	if x != nil {
+		return x.Obstacles
+	}
+	return nil
+}
+
 var File_watershed_report_v1_report_proto protoreflect.FileDescriptor
 
 const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\n" +
-	" watershed/report/v1/report.proto\x12\x13watershed.report.v1\x1a\x1awatershed/v1/cluster.proto\x1a\x16watershed/v1/job.proto\x1a\x1bwatershed/v1/overview.proto\"\xda\x01\n" +
+	" watershed/report/v1/report.proto\x12\x13watershed.report.v1\x1a\x1awatershed/v1/cluster.proto\x1a\x16watershed/v1/job.proto\x1a\x1bwatershed/v1/overview.proto\"\xfb\x01\n" +
 	"\rReportRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -696,10 +758,12 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\x06status\x18\x02 \x01(\bR\x06status\x123\n" +
 	"\x06events\x18\x03 \x01(\v2\x1b.watershed.v1.EventsRequestR\x06events\x126\n" +
 	"\afigures\x18\x04 \x01(\v2\x1c.watershed.v1.FiguresRequestR\afigures\x12$\n" +
-	"\x0efigures_end_ms\x18\x05 \x01(\x03R\ffiguresEndMs\"{\n" +
+	"\x0efigures_end_ms\x18\x05 \x01(\x03R\ffiguresEndMs\x12\x1f\n" +
+	"\vfresh_trial\x18\x06 \x01(\bR\n" +
+	"freshTrial\"{\n" +
 	"\fRegionReport\x124\n" +
 	"\x06region\x18\x01 \x01(\v2\x1c.watershed.v1.RegionOverviewR\x06region\x125\n" +
-	"\x05nodes\x18\x02 \x03(\v2\x1f.watershed.report.v1.NodeReportR\x05nodes\"\xa1\x02\n" +
+	"\x05nodes\x18\x02 \x03(\v2\x1f.watershed.report.v1.NodeReportR\x05nodes\"\xd3\x02\n" +
 	"\n" +
 	"NodeReport\x12.\n" +
 	"\x04node\x18\x01 \x01(\v2\x1a.watershed.v1.NodeOverviewR\x04node\x123\n" +
@@ -708,7 +772,8 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\vmore_events\x18\x04 \x01(\bR\n" +
 	"moreEvents\x120\n" +
 	"\tlast_call\x18\x05 \x01(\v2\x13.watershed.v1.EventR\blastCall\x12.\n" +
-	"\afigures\x18\x06 \x03(\v2\x14.watershed.v1.FigureR\afigures\"\xf1\x02\n" +
+	"\afigures\x18\x06 \x03(\v2\x14.watershed.v1.FigureR\afigures\x120\n" +
+	"\x05trial\x18\a \x01(\v2\x1a.watershed.report.v1.TrialR\x05trial\"\xf1\x02\n" +
 	"\x06Status\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\x128\n" +
 	"\x06shards\x18\x02 \x03(\v2 .watershed.report.v1.ShardStatusR\x06shards\x12.\n" +
@@ -750,7 +815,9 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\bsince_ms\x18\x05 \x01(\x03R\asinceMs\"?\n" +
 	"\rStoppedSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason2\xad\x01\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"=\n" +
+	"\x05Trial\x124\n" +
+	"\tobstacles\x18\x01 \x03(\v2\x16.watershed.v1.ObstacleR\tobstacles2\xad\x01\n" +
 	"\rReportService\x12K\n" +
 	"\x04Node\x12\".watershed.report.v1.ReportRequest\x1a\x1f.watershed.report.v1.NodeReport\x12O\n" +
 	"\x06Region\x12\".watershed.report.v1.ReportRequest\x1a!.watershed.report.v1.RegionReportBFZDgithub.com/watershed-db/watershed/proto/watershed/report/v1;reportv1b\x06proto3"
@@ -767,7 +834,7 @@ func file_watershed_report_v1_report_proto_rawDescGZIP() []byte {
 	return file_watershed_report_v1_report_proto_rawDescData
 }
 
-var file_watershed_report_v1_report_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_watershed_report_v1_report_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_watershed_report_v1_report_proto_goTypes = []any{
 	(*ReportRequest)(nil),     // 0: watershed.report.v1.ReportRequest
 	(*RegionReport)(nil),      // 1: watershed.report.v1.RegionReport
@@ -777,46 +844,50 @@ var file_watershed_report_v1_report_proto_goTypes = []any{
 	(*JobStatus)(nil),         // 5: watershed.report.v1.JobStatus
 	(*Wait)(nil),              // 6: watershed.report.v1.Wait
 	(*StoppedSource)(nil),     // 7: watershed.report.v1.StoppedSource
-	(*v1.EventsRequest)(nil),  // 8: watershed.v1.EventsRequest
-	(*v1.FiguresRequest)(nil), // 9: watershed.v1.FiguresRequest
-	(*v1.RegionOverview)(nil), // 10: watershed.v1.RegionOverview
-	(*v1.NodeOverview)(nil),   // 11: watershed.v1.NodeOverview
-	(*v1.Event)(nil),          // 12: watershed.v1.Event
-	(*v1.Figure)(nil),         // 13: watershed.v1.Figure
-	(*v1.RegionLink)(nil),     // 14: watershed.v1.RegionLink
-	(*v1.Damage)(nil),         // 15: watershed.v1.Damage
-	(*v1.TableOverview)(nil),  // 16: watershed.v1.TableOverview
-	(*v1.JobOverview)(nil),    // 17: watershed.v1.JobOverview
-	(*v1.Stall)(nil),          // 18: watershed.v1.Stall
+	(*Trial)(nil),             // 8: watershed.report.v1.Trial
+	(*v1.EventsRequest)(nil),  // 9: watershed.v1.EventsRequest
+	(*v1.FiguresRequest)(nil), // 10: watershed.v1.FiguresRequest
+	(*v1.RegionOverview)(nil), // 11: watershed.v1.RegionOverview
+	(*v1.NodeOverview)(nil),   // 12: watershed.v1.NodeOverview
+	(*v1.Event)(nil),          // 13: watershed.v1.Event
+	(*v1.Figure)(nil),         // 14: watershed.v1.Figure
+	(*v1.RegionLink)(nil),     // 15: watershed.v1.RegionLink
+	(*v1.Damage)(nil),         // 16: watershed.v1.Damage
+	(*v1.TableOverview)(nil),  // 17: watershed.v1.TableOverview
+	(*v1.JobOverview)(nil),    // 18: watershed.v1.JobOverview
+	(*v1.Stall)(nil),          // 19: watershed.v1.Stall
+	(*v1.Obstacle)(nil),       // 20: watershed.v1.Obstacle
 }
 var file_watershed_report_v1_report_proto_depIdxs = []int32{
-	8,  // 0: watershed.report.v1.ReportRequest.events:type_name -> watershed.v1.EventsRequest
-	9,  // 1: watershed.report.v1.ReportRequest.figures:type_name -> watershed.v1.FiguresRequest
-	10, // 2: watershed.report.v1.RegionReport.region:type_name -> watershed.v1.RegionOverview
+	9,  // 0: watershed.report.v1.ReportRequest.events:type_name -> watershed.v1.EventsRequest
+	10, // 1: watershed.report.v1.ReportRequest.figures:type_name -> watershed.v1.FiguresRequest
+	11, // 2: watershed.report.v1.RegionReport.region:type_name -> watershed.v1.RegionOverview
 	2,  // 3: watershed.report.v1.RegionReport.nodes:type_name -> watershed.report.v1.NodeReport
-	11, // 4: watershed.report.v1.NodeReport.node:type_name -> watershed.v1.NodeOverview
+	12, // 4: watershed.report.v1.NodeReport.node:type_name -> watershed.v1.NodeOverview
 	3,  // 5: watershed.report.v1.NodeReport.status:type_name -> watershed.report.v1.Status
-	12, // 6: watershed.report.v1.NodeReport.events:type_name -> watershed.v1.Event
-	12, // 7: watershed.report.v1.NodeReport.last_call:type_name -> watershed.v1.Event
-	13, // 8: watershed.report.v1.NodeReport.figures:type_name -> watershed.v1.Figure
-	4,  // 9: watershed.report.v1.Status.shards:type_name -> watershed.report.v1.ShardStatus
-	14, // 10: watershed.report.v1.Status.links:type_name -> watershed.v1.RegionLink
-	15, // 11: watershed.report.v1.Status.damaged:type_name -> watershed.v1.Damage
-	5,  // 12: watershed.report.v1.Status.jobs:type_name -> watershed.report.v1.JobStatus
-	16, // 13: watershed.report.v1.Status.tables:type_name -> watershed.v1.TableOverview
-	17, // 14: watershed.report.v1.JobStatus.job:type_name -> watershed.v1.JobOverview
-	18, // 15: watershed.report.v1.JobStatus.stalls:type_name -> watershed.v1.Stall
-	6,  // 16: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
-	7,  // 17: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
-	0,  // 18: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
-	0,  // 19: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
-	2,  // 20: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
-	1,  // 21: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
-	20, // [20:22] is the sub-list for method output_type
-	18, // [18:20] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	13, // 6: watershed.report.v1.NodeReport.events:type_name -> watershed.v1.Event
+	13, // 7: watershed.report.v1.NodeReport.last_call:type_name -> watershed.v1.Event
+	14, // 8: watershed.report.v1.NodeReport.figures:type_name -> watershed.v1.Figure
+	8,  // 9: watershed.report.v1.NodeReport.trial:type_name -> watershed.report.v1.Trial
+	4,  // 10: watershed.report.v1.Status.shards:type_name -> watershed.report.v1.ShardStatus
+	15, // 11: watershed.report.v1.Status.links:type_name -> watershed.v1.RegionLink
+	16, // 12: watershed.report.v1.Status.damaged:type_name -> watershed.v1.Damage
+	5,  // 13: watershed.report.v1.Status.jobs:type_name -> watershed.report.v1.JobStatus
+	17, // 14: watershed.report.v1.Status.tables:type_name -> watershed.v1.TableOverview
+	18, // 15: watershed.report.v1.JobStatus.job:type_name -> watershed.v1.JobOverview
+	19, // 16: watershed.report.v1.JobStatus.stalls:type_name -> watershed.v1.Stall
+	6,  // 17: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
+	7,  // 18: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
+	20, // 19: watershed.report.v1.Trial.obstacles:type_name -> watershed.v1.Obstacle
+	0,  // 20: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
+	0,  // 21: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
+	2,  // 22: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
+	1,  // 23: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
+	22, // [22:24] is the sub-list for method output_type
+	20, // [20:22] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_watershed_report_v1_report_proto_init() }
@@ -830,7 +901,7 @@ func file_watershed_report_v1_report_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_report_v1_report_proto_rawDesc), len(file_watershed_report_v1_report_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

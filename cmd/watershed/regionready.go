@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// readinessJSON is a region in the output of `region ready`.
+type readinessJSON struct {
+	Region    string         `json:"region"`
+	State     string         `json:"state"` // ready, unready or unknown
+	Owned     uint32         `json:"owned"`
+	Obstacles []obstacleJSON `json:"obstacles"`
+}
+
+type obstacleJSON struct {
+	Check      string   `json:"check"`
+	Level      string   `json:"level"`
+	Job        string   `json:"job,omitempty"`
+	Subject    string   `json:"subject,omitempty"`
+	Text       string   `json:"text"`
+	Nodes      []string `json:"nodes,omitempty"`
+	BlocksFlip bool     `json:"blocks_flip"`
+}
+
+func newReadinessJSON(r *watershedv1.RegionReadiness) readinessJSON {
+	out := readinessJSON{r.GetRegion(), r.GetState(), r.GetOwned(), []obstacleJSON{}}
+	for _, o := range r.GetObstacles() {
+		out.Obstacles = append(out.Obstacles,
+			obstacleJSON{o.GetCheck(), o.GetLevel(), o.GetJob(), o.GetSubject(), o.GetText(), o.GetNodes(), o.GetBlocksFlip()})
+	}
+	return out
+}
+
+func newRegionReady() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "ready [REGION...]", Short: "Say whether each region could take over now",
+		Long: "Have every node try what its region needs to take over: the sinks' targets, functions, rights in Kafka, the mirror's\n" +
+			"copies and the store of checkpoints. No row is written. The exit status is 0 if all regions are ready, or those that\n" +
+			"you name, and 1 otherwise. A region without a mirror or without checkpoints gets a note, and counts as ready.",
+		Example: "  watershed region ready --endpoint 127.0.0.1:7401\n" +
+			"  watershed region ready eu-west --output json",
+		Args: cobra.ArbitraryArgs,
+	}
+	return calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, f output.Format, names []string) error {
+		answer, err := c.Readiness(ctx)
+		if status.Code(err) == codes.Unimplemented {
+			return errors.New("region ready: this node runs an older build, which tries nothing: ask one that is upgraded")
+		} else if err != nil {
+			return fmt.Errorf("region ready: %w", err)
+		}
+		known := lists.Map(answer.GetRegions(), (*watershedv1.RegionReadiness).GetRegion)
+		if name, found := lists.Find(names, func(name string) bool { return !slices.Contains(known, name) }); found {
+			return fmt.Errorf("region ready: %q is no region that holds data; expected one of %s", name, listed(known))
+		}
+		var list []readinessJSON
+		var others []string
+		for _, r := range answer.GetRegions() {
+			if len(names) > 0 && !slices.Contains(names, r.GetRegion()) {
+				continue
+			}
+			list = append(list, newReadinessJSON(r))
+			if r.GetState() != "ready" {
+				others = append(others, r.GetRegion()+" is "+r.GetState())
+			}
+		}
+		if err := printReadiness(cmd.OutOrStdout(), f, list); err != nil || len(others) == 0 {
+			return err
+		}
+		return fmt.Errorf("region ready: %s", listed(others))
+	})
+}
+
+func printReadiness(w io.Writer, f output.Format, list []readinessJSON) error {
+	if f == output.JSON {
+		return output.Object(w, f, map[string]any{"regions": list})
+	}
+	err := output.List(w, f, list, []string{"REGION", "STATE", "SHARDS OWNED"}, func(r readinessJSON) []any {
+		return []any{r.Region, r.State, r.Owned}
+	})
+	if err != nil || f != output.Table {
+		return err
+	}
+	var lines []string
+	for _, r := range list {
+		for _, o := range r.Obstacles {
+			line := o.Level + ": " + o.Text
+			if o.Level == "warning" && len(o.Nodes) > 0 {
+				line += " Tried by " + listed(o.Nodes) + "."
+			}
+			lines = append(lines, line)
+		}
+	}
+	return output.Text(w, lines...)
+}
+
+// checkReady refuses a flip after which rows would wait, and warns of the region's other obstacles. A check that can't be made stops
+// no flip: that may be the way out of the trouble.
+func checkReady(ctx context.Context, cmd *cobra.Command, c *client.Client, to string) error {
+	answer, err := c.Readiness(ctx)
+	if err != nil && status.Code(err) != codes.Unimplemented {
+		warn(cmd, to, []string{"it is not known whether it is ready: " + status.Convert(err).Message()})
+	}
+	if why := client.FlipObstacles(answer, to); len(why) > 0 {
+		return fmt.Errorf("owner flip: nothing was flipped, since rows would wait. %s Mend that, or give --skip-check", strings.Join(why, " "))
+	}
+	for _, r := range answer.GetRegions() {
+		for _, o := range r.GetObstacles() {
+			if r.GetRegion() == to && o.GetLevel() == "warning" && o.GetCheck() != "region" { // of those the flip itself tells
+				warn(cmd, to, []string{o.GetText()})
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,40 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/watershed-db/watershed/log"
+)
+
+// haltedAfter is how long a copy may have no news of its origin. A mirror writes some at each heartbeat.
+const haltedAfter = time.Minute
+
+// Try returns why the copy of a topic with so many partitions would not do to continue them. found is false if there is none.
+func (c Copies) Try(ctx context.Context, topic string, partitions int32, now time.Time) (found bool, err error) {
+	reaches, err := c.reaches(ctx, topic)
+	if err != nil || len(reaches) == 0 {
+		return false, err
+	}
+	for i := range partitions {
+		r, ok := reaches[i]
+		if !ok {
+			return true, fmt.Errorf("%w of partition %d: see the mirror's log", ErrNoCopy, i)
+		}
+		if age := now.Sub(time.UnixMilli(r.Heard)); age > haltedAfter {
+			return true, fmt.Errorf("the mirror has brought no news of partition %d for %v: start it, or see its log", i, age.Round(time.Second))
+		}
+	}
+	return true, nil
+}
+
+// Span returns the offsets of the origin that the copy of a partition holds, of the first topic of its name. It fails with ErrNoCopy
+// if there are none.
+func (c Copies) Span(ctx context.Context, p log.Partition) (log.Span, error) {
+	r, start, err := c.begin(ctx, p)
+	if err == nil && r.Life > 0 {
+		err = fmt.Errorf("%w of %s/%s: it goes on with a later topic", ErrNoCopy, c.region, p)
+	}
+	return log.Span{Start: start, End: r.Offset}, err
+}

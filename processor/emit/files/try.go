@@ -1,0 +1,47 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Try implements emit.Trier.
+func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
+	sink := spec.Sinks[0].(job.FilesSink)
+	s, err := o.store(ctx, sink)
+	if err != nil {
+		return err
+	}
+	if f, ok := s.(folder); ok {
+		return f.try(sink.Path + "/_watershed/staged")
+	}
+	// A bucket checks the rights before the condition, which can't hold.
+	_, err = s.Replace(ctx, sink.Path+"/_watershed/trial", nil, `"00000000000000000000000000000000"`, alwaysReady)
+	if err == nil || errors.Is(err, objects.ErrExists) || errors.Is(err, objects.ErrNotFound) {
+		err = s.List(ctx, sink.Path+"/_watershed/trial/", func(objects.Info) bool { return false })
+	}
+	if errors.Is(err, objects.ErrCredentials) {
+		o.forget(sink)
+	}
+	return err
+}
+
+// try creates and removes a hidden file in a folder below this one, or in the nearest above it that exists.
+func (f folder) try(key string) error {
+	for dir := f.path(key); ; dir = filepath.Dir(dir) {
+		file, err := os.CreateTemp(dir, ".trial")
+		if err == nil {
+			return errors.Join(file.Close(), os.Remove(file.Name()))
+		}
+		if !errors.Is(err, fs.ErrNotExist) || dir == f.path("") {
+			return err
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Try implements emit.Trier. It reads only the catalog, so it waits for no writer.
+func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
+	sink := spec.Sinks[0].(job.PostgresSink)
+	p, err := o.acquire(sink)
+	if err != nil {
+		return err
+	}
+	defer o.release(p)
+	return explain(p.use(ctx, sink, func() error {
+		return pgx.BeginFunc(ctx, p, func(tx pgx.Tx) error { return newTable(spec, sink).try(ctx, tx, spec.Shared()) })
+	}))
+}
+
+// try fails where prepare or the first write would.
+func (t *table) try(ctx context.Context, tx pgx.Tx, shared bool) error {
+	if err := t.locate(ctx, tx); err != nil {
+		return err
+	}
+	var writes bool
+	if err := tx.QueryRow(ctx, `SELECT current_setting('transaction_read_only') = 'off'`).Scan(&writes); err != nil {
+		return err
+	}
+	if !writes {
+		return errors.New("the server takes no writes: " + advice[readOnly])
+	}
+	upsert := []string{"SELECT", "INSERT", "UPDATE"}
+	rights := upsert
+	switch {
+	case t.appends:
+		rights = []string{"INSERT"}
+	case t.sessions || t.shard != "" || shared:
+		rights = append(rights, "DELETE")
+	}
+	if _, err := t.tryRights(ctx, tx, t.siblingName(cursorsTable), upsert); err != nil {
+		return err
+	}
+	if _, err := t.tryRights(ctx, tx, t.siblingName(rejectedTable), nil); err != nil {
+		return err
+	}
+	switch there, err := t.tryRights(ctx, tx, t.String(), rights); {
+	case err != nil || !there:
+		return err
+	case shared:
+		return t.fit(ctx, tx, nil)
+	}
+	return t.inspect(ctx, tx)
+}
+
+// tryRights fails unless the role has some rights on a table of the schema, or may create the table.
+func (t *table) tryRights(ctx context.Context, tx pgx.Tx, name string, rights []string) (there bool, err error) {
+	var creates bool
+	var lacking []string
+	err = tx.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL, has_schema_privilege($2::text, 'CREATE'),
+		array(SELECT r FROM unnest(string_to_array($3, ',')) r WHERE NOT CASE r WHEN 'DELETE' THEN has_table_privilege(to_regclass($1), r)
+			ELSE has_any_column_privilege(to_regclass($1), r) END)`,
+		name, t.schema, strings.Join(rights, ",")).Scan(&there, &creates, &lacking)
+	switch {
+	case err != nil:
+		return false, err
+	case !there && !creates:
+		return false, fmt.Errorf("table %s is missing, and the role lacks CREATE on its schema", name)
+	case len(lacking) > 0:
+		return true, fmt.Errorf("the role lacks %s on table %s", strings.Join(lacking, ", "), name)
+	}
+	return there, nil
+}

@@ -1,0 +1,33 @@
+package valkey
+
+import (
+	"context"
+
+	"github.com/valkey-io/valkey-go"
+
+	"github.com/watershed-db/watershed/processor/emit"
+)
+
+// tryScript deletes a field that no hash has. A replica refuses that, and so does a server whose user may not write the keys.
+var tryScript = valkey.NewLuaScript(`return redis.call('HDEL', KEYS[1], '@trial') + redis.call('HDEL', KEYS[2], '@trial')`)
+
+// Try implements emit.Trier.
+func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
+	s, err := o.configure(spec.Sinks[0])
+	if err != nil {
+		return err
+	}
+	conn := o.acquire(s)
+	defer conn.release()
+	if err := conn.await(ctx); err != nil {
+		return err
+	}
+	if _, err := conn.inspect(ctx); err != nil {
+		return err
+	}
+	l := newLayout(spec)
+	if err := tryScript.Exec(ctx, conn.client, []string{l.head(), l.sink.Prefix + ":@trial"}, nil).Error(); err != nil {
+		return conn.failed(err)
+	}
+	return nil
+}

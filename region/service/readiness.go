@@ -1,0 +1,175 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/sharing"
+	"github.com/watershed-db/watershed/region/internal/standby"
+	"github.com/watershed-db/watershed/region/internal/summary"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Readiness implements the service.
+func (s *overviewService) Readiness(context.Context, *watershedv1.ReadinessRequest) (*watershedv1.ReadinessResponse, error) {
+	regions := s.collect(&reportv1.ReportRequest{Status: true, FreshTrial: true})
+	return summary.New(summary.Input{Shards: s.o.Shards, Now: time.Now().UnixMilli(), Regions: regions}).Readiness(), nil
+}
+
+// trialTime returns how much longer a report may take for the trial that it asks for.
+func trialTime(in *reportv1.ReportRequest) time.Duration {
+	if in.GetFreshTrial() {
+		return standby.Within
+	}
+	return 0
+}
+
+// trial returns the node's last trial, or makes one. Callers share a trial that is under way, so they can't flood the targets.
+func (r *Reporter) trial(ctx context.Context, fresh bool) (*reportv1.Trial, error) {
+	if !fresh {
+		return r.trials.Last(), nil
+	}
+	return r.freshTrials.get(ctx, "", func() *reportv1.Trial {
+		ctx, cancel := context.WithTimeout(context.Background(), standby.Within)
+		defer cancel()
+		return r.trials.Try(ctx)
+	})
+}
+
+// takeoverWarnings says which of a job's rows would wait if this region owned the shards, as this node has last found.
+func (r *Reporter) takeoverWarnings(name string) (warnings []string) {
+	for _, o := range r.trials.Last().GetObstacles() {
+		if o.GetJob() == name && o.GetBlocksFlip() {
+			warnings = append(warnings, fmt.Sprintf("region %s %s", r.o.Region, o.GetText()))
+		}
+	}
+	return warnings
+}
+
+// takeoverChecks lists what this node has to try. Any node may come to lead a shard or to read a source. What a region needs only
+// once is left to its coordinator. A region that is alone uses all that it has, so only its checkpoints are looked at.
+func (s *Server) takeoverChecks() (checks []standby.Check) {
+	if s.o.Witness() {
+		return nil
+	}
+	st := s.o.Router.State(0)
+	coordinates := s.o.Coordinator.Leading()
+	if coordinates {
+		checks = append(checks, standby.Check{Kind: standby.Checkpoints, Action: "make checkpoints", Try: s.tryCheckpoints})
+	}
+	if len(s.Workflows.Holders()) < 2 {
+		return checks
+	}
+	var reading []*shard.Generation
+	for _, ref := range refsOf(st.Registry(), true) {
+		g := st.Generation(ref.generation.ID)
+		if g == nil || ref.generation.StoppedForGood() {
+			continue
+		}
+		reading = append(reading, g)
+		checks = append(checks, s.sinkChecks(ref, g.Job.Last())...)
+		checks = append(checks, s.functionChecks(ref.name(), g.Job, coordinates)...)
+	}
+	if s.o.Logs == nil {
+		return checks
+	}
+	checks = append(checks, s.sourceChecks(reading)...)
+	for _, origin := range st.Members(s.o.Router.Replica(0).Config()) {
+		// Once a region is lost, its sources say how their copies do.
+		if coordinates && origin != s.o.RegionID() && !slices.Contains(st.Unreachable, origin) {
+			checks = append(checks, s.mirrorChecks(origin, reading)...)
+		}
+	}
+	return checks
+}
+
+func (s *Server) sinkChecks(ref jobRef, j *job.Job) []standby.Check {
+	if s.o.TrySink == nil || ref.isPipe() {
+		return nil
+	}
+	return lists.Map(j.Emit.Sinks, func(sink job.Sink) standby.Check {
+		name := sink.Kind() + ":" + sink.Target()
+		spec := emit.Spec{
+			Deployment: s.o.Deployment, Region: s.o.Region, Job: j, Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
+			Shard: uint32(s.o.Shards - 1), Shards: s.o.Shards, Sinks: []job.Sink{sink},
+		}
+		if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, job.OutletOf(sink)); ok {
+			spec.Began = shared.Began
+		}
+		return standby.Check{
+			Kind: standby.Sink, Job: ref.name(), Subject: name, OfOwner: !j.Emit.EveryRegion,
+			Action: fmt.Sprintf("write the rows of %s to %s", ref.name(), name),
+			Try:    func(ctx context.Context) error { return s.o.TrySink(ctx, spec) },
+		}
+	})
+}
+
+// functionChecks tries a fold on every node. One node of the region is enough for a source's function.
+func (s *Server) functionChecks(name string, j *job.Job, coordinates bool) (checks []standby.Check) {
+	add := func(call string, ofOwner bool, try func(context.Context) error) {
+		checks = append(checks, standby.Check{
+			Kind: standby.Function, Job: name, Subject: call, Action: fmt.Sprintf("call %s for %s", call, name), OfOwner: ofOwner, Try: try,
+		})
+	}
+	if j.Needs().Processor && s.o.Folds != nil {
+		add(j.Fold.Call(), true, func(ctx context.Context) error { return s.o.Folds.CheckFold(ctx, j.Fold) })
+	}
+	for _, in := range j.Inputs {
+		if coordinates && in.Process != nil && s.o.Functions != nil && !s.o.Coordinator.Has(in.Process) {
+			add(in.Process.Call(), false, func(ctx context.Context) error { return s.o.Functions(ctx, in.Process) })
+		}
+	}
+	return checks
+}
+
+func (s *Server) sourceChecks(reading []*shard.Generation) []standby.Check {
+	topics := map[string]bool{}
+	for _, g := range reading {
+		for _, in := range g.Job.Inputs {
+			topics[in.Topic] = true
+		}
+	}
+	return lists.Map(slices.Sorted(maps.Keys(topics)), func(topic string) standby.Check {
+		try := func(ctx context.Context) error { return s.o.Logs.TrySource(ctx, topic) }
+		return standby.Check{Kind: standby.Source, Subject: topic, Action: "read topic " + topic, Try: try}
+	})
+}
+
+func (s *Server) mirrorChecks(origin crdt.RegionID, reading []*shard.Generation) []standby.Check {
+	partitions := map[string]int32{}
+	for _, g := range reading {
+		if !g.Job.Needs().Shards { // nobody continues a pipe
+			continue
+		}
+		for st := range g.Sources(origin) {
+			partitions[st.Source.Topic] = max(partitions[st.Source.Topic], st.Source.Partition+1)
+		}
+	}
+	return lists.Map(slices.Sorted(maps.Keys(partitions)), func(topic string) standby.Check {
+		name := string(origin) + "/" + topic
+		try := func(ctx context.Context) error {
+			found, err := s.o.Logs.TryCopy(ctx, origin, topic, partitions[topic])
+			if err == nil && !found {
+				return standby.Absent(fmt.Sprintf("has no mirror's copy of %s, so records that %s has yet to pass on would wait for its return", name, origin))
+			}
+			return err
+		}
+		return standby.Check{Kind: standby.Mirror, Subject: name, Action: "continue " + name + " from its copy", Try: try}
+	})
+}
+
+func (s *Server) tryCheckpoints(ctx context.Context) error {
+	if s.o.Checkpoints == nil {
+		return standby.Absent("has no backup: its nodes' files lack checkpoints.url")
+	}
+	return s.o.Checkpoints.Keeper.Try(ctx)
+}
