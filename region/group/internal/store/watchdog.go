@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -90,10 +91,10 @@ func (d *Watchdog) count(by int64) {
 
 // begin puts the call that the caller is about to make under both deadlines, until the caller calls the returned function.
 func (d *Watchdog) begin(what string) (end func()) {
-	w := &watchedCall{watchdog: d, what: what}
+	w := &watchedCall{watchdog: d, what: what, stalls: true}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.timer = time.AfterFunc(d.soft, w.late)
+	w.watchLocked()
 	return w.end
 }
 
@@ -102,36 +103,58 @@ type watchedCall struct {
 	watchdog *Watchdog
 	what     string
 	file     string // the file concerned, if any
+	stalls   bool   // the soft deadline applies too
 
 	mu      sync.Mutex // a leaf's only parent: held while the watchdog counts
 	timer   *time.Timer
+	waited  time.Duration // see countedOf
 	ended   bool
 	counted bool
 }
 
-func (w *watchedCall) late() {
+// stepsToDeadline is the number of steps in which a call's time is counted up to its first deadline.
+const stepsToDeadline = 4
+
+// watchLocked begins the next step.
+func (w *watchedCall) watchLocked() {
+	step := min(w.watchdog.soft/stepsToDeadline, w.watchdog.hard-w.waited)
+	began := time.Now()
+	w.timer = time.AfterFunc(step, func() {
+		runtime.Gosched() // a timer passes the goroutines that wait for a core, and the watched call does not
+		if w.advance(countedOf(step, time.Since(began))) {
+			what := strings.TrimSpace(w.what + " " + w.file)
+			w.watchdog.fail(fmt.Errorf("%s: %w: no answer for %v", what, ErrStalled, w.watchdog.hard))
+		}
+	})
+}
+
+// countedOf returns how much of a step counts against the disk. A step that ends very late shows that the process lacked
+// CPU, or was frozen. It still counts a little, so a dead disk is found on a busy machine too.
+func countedOf(step, took time.Duration) time.Duration {
+	if took > 2*step {
+		return (step + 1) / 2
+	}
+	return took
+}
+
+// advance counts a step, and reports whether the call has passed the hard deadline.
+func (w *watchedCall) advance(by time.Duration) (hung bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.ended {
-		return
+		return false
 	}
-	w.counted = true
-	w.watchdog.stalls.Add(1)
-	w.watchdog.count(1)
-	w.timer = time.AfterFunc(w.watchdog.hard-w.watchdog.soft, w.hung)
-}
-
-func (w *watchedCall) hung() {
-	w.mu.Lock()
-	ended := w.ended
-	w.mu.Unlock()
-	what := w.what
-	if w.file != "" {
-		what += " " + w.file
+	w.waited += by
+	if w.stalls && !w.counted && w.waited >= w.watchdog.soft {
+		w.counted = true
+		w.watchdog.stalls.Add(1)
+		w.watchdog.count(1)
 	}
-	if !ended {
-		w.watchdog.fail(fmt.Errorf("%s: %w: no answer for %v", what, ErrStalled, w.watchdog.hard))
+	if w.waited >= w.watchdog.hard {
+		return true
 	}
+	w.watchLocked()
+	return false
 }
 
 func (w *watchedCall) end() {

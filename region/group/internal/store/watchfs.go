@@ -3,7 +3,6 @@ package store
 import (
 	"io"
 	"os"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -21,7 +20,7 @@ func (d *Watchdog) beginBackground(what, name string) (end func()) {
 	w := &watchedCall{watchdog: d, what: what, file: name}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.timer = time.AfterFunc(d.hard, w.hung)
+	w.watchLocked()
 	return w.end
 }
 
