@@ -30,7 +30,7 @@ func TestAWrongRequestIsToldWhatIsWrongAndCallsNothing(t *testing.T) {
 		{request("POST /watershed.v1.ClusterService/Force", `{"dry_run": true}`), 400, `unknown field "dry_run"`},
 		{request("POST /watershed.v1.StateService/Scan", `{"selection": 1}`), 400, "unexpected token 1"},
 		{request("POST /watershed.v1.JobService/List", "{}", "Content-Type: application/x-www-form-urlencoded"), 415, "curl --json"},
-		{request("POST /watershed.v1.JobService/List", "{}", "Content-Encoding: gzip"), 501, "gzip"},
+		{request("POST /watershed.v1.JobService/List", "{}", "Content-Encoding: br"), 501, "gzip"},
 		{request(rows+"close=true", ""), 400, `unknown parameter "close"; expected by, closed, complete-to,`},
 		{request(rows+"closed=yes", ""), 400, `closed "yes": want true or false`},
 		{request(rows+"top=-1", ""), 400, `top "-1": want a whole number`},

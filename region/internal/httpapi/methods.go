@@ -81,7 +81,7 @@ type requestKey struct{}
 func (a *API) connectHandler(m method) http.Handler {
 	options := connect.WithHandlerOptions(
 		connect.WithCodec(jsonCodec("json")), connect.WithCodec(jsonCodec("json; charset=utf-8")),
-		connect.WithReadMaxBytes(maxBody), connect.WithCompression("gzip", nil, nil), // a small body could unpack to gigabytes
+		connect.WithReadMaxBytes(maxBody), withGzip,
 		connect.WithRequestInitializer(func(_ connect.Spec, in any) error {
 			*in.(*message) = *dynamicpb.NewMessage(m.Input())
 			return nil
