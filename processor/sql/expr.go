@@ -162,6 +162,9 @@ func (p *parser) operand() Expr {
 		if err != nil || n == 0 {
 			fail(t, Syntax, "$1 to $65535", "there is no parameter %s", t)
 		}
+		if written, ok := p.intervals[int(n)]; ok {
+			return intervalOf(t.Pos, written)
+		}
 		return &Param{t.Pos, int(n)}
 	case p.take("null"):
 		return &Literal{Pos: t.Pos}

@@ -10,6 +10,15 @@ import (
 // MaxBytes bounds a text.
 const MaxBytes = 1 << 20
 
+// MaxConstantBytes bounds the constants of a statement, counted at each use. A view's column or a position in GROUP BY names
+// a long list in a few bytes.
+const MaxConstantBytes = 6 << 20
+
+// TooManyConstants is the error beyond MaxConstantBytes.
+func TooManyConstants(at Node) *Error {
+	return Errorf(at, TooComplex, "fewer uses of a long list or text", "the constants have more than %d MiB in all their uses", MaxConstantBytes>>20)
+}
+
 // These bound the time and the stack that a tree takes, here and wherever it is walked.
 const (
 	maxTokens    = 100_000 // counting again what BETWEEN and CASE repeat
@@ -18,8 +27,12 @@ const (
 )
 
 // Parse reads the statements of a text. An error is an *Error.
-func Parse(text string) ([]Statement, error) {
+func Parse(text string) ([]Statement, error) { return ParseWithIntervals(text, nil) }
+
+// ParseWithIntervals is Parse for a text in which the parameters of these numbers stand for intervals, such as "1 day".
+func ParseWithIntervals(text string, intervals map[int]string) ([]Statement, error) {
 	return parse(text, func(p *parser) (statements []Statement) {
+		p.intervals = intervals
 		for {
 			for p.take(";") {
 			}
@@ -73,6 +86,7 @@ type parser struct {
 	tokens                     []token
 	at                         int
 	depth, operators, repeated int
+	intervals                  map[int]string
 	creating                   bool // within CREATE, where a query may do more than a read
 }
 
@@ -190,7 +204,9 @@ func (p *parser) statement() Statement {
 	case p.take("set"):
 		return p.set(t.Pos)
 	case p.take("reset"):
-		return &Set{Pos: t.Pos, Name: p.setting()}
+		return &Set{Pos: t.Pos, Name: p.setting(), Reset: true}
+	case p.take("close", "all"), p.take("unlisten", "*"): // pools send these to clean a connection
+		return &Control{Pos: t.Pos, Verb: strings.ToUpper(t.text)}
 	case p.take("show"):
 		return &Show{t.Pos, p.setting()}
 	case t.kind == word && verbs[t.text] != "":

@@ -15,6 +15,13 @@ func (p *parser) control() *Control {
 			c.Name = p.name("the name of a prepared statement, or ALL").Text
 		}
 		return c
+	case "DISCARD":
+		if p.seesAny("plans", "sequences", "temp", "temporary") {
+			c.Name = strings.TrimSuffix(p.advance().text, "orary")
+		} else {
+			p.take("all")
+		}
+		return c
 	case "SAVEPOINT", "RELEASE":
 	default:
 		if p.skipModes(); c.Verb != "ROLLBACK" || !p.take("to") {
@@ -27,10 +34,9 @@ func (p *parser) control() *Control {
 	return c
 }
 
-var modes = strings.Fields(`work transaction isolation level serializable repeatable read committed uncommitted only write not deferrable ,
-	all plans sequences temp temporary`)
+var modes = strings.Fields(`work transaction isolation level serializable repeatable read committed uncommitted only write not deferrable ,`)
 
-// skipModes moves past what qualifies a transaction or a DISCARD. Reads have no isolation, so it changes nothing.
+// skipModes moves past what qualifies a transaction. Reads have no isolation, so it changes nothing.
 func (p *parser) skipModes() {
 	for p.seesAny(modes...) {
 		p.advance()
@@ -40,7 +46,7 @@ func (p *parser) skipModes() {
 func (p *parser) set(at Pos) *Set {
 	s := &Set{Pos: at}
 	if !p.sees("session", "authorization") && p.seesAny("session", "local") {
-		p.advance()
+		s.Local = p.advance().is("local")
 	}
 	if p.take("characteristics", "as") || p.sees("transaction") {
 		p.skipModes()

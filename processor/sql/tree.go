@@ -132,6 +132,8 @@ type Set struct {
 	Pos
 	Name   string   // in lower case; "" for SET TRANSACTION and SET SESSION CHARACTERISTICS; all for RESET ALL
 	Values []string // none for DEFAULT and RESET
+	Reset  bool
+	Local  bool // it ends with the transaction
 }
 
 // Show is SHOW. The forms of several words have their one name: timezone, transaction_isolation.
@@ -143,8 +145,8 @@ type Show struct {
 // Control is a statement about the session.
 type Control struct {
 	Pos
-	Verb string // BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE, ROLLBACK TO, DEALLOCATE or DISCARD, also where a synonym is written
-	Name string // a savepoint, or the statement of DEALLOCATE; "" for all
+	Verb string // BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE, ROLLBACK TO, DEALLOCATE, DISCARD, CLOSE or UNLISTEN, also where a synonym is written
+	Name string // a savepoint, the statement of DEALLOCATE, or what is discarded; "" for all
 }
 
 // Expr is *Literal, *Interval, *Column, *Ref, *Star, *Param, *Unary, *Binary, *In, *Case, *Cast, *Index or *Call. What these can say has no

@@ -87,7 +87,7 @@ func (c *session) plan(ctx context.Context, what command, params []scalar.Type) 
 	case *sql.Show:
 		return c.settings.planShow(s.Name)
 	case *sql.Set:
-		return &plan{act: func() (string, error) { return "SET", c.settings.set(s.Name, s.Values) }}, nil
+		return &plan{act: func() (string, error) { return c.settings.run(s) }}, nil
 	case *sql.Control:
 		return &plan{recovers: recovers, act: func() (string, error) { return c.control(s) }}, nil
 	}
@@ -128,10 +128,12 @@ func (c *session) control(s *sql.Control) (tag string, err error) {
 	switch s.Verb {
 	case "BEGIN":
 		c.state = inTransaction
+		c.settings.begin()
 	case "COMMIT", "ROLLBACK":
 		if c.state == aborted {
 			tag = "ROLLBACK"
 		}
+		c.settings.end(tag == "COMMIT")
 		c.state = idle
 		c.closePortals()
 	case "SAVEPOINT", "RELEASE", "ROLLBACK TO":
@@ -139,7 +141,13 @@ func (c *session) control(s *sql.Control) (tag string, err error) {
 			return "", errorf(noTransaction, "BEGIN first", "%s can only be used in transaction blocks", s.Verb)
 		}
 		c.state, tag = inTransaction, strings.TrimSuffix(tag, " TO")
+	case "CLOSE":
+		c.closePortals()
+		tag = "CLOSE CURSOR ALL"
 	case "DISCARD":
+		if s.Name != "" {
+			return tag + " " + strings.ToUpper(s.Name), nil
+		}
 		c.closePortals()
 		c.settings.reset()
 		fallthrough

@@ -31,8 +31,7 @@ const (
 	logInWithin = 30 * time.Second
 	// goodbyeWithin is how long a client has to take the reason why its connection ends.
 	goodbyeWithin = time.Second
-	// stopWithin is how long a stopping server waits for its sessions. Their connections are closed by then, but one expression over
-	// long texts can take minutes, and nothing interrupts it.
+	// stopWithin is how long a stopping server waits for its sessions. Their connections are closed by then.
 	stopWithin = 2 * goodbyeWithin
 	// acceptPause is the pause after Accept has failed, for example for lack of file descriptors.
 	acceptPause = 50 * time.Millisecond

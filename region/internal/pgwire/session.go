@@ -110,10 +110,25 @@ func (c *session) receive(ctx context.Context, messages chan<- pgproto3.Frontend
 		case last:
 			return io.EOF
 		}
+		if err := c.pass(ctx, m, messages); err != nil {
+			return err
+		}
+	}
+}
+
+// pass waits until a message is taken. Meanwhile it reads ahead, to notice a client that has sent several statements and gone.
+func (c *session) pass(ctx context.Context, m pgproto3.FrontendMessage, messages chan<- pgproto3.FrontendMessage) error {
+	for {
 		select {
 		case messages <- m:
+			return nil
 		case <-ctx.Done():
 			return ctx.Err()
+		case <-time.After(time.Second):
+		}
+		c.out.conn.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
+		if _, err := c.in.Peek(c.in.Size()); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
 		}
 	}
 }
@@ -197,6 +212,7 @@ func (c *session) finish(began time.Time, err error) {
 func (c *session) ready() {
 	c.skipping = false
 	if c.state == idle {
+		c.settings.end(true)
 		c.closePortals()
 	}
 	for name, value := range c.settings.news() {

@@ -41,6 +41,7 @@ var known = []setting{
 	{"default_transaction_read_only", "on", true, either("on|off|true|false")},
 	{"extra_float_digits", "1", false, nil},
 	{"idle_in_transaction_session_timeout", "0", false, nil},
+	{"in_hot_standby", "off", true, either("off")},
 	{"integer_datetimes", "on", true, either("on")},
 	{"IntervalStyle", "postgres", true, nil},
 	{"is_superuser", "off", true, either("off")},
@@ -67,7 +68,11 @@ func settingOf(name string) (setting, error) {
 }
 
 // settings are the values of one session, by the names in known.
-type settings struct{ now, first, told map[string]string }
+type settings struct {
+	now, first, told map[string]string
+	before           map[string]string // at BEGIN; nil outside a transaction
+	hidden           map[string]string // the values that SET LOCAL has replaced
+}
 
 // startOption matches a setting in the startup parameter `options`.
 var startOption = regexp.MustCompile(`(?:-c\s*|--)(\w+)=(\S*)`)
@@ -75,7 +80,7 @@ var startOption = regexp.MustCompile(`(?:-c\s*|--)(\w+)=(\S*)`)
 // newSettings takes the settings of a startup message. It ignores those that can't be set: drivers send their machine's time zone and
 // encoding unasked, and follow what they are told.
 func newSettings(given map[string]string) *settings {
-	s := &settings{now: map[string]string{}, told: map[string]string{}}
+	s := &settings{now: map[string]string{}, told: map[string]string{}, hidden: map[string]string{}}
 	for _, k := range known {
 		s.now[k.name] = k.value
 	}
@@ -94,9 +99,42 @@ func (s *settings) get(name string) (string, bool) {
 	return s.now[k.name], err == nil
 }
 
-func (s *settings) reset() { maps.Copy(s.now, s.first) }
+func (s *settings) reset() {
+	maps.Copy(s.now, s.first)
+	clear(s.hidden)
+}
 
-// set runs a sql.Set.
+func (s *settings) begin() {
+	if s.before == nil {
+		s.before = maps.Clone(s.now)
+	}
+}
+
+// end undoes what a transaction has set for itself, or all that it has set if it is rolled back.
+func (s *settings) end(committed bool) {
+	maps.Copy(s.now, s.hidden)
+	if !committed {
+		maps.Copy(s.now, s.before)
+	}
+	clear(s.hidden)
+	s.before = nil
+}
+
+// run runs SET or RESET.
+func (s *settings) run(set *sql.Set) (tag string, err error) {
+	if k, err := settingOf(set.Name); err == nil {
+		if _, again := s.hidden[k.name]; !set.Local {
+			delete(s.hidden, k.name)
+		} else if !again {
+			s.hidden[k.name] = s.now[k.name]
+		}
+	}
+	if set.Reset {
+		return "RESET", s.set(set.Name, nil)
+	}
+	return "SET", s.set(set.Name, set.Values)
+}
+
 func (s *settings) set(name string, values []string) error {
 	switch {
 	case name == "": // the modes of transactions

@@ -30,6 +30,7 @@ const (
 
 // statement is a prepared statement.
 type statement struct {
+	text    string
 	command command
 	plan    *plan
 	oids    []uint32 // of the parameters
@@ -95,7 +96,7 @@ func (c *session) parse(ctx context.Context, m *pgproto3.Parse) (err error) {
 	if c.statements[m.Name] != nil {
 		return errorf(duplicateStatement, "", "prepared statement %.64q already exists", m.Name)
 	}
-	s := &statement{oids: m.ParameterOIDs}
+	s := &statement{text: m.Query, oids: m.ParameterOIDs}
 	commands, err := read(m.Query)
 	if err != nil {
 		return err
@@ -104,6 +105,11 @@ func (c *session) parse(ctx context.Context, m *pgproto3.Parse) (err error) {
 		return errorf(sql.Syntax, "", "cannot insert multiple commands into a prepared statement")
 	}
 	s.command = commands[0]
+	if s.takesIntervals() {
+		if err := s.readWithIntervals(nil); err != nil {
+			return err
+		}
+	}
 	if err := c.prepare(ctx, s); err != nil {
 		return err
 	}
@@ -183,6 +189,9 @@ func (c *session) bind(ctx context.Context, m *pgproto3.Bind) error {
 		if !ok {
 			return errorf(invalidParameter, "", "parameter $%d is not a valid %s: %.64q", i+1, datum.TypeOf(p.Type).Name, b)
 		}
+	}
+	if err := c.bindIntervals(ctx, s, args); err != nil {
+		return err
 	}
 	c.open(ctx, name, s, args, m.ResultFormatCodes).size = size
 	c.out.send(&pgproto3.BindComplete{})

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -34,10 +35,11 @@ var (
 		pgtype.Int2OID: asInt, pgtype.Int4OID: asInt, pgtype.Int8OID: asInt, pgtype.OIDOID: asInt,
 		pgtype.Float4OID: asReal, pgtype.Float8OID: asReal,
 		pgtype.TimestampOID: asTime, pgtype.TimestamptzOID: asTime, pgtype.DateOID: asTime,
-		pgtype.BoolOID:    {scalar.Type{Kind: scalar.Bool}, parseBool, decodeBool},
-		pgtype.NumericOID: {scalar.Type{Kind: scalar.Decimal, Scale: -1}, crdt.ParseDecimal, decodeNumeric},
-		pgtype.JSONBOID:   {scalar.Type{Kind: scalar.Any}, parseJSON, decodeJSON},
-		pgtype.UUIDOID:    {asText.Type, parseUUID, decodeUUID},
+		pgtype.BoolOID:     {scalar.Type{Kind: scalar.Bool}, parseBool, decodeBool},
+		pgtype.NumericOID:  {scalar.Type{Kind: scalar.Decimal, Scale: -1}, crdt.ParseDecimal, decodeNumeric},
+		pgtype.JSONBOID:    {scalar.Type{Kind: scalar.Any}, parseJSON, decodeJSON},
+		pgtype.IntervalOID: {asText.Type, parseInterval, decodeInterval},
+		pgtype.UUIDOID:     {asText.Type, parseUUID, decodeUUID},
 	}
 )
 
@@ -202,4 +204,14 @@ func decodeUUID(b []byte) (crdt.Value, bool) {
 		return crdt.Null(), false
 	}
 	return crdt.Text(pgtype.UUID{Bytes: [16]byte(b), Valid: true}.String()), true
+}
+
+// parseInterval drops the comma that Python writes after the days.
+func parseInterval(s string) (crdt.Value, bool) { return parseText(strings.ReplaceAll(s, ",", "")) }
+
+// decodeInterval returns an interval as SQL writes it, without what is finer than a millisecond.
+func decodeInterval(b []byte) (crdt.Value, bool) {
+	var i pgtype.Interval
+	err := pgtype.IntervalCodec{}.PlanScan(nil, pgtype.IntervalOID, pgtype.BinaryFormatCode, &i).Scan(b, &i)
+	return crdt.Text(fmt.Sprintf("%d months %d days %d ms", i.Months, i.Days, i.Microseconds/1000)), err == nil
 }
