@@ -220,6 +220,7 @@ kafka:
 #  sql_connections: 256        # on the SQL port, of clients that have logged in. Default: 256
 #  calls: 4096                 # calls in progress that return a single message. Default: 4096
 #  scans: 128                  # scans in progress. Default: 128
+#  read_cpu_percent: 50        # the part of the cores that reads queue for. Default: 50
 #  watchers: 20000             # watches in progress. Default: 20000
 #  jobs: 1000                  # live jobs; beyond that, delete one: waiting does not help. Default: 1000
 #  proposals: 64MiB            # writes without an outcome, per shard. Default: 64MiB

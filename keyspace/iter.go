@@ -14,6 +14,7 @@ import (
 // safe for concurrent use, and must be closed before its View.
 type Iter struct {
 	cursors []*memtableCursor // newest first; those that have no slot left are done
+	view    *View
 	db      dbCursor
 	parts   partReader
 	sum     layerSum
@@ -29,7 +30,7 @@ type Iter struct {
 
 // Iter returns an iterator over the slots of a copy whose times are in [from, to].
 func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
-	it := &Iter{parts: partReader{snap: v.snap, copy: c}, to: to}
+	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c}, to: to}
 	low, hidden := from, from > to
 	for _, t := range v.tables {
 		if hidden {
@@ -111,7 +112,7 @@ func (it *Iter) gather() bool {
 func (it *Iter) sumLeast() bool {
 	it.slot, it.cell = crdt.Slot{}, nil
 	it.db.passTaken()
-	it.err = cmp.Or(it.err, it.db.err)
+	it.err = cmp.Or(it.err, it.db.err, it.view.step())
 	for _, c := range it.cursors {
 		it.err = cmp.Or(it.err, c.err)
 	}

@@ -19,6 +19,27 @@ type View struct {
 	at     position
 	merge  func() // runs on Close, when nobody waits for a lock that the reader holds; may be nil
 	closed func()
+	check  func() error // see Interrupt
+	steps  int
+}
+
+// checkEvery is the number of slots that are read between two checks.
+const checkEvery = 32
+
+// Interrupt makes the view's iterators call check every few slots, and end with its error. From then on only one goroutine
+// may read from the view.
+func (v *View) Interrupt(check func() error) { v.check = check }
+
+// step counts a slot that is read.
+func (v *View) step() error {
+	if v == nil || v.check == nil {
+		return nil
+	}
+	v.steps++
+	if v.steps%checkEvery != 0 {
+		return nil
+	}
+	return v.check()
 }
 
 // View returns the state as it is now. It copies nothing and waits for no disk.

@@ -2,9 +2,13 @@ package region
 
 import (
 	"context"
+	"runtime"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/peer"
@@ -27,6 +31,7 @@ func (n *Node) openBounds() (err error) {
 	n.metrics.Now.MustRegister(n.bounds)
 	n.metrics.Old.MustRegister(n.bounds.Old())
 	n.readMemory = limit.New("read_bytes", "bytes", int64(c.ReadMemory()), queueWait)
+	n.openReaders()
 	stat := n.o.StatFS
 	if stat == nil {
 		stat = limit.StatFS
@@ -37,6 +42,21 @@ func (n *Node) openBounds() (err error) {
 	}
 	n.bounds.Mention("disk_free_bytes", n.disk.Floor, n.disk.Free, n.disk.Refused)
 	return nil
+}
+
+// openReaders sets up the share of cores and memory that reads queue for.
+func (n *Node) openReaders() {
+	c := n.o.Config
+	cores := float64(runtime.GOMAXPROCS(0)*c.Limits.ReadPercent) / 100
+	n.readers = limit.NewReaders(cores, int64(c.ReadMemory()))
+	query.LimitMemory(int64(c.ReadMemory()))
+	n.metrics.Now.MustRegister(
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "watershed_read_queued_scans", Help: "Scans that wait for their part of the readers' memory.",
+		}, func() float64 { return float64(n.readers.Queued()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "watershed_read_wait_seconds_total", Help: "Time that reads have waited for their share of the cores.",
+		}, func() float64 { return n.readers.Cores.Waited().Seconds() }))
 }
 
 // checkDiskSpace refuses to grow a shard's state if this node, its leader, lacks disk space, or if no majority of its voters has any.

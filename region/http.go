@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/region/internal/console"
 	"github.com/watershed-db/watershed/region/internal/httpapi"
 	"github.com/watershed-db/watershed/region/service"
@@ -24,7 +25,9 @@ func (n *Node) openPages() (err error) {
 			Caller: n.httpCaller, Hosts: c.HTTPHosts(), Connections: n.httpConnections, Bounds: n.bounds, Registerer: n.metrics.Now, Version: n.o.Version,
 			Console: console.New(console.Node{Deployment: c.Deployment, Region: c.Region, ID: c.Node, GRPC: self.GRPC}, n.httpCaller),
 		})
-		api = n.httpAPI
+		api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the console runs SQL itself
+			n.httpAPI.ServeHTTP(w, r.WithContext(pace.With(r.Context(), n.readers.Cores)))
+		})
 	}
 	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.blocked, api, n.env.Guard, n.o.Logger)
 	return err

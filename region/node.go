@@ -135,6 +135,7 @@ type Node struct {
 	cache           *keyspace.Cache
 	bounds          *limit.Set
 	disk            *limit.Disk
+	readers         *limit.Readers
 	readMemory      *limit.Limit
 	host            *group.Host
 	admission       *admission.Node
@@ -287,7 +288,7 @@ func (n *Node) wire() (err error) {
 	first.Lead(n.carrier.Run)
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
-		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Admission: n.admission,
+		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
 		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
 	}

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
 	"github.com/watershed-db/watershed/region/access"
@@ -39,7 +40,7 @@ func (n *Node) newSQL() *pgwire.Server {
 // serveSQL serves the SQL port until ctx ends.
 func (n *Node) serveSQL(ctx context.Context) error {
 	if n.sql != nil {
-		n.sqlServer.Serve(ctx, n.sql)
+		n.sqlServer.Serve(pace.With(ctx, n.readers.Cores), n.sql)
 	}
 	return nil
 }

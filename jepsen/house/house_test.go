@@ -32,6 +32,7 @@ var may = map[string][]string{
 	"internal/format":   {},
 	"internal/lists":    {},
 	"internal/prefetch": {},
+	"internal/pace":     {},
 	"internal/loan":     {},
 	"internal/mutant":   {},
 	"internal/offsets":  {},
@@ -237,7 +238,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
+var everywhere = []string{"internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -64,6 +64,8 @@ type Checker struct {
 	SQLNulls bool
 	// LongLists is set once an expression is within its limits only because lists don't count.
 	LongLists bool
+	// Interrupt, if set, is called during long searches, which fail if it does. Only one goroutine may then use the programs.
+	Interrupt func() error
 
 	listed   int // numbers and texts in lists; see MaxListItems
 	patterns int // see MaxPatterns

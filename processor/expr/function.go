@@ -79,7 +79,7 @@ var functions = map[string]function{
 	"replace":   {usage: "replace(text, old, new)", takes: []Type{Text, Text, Text}, gives: Text, evaluate: fnReplace},
 	"concat":    {usage: "concat(x, y, ...)", takes: []Type{Bool | Number | Text}, folds: true, nulls: true, gives: Text, evaluate: fnConcat},
 
-	"like":    {usage: "like(text, pattern)", takes: []Type{Text, Text}, gives: Bool, evaluate: fnLike},
+	"like":    {usage: "like(text, pattern)", takes: []Type{Text, Text}, gives: Bool, prepare: prepareLike},
 	"matches": {usage: `text matches "pattern"`, takes: []Type{Text, Text}, gives: Bool, prepare: prepareMatches},
 	"extract": {usage: `extract(text, "pattern") or extract(text, "pattern", group)`, takes: []Type{Text, Text, Number}, optional: 1, gives: Text | Null, prepare: prepareExtract},
 
@@ -158,7 +158,7 @@ const (
 )
 
 var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces,
-	notWhole, negative, negativeCount, longText, longPattern, noOrder, outOfYears, noStride, otherLayout}
+	notWhole, negative, negativeCount, longText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout}
 
 func fnAbs(v, _, _ crdt.Value) (crdt.Value, string) {
 	switch {

@@ -77,9 +77,17 @@ func sizeOf(re *syntax.Regexp) int {
 func prepareMatches(c *check, call *Node) evaluator {
 	re := c.pattern(call)
 	mark := landmarkOf(re)
+	m := c.matcher(re)
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		s, ok := mark.skip(x.Text())
-		return crdt.Bool(ok && re.MatchString(s)), ""
+		if !ok {
+			return crdt.Bool(false), ""
+		}
+		matches, ended := m.matches(s)
+		if !ended {
+			return x, interrupted
+		}
+		return crdt.Bool(matches), ""
 	}
 }
 
@@ -95,12 +103,16 @@ func prepareExtract(c *check, call *Node) evaluator {
 		}
 	}
 	mark := landmarkOf(re)
+	m := c.matcher(re)
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		s, ok := mark.skip(x.Text())
 		if !ok {
 			return crdt.Null(), ""
 		}
-		match := re.FindStringSubmatchIndex(s)
+		match, ended := m.first(s)
+		if !ended {
+			return x, interrupted
+		}
 		if match == nil || match[2*group] < 0 {
 			return crdt.Null(), ""
 		}
@@ -142,6 +154,7 @@ func prepareRegexpReplace(c *check, call *Node) evaluator {
 	if !ok {
 		c.fail(call.Args[2].At, fmt.Sprintf("$0 to $%d for a group, and $$ for $", min(re.NumSubexp(), 9)), "the replacement names no group of the regular expression")
 	}
+	m := c.matcher(re)
 	limit := -1
 	if v, ok := c.literal(call, 3, crdt.KindInt, "the number of matches to replace"); ok {
 		limit = int(v.Int())
@@ -151,8 +164,12 @@ func prepareRegexpReplace(c *check, call *Node) evaluator {
 		if len(s) > maxText { // the matches take memory too
 			return x, longText
 		}
+		matches, ended := m.all(s, limit)
+		if !ended {
+			return x, interrupted
+		}
 		var out strings.Builder
-		for _, match := range re.FindAllStringSubmatchIndex(s, limit) {
+		for _, match := range matches {
 			out.WriteString(s[end:match[0]])
 			for _, p := range pieces {
 				out.WriteString(p.text)
@@ -169,8 +186,13 @@ func prepareRegexpReplace(c *check, call *Node) evaluator {
 	}
 }
 
-// fnLike matches a whole text as SQL does: % stands for any text, _ for one character, and \ takes the meaning from the next one.
-func fnLike(x, y, _ crdt.Value) (crdt.Value, string) {
+func prepareLike(c *check, _ *Node) evaluator {
+	interrupt := c.job.Interrupt
+	return func(x, y, _ crdt.Value) (crdt.Value, string) { return like(x, y, interrupt) }
+}
+
+// like matches a whole text as SQL does: % stands for any text, _ for one character, and \ takes the meaning from the next one.
+func like(x, y crdt.Value, interrupt func() error) (crdt.Value, string) {
 	s, pattern := x.Text(), y.Text()
 	if len(pattern) > MaxPattern {
 		return x, longPattern
@@ -180,7 +202,10 @@ func fnLike(x, y, _ crdt.Value) (crdt.Value, string) {
 		s, pattern string
 		ok         bool
 	}
-	for s != "" {
+	for steps := 1; s != ""; steps++ {
+		if steps%longSearch == 0 && interrupt != nil && interrupt() != nil {
+			return x, interrupted
+		}
 		has, size := utf8.DecodeRuneInString(s)
 		want, taken := utf8.DecodeRuneInString(pattern)
 		wild := want == '_'

@@ -23,6 +23,7 @@ type planner struct {
 	defined []*definition // all that the file has
 	depth   int
 	parts   int // of the expressions so far
+	bytes   int // of their constants
 }
 
 // definition is a source, a view or a query of WITH.
@@ -165,10 +166,16 @@ func (p *planner) view(d *definition, f *sql.From) (*stage, error) {
 
 // count takes an expression from what a file may have.
 func (p *planner) count(e sql.Expr) error {
-	sql.Walk(e, func(sql.Expr) bool {
+	sql.Walk(e, func(part sql.Expr) bool {
+		if constant, ok := part.(*sql.Literal); ok {
+			p.bytes += len(constant.Text)
+		}
 		p.parts++
 		return p.parts <= maxParts
 	})
+	if p.bytes > sql.MaxConstantBytes {
+		return sql.TooManyConstants(e)
+	}
 	if p.parts > maxParts {
 		return sql.Errorf(e, sql.TooComplex, "fewer columns that are computed from each other", "the query is too large")
 	}

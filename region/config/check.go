@@ -282,6 +282,7 @@ func (k *checker) limits(l Limits, minFree Size) {
 	between(k, "limits.sql_connections", l.SQL, 1, 1<<20)
 	between(k, "limits.calls", l.Calls, 1, 1<<20)
 	between(k, "limits.scans", l.Scans, 1, 1<<20)
+	between(k, "limits.read_cpu_percent", l.ReadPercent, 1, 100)
 	between(k, "limits.watchers", l.Watchers, 1, 1<<20)
 	between(k, "limits.jobs", l.Jobs, 1, 1<<20)
 	between(k, "limits.backlog", l.Backlog, 16<<20, 1<<30) // this and the next hold at least the largest command

@@ -182,6 +182,8 @@ type Limits struct {
 	UnderWay Size `yaml:"proposals,omitempty"` // bytes of writes without an outcome, each shard
 	Backlog  Size `yaml:"backlog,omitempty"`   // bytes of writes that are committed and not yet applied, each shard
 	Jobs     int  `yaml:"jobs,omitempty"`      // that there may be
+	// ReadPercent is the part of the cores that reads may take.
+	ReadPercent int `yaml:"read_cpu_percent,omitempty"`
 	// PeerQueue bounds the bytes queued for all other regions together.
 	PeerQueue Size `yaml:"peer_queue,omitempty"`
 }
@@ -250,6 +252,7 @@ func (c Config) Defaults() Config {
 	or(&c.Limits.SQL, 256)
 	or(&c.Limits.Calls, 4096)
 	or(&c.Limits.Scans, 128)
+	or(&c.Limits.ReadPercent, 50)
 	or(&c.Limits.Watchers, 20_000)
 	or(&c.Limits.UnderWay, 64<<20)
 	or(&c.Limits.Backlog, 64<<20)

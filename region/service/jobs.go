@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -191,7 +192,7 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 		out = &watershedv1.ListJobsResponse{}
 		states := s.states()
 		var size page
-		for _, ref := range refsOf(states[0].Registry(), in.GetGenerations()) {
+		for _, ref := range refsFor(states[0].Registry(), in) {
 			e := ref.entry
 			if ref.name() <= in.GetAfter() || !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
 				continue
@@ -218,6 +219,20 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 		return nil
 	})
 	return out, err
+}
+
+// refsFor returns the jobs that a request lists.
+func refsFor(r *registry.Registry, in *watershedv1.ListJobsRequest) []jobRef {
+	if in.GetOnly() == "" {
+		return refsOf(r, in.GetGenerations())
+	}
+	if l, ok := r.Lineage(in.GetOnly()); ok {
+		return []jobRef{newRef(r, l, l.Serving(), false)}
+	}
+	if l, _, ok := r.Resolve(in.GetOnly()); ok { // a generation, which is rarely read
+		return lists.Filter(refsOf(r, in.GetGenerations()), func(ref jobRef) bool { return ref.lineage.Job == l.Job })
+	}
+	return nil
 }
 
 // addLogEnds fills in how far this region's logs go, for a region that takes no new records: its workers have stopped, and don't

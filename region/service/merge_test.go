@@ -86,7 +86,7 @@ func tableCursorsOver(shards, n int) []*tableCursor {
 func TestTheValuesOfManyShardsComeInOrderUpToTheLimit(t *testing.T) {
 	for _, c := range []struct{ keys, limit, want int }{{5000, 0, 5000}, {5000, 300, 300}, {30, 31, 30}, {0, 0, 0}} {
 		var got scanned
-		err := new(Server).mergeTables(t.Context(), table.Def{}, tableCursorsOver(100, c.keys), &watershedv1.ScanTableRequest{Limit: uint32(c.limit)}, &got)
+		err := new(Server).mergeTables(t.Context(), table.Def{}, tableCursorsOver(100, c.keys), &watershedv1.ScanTableRequest{Limit: uint32(c.limit)}, got.Send)
 		if err != nil || len(got.values) != c.want || !got.ended {
 			t.Fatalf("%+v: %d values, ended: %v, %v", c, len(got.values), got.ended, err)
 		}
@@ -104,7 +104,7 @@ func BenchmarkMergeTables(b *testing.B) {
 		b.Run(fmt.Sprint("shards=", shards), func(b *testing.B) {
 			cursors := tableCursorsOver(shards, b.N)
 			b.ResetTimer()
-			if err := new(Server).mergeTables(b.Context(), table.Def{}, cursors, &watershedv1.ScanTableRequest{}, new(scanned)); err != nil {
+			if err := new(Server).mergeTables(b.Context(), table.Def{}, cursors, &watershedv1.ScanTableRequest{}, new(scanned).Send); err != nil {
 				b.Fatal(err)
 			}
 		})

@@ -38,6 +38,9 @@ const (
 	surelyWithin = time.Second
 	// batchRows bounds the rows in one message.
 	batchRows = 256
+	// scanRows is about how many rows the batches of all shards of one scan have together. Each has at least leastBatchRows.
+	scanRows       = 2048
+	leastBatchRows = 16
 )
 
 // sortedRow is a row on its way to a client, with what it is sorted by.
@@ -162,23 +165,36 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 	if err := out(part{state: state}); err != nil {
 		return err
 	}
+	return s.passRows(ctx, r.Shard(), snap, q, out)
+}
+
+// passRows passes on a snapshot's selected rows in batches, within the readers' share of the cores.
+func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.Snapshot, q *query, out func(part) error) error {
+	meter := s.o.Readers.Meter(ctx)
+	meter.Start()
+	snap.Interrupt(meter.Check)
+	most := min(max(scanRows/len(q.shards), leastBatchRows), batchRows)
 	var rows []sortedRow
 	var size page
 	add := func(e sortedRow) error {
 		rows = append(rows, e)
-		if size.add(e.row); len(rows) < batchRows && !size.full() {
+		if size.add(e.row); len(rows) < most && !size.full() {
 			return ctx.Err()
 		}
 		full := rows
 		rows, size = nil, page{}
-		return out(part{rows: full})
+		meter.Stop()
+		if err := out(part{rows: full}); err != nil {
+			return err
+		}
+		return meter.Check()
 	}
 	each, done := q.rank(add)
 	for _, x := range q.segments {
 		g := x.in(snap.State)
 		name := generationName(snap.State, g)
 		err := x.rows(snap, g, func(row *job.Row) error {
-			return each(toSortedRow(toRow(row, uint32(r.Shard()), name), bytes.Clone(row.Key)))
+			return each(toSortedRow(toRow(row, uint32(id), name), bytes.Clone(row.Key)))
 		})
 		if err != nil {
 			return err

@@ -107,6 +107,7 @@ type Options struct {
 	NotReady   func() string
 	Logger     hclog.Logger
 	Registerer prometheus.Registerer
+	Readers    *limit.Readers
 	Bounds     *limit.Set // exports the port's bounds
 }
 

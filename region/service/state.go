@@ -100,6 +100,11 @@ func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.State
 
 // scan sends what follows the columns.
 func (s stateService) scan(ctx context.Context, q *query, stream watershedv1.StateService_ScanServer) error {
+	place, err := s.o.Readers.Admit(ctx, len(q.shards))
+	if err != nil {
+		return err
+	}
+	defer place.Release()
 	var batch []*watershedv1.Row
 	var size page
 	flush := func() error {
@@ -108,7 +113,9 @@ func (s stateService) scan(ctx context.Context, q *query, stream watershedv1.Sta
 		}
 		rows := &watershedv1.Rows{Rows: batch}
 		batch, size = nil, page{}
-		return stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Rows{Rows: rows}})
+		return place.Send(func() error {
+			return stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Rows{Rows: rows}})
+		})
 	}
 	each, done := q.rank(func(e sortedRow) error {
 		batch = append(batch, e.row)
@@ -126,6 +133,7 @@ func (s stateService) scan(ctx context.Context, q *query, stream watershedv1.Sta
 	if err != nil {
 		return err
 	}
+	place.Release()
 	return endScan(stream, states, q.scan.GetStreamStates())
 }
 

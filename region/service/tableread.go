@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
@@ -237,6 +238,9 @@ func (c *tableCursor) Before(o *tableCursor) bool {
 	return bytes.Compare(c.page.GetKeys()[0], o.page.GetKeys()[0]) < 0
 }
 
+// valueWork estimates the work for one value of a table's scan. The scan's node pays it, since the call for a page has a short deadline.
+const valueWork = 3 * time.Microsecond
+
 // fill reads pages until one holds a key. It returns false if the shard has no more.
 func (s *Server) fill(ctx context.Context, d table.Def, c *tableCursor) (more bool, err error) {
 	for len(c.page.GetKeys()) == 0 {
@@ -252,6 +256,9 @@ func (s *Server) fill(ctx context.Context, d table.Def, c *tableCursor) (more bo
 		}
 		if len(c.page.GetKeys()) != len(c.page.GetValues()) {
 			return false, status.Error(codes.Internal, "a node of this region sent values without keys")
+		}
+		if err := s.o.Readers.Cores.Spend(ctx, time.Duration(len(c.page.GetKeys()))*valueWork); err != nil {
+			return false, err
 		}
 	}
 	return true, nil
@@ -272,6 +279,11 @@ func (s stateService) ScanTable(in *watershedv1.ScanTableRequest, stream watersh
 		}
 	}
 	id := e.TableID()
+	place, err := s.o.Readers.Admit(ctx, s.o.Router.Shards())
+	if err != nil {
+		return err
+	}
+	defer place.Release()
 	cursors := make([]*tableCursor, s.o.Router.Shards())
 	filling, fillCtx := errgroup.WithContext(ctx)
 	filling.SetLimit(askAtOnce)
@@ -286,12 +298,14 @@ func (s stateService) ScanTable(in *watershedv1.ScanTableRequest, stream watersh
 	if err := filling.Wait(); err != nil {
 		return err
 	}
-	return s.mergeTables(ctx, e.Table, cursors, in, stream)
+	return s.mergeTables(ctx, e.Table, cursors, in, func(m *watershedv1.ScanTableResponse) error {
+		return place.Send(func() error { return stream.Send(m) })
+	})
 }
 
 // mergeTables sends the values of filled cursors in order of keys.
 func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableCursor, in *watershedv1.ScanTableRequest,
-	stream watershedv1.StateService_ScanTableServer,
+	send func(*watershedv1.ScanTableResponse) error,
 ) error {
 	out, limit := &watershedv1.ScanTableResponse{}, int(in.GetLimit())
 	live := cursorHeap[*tableCursor](slices.DeleteFunc(cursors, func(c *tableCursor) bool { return len(c.page.GetKeys()) == 0 }))
@@ -307,7 +321,7 @@ func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableC
 		least.page.Keys, least.page.Values = least.page.GetKeys()[1:], least.page.GetValues()[1:]
 		out.Values = append(out.Values, v)
 		if size += proto.Size(v); size >= pageBytes || len(out.GetValues()) >= batchRows {
-			if err := stream.Send(out); err != nil {
+			if err := send(out); err != nil {
 				return err
 			}
 			out, size = &watershedv1.ScanTableResponse{}, 0
@@ -325,5 +339,5 @@ func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableC
 		}
 	}
 	out.End = true
-	return stream.Send(out)
+	return send(out)
 }

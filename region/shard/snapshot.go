@@ -36,6 +36,9 @@ func (s *Snapshot) Close() error {
 	return s.view.Close()
 }
 
+// Interrupt makes reads of the snapshot call check now and then, and end with its error. Only one goroutine may read then.
+func (s *Snapshot) Interrupt(check func() error) { s.view.Interrupt(check) }
+
 // Tables returns what the shard holds of tables, with their values.
 func (s *Snapshot) Tables() tables.View { return s.State.tables.At(s.view) }
 

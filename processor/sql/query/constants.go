@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -39,7 +40,7 @@ func (q *Query) describe(ctx context.Context) error {
 	refused := map[sql.Pos]int{}
 	plan := func() (*plan, error) {
 		for {
-			p := &planner{Query: q, ctx: ctx, refused: refused, texts: map[sql.Pos]bool{}}
+			p := &planner{Query: q, meter: pace.NewMeter(ctx), refused: refused, texts: map[sql.Pos]bool{}}
 			plan, err := p.plan()
 			at, ok := errors.AsType[*sql.Error](err)
 			if !ok || !p.texts[at.Pos] || refused[at.Pos] == len(standIns[scalar.Text])-1 || len(refused) > maxRefused {
@@ -73,10 +74,15 @@ func (q *Query) describe(ctx context.Context) error {
 
 // constants is the scope in which nothing is read from a row. The other scopes end in it.
 func (p *planner) constants(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
-	if err := p.ctx.Err(); err != nil {
+	if err := p.meter.Check(); err != nil {
 		return scalar.Expr{}, true, err
 	}
 	switch e := e.(type) {
+	case *sql.Literal:
+		p.literals += len(e.Text) + 1
+		if p.literals > sql.MaxConstantBytes {
+			return scalar.Expr{}, true, sql.TooManyConstants(e)
+		}
 	case *sql.Param:
 		x, err := p.param(e, want)
 		return x, true, err
@@ -165,6 +171,10 @@ func (p *planner) ofSession(function string) (crdt.Value, scalar.Type) {
 		return crdt.Text(s.User), textType
 	case "current_database", "current_catalog":
 		return crdt.Text(s.Database), textType
+	case "pg_is_in_recovery":
+		return crdt.Bool(false), boolType
+	case "pg_advisory_unlock_all": // pools send it; there are no locks
+		return crdt.Text(""), textType
 	case "current_schema":
 		return crdt.Text(schema), textType
 	}

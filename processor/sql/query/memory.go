@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"sync/atomic"
 	"unsafe"
 
@@ -22,6 +23,14 @@ const entryBytes = 48
 // processBytes is what all queries of the process hold.
 var processBytes atomic.Int64
 
+// nodeBytes is what LimitMemory was given, or 0.
+var nodeBytes atomic.Int64
+
+// LimitMemory lowers what all queries of the process may hold, but not below what one may.
+func LimitMemory(bytes int64) { nodeBytes.Store(max(bytes, maxQueryBytes)) }
+
+func processLimit() int64 { return min(cmp.Or(nodeBytes.Load(), maxProcessBytes), maxProcessBytes) }
+
 // memory counts what one query holds.
 type memory struct {
 	at    sql.Node
@@ -38,8 +47,8 @@ func (m *memory) take(n int) error {
 	case m.bytes > maxQueryBytes && !mutant.On("sql-memory-unbounded"):
 		return sql.Errorf(m.at, tooLarge, "a WHERE on the key or on window_start, a LIMIT after ORDER BY, or a job that does the grouping",
 			"the query needs more than %d MiB to make, sort, group or tell apart its rows", maxQueryBytes>>20)
-	case all > maxProcessBytes && n > 0:
-		return sql.Errorf(m.at, outOfMemory, "", "queries hold %d MiB to sort and group already: try again later", maxProcessBytes>>20)
+	case all > processLimit() && n > 0:
+		return sql.Errorf(m.at, outOfMemory, "", "queries hold %d MiB to sort and group already: try again later", processLimit()>>20)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func find(ctx context.Context, source Source, from *sql.From) (Relation, error) 
 	case from.Schema.Text != "" && from.Schema.Text != schema:
 		return Relation{}, sql.Errorf(from.Schema, sql.UnknownTable, schema+", which has all jobs and tables", "there is no schema %q", strict.Shorten(from.Schema.Text))
 	}
-	all, err := source.Relations(ctx)
+	all, err := candidates(ctx, source, from.Name.Text)
 	if err != nil {
 		return Relation{}, err
 	}
@@ -45,6 +45,18 @@ func find(ctx context.Context, source Source, from *sql.From) (Relation, error) 
 		return r, sql.Errorf(from.Name, noRows, "", "%s", r.NoRows)
 	}
 	return r, nil
+}
+
+// candidates returns relations among which a name is, or else all.
+func candidates(ctx context.Context, source Source, name string) ([]Relation, error) {
+	if finder, ok := source.(Finder); ok && !strings.HasSuffix(name, "_table") { // that may be a table with a job's name
+		dashed := strings.ReplaceAll(name, "_", "-")
+		some, err := finder.Find(ctx, dashed)
+		if err != nil || slices.ContainsFunc(some, func(r Relation) bool { return r.Name == dashed }) {
+			return some, err
+		}
+	}
+	return source.Relations(ctx)
 }
 
 func undashed(name string) string { return strings.ReplaceAll(name, "-", "_") }

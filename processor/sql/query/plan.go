@@ -1,12 +1,12 @@
 package query
 
 import (
-	"context"
 	"math"
 	"slices"
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -30,8 +30,9 @@ const noLimit = math.MaxInt64
 // planner translates a query, either to describe it or to run it.
 type planner struct {
 	*Query
-	ctx    context.Context         // translating a large query takes seconds, and so may one row
-	fields map[string]expr.Binding // by their names in translations
+	meter    *pace.Meter             // translating a large query takes seconds, and so may one row
+	fields   map[string]expr.Binding // by their names in translations
+	literals int                     // bytes of constants that were translated
 
 	running bool
 	session Session
@@ -45,6 +46,7 @@ type planner struct {
 }
 
 func (p *planner) plan() (_ *plan, err error) {
+	defer p.meter.Stop()
 	s, out := p.sel, &plan{}
 	p.fields = map[string]expr.Binding{}
 	out.items, err = p.items()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -21,7 +22,8 @@ func (q *Query) run(ctx context.Context, s Session, args []crdt.Value, out func(
 	if len(args) != len(q.Params) {
 		return sql.Errorf(q.sel, unknownParam, "", "the query has %d parameters, and %d are given", len(q.Params), len(args))
 	}
-	planner := &planner{Query: q, ctx: ctx, running: true, session: s, args: args, checker: newChecker()}
+	planner := &planner{Query: q, meter: pace.NewMeter(ctx), running: true, session: s, args: args, checker: newChecker()}
+	planner.checker.Interrupt = planner.meter.Check
 	p, err := planner.plan()
 	if err != nil || p.limit == 0 {
 		return err
@@ -35,6 +37,7 @@ func (q *Query) run(ctx context.Context, s Session, args []crdt.Value, out func(
 		}
 		return first.add(row)
 	}}
+	planner.meter.Stop()
 	if scan.Notice == nil {
 		scan.Notice = func(string) {}
 	}

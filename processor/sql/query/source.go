@@ -16,6 +16,12 @@ type Source interface {
 	Relations(ctx context.Context) ([]Relation, error)
 }
 
+// Finder is a Source that can look for one name at less cost than a list of all.
+type Finder interface {
+	// Find lists the relation of that name, and perhaps others. If it is not among them, Relations may still have it.
+	Find(ctx context.Context, name string) ([]Relation, error)
+}
+
 // Column is a column of a relation or of a result. Its values are null, or of these kinds:
 //
 //	Bool, Int, Float, Text, List   the crdt.Kind of that name

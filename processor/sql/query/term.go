@@ -1,12 +1,13 @@
 package query
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"strconv"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -16,7 +17,7 @@ import (
 // term is a translated expression over a row.
 type term struct {
 	scalar.Expr
-	ctx     context.Context
+	meter   *pace.Meter
 	at      sql.Node
 	program *expr.Program // nil while the query is described
 	bare    bool          // it is a value of the row as it is
@@ -76,7 +77,7 @@ func newChecker() expr.Checker {
 }
 
 func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
-	t := &term{Expr: x, ctx: p.ctx, at: at}
+	t := &term{Expr: x, meter: p.meter, at: at}
 	if !p.running {
 		return t, nil
 	}
@@ -100,12 +101,15 @@ func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
 
 // eval returns the term's value, as a Column of its type holds it.
 func (t *term) eval(row []crdt.Value) (crdt.Value, error) {
-	if !t.bare && t.ctx.Err() != nil {
-		return crdt.Null(), t.ctx.Err()
+	if !t.bare {
+		defer t.meter.Stop()
+		if err := t.meter.Check(); err != nil {
+			return crdt.Null(), err
+		}
 	}
 	v, err := t.program.Eval(row)
 	if err != nil {
-		return v, evalError(t.at, err)
+		return v, cmp.Or(t.meter.Check(), evalError(t.at, err)) // a search may have been interrupted
 	}
 	return conform(t.at, v, t.Type)
 }

@@ -33,9 +33,12 @@ type source struct {
 }
 
 // Relations implements query.Source. A table that has the name of a job is listed as NAME_table, which no job or table can be called.
-func (s source) Relations(ctx context.Context) ([]query.Relation, error) {
+func (s source) Relations(ctx context.Context) ([]query.Relation, error) { return s.Find(ctx, "") }
+
+// Find implements query.Finder. Without a name it lists all.
+func (s source) Find(ctx context.Context, name string) ([]query.Relation, error) {
 	jobs, err := lists.Paged((*watershedv1.Job).GetName, func(after string) ([]*watershedv1.Job, bool, error) {
-		page, err := s.jobs.List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, FilesOnly: true, Generations: true, After: &after}, largeAnswers)
+		page, err := s.jobs.List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, FilesOnly: true, Generations: true, After: &after, Only: name}, largeAnswers)
 		return page.GetJobs(), page.GetMore(), err
 	})
 	if err != nil {

@@ -1072,6 +1072,7 @@ type ListJobsRequest struct {
 	After         *string `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	FilesOnly     bool    `protobuf:"varint,3,opt,name=files_only,json=filesOnly,proto3" json:"files_only,omitempty"` // a job has only name, generation, file, pipe and columns; no other region or broker is asked
 	Generations   bool    `protobuf:"varint,4,opt,name=generations,proto3" json:"generations,omitempty"`              // also list the generations that do not serve, each under its own name
+	Only          string  `protobuf:"bytes,5,opt,name=only,proto3" json:"only,omitempty"`                             // list only the job that has this name, or a generation of this name; older builds list all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1132,6 +1133,13 @@ func (x *ListJobsRequest) GetGenerations() bool {
 		return x.Generations
 	}
 	return false
+}
+
+func (x *ListJobsRequest) GetOnly() string {
+	if x != nil {
+		return x.Only
+	}
+	return ""
 }
 
 type ListJobsResponse struct {
@@ -1522,14 +1530,15 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05waits\x18\t \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\n" +
 	" \x01(\x04R\aexpired\x12\x1a\n" +
-	"\btroubled\x18\v \x01(\bR\btroubled\"\x96\x01\n" +
+	"\btroubled\x18\v \x01(\bR\btroubled\"\xaa\x01\n" +
 	"\x0fListJobsRequest\x12\x1d\n" +
 	"\n" +
 	"with_pipes\x18\x01 \x01(\bR\twithPipes\x12\x19\n" +
 	"\x05after\x18\x02 \x01(\tH\x00R\x05after\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"files_only\x18\x03 \x01(\bR\tfilesOnly\x12 \n" +
-	"\vgenerations\x18\x04 \x01(\bR\vgenerationsB\b\n" +
+	"\vgenerations\x18\x04 \x01(\bR\vgenerations\x12\x12\n" +
+	"\x04only\x18\x05 \x01(\tR\x04onlyB\b\n" +
 	"\x06_after\"M\n" +
 	"\x10ListJobsResponse\x12%\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\x12\x12\n" +

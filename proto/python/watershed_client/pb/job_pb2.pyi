@@ -567,6 +567,7 @@ class ListJobsRequest(_message.Message):
     AFTER_FIELD_NUMBER: _builtins.int
     FILES_ONLY_FIELD_NUMBER: _builtins.int
     GENERATIONS_FIELD_NUMBER: _builtins.int
+    ONLY_FIELD_NUMBER: _builtins.int
     with_pipes: _builtins.bool
     """JobService lists pipes too"""
     after: _builtins.str
@@ -575,6 +576,8 @@ class ListJobsRequest(_message.Message):
     """a job has only name, generation, file, pipe and columns; no other region or broker is asked"""
     generations: _builtins.bool
     """also list the generations that do not serve, each under its own name"""
+    only: _builtins.str
+    """list only the job that has this name, or a generation of this name; older builds list all"""
     def __init__(
         self,
         *,
@@ -582,10 +585,11 @@ class ListJobsRequest(_message.Message):
         after: _builtins.str | None = ...,
         files_only: _builtins.bool = ...,
         generations: _builtins.bool = ...,
+        only: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "after", b"after"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "after", b"after", "files_only", b"files_only", "generations", b"generations", "with_pipes", b"with_pipes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "after", b"after", "files_only", b"files_only", "generations", b"generations", "only", b"only", "with_pipes", b"with_pipes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__after: _TypeAlias = _typing.Literal["after"]  # noqa: Y015
     _WhichOneofArgType__after: _TypeAlias = _typing.Literal["_after", b"_after"]  # noqa: Y015
