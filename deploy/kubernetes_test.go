@@ -14,7 +14,7 @@ import (
 )
 
 // TestTheManifestsAreValid needs kustomize and kubeconform on the PATH, and in WATERSHED_KUBERNETES_API the file api/openapi-spec/swagger.json
-// of Kubernetes' source. .ci/run shows how to get them.
+// of Kubernetes' source. .ci/tools shows how to get them.
 func TestTheManifestsAreValid(t *testing.T) {
 	api := os.Getenv("WATERSHED_KUBERNETES_API")
 	if api == "" {

@@ -22,7 +22,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
-// These name a Python with pyiceberg, pyarrow and duckdb, and one with DuckDB's extensions iceberg, avro and httpfs. .ci/run installs both.
+// These name a Python with pyiceberg, pyarrow and duckdb, and one with DuckDB's extensions iceberg, avro and httpfs. .ci/tools installs both.
 const pyicebergEnv, duckdbEnv = "WATERSHED_PYTHON", "WATERSHED_DUCKDB_PYTHON"
 
 func python(t *testing.T, env string) string {
