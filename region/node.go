@@ -35,6 +35,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/feeding"
 	"github.com/watershed-db/watershed/region/internal/httpapi"
 	"github.com/watershed-db/watershed/region/internal/integrity"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/internal/pgwire"
 	"github.com/watershed-db/watershed/region/internal/replicaset"
@@ -77,6 +78,8 @@ type Env struct {
 type Parts struct {
 	// Logs is the region's log. It is required, except in a witness region, which has no Parts.
 	Logs coordinator.Logs
+	// Ends is the same log. Without it nobody notices that the log is dead, or that a source has caught up.
+	Ends logwatch.Cluster
 	// Prove confirms other regions' points by reading the logs; see peer.Options. Without it, regions may need an operator
 	// to converge after one has read another's sources.
 	Prove peer.Prover
@@ -157,6 +160,7 @@ type Node struct {
 	feedingMetrics  *feeding.Metrics
 	foldMetrics     *folding.Metrics
 	stalls          *stall.Board
+	logs            logwatch.Watch
 	objects         objects.Store // of checkpoints; nil without
 	prober          *probe.Prober
 	stopProbing     func() // ends the prober
@@ -304,6 +308,7 @@ func (n *Node) wire() (err error) {
 	first.Lead(n.admission.RecordFoundedRegions)
 	n.owners = newOwners(n.env, n.peers, n.o.Clock)
 	o.Owners = n.owners
+	o.LogWatch = &n.logs
 	o.NotReady, o.Gauges = n.notReady, n.gauges()
 	o.Peers, o.Lag, o.Exchange = n.peers.Server, n.peers.Lag, n.owners.exchange
 	o.Addresses = func(region string) []string { return n.peers.Directory.Addresses(crdt.RegionID(region)) }
@@ -329,8 +334,8 @@ func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 	c := n.o.Config
 	leads := coordinator.New(coordinator.Options{
 		Deployment: c.Deployment, Region: c.RegionID(), Members: c.RegionIDs(), Shards: n.env.Router, Logs: n.o.Parts.Logs,
-		TakeoverAfter: c.Peers.TakeoverAfter.D(),
-		Logger:        n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead,
+		TakeoverAfter: c.Peers.TakeoverAfter.D(), Unreadable: n.unreadable,
+		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead,
 		Nodes:     n.nodeIDs,
 		Clusters:  n.peers.KafkaClusters,
 		NotLeader: func() error { return n.env.Router.Status(&group.NotLeaderError{Leader: first.Leader()}) },
@@ -361,6 +366,7 @@ func (n *Node) Run(ctx context.Context) error {
 	})
 	stopSampling := clock.Beside(ctx, n.server.Auditor.Sample)
 	stopReporting := clock.Beside(ctx, n.server.Reporter.Run)
+	stopWatchingLogs := clock.Beside(ctx, n.watchLogs)
 	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.Run(ctx, n.local, n.o.Logger) })
 	running.Go(func() error { return n.pages.Serve(n.http) })
 	running.Go(func() error { return n.serveSQL(ctx) })
@@ -407,6 +413,7 @@ func (n *Node) Run(ctx context.Context) error {
 	stopScrubbing()
 	stopSampling()
 	stopReporting()
+	stopWatchingLogs()
 	closed := n.Close()
 	err := errors.Join(running.Wait(), closed)
 	n.o.Logger.Info("stopped", "took", time.Since(stopping).Round(time.Millisecond).String())

@@ -64,6 +64,7 @@ func (n *Node) attach(r *replica.Replica) {
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
 	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.env.Router, Logger: n.o.Logger, Metrics: n.feedingMetrics})
+	n.watchAbsence(r, peers, owned)
 	n.watchStalls(r, rows, feeders, folds, peers)
 	if !n.o.Config.Witness() {
 		r.Lead(feeders.Run)

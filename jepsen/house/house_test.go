@@ -73,7 +73,7 @@ var may = map[string][]string{
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 
-	"region":                        {"internal/objects", "crdt", "crdt/table", "failover/election", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/...", "processor/sql/query", "processor/sql/remote"},
+	"region":                        {"internal/objects", "crdt", "crdt/table", "failover/election", "keyspace", "log", "proto", "processor/emit", "processor/fold", "processor/job", "region/...", "processor/sql/query", "processor/sql/remote"},
 	"region/config":                 {"internal/sinks", "crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/checkpoint":             {"internal/objects"},
 	"internal/objects":              {"internal/redial"},
@@ -123,7 +123,7 @@ var may = map[string][]string{
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
 	"region/service": {"processor/flush", "region/emission", "region/internal/history", "region/internal/summary", "internal/strict", "region/internal/audit", "processor/decimal", "region/internal/switching", "processor/emit", "region/internal/sharing", "processor/rows", "processor/apivalue", "processor/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
-		"internal/objects", "region/workflow", "region/access", "internal/secure", "internal/strict"},
+		"region/internal/absence", "region/internal/logwatch", "internal/objects", "region/workflow", "region/access", "internal/secure", "internal/strict"},
 
 	"region/internal/pgwire":  {"crdt", "processor/expr", "processor/sql/...", "region/limit"},
 	"region/internal/httpapi": {"processor/output", "processor/rowquery", "internal/secure", "proto", "proto/client", "region/access", "region/limit"},
@@ -135,6 +135,9 @@ var may = map[string][]string{
 		"region/router", "region/shard"},
 	"region/backup": {"crdt", "internal/objects", "keyspace", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config",
 		"region/internal/datadir", "region/internal/peering", "region/router", "region/shard", "region/workflow"},
+	"region/internal/logwatch": {"crdt", "log", "proto"},
+	"region/internal/absence": {"crdt", "internal/strict", "keyspace", "processor/job", "region/internal/logwatch",
+		"region/internal/state/registry", "region/peer", "region/shard"},
 	"region/internal/digest": {"crdt", "processor/rows"},
 	"region/internal/demand": {},
 	"region/internal/audit": {"processor/rows", "crdt", "processor/plan", "keyspace", "processor/job", "proto", "region/internal/digest", "region/internal/state/registry",

@@ -95,6 +95,7 @@ type Emit struct {
 	// with them; otherwise they wait.
 	Partial      bool
 	PartialAfter int64
+	Waits        bool // the file says so. If it says neither, the deployment chooses.
 	Sinks        []Sink
 }
 

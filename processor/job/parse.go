@@ -250,6 +250,7 @@ func (p *parser) emit(n *yaml.Node) {
 		} else if s, ok := p.Text(u.Value, "emit.unreachable", "wait, or {partial: 5s}"); ok && s != "wait" {
 			p.Fail(u.Value, "wait, or {partial: 5s}", "emit.unreachable is %q", strict.Shorten(s))
 		}
+		e.Waits = !e.Partial
 	}
 	if s := m["sinks"]; s.Given() {
 		for i, item := range p.Items(s.Value, "emit.sinks", "a list such as [{kafka: {topic: out}}]") {

@@ -22,6 +22,7 @@ type OpenWindows struct {
 	WaitsFor  []BlockingSource `json:"waits_for"`
 	Stalls    []Stall          `json:"stalls,omitempty"`
 	Stages    []Stage          `json:"stages,omitempty"`
+	Outage    *Outage          `json:"outage,omitempty"`
 	folds     bool             // the job has a fold, and no windows
 }
 
@@ -44,6 +45,7 @@ type BlockingSource struct {
 func NewOpenWindows(answer *watershedv1.ShowJobResponse) OpenWindows {
 	open := newOpenWindows(answer.GetJob(), output.NewReflects(answer.GetShards()))
 	open.folds, open.Stages = newFold(answer.GetShards()) != nil, newStages(answer.GetShards())
+	open.Outage = newOutage(answer.GetJob().GetOutage())
 	return open
 }
 
@@ -130,7 +132,7 @@ func (o OpenWindows) Lines() (out []string) {
 		out = append(out, "the stage "+o.Stages[0].Stage+" reads the topics")
 		o.Watermark = o.Stages[0].Watermark
 	}
-	return slices.Concat(out, o.waits(), stageWaits(o.Stages))
+	return slices.Concat(out, o.waits(), stageWaits(o.Stages), o.Outage.lines())
 }
 
 // waits says what time waits for.

@@ -78,6 +78,9 @@ var Methods = map[string]Row{
 	lifecycle + "Replay":  {Least: secure.Editor},
 	lifecycle + "Switch":  {Least: secure.Editor},
 
+	lifecycle + "Defaults":    {Least: secure.Reader},
+	lifecycle + "SetDefaults": {Least: secure.Editor},
+
 	audit + "Compare": {Least: secure.Reader},
 	audit + "Recount": {Least: secure.Editor, From: Holder},
 
@@ -109,6 +112,7 @@ var Methods = map[string]Row{
 	cluster + "DeleteSavepoint": {Least: secure.Operator},
 	cluster + "Rebuild":         {Least: secure.Operator},
 	cluster + "AddRegion":       {Least: secure.Operator},
+	cluster + "RegionAway":      {Least: secure.Operator},
 	cluster + "SealSource":      {Least: secure.Operator},
 	cluster + "Flip":            {Least: secure.Operator, From: members},
 	cluster + "Force":           {Least: secure.Operator, From: members},
@@ -148,6 +152,7 @@ var Methods = map[string]Row{
 	peer + "Account":  {Least: secure.Node, From: Holder | Removed},
 	peer + "Survey":   {Least: secure.Node, From: Holder},
 	peer + "Digest":   {Least: secure.Node, From: Holder | Removed},
+	peer + "Logs":     {Least: secure.Node, From: Holder},
 	peer + "Summary":  {Least: secure.Node, From: members | Removed},
 	peer + "Nodes":    {Least: secure.Node, From: members | Removed},
 	peer + "Own":      {Least: secure.Node, From: members | Removed},

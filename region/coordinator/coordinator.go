@@ -45,6 +45,8 @@ type Options struct {
 	// Dead reports whether a node can't be heard any more. The sources of its worker then move as soon as its session ends,
 	// without Grace. If the session lasts but stays silent, they move after Grace. Default: no node is dead.
 	Dead func(node string) bool
+	// Unreadable reports whether the log of another region's source does not answer there. Default: all do.
+	Unreadable func(crdt.Source) bool
 
 	Tick  time.Duration // how often to check what the shards lack (default 1 s)
 	Look  time.Duration // how often to look at the log's topics (default 5 s)
@@ -99,6 +101,9 @@ func New(o Options) *Coordinator {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Clusters == nil {
 		o.Clusters = func(context.Context) map[crdt.RegionID]string { return nil }
+	}
+	if o.Unreadable == nil {
+		o.Unreadable = func(crdt.Source) bool { return false }
 	}
 	if o.Dead == nil {
 		o.Dead = func(string) bool { return false }

@@ -62,7 +62,7 @@ func TestALostRegionsPipesAreNotTakenOver(t *testing.T) {
 		f.propose(&shard.AddSources{Generation: g, Origin: "b", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 	}
 	f.propose(&shard.Reach{Unreachable: []crdt.RegionID{"b"}})
-	at := takeoverCandidates(f.shards.State(0), nil)
+	at := takeoverCandidates(f.shards.State(0), nil, f.c.o.Unreadable)
 	if _, ofTheJob := at[Task{id, source}]; !ofTheJob || len(at) != 1 {
 		t.Errorf("the orphans are %v", at)
 	}

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// takeover decides which sources of unreachable regions this region works in their place, from its copy of their logs. It has no
+// takeover decides which sources of unreachable regions and dead logs this region works in their place, from its copy of their logs. It has no
 // clock of its own. A new coordinator has a new takeover, and starts to wait again.
 //
 // Of the remaining regions, the first by name takes over a source after `after`. If the source then makes no progress for as
@@ -19,7 +20,7 @@ import (
 type takeover struct {
 	self     crdt.RegionID
 	after    time.Duration
-	lost     map[crdt.RegionID]time.Time // since when a region has been unreachable
+	lost     map[Task]time.Time // since when nobody has read a source
 	progress map[Task]sourceProgress
 	taken    map[Task]bool      // taken over, until the region can be reached again
 	retryAt  map[Task]time.Time // sources that could not be worked, and when to retry them
@@ -32,38 +33,29 @@ type sourceProgress struct {
 }
 
 func newTakeover(self crdt.RegionID, after time.Duration) *takeover {
-	return &takeover{self: self, after: after, lost: map[crdt.RegionID]time.Time{}, progress: map[Task]sourceProgress{}, taken: map[Task]bool{},
+	return &takeover{self: self, after: after, lost: map[Task]time.Time{}, progress: map[Task]sourceProgress{}, taken: map[Task]bool{},
 		retryAt: map[Task]time.Time{}}
 }
 
 // postpone sets a source aside because this region's copy can't be used for it.
 func (h *takeover) postpone(now time.Time, t Task) { h.retryAt[t] = now.Add(h.after) }
 
-// tasks returns the sources to work. at says how far the sources of unreachable regions have come. Logs in finish are about to
+// tasks returns the sources to work. at says how far the sources have come that their own regions can't read. Logs in finish are about to
 // be sealed: their copies are read at once.
 func (h *takeover) tasks(now time.Time, members, unreachable []crdt.RegionID, at map[Task]int64, finish ...crdt.Source) (tasks []Task) {
-	var left []crdt.RegionID
-	for _, region := range members {
-		if !slices.Contains(unreachable, region) {
-			left = append(left, region)
-			delete(h.lost, region)
-		} else if _, known := h.lost[region]; !known {
-			h.lost[region] = now
-		}
-	}
-	turn := time.Duration(slices.Index(left, h.self))
 	for t, offset := range at {
 		if slices.Contains(finish, registry.LogOf(t.Source)) {
 			h.taken[t] = true
 		}
-		since, lost := h.lost[t.Source.Region]
-		if !lost && !h.taken[t] {
-			continue
+		if _, known := h.lost[t]; !known {
+			h.lost[t] = now
 		}
+		left := lists.Filter(members, func(r crdt.RegionID) bool { return r != t.Source.Region && !slices.Contains(unreachable, r) })
+		turn := time.Duration(slices.Index(left, h.self))
 		if last, ok := h.progress[t]; !ok || last.offset != offset {
 			h.progress[t] = sourceProgress{offset, now}
 		}
-		if lost && now.Sub(since) >= h.after && now.Sub(h.progress[t].since) >= turn*h.after {
+		if now.Sub(h.lost[t]) >= h.after && now.Sub(h.progress[t].since) >= turn*h.after {
 			h.taken[t] = true
 		}
 		if h.taken[t] && !now.Before(h.retryAt[t]) {
@@ -73,6 +65,7 @@ func (h *takeover) tasks(now time.Time, members, unreachable []crdt.RegionID, at
 	for t := range h.progress {
 		if _, ok := at[t]; !ok {
 			delete(h.progress, t)
+			delete(h.lost, t)
 			delete(h.taken, t)
 			delete(h.retryAt, t)
 		}
@@ -95,15 +88,12 @@ func Unfinished(state *shard.State) (logs []crdt.Source) {
 	return slices.DeleteFunc(logs, func(log crdt.Source) bool { return state.Registry().Seal(log) != nil })
 }
 
-// takeoverCandidates returns how far shard 0 has come in the sources of unreachable regions and of unfinished logs. It leaves out stopped
+// takeoverCandidates returns how far shard 0 has come in the sources of unreachable regions and of unreadable or unfinished logs. It leaves out stopped
 // sources, and sources of logs that the shards take no more records of: every Advance that included one would be refused, and
 // hold up the others. It also leaves out a later incarnation of a log until its own region has taken a record of it. Without
 // that record to compare, a copy that still holds the previous incarnation would be counted again.
-func takeoverCandidates(state *shard.State, unfinished []crdt.Source) map[Task]int64 {
+func takeoverCandidates(state *shard.State, unfinished []crdt.Source, unreadable func(crdt.Source) bool) map[Task]int64 {
 	at := map[Task]int64{}
-	if len(state.Unreachable) == 0 && len(unfinished) == 0 {
-		return at
-	}
 	for _, g := range state.Generations() {
 		if !g.Job.Needs().Shards && !mutant.On("pipe-has-an-heir") {
 			continue // its cursor is in its own region: two regions would write two answers for one record
@@ -112,8 +102,11 @@ func takeoverCandidates(state *shard.State, unfinished []crdt.Source) map[Task]i
 			away := slices.Contains(state.Unreachable, region)
 			for st := range g.Sources(region) {
 				log := registry.LogOf(st.Source)
+				if !away && !slices.Contains(unfinished, log) && !unreadable(st.Source) {
+					continue
+				}
 				unread := st.Source.Incarnation > 0 && st.Point.Last == crdt.Hash{}
-				if !g.Superseded(st.Source) && !state.Seals().Frozen(log) && !unread && (away || slices.Contains(unfinished, log)) {
+				if !g.Superseded(st.Source) && !state.Seals().Frozen(log) && !unread {
 					at[Task{g.ID, st.Source}] = st.Point.Offset
 				}
 			}

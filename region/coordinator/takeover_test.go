@@ -101,11 +101,11 @@ func TestALogHeldForASealIsNotTakenOver(t *testing.T) {
 	f.propose(&shard.AddSources{Generation: id, Origin: "b", Sources: []crdt.SourcePoint{
 		{Source: held, Point: crdt.FirstPoint(held, 0)}, {Source: other, Point: crdt.FirstPoint(other, 0)}}})
 	f.propose(&shard.Reach{Unreachable: []crdt.RegionID{"b"}})
-	if at := takeoverCandidates(f.shards.State(0), nil); len(at) != 2 {
+	if at := takeoverCandidates(f.shards.State(0), nil, f.c.o.Unreadable); len(at) != 2 {
 		t.Fatalf("orphans: %v", at)
 	}
 	f.propose(&seals.Freeze{Log: held})
-	if at := takeoverCandidates(f.shards.State(0), nil); len(at) != 1 || at[Task{id, other}] != 0 {
+	if at := takeoverCandidates(f.shards.State(0), nil, f.c.o.Unreadable); len(at) != 1 || at[Task{id, other}] != 0 {
 		t.Errorf("orphans when one log is held: %v", at)
 	}
 }
@@ -120,12 +120,12 @@ func TestANewIncarnationIsNotTakenOverBeforeItsFirstRecord(t *testing.T) {
 	first := crdt.FirstPoint(source, 0)
 	f.propose(&shard.AddSources{Generation: id, Origin: "b", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})
 	f.propose(&shard.Reach{Unreachable: []crdt.RegionID{"b"}})
-	if at := takeoverCandidates(f.shards.State(0), nil); len(at) != 0 {
+	if at := takeoverCandidates(f.shards.State(0), nil, f.c.o.Unreadable); len(at) != 0 {
 		t.Errorf("orphans before a record was taken: %v", at)
 	}
 	to := first.After(0, crdt.Hash{1}, crdt.MinTime, crdt.Counted)
 	f.propose(&shard.Advance{Advance: crdt.Advance{Generation: id, Origin: "b", Ranges: []crdt.Range{{Source: source, From: first.Mark(), To: to}}}})
-	if at := takeoverCandidates(f.shards.State(0), nil); len(at) != 1 {
+	if at := takeoverCandidates(f.shards.State(0), nil, f.c.o.Unreadable); len(at) != 1 {
 		t.Errorf("orphans when one was: %v", at)
 	}
 }

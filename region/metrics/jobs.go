@@ -29,6 +29,8 @@ var (
 		"Rows that changed after they were planned or sent, on shards that this node leads.", "job_name")
 	jobVerdicts = gauge("watershed_job_verdicts",
 		"Records that end their processor, by what the regions have found: open, passed or dismissed.", "job_name", "finding")
+	jobAbsent = gauge("watershed_job_absent_sources",
+		"Sources of a region that partial windows leave out: they could not be read, and have not caught up since.", "job_name", "origin")
 	jobPaused  = gauge("watershed_job_paused", "1 while the job or pipe is paused, else 0.", "job_name")
 	jobSlowest = gauge("watershed_job_slowest_source_timestamp_seconds",
 		"Watermark of the source that the job's windows wait for, 0 before it has one; nothing while no source has anything to wait for, or the job is paused.",
@@ -86,6 +88,7 @@ func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 				slowest(out, here.Config(), st)
 				verdicts(out, st)
 				paused(out, st)
+				absent(out, here.Config(), st)
 			}
 		}
 		times.tell(out, jobWatermark, jobHorizon, jobWaiting)
@@ -127,6 +130,21 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 			partition = strconv.Itoa(int(source.Partition))
 		}
 		jobSlowest.tell(out, since1970(at), name, string(source.Region), source.Topic, partition)
+	}
+}
+
+// absent exports how many sources shard 0 leaves out.
+func absent(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
+	byName := map[string]*shard.Generation{}
+	for _, g := range st.Generations() {
+		if g.Job.Needs().Time {
+			byName[st.NameOf(g)] = g
+		}
+	}
+	for name, g := range byName {
+		for _, region := range st.Members(c) {
+			jobAbsent.tell(out, float64(g.AbsentSources(region)), name, string(region))
+		}
 	}
 }
 

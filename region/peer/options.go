@@ -85,7 +85,7 @@ type Prover func(ctx context.Context, id crdt.GenerationID, source crdt.Source, 
 
 // Timing holds the intervals of the protocol. Zero fields take the defaults named; only tests change them.
 type Timing struct {
-	Heartbeat time.Duration // longest interval between messages to a peer: 200 ms
+	Heartbeat time.Duration // longest interval between messages to a peer: 100 ms
 	Summaries time.Duration // the interval at which changes to the summaries are sent: 100 ms
 	// Whole is how long a source stands before a summary tells its hashes too: 5 s. That is longer than a busy source waits for a flush.
 	Whole   time.Duration
@@ -107,7 +107,7 @@ type Timing struct {
 
 func (t Timing) withDefaults() Timing {
 	or := func(d *time.Duration, fallback time.Duration) { *d = cmp.Or(*d, fallback) }
-	or(&t.Heartbeat, 200*time.Millisecond)
+	or(&t.Heartbeat, 100*time.Millisecond)
 	or(&t.Summaries, 100*time.Millisecond)
 	or(&t.Whole, 5*time.Second)
 	or(&t.Silence, 1500*time.Millisecond)

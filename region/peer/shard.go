@@ -136,3 +136,23 @@ func (s *Shard) Peers() []View {
 	}
 	return list
 }
+
+// Contact is the part of a View that is cheap to get.
+type Contact struct {
+	Region    crdt.RegionID
+	Heard     time.Time
+	Connected bool
+}
+
+// Contacts is Peers for callers that look often.
+func (s *Shard) Contacts() []Contact {
+	var list []Contact
+	for _, p := range s.pullers {
+		if s.isMember(p.peer.Region) {
+			p.mu.Lock()
+			list = append(list, Contact{Region: p.peer.Region, Heard: p.in.heard, Connected: p.in.connected})
+			p.mu.Unlock()
+		}
+	}
+	return list
+}

@@ -62,7 +62,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 	if _, err = s.copiesToStart(j); err == nil {
 		warnings, err = s.o.Coordinator.Check(ctx, j)
 	}
-	warnings = slices.Concat(j.Warnings(), lacking, ofSinks, s.unwritable(j), warnings)
+	warnings = slices.Concat(j.Warnings(), lacking, ofSinks, s.unwritable(j), s.waitWarnings(j), warnings)
 	if err != nil {
 		return nil, []string{name + ": " + err.Error()}, warnings
 	}
@@ -314,6 +314,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
 		out.Warnings = append(out.Warnings, g.Job.Warnings()...)
+		out.Outage = outageOf(states[0], g)
 	}
 	for i, st := range states {
 		if st == nil && stands[keyspace.ShardID(i)].GetState() == nil || st != nil && st.Generation(e.Generation) == nil {

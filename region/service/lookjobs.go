@@ -47,6 +47,7 @@ func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.
 		if g == nil || !g.Job.Needs().Time {
 			continue
 		}
+		j.Awaited = r.awaited(st, g)
 		for i := range g.Job.Inputs {
 			j.DisorderMs = max(j.DisorderMs, g.Job.Inputs[i].Bound)
 		}

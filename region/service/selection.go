@@ -165,7 +165,7 @@ func (s *selection) span(g *shard.Generation) job.Span {
 		span.From = max(span.From, *s.endsAfter)
 	}
 	if s.closed {
-		span.To = min(span.To, g.Partial)
+		span.To = min(span.To, g.Closed())
 	}
 	return span
 }

@@ -36,6 +36,7 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/audit"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/standby"
 	"github.com/watershed-db/watershed/region/limit"
@@ -76,6 +77,7 @@ type Options struct {
 	ProbeKey    []byte // the key with which this node signs its probes
 	Coordinator *coordinator.Coordinator
 	Stalls      *stall.Board
+	LogWatch    *logwatch.Watch
 	Audit       audit.Options
 	Gauges      Gauges
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.

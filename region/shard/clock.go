@@ -68,15 +68,15 @@ func (a *applier) tick(g *Generation) {
 	if a.st.Held(g) && !mutant.On("time-passes-a-hold") {
 		return
 	}
-	full, ok := leastWatermark(g, a.st.Members(a.cfg), a.st.Unreachable, nil)
+	full, ok := leastWatermark(a.st.Members(a.cfg), a.st.Unreachable, g.leastActive)
 	if ok && (full > g.Watermark || mutant.On("watermark-goes-back")) {
 		g.Watermark = full
 	}
 	g.Partial = max(g.Partial, g.Watermark)
-	if len(g.Excluded) == 0 {
+	if len(g.Excluded) == 0 && g.Absence.Empty() {
 		return
 	}
-	if partial, ok := leastWatermark(g, a.st.Members(a.cfg), a.st.Unreachable, g.Excluded); ok {
+	if partial, ok := leastWatermark(a.st.Members(a.cfg), a.st.Unreachable, g.leastPresent); ok {
 		g.Partial = max(g.Partial, partial)
 	}
 }
@@ -96,15 +96,12 @@ func (a *applier) endHolds(before *State) {
 	}
 }
 
-// leastWatermark returns the lowest watermark over the active sources of all members but the excluded ones. It returns
+// leastWatermark returns the lowest watermark over the active sources of all members, given that of each. It returns
 // false if none is active, and the watermark then stays where it is.
-func leastWatermark(g *Generation, members, unreachable, excluded []crdt.RegionID) (least int64, ok bool) {
+func leastWatermark(members, unreachable []crdt.RegionID, of func(region crdt.RegionID, away bool) (int64, bool)) (least int64, ok bool) {
 	least = crdt.MaxTime
 	for _, region := range members {
-		if slices.Contains(excluded, region) {
-			continue
-		}
-		if watermark, active := g.leastActive(region, slices.Contains(unreachable, region)); active {
+		if watermark, active := of(region, slices.Contains(unreachable, region)); active {
 			least, ok = min(least, watermark), true
 		}
 	}
@@ -114,7 +111,7 @@ func leastWatermark(g *Generation, members, unreachable, excluded []crdt.RegionI
 // Slowest returns the source that the windows of a generation wait for, and its watermark. For a region whose sources are
 // not declared yet, it names only the region. It returns false if no source is active.
 func (s *State) Slowest(c *Config, g *Generation) (source crdt.Source, watermark int64, ok bool) {
-	if watermark, ok = leastWatermark(g, s.Members(c), s.Unreachable, nil); !ok {
+	if watermark, ok = leastWatermark(s.Members(c), s.Unreachable, g.leastActive); !ok {
 		return source, 0, false
 	}
 	for _, region := range s.Members(c) {

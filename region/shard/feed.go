@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -54,6 +55,8 @@ type Feed struct {
 	// Narrow says of a chunk that the stage is global, and that the round has changed only slots of dirty rows, from a cursor that the outbox
 	// accounts for. Then it accounts for the chunk's cursor too.
 	Narrow bool
+	// Partial says that sources were left out of some of the rows up to Cursor. It is not set before format.Repair.
+	Partial bool
 }
 
 // The lowest bits of a cursor's Chunk.
@@ -77,7 +80,8 @@ func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
 // NewFeed returns the Feed of a feeder's open plan, yet without After and without slots. g is from Generation.For.
 func (s *Snapshot) NewFeed(g *Generation) Feed {
 	return Feed{Generation: g.ID, Stage: g.Outbox.Feeds, From: s.cfg.Shard, Watermark: g.Watermark, Horizon: g.Horizon,
-		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To)}
+		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To),
+		Partial: s.Format >= format.Repair && g.FeedsPartial(g.Outbox.Open.To)}
 }
 
 // SettledUpTo returns the Settled of a Feed of the stage's windows up to to.

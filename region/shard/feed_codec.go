@@ -78,10 +78,17 @@ func readStage(r *registry.Reader) int {
 	return stage
 }
 
+// The flags of an encoded Feed.
+const (
+	feedNarrow = 1 << iota
+	feedPartial
+)
+
 func (c *Feed) AppendBody(b []byte) []byte {
 	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Stage)), uint64(c.From))
 	b = wire.AppendBool(wire.AppendBool(c.Cursor.AppendTo(c.After.AppendTo(b)), c.More), c.Back)
-	b = wire.AppendBool(appendVarint(appendVarint(appendVarint(b, c.Watermark), c.Settled), c.Horizon), c.Narrow)
+	b = appendVarint(appendVarint(appendVarint(b, c.Watermark), c.Settled), c.Horizon)
+	b = append(b, wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial))
 	b = wire.AppendList(b, c.Replace, func(x SlotRange, b []byte) []byte {
 		return wire.AppendBytes(appendVarint(wire.AppendBytes(appendVarint(b, x.From), x.FromKey), x.To), x.ToKey)
 	})
@@ -91,7 +98,10 @@ func (c *Feed) AppendBody(b []byte) []byte {
 func (c *Feed) ReadBody(r *registry.Reader) {
 	c.Generation, c.Stage, c.From = r.Take16(), readStage(r), keyspace.ShardID(r.Uint32())
 	c.After, c.Cursor, c.More, c.Back = outbox.ReadCursor(r), outbox.ReadCursor(r), r.Bool(), r.Bool()
-	c.Watermark, c.Settled, c.Horizon, c.Narrow = r.Varint(), r.Varint(), r.Varint(), r.Bool()
+	c.Watermark, c.Settled, c.Horizon = r.Varint(), r.Varint(), r.Varint()
+	flags := r.UvarintTo(feedNarrow | feedPartial)
+	c.Narrow = flags&feedNarrow != 0
+	c.Partial = flags&feedPartial != 0
 	key := func() []byte { return append([]byte(nil), r.Bytes(keyspace.MaxUserKey)...) }
 	c.Replace = wire.List(&r.Reader, MaxSlotRanges, func() SlotRange { return SlotRange{r.Varint(), key(), r.Varint(), key()} }, nil)
 	unpack(r)

@@ -24,6 +24,9 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
 		return format.TableParts
 	}
+	if x, ok := c.(*Feed); ok && x.Partial {
+		return format.Repair
+	}
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
 		return format.Expiry
 	}

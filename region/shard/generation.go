@@ -96,6 +96,9 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	if a.st.Format >= format.Eras {
 		a.Clear(keyspace.PrefixRange(name(nameEra, c.ID[:])))
 	}
+	if a.st.Format >= format.Repair {
+		a.Set(absenceKey(c.ID), nil)
+	}
 	if len(g.stages) > 0 {
 		a.Clear(keyspace.PrefixRange(name(namePart, c.ID[:])))
 	}

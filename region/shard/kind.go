@@ -68,6 +68,7 @@ var rules = [Kinds]rule{
 	KindHorizon:          ruleFor(1, "horizon", (*applier).horizon),
 	KindIdle:             ruleFor(1, "idle", (*applier).idle),
 	KindReach:            ruleFor(1, "reach", (*applier).reach),
+	KindAbsent:           ruleFor(format.Repair, "absent", (*applier).absent),
 	KindStageBegin:       ruleFor(1, "stage_begin", (*applier).stageBegin),
 	KindStageChunk:       ruleFor(1, "stage_chunk", (*applier).stageChunk),
 	KindStageAbandon:     ruleFor(1, "stage_abandon", (*applier).stageAbandon),

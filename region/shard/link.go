@@ -46,7 +46,7 @@ func (l link) after(c *Feed, horizon int64) progress {
 		to = c.Watermark
 	}
 	return progress{fed: true, watermark: l.watermark(min(to, c.Watermark)), partial: l.watermark(to), settled: l.watermark(min(to, c.Settled)),
-		horizon: horizon}
+		horizon: horizon, incomplete: c.Partial}
 }
 
 // down returns the horizon that drops every window of the fed stage that reads one at or below h.

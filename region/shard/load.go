@@ -63,6 +63,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l := loader{st: st, v: v, shards: cfg.Shards}
 	l.scan(nameGeneration, l.generation)
 	l.scan(nameOrigin, l.origin)
+	l.scan(nameAbsence, l.absence)
 	l.scan(nameSource, l.source)
 	l.scan(namePart, l.part)
 	outbox.LoadDirtyRows(l.scanName, func(name *registry.Reader) outbox.Set { return l.of(name).outboxes })

@@ -18,6 +18,7 @@ import (
 //	'u'                                       unreachable regions
 //	'g' generation                            head of a generation
 //	'f' generation                            its job file
+//	'A' generation                            the sources that it leaves out
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
 //	'h' generation source count (8)          a mark the source stood at, before format.Eras
@@ -42,6 +43,7 @@ const (
 	nameReach      = 'u'
 	nameGeneration = 'g'
 	nameFile       = 'f'
+	nameAbsence    = 'A'
 	nameOrigin     = 'k'
 	nameSource     = 'p'
 	nameMark       = 'h'

@@ -10,6 +10,8 @@ import (
 
 // For returns the generation as one of its outlets sees it: the Stage that the outlet reads, with the outlet's Outbox. A sink reads the
 // last stage. It is nil if g is, or the job has no such outlet.
+//
+// A sink that waits for all sources sees no partial windows, and a global stage that holds some is not Fed for it.
 func (g *Generation) For(outlet string) *Generation {
 	if g == nil {
 		return nil
@@ -20,6 +22,10 @@ func (g *Generation) For(outlet string) *Generation {
 	}
 	view := *g.Stage(g.readBy(box))
 	view.Outbox = *box
+	if box.Feeds == 0 && !g.SendsPartial() {
+		view.Partial = view.Watermark
+		view.withheld = view.HoldsPartial()
+	}
 	return &view
 }
 

@@ -36,13 +36,17 @@ type part struct {
 type progress struct {
 	fed                                  bool // by a whole Feed
 	watermark, partial, settled, horizon int64
+	incomplete                           bool // see Feed.Partial
 }
 
 var unfed = progress{watermark: crdt.MinTime, partial: crdt.MinTime, settled: crdt.MinTime, horizon: crdt.MinTime}
 
 // least returns what holds of both: the lesser watermarks, and the greater horizon.
 func (p progress) least(o progress) progress {
-	return progress{p.fed && o.fed, min(p.watermark, o.watermark), min(p.partial, o.partial), min(p.settled, o.settled), max(p.horizon, o.horizon)}
+	return progress{
+		fed: p.fed && o.fed, incomplete: p.incomplete || o.incomplete, horizon: max(p.horizon, o.horizon),
+		watermark: min(p.watermark, o.watermark), partial: min(p.partial, o.partial), settled: min(p.settled, o.settled),
+	}
 }
 
 // addUp sets the stage's sum.
@@ -101,7 +105,7 @@ func (g *Generation) Result() *Generation {
 
 // Fed reports whether all shards have fed the stage. Until then it lacks rows, so it must not be read or sent. The first stage always is.
 func (g *Generation) Fed() bool {
-	return g.number == 0 || g.stages[g.number-1].sum.fed && !g.stages[g.number-1].stale
+	return g.number == 0 || (g.stages[g.number-1].sum.fed && !g.stages[g.number-1].stale && !g.withheld)
 }
 
 // SlowestFeeder returns the shard that a later stage waits for: one that has not fed it, or else the one with the least watermark.
@@ -217,7 +221,11 @@ func partKey(id crdt.GenerationID, stage int, from keyspace.ShardID) []byte {
 
 func (p *part) append(b []byte) []byte {
 	b = wire.AppendBool(p.cursor.AppendTo(append(b, registry.RecordVersion)), p.fed)
-	return appendVarint(appendVarint(appendVarint(appendVarint(b, p.watermark), p.partial), p.settled), p.horizon)
+	b = appendVarint(appendVarint(appendVarint(appendVarint(b, p.watermark), p.partial), p.settled), p.horizon)
+	if p.incomplete {
+		b = wire.AppendBool(b, true)
+	}
+	return b
 }
 
 func (l *loader) part(name, value *registry.Reader) {
@@ -228,7 +236,10 @@ func (l *loader) part(name, value *registry.Reader) {
 	}
 	value.RecordVersion()
 	s := &g.stages[number-1]
-	s.parts[from] = part{outbox.ReadCursor(value), progress{value.Bool(), value.Varint(), value.Varint(), value.Varint(), value.Varint()}}
+	s.parts[from] = part{outbox.ReadCursor(value), progress{
+		fed: value.Bool(), watermark: value.Varint(), partial: value.Varint(), settled: value.Varint(), horizon: value.Varint(),
+	}}
+	s.parts[from].incomplete = len(value.B) > 0 && value.Bool()
 	s.stale = l.st.restored && l.st.own.Incarnation != 0 && !mutant.On("restore-keeps-stages")
 	s.addUp()
 }

@@ -47,10 +47,11 @@ type Generation struct {
 
 	// Horizon is the window end at and below which the shard holds nothing; crdt.MinTime at first.
 	Horizon int64
-	// Watermark is the least watermark of the active sources, Partial the same without the excluded regions. Both are of
+	// Watermark is the least watermark of the active sources, Partial the same without those that are left out. Both are of
 	// the clock part and never go back. Partial is never below Watermark.
 	Watermark, Partial int64
-	Excluded           []crdt.RegionID // unreachable regions that Partial leaves out; sorted
+	Excluded           []crdt.RegionID // in place of Absence before format.Repair: unreachable regions; sorted
+	Absence            Absence         // what Partial leaves out
 	// Expired counts records of this region's Advances that the horizon had already passed: it is a metric, and not part of
 	// any digest.
 	Expired uint64
@@ -60,9 +61,10 @@ type Generation struct {
 
 	origins map[crdt.RegionID]*originState
 
-	stages []stage     // the later ones; replaced, never changed
-	number int         // of the stage that a view shows; see Stage
-	first  *Generation // of a view: the generation itself
+	stages   []stage     // the later ones; replaced, never changed
+	number   int         // of the stage that a view shows; see Stage
+	first    *Generation // of a view: the generation itself
+	withheld bool        // of a sink's view: see For
 }
 
 // originState is what a generation holds of one origin: of all sources whose logs are in one region.

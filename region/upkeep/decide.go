@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -139,23 +140,25 @@ func advanceIdleTime(s *Observation) (list []shard.Command) {
 // furthestIdle returns the source with the greatest watermark, nil if time is there already or some source holds it.
 func furthestIdle(s *Observation, g *shard.Generation) (most *shard.SourceState) {
 	time := g.Watermark
-	if len(g.Excluded) > 0 { // the regions that are left out hold it
+	if len(g.Excluded) > 0 || !g.Absence.Empty() { // the sources that are left out hold it
 		time = g.Partial
 	}
 	for _, region := range s.Members {
-		if slices.Contains(g.Excluded, region) {
+		if g.Without(region) {
 			continue
 		}
 		if !g.Declared(region) || slices.Contains(s.State.Unreachable, region) {
 			return nil
 		}
-		if greatest, idle := g.AllIdle(region); !idle {
-			return nil
-		} else if greatest <= time {
+		if greatest, idle := g.AllIdle(region); idle && greatest <= time {
 			continue
 		}
 		for st := range g.Sources(region) {
-			if st.Point.Watermark > time && !g.Superseded(st.Source) {
+			switch {
+			case g.Superseded(st.Source) || g.Absence.Has(st.Source):
+			case !st.Idle:
+				return nil
+			case st.Point.Watermark > time:
 				most, time = st, st.Point.Watermark
 			}
 		}
@@ -172,7 +175,8 @@ func (d *Decider) unreachable(s *Observation, p *peer.View) bool {
 	return slices.Contains(s.State.Unreachable, p.Region) && !p.Connected
 }
 
-// reach returns which regions can't be reached, and which of them each generation fires without, where that has changed.
+// reach returns which regions can't be reached, where that has changed. Before format.Repair it also says which of them each
+// generation fires without. From then on region/internal/absence decides that.
 func (d *Decider) reach(s *Observation) shard.Command {
 	c := &shard.Reach{}
 	for i := range s.Peers {
@@ -187,7 +191,7 @@ func (d *Decider) reach(s *Observation) shard.Command {
 		for i := range s.Peers {
 			p := &s.Peers[i]
 			partial := g.Job.Emit.Partial && s.Now.Sub(p.Heard) >= time.Duration(g.Job.Emit.PartialAfter)*time.Millisecond
-			if slices.Contains(c.Unreachable, p.Region) && partial {
+			if slices.Contains(c.Unreachable, p.Region) && partial && s.State.Format < format.Repair {
 				without = append(without, p.Region)
 			}
 		}

@@ -1876,6 +1876,118 @@ func (x *CheckRegionResponse) GetUnreplayable() []string {
 	return nil
 }
 
+type RegionAwayRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegionAwayRequest) Reset() {
+	*x = RegionAwayRequest{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegionAwayRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegionAwayRequest) ProtoMessage() {}
+
+func (x *RegionAwayRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegionAwayRequest.ProtoReflect.Descriptor instead.
+func (*RegionAwayRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *RegionAwayRequest) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+type RegionAwayResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`             // the answering region
+	Jobs          []string               `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`             // whose sinks wait for the region no longer
+	Folds         []string               `protobuf:"bytes,3,rep,name=folds,proto3" json:"folds,omitempty"`           // that still wait
+	Shards        []uint32               `protobuf:"varint,4,rep,packed,name=shards,proto3" json:"shards,omitempty"` // that the region still owns, though it can't be reached: their rows need a Force
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegionAwayResponse) Reset() {
+	*x = RegionAwayResponse{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegionAwayResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegionAwayResponse) ProtoMessage() {}
+
+func (x *RegionAwayResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegionAwayResponse.ProtoReflect.Descriptor instead.
+func (*RegionAwayResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *RegionAwayResponse) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *RegionAwayResponse) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *RegionAwayResponse) GetFolds() []string {
+	if x != nil {
+		return x.Folds
+	}
+	return nil
+}
+
+func (x *RegionAwayResponse) GetShards() []uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
 type RemoveRegionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
@@ -1887,7 +1999,7 @@ type RemoveRegionRequest struct {
 
 func (x *RemoveRegionRequest) Reset() {
 	*x = RemoveRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1899,7 +2011,7 @@ func (x *RemoveRegionRequest) String() string {
 func (*RemoveRegionRequest) ProtoMessage() {}
 
 func (x *RemoveRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1912,7 +2024,7 @@ func (x *RemoveRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegionRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RemoveRegionRequest) GetRegion() string {
@@ -1948,7 +2060,7 @@ type RemoveRegionResponse struct {
 
 func (x *RemoveRegionResponse) Reset() {
 	*x = RemoveRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1960,7 +2072,7 @@ func (x *RemoveRegionResponse) String() string {
 func (*RemoveRegionResponse) ProtoMessage() {}
 
 func (x *RemoveRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1973,7 +2085,7 @@ func (x *RemoveRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegionResponse.ProtoReflect.Descriptor instead.
 func (*RemoveRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RemoveRegionResponse) GetLost() []string {
@@ -2006,7 +2118,7 @@ type AddRegionRequest struct {
 
 func (x *AddRegionRequest) Reset() {
 	*x = AddRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2018,7 +2130,7 @@ func (x *AddRegionRequest) String() string {
 func (*AddRegionRequest) ProtoMessage() {}
 
 func (x *AddRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2031,7 +2143,7 @@ func (x *AddRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegionRequest.ProtoReflect.Descriptor instead.
 func (*AddRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AddRegionRequest) GetRegion() string {
@@ -2050,7 +2162,7 @@ type AddRegionResponse struct {
 
 func (x *AddRegionResponse) Reset() {
 	*x = AddRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2062,7 +2174,7 @@ func (x *AddRegionResponse) String() string {
 func (*AddRegionResponse) ProtoMessage() {}
 
 func (x *AddRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2075,7 +2187,7 @@ func (x *AddRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegionResponse.ProtoReflect.Descriptor instead.
 func (*AddRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AddRegionResponse) GetMissing() []string {
@@ -2094,7 +2206,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2218,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2231,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OwnershipRequest) GetShard() uint32 {
@@ -2138,7 +2250,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2150,7 +2262,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2163,7 +2275,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OwnershipResponse) GetRegions() []*ShardOwnership {
@@ -2197,7 +2309,7 @@ type ShardOwnership struct {
 
 func (x *ShardOwnership) Reset() {
 	*x = ShardOwnership{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2321,7 @@ func (x *ShardOwnership) String() string {
 func (*ShardOwnership) ProtoMessage() {}
 
 func (x *ShardOwnership) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2334,7 @@ func (x *ShardOwnership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwnership.ProtoReflect.Descriptor instead.
 func (*ShardOwnership) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ShardOwnership) GetRegion() string {
@@ -2329,7 +2441,7 @@ type OwnershipTurn struct {
 
 func (x *OwnershipTurn) Reset() {
 	*x = OwnershipTurn{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2341,7 +2453,7 @@ func (x *OwnershipTurn) String() string {
 func (*OwnershipTurn) ProtoMessage() {}
 
 func (x *OwnershipTurn) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2354,7 +2466,7 @@ func (x *OwnershipTurn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipTurn.ProtoReflect.Descriptor instead.
 func (*OwnershipTurn) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OwnershipTurn) GetEpoch() uint64 {
@@ -2390,7 +2502,7 @@ type HeldState struct {
 
 func (x *HeldState) Reset() {
 	*x = HeldState{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2402,7 +2514,7 @@ func (x *HeldState) String() string {
 func (*HeldState) ProtoMessage() {}
 
 func (x *HeldState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2415,7 +2527,7 @@ func (x *HeldState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldState.ProtoReflect.Descriptor instead.
 func (*HeldState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HeldState) GetRows() uint64 {
@@ -2452,7 +2564,7 @@ type OwnershipMember struct {
 
 func (x *OwnershipMember) Reset() {
 	*x = OwnershipMember{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2464,7 +2576,7 @@ func (x *OwnershipMember) String() string {
 func (*OwnershipMember) ProtoMessage() {}
 
 func (x *OwnershipMember) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2477,7 +2589,7 @@ func (x *OwnershipMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipMember.ProtoReflect.Descriptor instead.
 func (*OwnershipMember) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *OwnershipMember) GetMember() uint32 {
@@ -2525,7 +2637,7 @@ type FlipRequest struct {
 
 func (x *FlipRequest) Reset() {
 	*x = FlipRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2537,7 +2649,7 @@ func (x *FlipRequest) String() string {
 func (*FlipRequest) ProtoMessage() {}
 
 func (x *FlipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2550,7 +2662,7 @@ func (x *FlipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipRequest.ProtoReflect.Descriptor instead.
 func (*FlipRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FlipRequest) GetShard() uint32 {
@@ -2582,7 +2694,7 @@ type FlipResponse struct {
 
 func (x *FlipResponse) Reset() {
 	*x = FlipResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2594,7 +2706,7 @@ func (x *FlipResponse) String() string {
 func (*FlipResponse) ProtoMessage() {}
 
 func (x *FlipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2607,7 +2719,7 @@ func (x *FlipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipResponse.ProtoReflect.Descriptor instead.
 func (*FlipResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FlipResponse) GetFrom() string {
@@ -2672,7 +2784,7 @@ type FlipCertificate struct {
 
 func (x *FlipCertificate) Reset() {
 	*x = FlipCertificate{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +2796,7 @@ func (x *FlipCertificate) String() string {
 func (*FlipCertificate) ProtoMessage() {}
 
 func (x *FlipCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +2809,7 @@ func (x *FlipCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipCertificate.ProtoReflect.Descriptor instead.
 func (*FlipCertificate) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FlipCertificate) GetGiven() *HeldState {
@@ -2739,7 +2851,7 @@ type ForceRequest struct {
 
 func (x *ForceRequest) Reset() {
 	*x = ForceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2751,7 +2863,7 @@ func (x *ForceRequest) String() string {
 func (*ForceRequest) ProtoMessage() {}
 
 func (x *ForceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2764,7 +2876,7 @@ func (x *ForceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceRequest.ProtoReflect.Descriptor instead.
 func (*ForceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ForceRequest) GetShard() uint32 {
@@ -2802,7 +2914,7 @@ type ForceResponse struct {
 
 func (x *ForceResponse) Reset() {
 	*x = ForceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2814,7 +2926,7 @@ func (x *ForceResponse) String() string {
 func (*ForceResponse) ProtoMessage() {}
 
 func (x *ForceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2827,7 +2939,7 @@ func (x *ForceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceResponse.ProtoReflect.Descriptor instead.
 func (*ForceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ForceResponse) GetWithout() []string {
@@ -2884,7 +2996,7 @@ type ConflictsRequest struct {
 
 func (x *ConflictsRequest) Reset() {
 	*x = ConflictsRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2896,7 +3008,7 @@ func (x *ConflictsRequest) String() string {
 func (*ConflictsRequest) ProtoMessage() {}
 
 func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2909,7 +3021,7 @@ func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsRequest.ProtoReflect.Descriptor instead.
 func (*ConflictsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ConflictsRequest) GetId() string {
@@ -2951,7 +3063,7 @@ type ConflictsResponse struct {
 
 func (x *ConflictsResponse) Reset() {
 	*x = ConflictsResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2963,7 +3075,7 @@ func (x *ConflictsResponse) String() string {
 func (*ConflictsResponse) ProtoMessage() {}
 
 func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2976,7 +3088,7 @@ func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsResponse.ProtoReflect.Descriptor instead.
 func (*ConflictsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ConflictsResponse) GetConflicts() []*Conflict {
@@ -3028,7 +3140,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3040,7 +3152,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3053,7 +3165,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Conflict) GetId() string {
@@ -3200,7 +3312,7 @@ type DiscardConflictRequest struct {
 
 func (x *DiscardConflictRequest) Reset() {
 	*x = DiscardConflictRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3324,7 @@ func (x *DiscardConflictRequest) String() string {
 func (*DiscardConflictRequest) ProtoMessage() {}
 
 func (x *DiscardConflictRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +3337,7 @@ func (x *DiscardConflictRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardConflictRequest.ProtoReflect.Descriptor instead.
 func (*DiscardConflictRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DiscardConflictRequest) GetId() string {
@@ -3259,7 +3371,7 @@ type DiscardConflictResponse struct {
 
 func (x *DiscardConflictResponse) Reset() {
 	*x = DiscardConflictResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3271,7 +3383,7 @@ func (x *DiscardConflictResponse) String() string {
 func (*DiscardConflictResponse) ProtoMessage() {}
 
 func (x *DiscardConflictResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3284,7 +3396,7 @@ func (x *DiscardConflictResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardConflictResponse.ProtoReflect.Descriptor instead.
 func (*DiscardConflictResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DiscardConflictResponse) GetRegions() []string {
@@ -3312,7 +3424,7 @@ type ReplayConflictRequest struct {
 
 func (x *ReplayConflictRequest) Reset() {
 	*x = ReplayConflictRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3436,7 @@ func (x *ReplayConflictRequest) String() string {
 func (*ReplayConflictRequest) ProtoMessage() {}
 
 func (x *ReplayConflictRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3449,7 @@ func (x *ReplayConflictRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayConflictRequest.ProtoReflect.Descriptor instead.
 func (*ReplayConflictRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReplayConflictRequest) GetId() string {
@@ -3373,7 +3485,7 @@ type ReplayConflictResponse struct {
 
 func (x *ReplayConflictResponse) Reset() {
 	*x = ReplayConflictResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3385,7 +3497,7 @@ func (x *ReplayConflictResponse) String() string {
 func (*ReplayConflictResponse) ProtoMessage() {}
 
 func (x *ReplayConflictResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3398,7 +3510,7 @@ func (x *ReplayConflictResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayConflictResponse.ProtoReflect.Descriptor instead.
 func (*ReplayConflictResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ReplayConflictResponse) GetApplied() bool {
@@ -3440,7 +3552,7 @@ type SourcesRequest struct {
 
 func (x *SourcesRequest) Reset() {
 	*x = SourcesRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3452,7 +3564,7 @@ func (x *SourcesRequest) String() string {
 func (*SourcesRequest) ProtoMessage() {}
 
 func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3465,7 +3577,7 @@ func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesRequest.ProtoReflect.Descriptor instead.
 func (*SourcesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SourcesRequest) GetRegion() string {
@@ -3498,7 +3610,7 @@ type SourcesResponse struct {
 
 func (x *SourcesResponse) Reset() {
 	*x = SourcesResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3510,7 +3622,7 @@ func (x *SourcesResponse) String() string {
 func (*SourcesResponse) ProtoMessage() {}
 
 func (x *SourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3523,7 +3635,7 @@ func (x *SourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesResponse.ProtoReflect.Descriptor instead.
 func (*SourcesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SourcesResponse) GetRegions() []*RegionSources {
@@ -3547,7 +3659,7 @@ type RegionSources struct {
 
 func (x *RegionSources) Reset() {
 	*x = RegionSources{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3671,7 @@ func (x *RegionSources) String() string {
 func (*RegionSources) ProtoMessage() {}
 
 func (x *RegionSources) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3684,7 @@ func (x *RegionSources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSources.ProtoReflect.Descriptor instead.
 func (*RegionSources) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RegionSources) GetRegion() string {
@@ -3620,7 +3732,7 @@ type LogEnds struct {
 
 func (x *LogEnds) Reset() {
 	*x = LogEnds{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3632,7 +3744,7 @@ func (x *LogEnds) String() string {
 func (*LogEnds) ProtoMessage() {}
 
 func (x *LogEnds) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3645,7 +3757,7 @@ func (x *LogEnds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEnds.ProtoReflect.Descriptor instead.
 func (*LogEnds) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *LogEnds) GetLogs() []*SourcePoint {
@@ -3667,7 +3779,7 @@ type SealSourceRequest struct {
 
 func (x *SealSourceRequest) Reset() {
 	*x = SealSourceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +3791,7 @@ func (x *SealSourceRequest) String() string {
 func (*SealSourceRequest) ProtoMessage() {}
 
 func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3804,7 @@ func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceRequest.ProtoReflect.Descriptor instead.
 func (*SealSourceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SealSourceRequest) GetSource() string {
@@ -3733,7 +3845,7 @@ type SealSourceResponse struct {
 
 func (x *SealSourceResponse) Reset() {
 	*x = SealSourceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3745,7 +3857,7 @@ func (x *SealSourceResponse) String() string {
 func (*SealSourceResponse) ProtoMessage() {}
 
 func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3758,7 +3870,7 @@ func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceResponse.ProtoReflect.Descriptor instead.
 func (*SealSourceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SealSourceResponse) GetSources() []*SealedSource {
@@ -3791,7 +3903,7 @@ type SealedSource struct {
 
 func (x *SealedSource) Reset() {
 	*x = SealedSource{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3803,7 +3915,7 @@ func (x *SealedSource) String() string {
 func (*SealedSource) ProtoMessage() {}
 
 func (x *SealedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3816,7 +3928,7 @@ func (x *SealedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedSource.ProtoReflect.Descriptor instead.
 func (*SealedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SealedSource) GetSource() string {
@@ -3886,7 +3998,7 @@ type SealedPipe struct {
 
 func (x *SealedPipe) Reset() {
 	*x = SealedPipe{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3898,7 +4010,7 @@ func (x *SealedPipe) String() string {
 func (*SealedPipe) ProtoMessage() {}
 
 func (x *SealedPipe) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3911,7 +4023,7 @@ func (x *SealedPipe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedPipe.ProtoReflect.Descriptor instead.
 func (*SealedPipe) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SealedPipe) GetPipe() string {
@@ -4067,7 +4179,14 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x06region\x18\x01 \x01(\tR\x06region\"M\n" +
 	"\x13CheckRegionResponse\x12\x12\n" +
 	"\x04lost\x18\x01 \x03(\tR\x04lost\x12\"\n" +
-	"\funreplayable\x18\x02 \x03(\tR\funreplayable\"h\n" +
+	"\funreplayable\x18\x02 \x03(\tR\funreplayable\"+\n" +
+	"\x11RegionAwayRequest\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\"j\n" +
+	"\x12RegionAwayResponse\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\x12\x12\n" +
+	"\x04jobs\x18\x02 \x03(\tR\x04jobs\x12\x14\n" +
+	"\x05folds\x18\x03 \x03(\tR\x05folds\x12\x16\n" +
+	"\x06shards\x18\x04 \x03(\rR\x06shards\"h\n" +
 	"\x13RemoveRegionRequest\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x19\n" +
@@ -4228,7 +4347,7 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"SealedPipe\x12\x12\n" +
 	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x03R\x06offset2\xda\r\n" +
+	"\x06offset\x18\x02 \x01(\x03R\x06offset2\xab\x0e\n" +
 	"\x0eClusterService\x12I\n" +
 	"\bTopology\x12\x1d.watershed.v1.TopologyRequest\x1a\x1e.watershed.v1.TopologyResponse\x12C\n" +
 	"\aAddNode\x12\x1c.watershed.v1.AddNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12R\n" +
@@ -4251,7 +4370,9 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\aSources\x12\x1c.watershed.v1.SourcesRequest\x1a\x1d.watershed.v1.SourcesResponse\x12R\n" +
 	"\vCheckRegion\x12 .watershed.v1.CheckRegionRequest\x1a!.watershed.v1.CheckRegionResponse\x12U\n" +
 	"\fRemoveRegion\x12!.watershed.v1.RemoveRegionRequest\x1a\".watershed.v1.RemoveRegionResponse\x12L\n" +
-	"\tAddRegion\x12\x1e.watershed.v1.AddRegionRequest\x1a\x1f.watershed.v1.AddRegionResponse\x12U\n" +
+	"\tAddRegion\x12\x1e.watershed.v1.AddRegionRequest\x1a\x1f.watershed.v1.AddRegionResponse\x12O\n" +
+	"\n" +
+	"RegionAway\x12\x1f.watershed.v1.RegionAwayRequest\x1a .watershed.v1.RegionAwayResponse\x12U\n" +
 	"\fResyncRegion\x12!.watershed.v1.ResyncRegionRequest\x1a\".watershed.v1.ResyncRegionResponse\x12O\n" +
 	"\n" +
 	"SealSource\x12\x1f.watershed.v1.SealSourceRequest\x1a .watershed.v1.SealSourceResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
@@ -4268,7 +4389,7 @@ func file_watershed_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_cluster_proto_rawDescData
 }
 
-var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*TopologyRequest)(nil),         // 0: watershed.v1.TopologyRequest
 	(*TopologyResponse)(nil),        // 1: watershed.v1.TopologyResponse
@@ -4300,39 +4421,41 @@ var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*ErrorDetail)(nil),             // 27: watershed.v1.ErrorDetail
 	(*CheckRegionRequest)(nil),      // 28: watershed.v1.CheckRegionRequest
 	(*CheckRegionResponse)(nil),     // 29: watershed.v1.CheckRegionResponse
-	(*RemoveRegionRequest)(nil),     // 30: watershed.v1.RemoveRegionRequest
-	(*RemoveRegionResponse)(nil),    // 31: watershed.v1.RemoveRegionResponse
-	(*AddRegionRequest)(nil),        // 32: watershed.v1.AddRegionRequest
-	(*AddRegionResponse)(nil),       // 33: watershed.v1.AddRegionResponse
-	(*OwnershipRequest)(nil),        // 34: watershed.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),       // 35: watershed.v1.OwnershipResponse
-	(*ShardOwnership)(nil),          // 36: watershed.v1.ShardOwnership
-	(*OwnershipTurn)(nil),           // 37: watershed.v1.OwnershipTurn
-	(*HeldState)(nil),               // 38: watershed.v1.HeldState
-	(*OwnershipMember)(nil),         // 39: watershed.v1.OwnershipMember
-	(*FlipRequest)(nil),             // 40: watershed.v1.FlipRequest
-	(*FlipResponse)(nil),            // 41: watershed.v1.FlipResponse
-	(*FlipCertificate)(nil),         // 42: watershed.v1.FlipCertificate
-	(*ForceRequest)(nil),            // 43: watershed.v1.ForceRequest
-	(*ForceResponse)(nil),           // 44: watershed.v1.ForceResponse
-	(*ConflictsRequest)(nil),        // 45: watershed.v1.ConflictsRequest
-	(*ConflictsResponse)(nil),       // 46: watershed.v1.ConflictsResponse
-	(*Conflict)(nil),                // 47: watershed.v1.Conflict
-	(*DiscardConflictRequest)(nil),  // 48: watershed.v1.DiscardConflictRequest
-	(*DiscardConflictResponse)(nil), // 49: watershed.v1.DiscardConflictResponse
-	(*ReplayConflictRequest)(nil),   // 50: watershed.v1.ReplayConflictRequest
-	(*ReplayConflictResponse)(nil),  // 51: watershed.v1.ReplayConflictResponse
-	(*SourcesRequest)(nil),          // 52: watershed.v1.SourcesRequest
-	(*SourcesResponse)(nil),         // 53: watershed.v1.SourcesResponse
-	(*RegionSources)(nil),           // 54: watershed.v1.RegionSources
-	(*LogEnds)(nil),                 // 55: watershed.v1.LogEnds
-	(*SealSourceRequest)(nil),       // 56: watershed.v1.SealSourceRequest
-	(*SealSourceResponse)(nil),      // 57: watershed.v1.SealSourceResponse
-	(*SealedSource)(nil),            // 58: watershed.v1.SealedSource
-	(*SealedPipe)(nil),              // 59: watershed.v1.SealedPipe
-	(*SourcePoint)(nil),             // 60: watershed.v1.SourcePoint
-	(*Value)(nil),                   // 61: watershed.v1.Value
-	(*Job)(nil),                     // 62: watershed.v1.Job
+	(*RegionAwayRequest)(nil),       // 30: watershed.v1.RegionAwayRequest
+	(*RegionAwayResponse)(nil),      // 31: watershed.v1.RegionAwayResponse
+	(*RemoveRegionRequest)(nil),     // 32: watershed.v1.RemoveRegionRequest
+	(*RemoveRegionResponse)(nil),    // 33: watershed.v1.RemoveRegionResponse
+	(*AddRegionRequest)(nil),        // 34: watershed.v1.AddRegionRequest
+	(*AddRegionResponse)(nil),       // 35: watershed.v1.AddRegionResponse
+	(*OwnershipRequest)(nil),        // 36: watershed.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),       // 37: watershed.v1.OwnershipResponse
+	(*ShardOwnership)(nil),          // 38: watershed.v1.ShardOwnership
+	(*OwnershipTurn)(nil),           // 39: watershed.v1.OwnershipTurn
+	(*HeldState)(nil),               // 40: watershed.v1.HeldState
+	(*OwnershipMember)(nil),         // 41: watershed.v1.OwnershipMember
+	(*FlipRequest)(nil),             // 42: watershed.v1.FlipRequest
+	(*FlipResponse)(nil),            // 43: watershed.v1.FlipResponse
+	(*FlipCertificate)(nil),         // 44: watershed.v1.FlipCertificate
+	(*ForceRequest)(nil),            // 45: watershed.v1.ForceRequest
+	(*ForceResponse)(nil),           // 46: watershed.v1.ForceResponse
+	(*ConflictsRequest)(nil),        // 47: watershed.v1.ConflictsRequest
+	(*ConflictsResponse)(nil),       // 48: watershed.v1.ConflictsResponse
+	(*Conflict)(nil),                // 49: watershed.v1.Conflict
+	(*DiscardConflictRequest)(nil),  // 50: watershed.v1.DiscardConflictRequest
+	(*DiscardConflictResponse)(nil), // 51: watershed.v1.DiscardConflictResponse
+	(*ReplayConflictRequest)(nil),   // 52: watershed.v1.ReplayConflictRequest
+	(*ReplayConflictResponse)(nil),  // 53: watershed.v1.ReplayConflictResponse
+	(*SourcesRequest)(nil),          // 54: watershed.v1.SourcesRequest
+	(*SourcesResponse)(nil),         // 55: watershed.v1.SourcesResponse
+	(*RegionSources)(nil),           // 56: watershed.v1.RegionSources
+	(*LogEnds)(nil),                 // 57: watershed.v1.LogEnds
+	(*SealSourceRequest)(nil),       // 58: watershed.v1.SealSourceRequest
+	(*SealSourceResponse)(nil),      // 59: watershed.v1.SealSourceResponse
+	(*SealedSource)(nil),            // 60: watershed.v1.SealedSource
+	(*SealedPipe)(nil),              // 61: watershed.v1.SealedPipe
+	(*SourcePoint)(nil),             // 62: watershed.v1.SourcePoint
+	(*Value)(nil),                   // 63: watershed.v1.Value
+	(*Job)(nil),                     // 64: watershed.v1.Job
 }
 var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	9,  // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
@@ -4345,22 +4468,22 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	13, // 7: watershed.v1.Shard.lag:type_name -> watershed.v1.PeerLag
 	26, // 8: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
 	26, // 9: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
-	60, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
-	36, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
-	39, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
-	37, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
-	38, // 14: watershed.v1.OwnershipTurn.state:type_name -> watershed.v1.HeldState
-	42, // 15: watershed.v1.FlipResponse.certificate:type_name -> watershed.v1.FlipCertificate
-	38, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
-	38, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
-	47, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
-	61, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
-	54, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
-	62, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
-	55, // 22: watershed.v1.RegionSources.ends:type_name -> watershed.v1.LogEnds
-	60, // 23: watershed.v1.LogEnds.logs:type_name -> watershed.v1.SourcePoint
-	58, // 24: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
-	59, // 25: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
+	62, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
+	38, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
+	41, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
+	39, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
+	40, // 14: watershed.v1.OwnershipTurn.state:type_name -> watershed.v1.HeldState
+	44, // 15: watershed.v1.FlipResponse.certificate:type_name -> watershed.v1.FlipCertificate
+	40, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
+	40, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
+	49, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
+	63, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
+	56, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
+	64, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
+	57, // 22: watershed.v1.RegionSources.ends:type_name -> watershed.v1.LogEnds
+	62, // 23: watershed.v1.LogEnds.logs:type_name -> watershed.v1.SourcePoint
+	60, // 24: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
+	61, // 25: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
 	0,  // 26: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
 	2,  // 27: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
 	3,  // 28: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
@@ -4371,42 +4494,44 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	22, // 33: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
 	24, // 34: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
 	16, // 35: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
-	34, // 36: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
-	40, // 37: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
-	43, // 38: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
-	45, // 39: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
-	48, // 40: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
-	50, // 41: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
-	52, // 42: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
+	36, // 36: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
+	42, // 37: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
+	45, // 38: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
+	47, // 39: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
+	50, // 40: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
+	52, // 41: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
+	54, // 42: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
 	28, // 43: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
-	30, // 44: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
-	32, // 45: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
-	14, // 46: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
-	56, // 47: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
-	1,  // 48: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
-	7,  // 49: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
-	4,  // 50: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
-	7,  // 51: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
-	7,  // 52: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
-	19, // 53: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
-	21, // 54: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
-	23, // 55: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
-	25, // 56: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
-	17, // 57: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
-	35, // 58: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
-	41, // 59: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
-	44, // 60: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
-	46, // 61: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
-	49, // 62: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
-	51, // 63: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
-	53, // 64: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
-	29, // 65: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
-	31, // 66: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
-	33, // 67: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
-	15, // 68: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
-	57, // 69: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
-	48, // [48:70] is the sub-list for method output_type
-	26, // [26:48] is the sub-list for method input_type
+	32, // 44: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
+	34, // 45: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
+	30, // 46: watershed.v1.ClusterService.RegionAway:input_type -> watershed.v1.RegionAwayRequest
+	14, // 47: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
+	58, // 48: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
+	1,  // 49: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
+	7,  // 50: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
+	4,  // 51: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
+	7,  // 52: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
+	7,  // 53: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
+	19, // 54: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
+	21, // 55: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
+	23, // 56: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
+	25, // 57: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
+	17, // 58: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
+	37, // 59: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
+	43, // 60: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
+	46, // 61: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
+	48, // 62: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
+	51, // 63: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
+	53, // 64: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
+	55, // 65: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
+	29, // 66: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
+	33, // 67: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
+	35, // 68: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
+	31, // 69: watershed.v1.ClusterService.RegionAway:output_type -> watershed.v1.RegionAwayResponse
+	15, // 70: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
+	59, // 71: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
+	49, // [49:72] is the sub-list for method output_type
+	26, // [26:49] is the sub-list for method input_type
 	26, // [26:26] is the sub-list for extension type_name
 	26, // [26:26] is the sub-list for extension extendee
 	0,  // [0:26] is the sub-list for field type_name
@@ -4419,17 +4544,17 @@ func file_watershed_v1_cluster_proto_init() {
 	}
 	file_watershed_v1_job_proto_init()
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_cluster_proto_msgTypes[30].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[45].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[52].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[56].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[32].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[47].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[54].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_cluster_proto_rawDesc), len(file_watershed_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   60,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

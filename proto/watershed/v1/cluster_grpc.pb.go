@@ -39,6 +39,7 @@ const (
 	ClusterService_CheckRegion_FullMethodName     = "/watershed.v1.ClusterService/CheckRegion"
 	ClusterService_RemoveRegion_FullMethodName    = "/watershed.v1.ClusterService/RemoveRegion"
 	ClusterService_AddRegion_FullMethodName       = "/watershed.v1.ClusterService/AddRegion"
+	ClusterService_RegionAway_FullMethodName      = "/watershed.v1.ClusterService/RegionAway"
 	ClusterService_ResyncRegion_FullMethodName    = "/watershed.v1.ClusterService/ResyncRegion"
 	ClusterService_SealSource_FullMethodName      = "/watershed.v1.ClusterService/SealSource"
 )
@@ -104,6 +105,9 @@ type ClusterServiceClient interface {
 	RemoveRegion(ctx context.Context, in *RemoveRegionRequest, opts ...grpc.CallOption) (*RemoveRegionResponse, error)
 	// AddRegion admits a region that is listed in the nodes' files, or cancels a region's pending removal.
 	AddRegion(ctx context.Context, in *AddRegionRequest, opts ...grpc.CallOption) (*AddRegionResponse, error)
+	// RegionAway lets the sinks of waiting jobs go on without a region whose sources can't be read, until they can. It needs no
+	// quorum. It fails with FAILED_PRECONDITION if the answering region reads them all.
+	RegionAway(ctx context.Context, in *RegionAwayRequest, opts ...grpc.CallOption) (*RegionAwayResponse, error)
 	// ResyncRegion lets a region take the other regions' states without proof that what it holds now lies on their
 	// histories. It returns before the states are taken, and changes nothing unless a shard waits for such a proof.
 	ResyncRegion(ctx context.Context, in *ResyncRegionRequest, opts ...grpc.CallOption) (*ResyncRegionResponse, error)
@@ -321,6 +325,16 @@ func (c *clusterServiceClient) AddRegion(ctx context.Context, in *AddRegionReque
 	return out, nil
 }
 
+func (c *clusterServiceClient) RegionAway(ctx context.Context, in *RegionAwayRequest, opts ...grpc.CallOption) (*RegionAwayResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RegionAwayResponse)
+	err := c.cc.Invoke(ctx, ClusterService_RegionAway_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterServiceClient) ResyncRegion(ctx context.Context, in *ResyncRegionRequest, opts ...grpc.CallOption) (*ResyncRegionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ResyncRegionResponse)
@@ -402,6 +416,9 @@ type ClusterServiceServer interface {
 	RemoveRegion(context.Context, *RemoveRegionRequest) (*RemoveRegionResponse, error)
 	// AddRegion admits a region that is listed in the nodes' files, or cancels a region's pending removal.
 	AddRegion(context.Context, *AddRegionRequest) (*AddRegionResponse, error)
+	// RegionAway lets the sinks of waiting jobs go on without a region whose sources can't be read, until they can. It needs no
+	// quorum. It fails with FAILED_PRECONDITION if the answering region reads them all.
+	RegionAway(context.Context, *RegionAwayRequest) (*RegionAwayResponse, error)
 	// ResyncRegion lets a region take the other regions' states without proof that what it holds now lies on their
 	// histories. It returns before the states are taken, and changes nothing unless a shard waits for such a proof.
 	ResyncRegion(context.Context, *ResyncRegionRequest) (*ResyncRegionResponse, error)
@@ -478,6 +495,9 @@ func (UnimplementedClusterServiceServer) RemoveRegion(context.Context, *RemoveRe
 }
 func (UnimplementedClusterServiceServer) AddRegion(context.Context, *AddRegionRequest) (*AddRegionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AddRegion not implemented")
+}
+func (UnimplementedClusterServiceServer) RegionAway(context.Context, *RegionAwayRequest) (*RegionAwayResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RegionAway not implemented")
 }
 func (UnimplementedClusterServiceServer) ResyncRegion(context.Context, *ResyncRegionRequest) (*ResyncRegionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ResyncRegion not implemented")
@@ -866,6 +886,24 @@ func _ClusterService_AddRegion_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_RegionAway_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RegionAwayRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).RegionAway(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_RegionAway_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).RegionAway(ctx, req.(*RegionAwayRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ClusterService_ResyncRegion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ResyncRegionRequest)
 	if err := dec(in); err != nil {
@@ -988,6 +1026,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AddRegion",
 			Handler:    _ClusterService_AddRegion_Handler,
+		},
+		{
+			MethodName: "RegionAway",
+			Handler:    _ClusterService_RegionAway_Handler,
 		},
 		{
 			MethodName: "ResyncRegion",

@@ -283,6 +283,7 @@ type Job struct {
 	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`               // of its rows, in List and Show; unset if StateService can't read it, and from older builds
 	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`               // in List and Show; unset from older builds
 	Progress      *Progress              `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`             // only Show of one generation fills it, such as NAME-v2
+	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                 // unset unless some of its sources are left out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -401,6 +402,82 @@ func (x *Job) GetProgress() *Progress {
 	return nil
 }
 
+func (x *Job) GetOutage() *Outage {
+	if x != nil {
+		return x.Outage
+	}
+	return nil
+}
+
+// Outage says which sources of a job the answering region goes on without.
+type Outage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Regions       []string               `protobuf:"bytes,1,rep,name=regions,proto3" json:"regions,omitempty"` // of those sources
+	Sources       uint32                 `protobuf:"varint,2,opt,name=sources,proto3" json:"sources,omitempty"`
+	Waits         bool                   `protobuf:"varint,3,opt,name=waits,proto3" json:"waits,omitempty"` // its sinks get no further windows; otherwise they get partial ones, if it has any
+	Away          []string               `protobuf:"bytes,4,rep,name=away,proto3" json:"away,omitempty"`    // those of the regions that an operator has declared away
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Outage) Reset() {
+	*x = Outage{}
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Outage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Outage) ProtoMessage() {}
+
+func (x *Outage) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Outage.ProtoReflect.Descriptor instead.
+func (*Outage) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Outage) GetRegions() []string {
+	if x != nil {
+		return x.Regions
+	}
+	return nil
+}
+
+func (x *Outage) GetSources() uint32 {
+	if x != nil {
+		return x.Sources
+	}
+	return 0
+}
+
+func (x *Outage) GetWaits() bool {
+	if x != nil {
+		return x.Waits
+	}
+	return false
+}
+
+func (x *Outage) GetAway() []string {
+	if x != nil {
+		return x.Away
+	}
+	return nil
+}
+
 // Progress is how far a generation is behind the one that serves, in the answering region. Show watches one that is behind for up to
 // a second.
 type Progress struct {
@@ -417,7 +494,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -429,7 +506,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -442,7 +519,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Progress) GetRecordsLeft() int64 {
@@ -502,7 +579,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -514,7 +591,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -527,7 +604,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Lineage) GetJob() string {
@@ -583,7 +660,7 @@ type DroppedHistory struct {
 
 func (x *DroppedHistory) Reset() {
 	*x = DroppedHistory{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -595,7 +672,7 @@ func (x *DroppedHistory) String() string {
 func (*DroppedHistory) ProtoMessage() {}
 
 func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -608,7 +685,7 @@ func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
 func (*DroppedHistory) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DroppedHistory) GetRegion() string {
@@ -641,7 +718,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -653,7 +730,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -666,7 +743,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Generation) GetName() string {
@@ -721,7 +798,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -733,7 +810,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -746,7 +823,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -777,7 +854,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -789,7 +866,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -802,7 +879,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -857,7 +934,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -869,7 +946,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -882,7 +959,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Stall) GetKind() string {
@@ -960,7 +1037,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -972,7 +1049,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -985,7 +1062,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -1079,7 +1156,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1168,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1181,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -1152,7 +1229,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1241,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1254,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -1208,7 +1285,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1220,7 +1297,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1233,7 +1310,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -1275,7 +1352,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1364,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1377,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -1334,7 +1411,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1346,7 +1423,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1359,7 +1436,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -1386,7 +1463,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1475,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1488,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -1449,7 +1526,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xbb\x03\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xe9\x03\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1465,7 +1542,13 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\acolumns\x18\n" +
 	" \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12/\n" +
 	"\alineage\x18\v \x01(\v2\x15.watershed.v1.LineageR\alineage\x122\n" +
-	"\bprogress\x18\f \x01(\v2\x16.watershed.v1.ProgressR\bprogress\"\xe9\x01\n" +
+	"\bprogress\x18\f \x01(\v2\x16.watershed.v1.ProgressR\bprogress\x12,\n" +
+	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\"f\n" +
+	"\x06Outage\x12\x18\n" +
+	"\aregions\x18\x01 \x03(\tR\aregions\x12\x18\n" +
+	"\asources\x18\x02 \x01(\rR\asources\x12\x14\n" +
+	"\x05waits\x18\x03 \x01(\bR\x05waits\x12\x12\n" +
+	"\x04away\x18\x04 \x03(\tR\x04away\"\xe9\x01\n" +
 	"\bProgress\x12!\n" +
 	"\frecords_left\x18\x01 \x01(\x03R\vrecordsLeft\x12\x1b\n" +
 	"\tcaught_up\x18\x02 \x01(\bR\bcaughtUp\x12\x16\n" +
@@ -1589,71 +1672,73 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
 	(*ApplyJobRequest)(nil),     // 2: watershed.v1.ApplyJobRequest
 	(*ApplyJobResponse)(nil),    // 3: watershed.v1.ApplyJobResponse
 	(*Job)(nil),                 // 4: watershed.v1.Job
-	(*Progress)(nil),            // 5: watershed.v1.Progress
-	(*Lineage)(nil),             // 6: watershed.v1.Lineage
-	(*DroppedHistory)(nil),      // 7: watershed.v1.DroppedHistory
-	(*Generation)(nil),          // 8: watershed.v1.Generation
-	(*Segment)(nil),             // 9: watershed.v1.Segment
-	(*LeftOut)(nil),             // 10: watershed.v1.LeftOut
-	(*Stall)(nil),               // 11: watershed.v1.Stall
-	(*JobSource)(nil),           // 12: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 13: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 14: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 15: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 16: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 17: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 18: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 19: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 20: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 21: watershed.v1.ShardState
+	(*Outage)(nil),              // 5: watershed.v1.Outage
+	(*Progress)(nil),            // 6: watershed.v1.Progress
+	(*Lineage)(nil),             // 7: watershed.v1.Lineage
+	(*DroppedHistory)(nil),      // 8: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 9: watershed.v1.Generation
+	(*Segment)(nil),             // 10: watershed.v1.Segment
+	(*LeftOut)(nil),             // 11: watershed.v1.LeftOut
+	(*Stall)(nil),               // 12: watershed.v1.Stall
+	(*JobSource)(nil),           // 13: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 14: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 15: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 16: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 17: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 18: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 19: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 20: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 21: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 22: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	4,  // 0: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	12, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	10, // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	11, // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	19, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	6,  // 5: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
-	5,  // 6: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	8,  // 7: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	9,  // 8: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	7,  // 9: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	20, // 10: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	4,  // 11: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	4,  // 12: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	21, // 13: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 14: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 15: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	13, // 16: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	15, // 17: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	17, // 18: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 19: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 20: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	13, // 21: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	15, // 22: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	17, // 23: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 24: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 25: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	14, // 26: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	16, // 27: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	18, // 28: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 29: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 30: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	14, // 31: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	16, // 32: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	18, // 33: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	24, // [24:34] is the sub-list for method output_type
-	14, // [14:24] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	13, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	11, // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	12, // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	20, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	7,  // 5: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	6,  // 6: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
+	5,  // 7: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
+	9,  // 8: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	10, // 9: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	8,  // 10: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	21, // 11: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	4,  // 12: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	4,  // 13: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	22, // 14: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 15: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 16: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	14, // 17: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	16, // 18: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	18, // 19: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 20: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 21: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	14, // 22: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	16, // 23: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	18, // 24: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 25: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 26: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	15, // 27: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	17, // 28: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	19, // 29: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 30: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 31: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	15, // 32: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	17, // 33: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	19, // 34: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	25, // [25:35] is the sub-list for method output_type
+	15, // [15:25] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -1662,17 +1747,17 @@ func file_watershed_v1_job_proto_init() {
 		return
 	}
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_job_proto_msgTypes[5].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[8].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[13].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[15].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[6].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[9].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[14].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -21,6 +21,162 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type DefaultsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DefaultsRequest) Reset() {
+	*x = DefaultsRequest{}
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DefaultsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DefaultsRequest) ProtoMessage() {}
+
+func (x *DefaultsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DefaultsRequest.ProtoReflect.Descriptor instead.
+func (*DefaultsRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{0}
+}
+
+type SetDefaultsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Unreachable   string                 `protobuf:"bytes,1,opt,name=unreachable,proto3" json:"unreachable,omitempty"` // wait, or partial=DURATION
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetDefaultsRequest) Reset() {
+	*x = SetDefaultsRequest{}
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetDefaultsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetDefaultsRequest) ProtoMessage() {}
+
+func (x *SetDefaultsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetDefaultsRequest.ProtoReflect.Descriptor instead.
+func (*SetDefaultsRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *SetDefaultsRequest) GetUnreachable() string {
+	if x != nil {
+		return x.Unreachable
+	}
+	return ""
+}
+
+type DefaultsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Unreachable   string                 `protobuf:"bytes,1,opt,name=unreachable,proto3" json:"unreachable,omitempty"`
+	Jobs          []string               `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`        // that follow the default
+	Folds         []string               `protobuf:"bytes,3,rep,name=folds,proto3" json:"folds,omitempty"`      // that make no choice either, and wait all the same
+	Changed       bool                   `protobuf:"varint,4,opt,name=changed,proto3" json:"changed,omitempty"` // by this call
+	Missing       []string               `protobuf:"bytes,5,rep,name=missing,proto3" json:"missing,omitempty"`  // regions that are unreachable now and will learn of it later
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DefaultsResponse) Reset() {
+	*x = DefaultsResponse{}
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DefaultsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DefaultsResponse) ProtoMessage() {}
+
+func (x *DefaultsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DefaultsResponse.ProtoReflect.Descriptor instead.
+func (*DefaultsResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *DefaultsResponse) GetUnreachable() string {
+	if x != nil {
+		return x.Unreachable
+	}
+	return ""
+}
+
+func (x *DefaultsResponse) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *DefaultsResponse) GetFolds() []string {
+	if x != nil {
+		return x.Folds
+	}
+	return nil
+}
+
+func (x *DefaultsResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+func (x *DefaultsResponse) GetMissing() []string {
+	if x != nil {
+		return x.Missing
+	}
+	return nil
+}
+
 type SetRateRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -31,7 +187,7 @@ type SetRateRequest struct {
 
 func (x *SetRateRequest) Reset() {
 	*x = SetRateRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[0]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -43,7 +199,7 @@ func (x *SetRateRequest) String() string {
 func (*SetRateRequest) ProtoMessage() {}
 
 func (x *SetRateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[0]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -56,7 +212,7 @@ func (x *SetRateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRateRequest.ProtoReflect.Descriptor instead.
 func (*SetRateRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{0}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *SetRateRequest) GetName() string {
@@ -85,7 +241,7 @@ type SetRateResponse struct {
 
 func (x *SetRateResponse) Reset() {
 	*x = SetRateResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[1]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -97,7 +253,7 @@ func (x *SetRateResponse) String() string {
 func (*SetRateResponse) ProtoMessage() {}
 
 func (x *SetRateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[1]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -110,7 +266,7 @@ func (x *SetRateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRateResponse.ProtoReflect.Descriptor instead.
 func (*SetRateResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{1}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SetRateResponse) GetLineage() *Lineage {
@@ -160,7 +316,7 @@ type ReplayRequest struct {
 
 func (x *ReplayRequest) Reset() {
 	*x = ReplayRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[2]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -172,7 +328,7 @@ func (x *ReplayRequest) String() string {
 func (*ReplayRequest) ProtoMessage() {}
 
 func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[2]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -185,7 +341,7 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
 func (*ReplayRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{2}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ReplayRequest) GetName() string {
@@ -275,7 +431,7 @@ type ReplayResponse struct {
 
 func (x *ReplayResponse) Reset() {
 	*x = ReplayResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[3]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -287,7 +443,7 @@ func (x *ReplayResponse) String() string {
 func (*ReplayResponse) ProtoMessage() {}
 
 func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[3]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -300,7 +456,7 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
 func (*ReplayResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{3}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReplayResponse) GetLineage() *Lineage {
@@ -385,7 +541,7 @@ type SwitchRequest struct {
 
 func (x *SwitchRequest) Reset() {
 	*x = SwitchRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[4]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -397,7 +553,7 @@ func (x *SwitchRequest) String() string {
 func (*SwitchRequest) ProtoMessage() {}
 
 func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[4]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -410,7 +566,7 @@ func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchRequest.ProtoReflect.Descriptor instead.
 func (*SwitchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{4}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SwitchRequest) GetName() string {
@@ -483,7 +639,7 @@ type SwitchResponse struct {
 
 func (x *SwitchResponse) Reset() {
 	*x = SwitchResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[5]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -495,7 +651,7 @@ func (x *SwitchResponse) String() string {
 func (*SwitchResponse) ProtoMessage() {}
 
 func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[5]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -508,7 +664,7 @@ func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchResponse.ProtoReflect.Descriptor instead.
 func (*SwitchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SwitchResponse) GetLineage() *Lineage {
@@ -557,7 +713,16 @@ var File_watershed_v1_lifecycle_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\n" +
-	"\x1cwatershed/v1/lifecycle.proto\x12\fwatershed.v1\x1a\x16watershed/v1/job.proto\"F\n" +
+	"\x1cwatershed/v1/lifecycle.proto\x12\fwatershed.v1\x1a\x16watershed/v1/job.proto\"\x11\n" +
+	"\x0fDefaultsRequest\"6\n" +
+	"\x12SetDefaultsRequest\x12 \n" +
+	"\vunreachable\x18\x01 \x01(\tR\vunreachable\"\x92\x01\n" +
+	"\x10DefaultsResponse\x12 \n" +
+	"\vunreachable\x18\x01 \x01(\tR\vunreachable\x12\x12\n" +
+	"\x04jobs\x18\x02 \x03(\tR\x04jobs\x12\x14\n" +
+	"\x05folds\x18\x03 \x03(\tR\x05folds\x12\x18\n" +
+	"\achanged\x18\x04 \x01(\bR\achanged\x12\x18\n" +
+	"\amissing\x18\x05 \x03(\tR\amissing\"F\n" +
 	"\x0eSetRateRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\x04rate\x18\x02 \x01(\x03H\x00R\x04rate\x88\x01\x01B\a\n" +
@@ -617,11 +782,13 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"correction\x18\x04 \x01(\bR\n" +
 	"correction\x12\x18\n" +
 	"\amissing\x18\x05 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x06 \x03(\tR\bwarnings2\xe4\x01\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings2\x80\x03\n" +
 	"\x10LifecycleService\x12F\n" +
 	"\aSetRate\x12\x1c.watershed.v1.SetRateRequest\x1a\x1d.watershed.v1.SetRateResponse\x12C\n" +
 	"\x06Replay\x12\x1b.watershed.v1.ReplayRequest\x1a\x1c.watershed.v1.ReplayResponse\x12C\n" +
-	"\x06Switch\x12\x1b.watershed.v1.SwitchRequest\x1a\x1c.watershed.v1.SwitchResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
+	"\x06Switch\x12\x1b.watershed.v1.SwitchRequest\x1a\x1c.watershed.v1.SwitchResponse\x12I\n" +
+	"\bDefaults\x12\x1d.watershed.v1.DefaultsRequest\x1a\x1e.watershed.v1.DefaultsResponse\x12O\n" +
+	"\vSetDefaults\x12 .watershed.v1.SetDefaultsRequest\x1a\x1e.watershed.v1.DefaultsResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
 
 var (
 	file_watershed_v1_lifecycle_proto_rawDescOnce sync.Once
@@ -635,28 +802,35 @@ func file_watershed_v1_lifecycle_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_lifecycle_proto_rawDescData
 }
 
-var file_watershed_v1_lifecycle_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_watershed_v1_lifecycle_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_watershed_v1_lifecycle_proto_goTypes = []any{
-	(*SetRateRequest)(nil),  // 0: watershed.v1.SetRateRequest
-	(*SetRateResponse)(nil), // 1: watershed.v1.SetRateResponse
-	(*ReplayRequest)(nil),   // 2: watershed.v1.ReplayRequest
-	(*ReplayResponse)(nil),  // 3: watershed.v1.ReplayResponse
-	(*SwitchRequest)(nil),   // 4: watershed.v1.SwitchRequest
-	(*SwitchResponse)(nil),  // 5: watershed.v1.SwitchResponse
-	(*Lineage)(nil),         // 6: watershed.v1.Lineage
+	(*DefaultsRequest)(nil),    // 0: watershed.v1.DefaultsRequest
+	(*SetDefaultsRequest)(nil), // 1: watershed.v1.SetDefaultsRequest
+	(*DefaultsResponse)(nil),   // 2: watershed.v1.DefaultsResponse
+	(*SetRateRequest)(nil),     // 3: watershed.v1.SetRateRequest
+	(*SetRateResponse)(nil),    // 4: watershed.v1.SetRateResponse
+	(*ReplayRequest)(nil),      // 5: watershed.v1.ReplayRequest
+	(*ReplayResponse)(nil),     // 6: watershed.v1.ReplayResponse
+	(*SwitchRequest)(nil),      // 7: watershed.v1.SwitchRequest
+	(*SwitchResponse)(nil),     // 8: watershed.v1.SwitchResponse
+	(*Lineage)(nil),            // 9: watershed.v1.Lineage
 }
 var file_watershed_v1_lifecycle_proto_depIdxs = []int32{
-	6, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
-	6, // 1: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
-	6, // 2: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
-	0, // 3: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
-	2, // 4: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
-	4, // 5: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
-	1, // 6: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
-	3, // 7: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
-	5, // 8: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
-	6, // [6:9] is the sub-list for method output_type
-	3, // [3:6] is the sub-list for method input_type
+	9, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
+	9, // 1: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
+	9, // 2: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
+	3, // 3: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
+	5, // 4: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
+	7, // 5: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
+	0, // 6: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
+	1, // 7: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
+	4, // 8: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
+	6, // 9: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
+	8, // 10: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
+	2, // 11: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
+	2, // 12: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
+	8, // [8:13] is the sub-list for method output_type
+	3, // [3:8] is the sub-list for method input_type
 	3, // [3:3] is the sub-list for extension type_name
 	3, // [3:3] is the sub-list for extension extendee
 	0, // [0:3] is the sub-list for field type_name
@@ -668,17 +842,17 @@ func file_watershed_v1_lifecycle_proto_init() {
 		return
 	}
 	file_watershed_v1_job_proto_init()
-	file_watershed_v1_lifecycle_proto_msgTypes[0].OneofWrappers = []any{}
-	file_watershed_v1_lifecycle_proto_msgTypes[2].OneofWrappers = []any{}
 	file_watershed_v1_lifecycle_proto_msgTypes[3].OneofWrappers = []any{}
-	file_watershed_v1_lifecycle_proto_msgTypes[4].OneofWrappers = []any{}
+	file_watershed_v1_lifecycle_proto_msgTypes[5].OneofWrappers = []any{}
+	file_watershed_v1_lifecycle_proto_msgTypes[6].OneofWrappers = []any{}
+	file_watershed_v1_lifecycle_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_lifecycle_proto_rawDesc), len(file_watershed_v1_lifecycle_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

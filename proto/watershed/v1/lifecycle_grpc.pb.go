@@ -19,9 +19,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	LifecycleService_SetRate_FullMethodName = "/watershed.v1.LifecycleService/SetRate"
-	LifecycleService_Replay_FullMethodName  = "/watershed.v1.LifecycleService/Replay"
-	LifecycleService_Switch_FullMethodName  = "/watershed.v1.LifecycleService/Switch"
+	LifecycleService_SetRate_FullMethodName     = "/watershed.v1.LifecycleService/SetRate"
+	LifecycleService_Replay_FullMethodName      = "/watershed.v1.LifecycleService/Replay"
+	LifecycleService_Switch_FullMethodName      = "/watershed.v1.LifecycleService/Switch"
+	LifecycleService_Defaults_FullMethodName    = "/watershed.v1.LifecycleService/Defaults"
+	LifecycleService_SetDefaults_FullMethodName = "/watershed.v1.LifecycleService/SetDefaults"
 )
 
 // LifecycleServiceClient is the client API for LifecycleService service.
@@ -36,6 +38,10 @@ type LifecycleServiceClient interface {
 	Replay(ctx context.Context, in *ReplayRequest, opts ...grpc.CallOption) (*ReplayResponse, error)
 	// Switch gives the windows after a boundary to another generation, in every region and every shared sink.
 	Switch(ctx context.Context, in *SwitchRequest, opts ...grpc.CallOption) (*SwitchResponse, error)
+	// Defaults returns what holds for jobs whose files make no choice, and lists those jobs.
+	Defaults(ctx context.Context, in *DefaultsRequest, opts ...grpc.CallOption) (*DefaultsResponse, error)
+	// SetDefaults changes that in every region, also for the jobs that run.
+	SetDefaults(ctx context.Context, in *SetDefaultsRequest, opts ...grpc.CallOption) (*DefaultsResponse, error)
 }
 
 type lifecycleServiceClient struct {
@@ -76,6 +82,26 @@ func (c *lifecycleServiceClient) Switch(ctx context.Context, in *SwitchRequest, 
 	return out, nil
 }
 
+func (c *lifecycleServiceClient) Defaults(ctx context.Context, in *DefaultsRequest, opts ...grpc.CallOption) (*DefaultsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DefaultsResponse)
+	err := c.cc.Invoke(ctx, LifecycleService_Defaults_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *lifecycleServiceClient) SetDefaults(ctx context.Context, in *SetDefaultsRequest, opts ...grpc.CallOption) (*DefaultsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DefaultsResponse)
+	err := c.cc.Invoke(ctx, LifecycleService_SetDefaults_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // LifecycleServiceServer is the server API for LifecycleService service.
 // All implementations must embed UnimplementedLifecycleServiceServer
 // for forward compatibility.
@@ -88,6 +114,10 @@ type LifecycleServiceServer interface {
 	Replay(context.Context, *ReplayRequest) (*ReplayResponse, error)
 	// Switch gives the windows after a boundary to another generation, in every region and every shared sink.
 	Switch(context.Context, *SwitchRequest) (*SwitchResponse, error)
+	// Defaults returns what holds for jobs whose files make no choice, and lists those jobs.
+	Defaults(context.Context, *DefaultsRequest) (*DefaultsResponse, error)
+	// SetDefaults changes that in every region, also for the jobs that run.
+	SetDefaults(context.Context, *SetDefaultsRequest) (*DefaultsResponse, error)
 	mustEmbedUnimplementedLifecycleServiceServer()
 }
 
@@ -106,6 +136,12 @@ func (UnimplementedLifecycleServiceServer) Replay(context.Context, *ReplayReques
 }
 func (UnimplementedLifecycleServiceServer) Switch(context.Context, *SwitchRequest) (*SwitchResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Switch not implemented")
+}
+func (UnimplementedLifecycleServiceServer) Defaults(context.Context, *DefaultsRequest) (*DefaultsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Defaults not implemented")
+}
+func (UnimplementedLifecycleServiceServer) SetDefaults(context.Context, *SetDefaultsRequest) (*DefaultsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetDefaults not implemented")
 }
 func (UnimplementedLifecycleServiceServer) mustEmbedUnimplementedLifecycleServiceServer() {}
 func (UnimplementedLifecycleServiceServer) testEmbeddedByValue()                          {}
@@ -182,6 +218,42 @@ func _LifecycleService_Switch_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _LifecycleService_Defaults_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DefaultsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LifecycleServiceServer).Defaults(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: LifecycleService_Defaults_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LifecycleServiceServer).Defaults(ctx, req.(*DefaultsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _LifecycleService_SetDefaults_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetDefaultsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LifecycleServiceServer).SetDefaults(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: LifecycleService_SetDefaults_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LifecycleServiceServer).SetDefaults(ctx, req.(*SetDefaultsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // LifecycleService_ServiceDesc is the grpc.ServiceDesc for LifecycleService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -200,6 +272,14 @@ var LifecycleService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Switch",
 			Handler:    _LifecycleService_Switch_Handler,
+		},
+		{
+			MethodName: "Defaults",
+			Handler:    _LifecycleService_Defaults_Handler,
+		},
+		{
+			MethodName: "SetDefaults",
+			Handler:    _LifecycleService_SetDefaults_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -65,6 +65,7 @@ var actions = map[string]action{
 	"discard-write": discardWrite,
 	"seal":          sealSource,
 	"resync":        resyncRegion,
+	"away":          declareAway,
 	"pause":         pauseJob,
 	"resume":        resumeJob,
 	"switch":        switchJob,

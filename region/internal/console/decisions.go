@@ -20,7 +20,7 @@ const (
 
 // decisionKinds describes the kinds of findings that wait for a decision, in the order of the page.
 var decisionKinds = []decisionGroup{
-	{Kind: "outage", Title: "Lost regions", Means: "The others no longer hear them"},
+	{Kind: "outage", Title: "Outages", Means: "Regions or logs that are down"},
 	{Kind: "conflict", Title: "Lost writes", Means: "Writes that a new owner did not have"},
 	{Kind: "source", Title: "Stopped sources", Means: "Logs that are no longer the ones that were read"},
 	{Kind: "replica", Title: "Damaged replicas", Means: "Out of service until they are rebuilt"},
@@ -203,6 +203,28 @@ var resyncRegion = action{watershedv1.ClusterService_ResyncRegion_FullMethodName
 		run: func() (string, error) {
 			out, err := v.cluster().ResyncRegion(v.ctx, &watershedv1.ResyncRegionRequest{Region: region})
 			return fmt.Sprintf("%s now takes the state of %s.", region, plural(len(out.GetShards()), "shard")), err
+		},
+	}, nil
+}}
+
+var declareAway = action{watershedv1.ClusterService_RegionAway_FullMethodName, func(v *visit) (proposal, error) {
+	region := v.FormValue("region")
+	return proposal{
+		Title: "Declare " + region + " away",
+		Effect: []string{
+			"Jobs that wait for " + region + " send windows without its newer records, with complete: false, and send them again " +
+				"when they are complete. Folds keep waiting.",
+			"This removes nothing, and ends by itself once the region's sources have caught up or are idle.",
+		},
+		Command: []string{"region", "away", region},
+		Button:  "Declare away",
+		run: func() (string, error) {
+			out, err := v.cluster().RegionAway(v.ctx, &watershedv1.RegionAwayRequest{Region: region})
+			said := region + " is away."
+			if n := len(out.GetShards()); n > 0 {
+				said += fmt.Sprintf(" It still owns %s, whose rows need: watershed owner force --to %s --all", plural(n, "shard"), out.GetFrom())
+			}
+			return said, err
 		},
 	}, nil
 }}

@@ -233,8 +233,11 @@ func (f *feeder) feed(ctx context.Context, g *shard.Generation, rows bool, now f
 	}
 	taken := now()
 	r := f.newRound(ctx, snap, g, now)
-	// A global stage has no use for watermarks at once, so shards that get no slots hear of them with the polls.
-	r.skipsEmpty = r.link.to.Kind == keyspace.Global && rows && taken.Before(f.schedule.pollAt())
+	// A global stage has no use for watermarks at once, so shards that get no slots hear of them with the polls. But its sinks
+	// may wait to hear that no row is partial any more.
+	told := progressOf(g)
+	r.skipsEmpty = r.link.to.Kind == keyspace.Global && rows && taken.Before(f.schedule.pollAt()) &&
+		told.partial == f.schedule.told.partial
 	if err := r.run(); err != nil {
 		return errors.Join(err, snap.Close())
 	}
@@ -243,7 +246,6 @@ func (f *feeder) feed(ctx context.Context, g *shard.Generation, rows bool, now f
 		f.schedule.rest.Begin(taken, g.Stage(0).Watermark, now().Sub(taken))
 	}
 	f.rest.Store(int64((share - 1) * r.cost.time))
-	told := progressOf(g)
 	if r.skipsEmpty {
 		f.schedule.told.to, f.schedule.told.complete = told.to, told.complete
 	} else {

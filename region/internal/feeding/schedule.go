@@ -25,12 +25,15 @@ const (
 )
 
 // progress is what a Feed tells besides slots.
-type progress struct{ to, complete, settled, horizon int64 }
+type progress struct {
+	to, complete, settled, horizon int64
+	partial                        bool
+}
 
 // progressOf returns what a round that begins now would tell. g is from Generation.For.
 func progressOf(g *shard.Generation) progress {
 	to := goal(g)
-	return progress{to, lastEnd(g, g.Watermark), lastEnd(g, g.SettledUpTo(to)), lastEnd(g, g.Horizon)}
+	return progress{to, lastEnd(g, g.Watermark), lastEnd(g, g.SettledUpTo(to)), lastEnd(g, g.Horizon), g.FeedsPartial(to)}
 }
 
 // goal returns the end of the last window of a round that begins now.
@@ -94,6 +97,9 @@ func newSchedule(shards int) schedule {
 func (s *schedule) next(g *shard.Generation) (at time.Time, rows bool) {
 	global, o := g.Job.Window.Kind == keyspace.Global, &g.Outbox
 	completes := !global && min(lastEnd(g, g.Watermark), s.told.to) > s.told.complete
+	if global {
+		completes = s.told.partial && !g.HoldsPartial()
+	}
 	if !s.owed && !hasRows(g) && !completes {
 		return s.pollAt(), false
 	}

@@ -65,6 +65,8 @@ func (c Call) ofJobs(about *watershedv1.Subject) string {
 	case *watershedv1.ApplyJobRequest:
 		out, _ := c.Out.(*watershedv1.ApplyJobResponse)
 		return named(&about.Job, "apply "+either(out == nil, "a "+kind+" file", kind)+" %s", out.GetJob().GetName())
+	case *watershedv1.SetDefaultsRequest:
+		return named(new(string), "set the default for unreachable regions to %s", in.GetUnreachable())
 	case *watershedv1.DeleteJobRequest:
 		return named(&about.Job, "delete "+kind+" %s", in.GetName())
 	case *watershedv1.SetRateRequest:
@@ -104,6 +106,8 @@ func (c Call) ofCluster(about *watershedv1.Subject) string {
 		return named(&about.Region, "add region %s", in.GetRegion())
 	case *watershedv1.RemoveRegionRequest:
 		return named(&about.Region, "remove region %s", in.GetRegion())
+	case *watershedv1.RegionAwayRequest:
+		return named(&about.Region, "declare region %s away", in.GetRegion())
 	case *watershedv1.ResyncRegionRequest:
 		return named(&about.Region, "resync region %s", in.GetRegion())
 	case *watershedv1.FlipRequest:

@@ -30,15 +30,42 @@ func (s *Summary) judgeDecisions() {
 func (s *Summary) judgeOutage(r *region) {
 	missed := slices.ContainsFunc(s.regions, func(other *region) bool { return s.isDown(other.name, r.name) })
 	if !r.silent() || !missed {
+		s.judgeAwaited(r)
 		return
 	}
 	s.find(decisions, "outage", warning, r.about(nil), "Region %s is away, and jobs that wait for it send no new windows. Wait for it, go on "+
-		"with partial rows, restore it from a checkpoint, or give it up with watershed region remove %[1]s --force", r.name,
+		"with partial rows (in every outage: watershed job defaults), restore it from a checkpoint, "+
+		"or give it up with watershed region remove %[1]s --force", r.name,
 	).Command = "watershed region away " + r.name
 	if r.view.GetOwned() > 0 {
 		s.find(decisions, "outage", critical, r.about(nil), "No region has taken over %s from %s", count(r.view.GetOwned(), "shard"),
 			r.name).Command = "watershed owner force --all --to REGION"
 	}
+}
+
+// judgeAwaited finds the jobs whose sinks wait, in any region, for sources of a region that can't be read.
+func (s *Summary) judgeAwaited(down *region) {
+	var jobs []string
+	for _, r := range s.regions {
+		for _, n := range r.nodes {
+			for _, j := range n.GetStatus().GetJobs() {
+				if name := j.GetJob().GetName(); slices.Contains(j.GetAwaited(), down.name) && !slices.Contains(jobs, name) {
+					jobs = append(jobs, name)
+				}
+			}
+		}
+	}
+	if len(jobs) == 0 {
+		return
+	}
+	whose := slices.Min(jobs)
+	if len(jobs) > 1 {
+		whose += " and " + count(len(jobs)-1, "other job")
+	}
+	f := s.find(decisions, "outage", warning, &watershedv1.Subject{Region: down.name},
+		"The sinks of %s get no new windows while sources of %s can't be read. Declare it away to send partial ones, "+
+			"or choose that for every outage with watershed job defaults or emit.unreachable", whose, down.name)
+	f.Command = "watershed region away " + down.name
 }
 
 func (s *Summary) judgeLedger(r *region) {

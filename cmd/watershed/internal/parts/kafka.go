@@ -273,6 +273,15 @@ func (k *cluster) Spans(ctx context.Context, topics ...string) (map[log.Partitio
 	return own.Spans(ctx, topics...)
 }
 
+// Ends is that of log.Cluster.
+func (k *cluster) Ends(ctx context.Context, partitions ...log.Partition) (map[log.Partition]log.End, error) {
+	own, err := k.log()
+	if err != nil {
+		return nil, err
+	}
+	return own.Ends(ctx, partitions...)
+}
+
 // UnarchivedSpans implements coordinator.Archived.
 func (k *cluster) UnarchivedSpans(ctx context.Context, topic string) (map[log.Partition]log.Span, error) {
 	client, err := k.now()

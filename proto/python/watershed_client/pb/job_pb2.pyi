@@ -156,6 +156,7 @@ class Job(_message.Message):
     COLUMNS_FIELD_NUMBER: _builtins.int
     LINEAGE_FIELD_NUMBER: _builtins.int
     PROGRESS_FIELD_NUMBER: _builtins.int
+    OUTAGE_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     generation: _builtins.bytes
     """(epoch, position), 16 bytes"""
@@ -189,6 +190,10 @@ class Job(_message.Message):
     def progress(self) -> Global___Progress:
         """only Show of one generation fills it, such as NAME-v2"""
 
+    @_builtins.property
+    def outage(self) -> Global___Outage:
+        """unset unless some of its sources are left out"""
+
     def __init__(
         self,
         *,
@@ -204,14 +209,52 @@ class Job(_message.Message):
         columns: _state_pb2.Columns | None = ...,
         lineage: Global___Lineage | None = ...,
         progress: Global___Progress | None = ...,
+        outage: Global___Outage | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "progress", b"progress"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "pipe", b"pipe", "progress", b"progress", "sources", b"sources", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "sources", b"sources", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___Job: _TypeAlias = Job  # noqa: Y015
+
+@_typing.final
+class Outage(_message.Message):
+    """Outage says which sources of a job the answering region goes on without."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REGIONS_FIELD_NUMBER: _builtins.int
+    SOURCES_FIELD_NUMBER: _builtins.int
+    WAITS_FIELD_NUMBER: _builtins.int
+    AWAY_FIELD_NUMBER: _builtins.int
+    sources: _builtins.int
+    waits: _builtins.bool
+    """its sinks get no further windows; otherwise they get partial ones, if it has any"""
+    @_builtins.property
+    def regions(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """of those sources"""
+
+    @_builtins.property
+    def away(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """those of the regions that an operator has declared away"""
+
+    def __init__(
+        self,
+        *,
+        regions: _abc.Iterable[_builtins.str] | None = ...,
+        sources: _builtins.int = ...,
+        waits: _builtins.bool = ...,
+        away: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "regions", b"regions", "sources", b"sources", "waits", b"waits"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Outage: _TypeAlias = Outage  # noqa: Y015
 
 @_typing.final
 class Progress(_message.Message):

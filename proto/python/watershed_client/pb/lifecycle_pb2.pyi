@@ -20,9 +20,85 @@ else:
 DESCRIPTOR: _descriptor.FileDescriptor
 
 @_typing.final
-class SetRateRequest(_message.Message):
+class DefaultsRequest(_message.Message):
     """LifecycleService changes jobs that run. A name is that of a job, or of one of its generations, such as NAME-v2."""
 
+    DESCRIPTOR: _descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DefaultsRequest: _TypeAlias = DefaultsRequest  # noqa: Y015
+
+@_typing.final
+class SetDefaultsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    UNREACHABLE_FIELD_NUMBER: _builtins.int
+    unreachable: _builtins.str
+    """wait, or partial=DURATION"""
+    def __init__(
+        self,
+        *,
+        unreachable: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["unreachable", b"unreachable"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetDefaultsRequest: _TypeAlias = SetDefaultsRequest  # noqa: Y015
+
+@_typing.final
+class DefaultsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    UNREACHABLE_FIELD_NUMBER: _builtins.int
+    JOBS_FIELD_NUMBER: _builtins.int
+    FOLDS_FIELD_NUMBER: _builtins.int
+    CHANGED_FIELD_NUMBER: _builtins.int
+    MISSING_FIELD_NUMBER: _builtins.int
+    unreachable: _builtins.str
+    changed: _builtins.bool
+    """by this call"""
+    @_builtins.property
+    def jobs(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """that follow the default"""
+
+    @_builtins.property
+    def folds(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """that make no choice either, and wait all the same"""
+
+    @_builtins.property
+    def missing(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """regions that are unreachable now and will learn of it later"""
+
+    def __init__(
+        self,
+        *,
+        unreachable: _builtins.str = ...,
+        jobs: _abc.Iterable[_builtins.str] | None = ...,
+        folds: _abc.Iterable[_builtins.str] | None = ...,
+        changed: _builtins.bool = ...,
+        missing: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "folds", b"folds", "jobs", b"jobs", "missing", b"missing", "unreachable", b"unreachable"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DefaultsResponse: _TypeAlias = DefaultsResponse  # noqa: Y015
+
+@_typing.final
+class SetRateRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     NAME_FIELD_NUMBER: _builtins.int

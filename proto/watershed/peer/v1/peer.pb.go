@@ -1555,6 +1555,202 @@ func (x *SubmitResponse) GetResult() []byte {
 	return nil
 }
 
+type LogsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	Ends          bool                   `protobuf:"varint,2,opt,name=ends,proto3" json:"ends,omitempty"` // also list the logs that answer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogsRequest) Reset() {
+	*x = LogsRequest{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogsRequest) ProtoMessage() {}
+
+func (x *LogsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
+func (*LogsRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *LogsRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *LogsRequest) GetEnds() bool {
+	if x != nil {
+		return x.Ends
+	}
+	return false
+}
+
+type LogsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Logs          []*LogState            `protobuf:"bytes,1,rep,name=logs,proto3" json:"logs,omitempty"`
+	Up            bool                   `protobuf:"varint,2,opt,name=up,proto3" json:"up,omitempty"`                             // the cluster has answered the last question
+	SilentMs      int64                  `protobuf:"varint,3,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"` // for how long it has answered none
+	Without       []string               `protobuf:"bytes,4,rep,name=without,proto3" json:"without,omitempty"`                    // regions of which this one leaves sources out
+	Away          []string               `protobuf:"bytes,5,rep,name=away,proto3" json:"away,omitempty"`                          // regions that an operator has declared away
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogsResponse) Reset() {
+	*x = LogsResponse{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogsResponse) ProtoMessage() {}
+
+func (x *LogsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogsResponse.ProtoReflect.Descriptor instead.
+func (*LogsResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *LogsResponse) GetLogs() []*LogState {
+	if x != nil {
+		return x.Logs
+	}
+	return nil
+}
+
+func (x *LogsResponse) GetUp() bool {
+	if x != nil {
+		return x.Up
+	}
+	return false
+}
+
+func (x *LogsResponse) GetSilentMs() int64 {
+	if x != nil {
+		return x.SilentMs
+	}
+	return 0
+}
+
+func (x *LogsResponse) GetWithout() []string {
+	if x != nil {
+		return x.Without
+	}
+	return nil
+}
+
+func (x *LogsResponse) GetAway() []string {
+	if x != nil {
+		return x.Away
+	}
+	return nil
+}
+
+type LogState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Partition     int32                  `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	SilentMs      int64                  `protobuf:"varint,3,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"` // 0 if it answers
+	End           int64                  `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`                           // then: where it ended a few seconds ago
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogState) Reset() {
+	*x = LogState{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogState) ProtoMessage() {}
+
+func (x *LogState) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogState.ProtoReflect.Descriptor instead.
+func (*LogState) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *LogState) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *LogState) GetPartition() int32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *LogState) GetSilentMs() int64 {
+	if x != nil {
+		return x.SilentMs
+	}
+	return 0
+}
+
+func (x *LogState) GetEnd() int64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
 type NodesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -1564,7 +1760,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1576,7 +1772,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1589,7 +1785,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *NodesRequest) GetHello() *Hello {
@@ -1612,7 +1808,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1624,7 +1820,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1637,7 +1833,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *NodesResponse) GetRegion() string {
@@ -1687,7 +1883,7 @@ type OwnRequest struct {
 
 func (x *OwnRequest) Reset() {
 	*x = OwnRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1699,7 +1895,7 @@ func (x *OwnRequest) String() string {
 func (*OwnRequest) ProtoMessage() {}
 
 func (x *OwnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1712,7 +1908,7 @@ func (x *OwnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnRequest.ProtoReflect.Descriptor instead.
 func (*OwnRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *OwnRequest) GetHello() *Hello {
@@ -1754,7 +1950,7 @@ type OwnMessage struct {
 
 func (x *OwnMessage) Reset() {
 	*x = OwnMessage{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1766,7 +1962,7 @@ func (x *OwnMessage) String() string {
 func (*OwnMessage) ProtoMessage() {}
 
 func (x *OwnMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1779,7 +1975,7 @@ func (x *OwnMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMessage.ProtoReflect.Descriptor instead.
 func (*OwnMessage) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *OwnMessage) GetShard() uint32 {
@@ -1812,7 +2008,7 @@ type OwnResponse struct {
 
 func (x *OwnResponse) Reset() {
 	*x = OwnResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +2020,7 @@ func (x *OwnResponse) String() string {
 func (*OwnResponse) ProtoMessage() {}
 
 func (x *OwnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +2033,7 @@ func (x *OwnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnResponse.ProtoReflect.Descriptor instead.
 func (*OwnResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *OwnResponse) GetTimeMs() int64 {
@@ -1858,7 +2054,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1870,7 +2066,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1883,7 +2079,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *JoinRequest) GetHello() *Hello {
@@ -1917,7 +2113,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1929,7 +2125,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1942,7 +2138,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *JoinResponse) GetMember() uint32 {
@@ -1969,7 +2165,7 @@ type OwnMark struct {
 
 func (x *OwnMark) Reset() {
 	*x = OwnMark{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1981,7 +2177,7 @@ func (x *OwnMark) String() string {
 func (*OwnMark) ProtoMessage() {}
 
 func (x *OwnMark) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1994,7 +2190,7 @@ func (x *OwnMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMark.ProtoReflect.Descriptor instead.
 func (*OwnMark) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *OwnMark) GetEpoch() uint64 {
@@ -2022,7 +2218,7 @@ type OwnStateRequest struct {
 
 func (x *OwnStateRequest) Reset() {
 	*x = OwnStateRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2034,7 +2230,7 @@ func (x *OwnStateRequest) String() string {
 func (*OwnStateRequest) ProtoMessage() {}
 
 func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2047,7 +2243,7 @@ func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateRequest.ProtoReflect.Descriptor instead.
 func (*OwnStateRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *OwnStateRequest) GetHello() *Hello {
@@ -2081,7 +2277,7 @@ type OwnStateResponse struct {
 
 func (x *OwnStateResponse) Reset() {
 	*x = OwnStateResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2289,7 @@ func (x *OwnStateResponse) String() string {
 func (*OwnStateResponse) ProtoMessage() {}
 
 func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2302,7 @@ func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateResponse.ProtoReflect.Descriptor instead.
 func (*OwnStateResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *OwnStateResponse) GetDigest() []byte {
@@ -2139,7 +2335,7 @@ type HoldLogRequest struct {
 
 func (x *HoldLogRequest) Reset() {
 	*x = HoldLogRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2151,7 +2347,7 @@ func (x *HoldLogRequest) String() string {
 func (*HoldLogRequest) ProtoMessage() {}
 
 func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2164,7 +2360,7 @@ func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogRequest.ProtoReflect.Descriptor instead.
 func (*HoldLogRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *HoldLogRequest) GetHello() *Hello {
@@ -2224,7 +2420,7 @@ type HoldLogResponse struct {
 
 func (x *HoldLogResponse) Reset() {
 	*x = HoldLogResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2236,7 +2432,7 @@ func (x *HoldLogResponse) String() string {
 func (*HoldLogResponse) ProtoMessage() {}
 
 func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2249,7 +2445,7 @@ func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogResponse.ProtoReflect.Descriptor instead.
 func (*HoldLogResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *HoldLogResponse) GetEnds() []*SealedAt {
@@ -2306,7 +2502,7 @@ type SealedAt struct {
 
 func (x *SealedAt) Reset() {
 	*x = SealedAt{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2318,7 +2514,7 @@ func (x *SealedAt) String() string {
 func (*SealedAt) ProtoMessage() {}
 
 func (x *SealedAt) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2331,7 +2527,7 @@ func (x *SealedAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedAt.ProtoReflect.Descriptor instead.
 func (*SealedAt) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SealedAt) GetGeneration() []byte {
@@ -2375,7 +2571,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2387,7 +2583,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2400,7 +2596,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AccountRequest) GetHello() *Hello {
@@ -2449,7 +2645,7 @@ type AccountResponse struct {
 
 func (x *AccountResponse) Reset() {
 	*x = AccountResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2461,7 +2657,7 @@ func (x *AccountResponse) String() string {
 func (*AccountResponse) ProtoMessage() {}
 
 func (x *AccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2474,7 +2670,7 @@ func (x *AccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountResponse.ProtoReflect.Descriptor instead.
 func (*AccountResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AccountResponse) GetHead() *AccountHead {
@@ -2517,7 +2713,7 @@ type AccountHead struct {
 
 func (x *AccountHead) Reset() {
 	*x = AccountHead{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2725,7 @@ func (x *AccountHead) String() string {
 func (*AccountHead) ProtoMessage() {}
 
 func (x *AccountHead) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2738,7 @@ func (x *AccountHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountHead.ProtoReflect.Descriptor instead.
 func (*AccountHead) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AccountHead) GetFull() int64 {
@@ -2618,7 +2814,7 @@ type ChangedRow struct {
 
 func (x *ChangedRow) Reset() {
 	*x = ChangedRow{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2630,7 +2826,7 @@ func (x *ChangedRow) String() string {
 func (*ChangedRow) ProtoMessage() {}
 
 func (x *ChangedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2643,7 +2839,7 @@ func (x *ChangedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedRow.ProtoReflect.Descriptor instead.
 func (*ChangedRow) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ChangedRow) GetWindowEnd() int64 {
@@ -2671,7 +2867,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2683,7 +2879,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2696,7 +2892,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -2729,7 +2925,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2741,7 +2937,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2754,7 +2950,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -2784,7 +2980,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2992,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +3005,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -2905,7 +3101,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2917,7 +3113,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2930,7 +3126,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -3131,7 +3327,21 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\fR\acommand\"(\n" +
 	"\x0eSubmitResponse\x12\x16\n" +
-	"\x06result\x18\x01 \x01(\fR\x06result\">\n" +
+	"\x06result\x18\x01 \x01(\fR\x06result\"Q\n" +
+	"\vLogsRequest\x12.\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x12\n" +
+	"\x04ends\x18\x02 \x01(\bR\x04ends\"\x9a\x01\n" +
+	"\fLogsResponse\x12/\n" +
+	"\x04logs\x18\x01 \x03(\v2\x1b.watershed.peer.v1.LogStateR\x04logs\x12\x0e\n" +
+	"\x02up\x18\x02 \x01(\bR\x02up\x12\x1b\n" +
+	"\tsilent_ms\x18\x03 \x01(\x03R\bsilentMs\x12\x18\n" +
+	"\awithout\x18\x04 \x03(\tR\awithout\x12\x12\n" +
+	"\x04away\x18\x05 \x03(\tR\x04away\"m\n" +
+	"\bLogState\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x1b\n" +
+	"\tsilent_ms\x18\x03 \x01(\x03R\bsilentMs\x12\x10\n" +
+	"\x03end\x18\x04 \x01(\x03R\x03end\">\n" +
 	"\fNodesRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\"\x7f\n" +
 	"\rNodesResponse\x12\x16\n" +
@@ -3248,7 +3458,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\x12R\x05until\x12\x16\n" +
-	"\x06coming\x18\a \x01(\bR\x06coming2\x92\b\n" +
+	"\x06coming\x18\a \x01(\bR\x06coming2\xdb\b\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12I\n" +
 	"\x05State\x12\x1f.watershed.peer.v1.StateRequest\x1a\x1d.watershed.peer.v1.StateChunk0\x01\x12L\n" +
@@ -3256,7 +3466,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06Digest\x12 .watershed.peer.v1.DigestRequest\x1a!.watershed.peer.v1.DigestResponse(\x010\x01\x12P\n" +
 	"\aSummary\x12!.watershed.peer.v1.SummaryRequest\x1a\".watershed.peer.v1.SummaryResponse\x12M\n" +
 	"\x06Submit\x12 .watershed.peer.v1.SubmitRequest\x1a!.watershed.peer.v1.SubmitResponse\x12J\n" +
-	"\x05Nodes\x12\x1f.watershed.peer.v1.NodesRequest\x1a .watershed.peer.v1.NodesResponse\x12H\n" +
+	"\x05Nodes\x12\x1f.watershed.peer.v1.NodesRequest\x1a .watershed.peer.v1.NodesResponse\x12G\n" +
+	"\x04Logs\x12\x1e.watershed.peer.v1.LogsRequest\x1a\x1f.watershed.peer.v1.LogsResponse\x12H\n" +
 	"\x03Own\x12\x1d.watershed.peer.v1.OwnRequest\x1a\x1e.watershed.peer.v1.OwnResponse(\x010\x01\x12G\n" +
 	"\x04Join\x12\x1e.watershed.peer.v1.JoinRequest\x1a\x1f.watershed.peer.v1.JoinResponse\x12U\n" +
 	"\bOwnState\x12\".watershed.peer.v1.OwnStateRequest\x1a#.watershed.peer.v1.OwnStateResponse0\x01\x12P\n" +
@@ -3276,7 +3487,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
@@ -3298,27 +3509,30 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*SummaryResponse)(nil),  // 17: watershed.peer.v1.SummaryResponse
 	(*SubmitRequest)(nil),    // 18: watershed.peer.v1.SubmitRequest
 	(*SubmitResponse)(nil),   // 19: watershed.peer.v1.SubmitResponse
-	(*NodesRequest)(nil),     // 20: watershed.peer.v1.NodesRequest
-	(*NodesResponse)(nil),    // 21: watershed.peer.v1.NodesResponse
-	(*OwnRequest)(nil),       // 22: watershed.peer.v1.OwnRequest
-	(*OwnMessage)(nil),       // 23: watershed.peer.v1.OwnMessage
-	(*OwnResponse)(nil),      // 24: watershed.peer.v1.OwnResponse
-	(*JoinRequest)(nil),      // 25: watershed.peer.v1.JoinRequest
-	(*JoinResponse)(nil),     // 26: watershed.peer.v1.JoinResponse
-	(*OwnMark)(nil),          // 27: watershed.peer.v1.OwnMark
-	(*OwnStateRequest)(nil),  // 28: watershed.peer.v1.OwnStateRequest
-	(*OwnStateResponse)(nil), // 29: watershed.peer.v1.OwnStateResponse
-	(*HoldLogRequest)(nil),   // 30: watershed.peer.v1.HoldLogRequest
-	(*HoldLogResponse)(nil),  // 31: watershed.peer.v1.HoldLogResponse
-	(*SealedAt)(nil),         // 32: watershed.peer.v1.SealedAt
-	(*AccountRequest)(nil),   // 33: watershed.peer.v1.AccountRequest
-	(*AccountResponse)(nil),  // 34: watershed.peer.v1.AccountResponse
-	(*AccountHead)(nil),      // 35: watershed.peer.v1.AccountHead
-	(*ChangedRow)(nil),       // 36: watershed.peer.v1.ChangedRow
-	(*SurveyRequest)(nil),    // 37: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),   // 38: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),           // 39: watershed.peer.v1.Extent
-	(*Lack)(nil),             // 40: watershed.peer.v1.Lack
+	(*LogsRequest)(nil),      // 20: watershed.peer.v1.LogsRequest
+	(*LogsResponse)(nil),     // 21: watershed.peer.v1.LogsResponse
+	(*LogState)(nil),         // 22: watershed.peer.v1.LogState
+	(*NodesRequest)(nil),     // 23: watershed.peer.v1.NodesRequest
+	(*NodesResponse)(nil),    // 24: watershed.peer.v1.NodesResponse
+	(*OwnRequest)(nil),       // 25: watershed.peer.v1.OwnRequest
+	(*OwnMessage)(nil),       // 26: watershed.peer.v1.OwnMessage
+	(*OwnResponse)(nil),      // 27: watershed.peer.v1.OwnResponse
+	(*JoinRequest)(nil),      // 28: watershed.peer.v1.JoinRequest
+	(*JoinResponse)(nil),     // 29: watershed.peer.v1.JoinResponse
+	(*OwnMark)(nil),          // 30: watershed.peer.v1.OwnMark
+	(*OwnStateRequest)(nil),  // 31: watershed.peer.v1.OwnStateRequest
+	(*OwnStateResponse)(nil), // 32: watershed.peer.v1.OwnStateResponse
+	(*HoldLogRequest)(nil),   // 33: watershed.peer.v1.HoldLogRequest
+	(*HoldLogResponse)(nil),  // 34: watershed.peer.v1.HoldLogResponse
+	(*SealedAt)(nil),         // 35: watershed.peer.v1.SealedAt
+	(*AccountRequest)(nil),   // 36: watershed.peer.v1.AccountRequest
+	(*AccountResponse)(nil),  // 37: watershed.peer.v1.AccountResponse
+	(*AccountHead)(nil),      // 38: watershed.peer.v1.AccountHead
+	(*ChangedRow)(nil),       // 39: watershed.peer.v1.ChangedRow
+	(*SurveyRequest)(nil),    // 40: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),   // 41: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),           // 42: watershed.peer.v1.Extent
+	(*Lack)(nil),             // 43: watershed.peer.v1.Lack
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -3335,51 +3549,55 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	14, // 11: watershed.peer.v1.DigestResponse.last:type_name -> watershed.peer.v1.DigestSlot
 	0,  // 12: watershed.peer.v1.SummaryRequest.hello:type_name -> watershed.peer.v1.Hello
 	0,  // 13: watershed.peer.v1.SubmitRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 14: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 15: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
-	23, // 16: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
-	0,  // 17: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
-	27, // 18: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
-	0,  // 19: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 20: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
-	32, // 21: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
-	0,  // 22: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
-	35, // 23: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
-	36, // 24: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
-	0,  // 25: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	39, // 26: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	40, // 27: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	2,  // 28: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	6,  // 29: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	9,  // 30: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	12, // 31: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	16, // 32: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	18, // 33: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	20, // 34: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	22, // 35: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	25, // 36: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	28, // 37: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	30, // 38: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	33, // 39: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	37, // 40: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 41: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	7,  // 42: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	10, // 43: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	15, // 44: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	17, // 45: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	19, // 46: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	21, // 47: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	24, // 48: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	26, // 49: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	29, // 50: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	31, // 51: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	34, // 52: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	38, // 53: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	41, // [41:54] is the sub-list for method output_type
-	28, // [28:41] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	0,  // 14: watershed.peer.v1.LogsRequest.hello:type_name -> watershed.peer.v1.Hello
+	22, // 15: watershed.peer.v1.LogsResponse.logs:type_name -> watershed.peer.v1.LogState
+	0,  // 16: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 17: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
+	26, // 18: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
+	0,  // 19: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
+	30, // 20: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
+	0,  // 21: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 22: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
+	35, // 23: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
+	0,  // 24: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
+	38, // 25: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
+	39, // 26: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
+	0,  // 27: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	42, // 28: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	43, // 29: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	2,  // 30: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	6,  // 31: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	9,  // 32: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	12, // 33: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	16, // 34: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	18, // 35: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	23, // 36: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	20, // 37: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	25, // 38: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	28, // 39: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	31, // 40: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	33, // 41: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	36, // 42: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	40, // 43: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 44: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	7,  // 45: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	10, // 46: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	15, // 47: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	17, // 48: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	19, // 49: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	24, // 50: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	21, // 51: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	27, // 52: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	29, // 53: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	32, // 54: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	34, // 55: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	37, // 56: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	41, // 57: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	44, // [44:58] is the sub-list for method output_type
+	30, // [30:44] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -3388,14 +3606,14 @@ func file_watershed_peer_v1_peer_proto_init() {
 		return
 	}
 	file_watershed_peer_v1_peer_proto_msgTypes[3].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[30].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -28,6 +28,7 @@ const (
 	PeerService_Summary_FullMethodName  = "/watershed.peer.v1.PeerService/Summary"
 	PeerService_Submit_FullMethodName   = "/watershed.peer.v1.PeerService/Submit"
 	PeerService_Nodes_FullMethodName    = "/watershed.peer.v1.PeerService/Nodes"
+	PeerService_Logs_FullMethodName     = "/watershed.peer.v1.PeerService/Logs"
 	PeerService_Own_FullMethodName      = "/watershed.peer.v1.PeerService/Own"
 	PeerService_Join_FullMethodName     = "/watershed.peer.v1.PeerService/Join"
 	PeerService_OwnState_FullMethodName = "/watershed.peer.v1.PeerService/OwnState"
@@ -59,6 +60,8 @@ type PeerServiceClient interface {
 	Submit(ctx context.Context, in *SubmitRequest, opts ...grpc.CallOption) (*SubmitResponse, error)
 	// Nodes returns the answering node's region and the current addresses of that region's nodes.
 	Nodes(ctx context.Context, in *NodesRequest, opts ...grpc.CallOption) (*NodesResponse, error)
+	// Logs says which logs of this region answer. Any node replies, from memory.
+	Logs(ctx context.Context, in *LogsRequest, opts ...grpc.CallOption) (*LogsResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
 	// the sender knows that it is listening. It forwards a message for a shard that it does not lead, at most once.
 	Own(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OwnRequest, OwnResponse], error)
@@ -178,6 +181,16 @@ func (c *peerServiceClient) Nodes(ctx context.Context, in *NodesRequest, opts ..
 	return out, nil
 }
 
+func (c *peerServiceClient) Logs(ctx context.Context, in *LogsRequest, opts ...grpc.CallOption) (*LogsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LogsResponse)
+	err := c.cc.Invoke(ctx, PeerService_Logs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerServiceClient) Own(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OwnRequest, OwnResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[4], PeerService_Own_FullMethodName, cOpts...)
@@ -282,6 +295,8 @@ type PeerServiceServer interface {
 	Submit(context.Context, *SubmitRequest) (*SubmitResponse, error)
 	// Nodes returns the answering node's region and the current addresses of that region's nodes.
 	Nodes(context.Context, *NodesRequest) (*NodesResponse, error)
+	// Logs says which logs of this region answer. Any node replies, from memory.
+	Logs(context.Context, *LogsRequest) (*LogsResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
 	// the sender knows that it is listening. It forwards a message for a shard that it does not lead, at most once.
 	Own(grpc.BidiStreamingServer[OwnRequest, OwnResponse]) error
@@ -327,6 +342,9 @@ func (UnimplementedPeerServiceServer) Submit(context.Context, *SubmitRequest) (*
 }
 func (UnimplementedPeerServiceServer) Nodes(context.Context, *NodesRequest) (*NodesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Nodes not implemented")
+}
+func (UnimplementedPeerServiceServer) Logs(context.Context, *LogsRequest) (*LogsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Logs not implemented")
 }
 func (UnimplementedPeerServiceServer) Own(grpc.BidiStreamingServer[OwnRequest, OwnResponse]) error {
 	return status.Error(codes.Unimplemented, "method Own not implemented")
@@ -457,6 +475,24 @@ func _PeerService_Nodes_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PeerService_Logs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LogsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).Logs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_Logs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).Logs(ctx, req.(*LogsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PeerService_Own_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(PeerServiceServer).Own(&grpc.GenericServerStream[OwnRequest, OwnResponse]{ServerStream: stream})
 }
@@ -558,6 +594,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Nodes",
 			Handler:    _PeerService_Nodes_Handler,
+		},
+		{
+			MethodName: "Logs",
+			Handler:    _PeerService_Logs_Handler,
 		},
 		{
 			MethodName: "Join",

@@ -495,6 +495,7 @@ type JobStatus struct {
 	Stalls        []*v1.Stall      `protobuf:"bytes,4,rep,name=stalls,proto3" json:"stalls,omitempty"`
 	Waits         []*Wait          `protobuf:"bytes,5,rep,name=waits,proto3" json:"waits,omitempty"`
 	Stopped       []*StoppedSource `protobuf:"bytes,6,rep,name=stopped,proto3" json:"stopped,omitempty"`
+	Awaited       []string         `protobuf:"bytes,20,rep,name=awaited,proto3" json:"awaited,omitempty"` // regions whose sources are left out, and for which its sinks wait
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -567,6 +568,13 @@ func (x *JobStatus) GetWaits() []*Wait {
 func (x *JobStatus) GetStopped() []*StoppedSource {
 	if x != nil {
 		return x.Stopped
+	}
+	return nil
+}
+
+func (x *JobStatus) GetAwaited() []string {
+	if x != nil {
+		return x.Awaited
 	}
 	return nil
 }
@@ -796,7 +804,7 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\x06behind\x18\t \x01(\bR\x06behind\x12\x1a\n" +
 	"\bunproved\x18\n" +
 	" \x03(\tR\bunproved\x12\x1c\n" +
-	"\tconflicts\x18\v \x01(\x04R\tconflicts\"\x95\x02\n" +
+	"\tconflicts\x18\v \x01(\x04R\tconflicts\"\xaf\x02\n" +
 	"\tJobStatus\x12+\n" +
 	"\x03job\x18\x01 \x01(\v2\x19.watershed.v1.JobOverviewR\x03job\x12\x1e\n" +
 	"\n" +
@@ -806,7 +814,8 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"disorderMs\x12+\n" +
 	"\x06stalls\x18\x04 \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12/\n" +
 	"\x05waits\x18\x05 \x03(\v2\x19.watershed.report.v1.WaitR\x05waits\x12<\n" +
-	"\astopped\x18\x06 \x03(\v2\".watershed.report.v1.StoppedSourceR\astopped\"y\n" +
+	"\astopped\x18\x06 \x03(\v2\".watershed.report.v1.StoppedSourceR\astopped\x12\x18\n" +
+	"\aawaited\x18\x14 \x03(\tR\aawaited\"y\n" +
 	"\x04Wait\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x12\n" +
 	"\x04sink\x18\x02 \x01(\tR\x04sink\x12\x16\n" +

@@ -20,6 +20,7 @@ var Commands = []CommandKind{
 	{Kind: Kind{53, format.Verdicts, "enter_verdict"}, New: newCommand[EnterVerdict]},
 	{Kind: Kind{128, format.Lineages, "set_lineage"}, New: newCommand[SetLineage]},
 	{Kind: Kind{129, format.Lineages, "job_begin"}, New: newCommand[JobBegin], Grows: true},
+	{Kind: Kind{161, format.Repair, "set_defaults"}, New: newCommand[SetDefaults]},
 }
 
 // Tells has a row for each part of the registry that every shard keeps as it was told.
@@ -41,6 +42,7 @@ const (
 	LogSealed      // File is the encoded Seal
 	VerdictEntered // File is the encoded Verdict
 	JobSet         // it has only a Lineage
+	DefaultsSet    // File is the encoded Defaults
 )
 
 // ops has a row for each EntryOp.
@@ -56,10 +58,12 @@ var ops = map[EntryOp]opRule{
 	LogSealed:      {format: 1, enter: (*Registry).enterSeal, value: func(r *Reader) { r.Seal() }},
 	VerdictEntered: {format: format.Verdicts, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }, noun: "a verdict"},
 	JobSet:         {format: format.Lineages, enter: func(*Registry, Entry) {}},
+	DefaultsSet:    {format: format.Repair, enter: (*Registry).enterDefaults, value: func(r *Reader) { r.defaults() }, noun: "defaults for jobs"},
 }
 
 // parts holds what ops keep in a Registry. Its clones share the values, so an op replaces a value and never changes it.
 type parts struct {
+	defaults Defaults
 	verdicts map[crdt.GenerationID][]Verdict
 	lineages map[string]Lineage           // by job
 	jobOf    map[crdt.GenerationID]string // for the generations in lineages

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// defaultsJSON is the output of `job defaults`.
+type defaultsJSON struct {
+	Unreachable string   `json:"unreachable"`
+	Changed     bool     `json:"changed"`
+	Jobs        []string `json:"jobs"`    // that follow the default
+	Folds       []string `json:"folds"`   // that wait all the same
+	Missing     []string `json:"missing"` // regions that will learn of it later
+}
+
+func newJobDefaults() *cobra.Command {
+	var in watershedv1.SetDefaultsRequest
+	cmd := &cobra.Command{
+		Use: "defaults", Short: "Show or choose what jobs do while a region is down",
+		Long: "Choose emit.unreachable once, for all jobs whose files don't, also those that run. With partial=DURATION their sinks\n" +
+			"get windows without the sources that nobody has been able to read for that long, and get them again when they are\n" +
+			"complete. With wait they get no new window meanwhile. Folds can't correct a row, so they follow only their files.\n" +
+			"Without --unreachable the command changes nothing, and lists the jobs that a change would reach.",
+		Example: "  watershed job defaults --endpoint 127.0.0.1:7401\n" +
+			"  watershed job defaults --unreachable partial=400ms --endpoint 127.0.0.1:7401",
+		Args: exactArgs(0),
+	}
+	cmd.Flags().StringVar(&in.Unreachable, "unreachable", "", "wait, or partial=DURATION")
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, _ []string) (err error) {
+		var answer *watershedv1.DefaultsResponse
+		if cmd.Flags().Changed("unreachable") {
+			answer, err = c.SetJobDefaults(ctx, &in)
+		} else {
+			answer, err = c.JobDefaults(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("job defaults: %w", err)
+		}
+		d := defaultsJSON{
+			Unreachable: answer.GetUnreachable(), Changed: answer.GetChanged(), Jobs: append([]string{}, answer.GetJobs()...),
+			Folds: append([]string{}, answer.GetFolds()...), Missing: append([]string{}, answer.GetMissing()...),
+		}
+		if f != output.Table {
+			return output.Object(cmd.OutOrStdout(), f, d)
+		}
+		return output.Text(cmd.OutOrStdout(), d.lines()...)
+	})
+}
+
+func (d defaultsJSON) lines() []string {
+	choice := "unreachable: " + d.Unreachable
+	if d.Changed {
+		choice += " (changed)"
+	}
+	return slices.Concat(
+		[]string{"jobs that follow the default: " + cmp.Or(strings.Join(d.Jobs, ", "), "none")},
+		lineOfNames("folds that wait all the same", d.Folds),
+		[]string{choice},
+		lineOfNames("regions that will learn of it later", d.Missing),
+	)
+}
+
+// lineOfNames returns a line with a label and names, or none without names.
+func lineOfNames(label string, names []string) []string {
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{label + ": " + strings.Join(names, ", ")}
+}

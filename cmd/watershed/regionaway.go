@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/proto/client"
+)
+
+// awayJSON is the output of `region away`.
+type awayJSON struct {
+	Region string   `json:"region"`
+	Jobs   []string `json:"jobs"`            // that wait for it no longer
+	Folds  []string `json:"folds"`           // that still do
+	Shards []uint32 `json:"shards"`          // that it still owns
+	Force  string   `json:"force,omitempty"` // the command that takes them over
+}
+
+func newRegionAway() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "away REGION", Short: "Let all sinks go on without a region that is down",
+		Long: "While a region or its log is down, let the jobs that wait for it send partial windows, with complete: false. They\n" +
+			"send them again when they are complete. Folds keep waiting. Ask any region that is up: it needs no quorum, and tells\n" +
+			"the others. This removes nothing, and ends by itself once the region's sources have caught up or are idle.\n" +
+			"If nobody could take over the region's shards, the command prints the `owner force` that their sinks need.",
+		Example: "  watershed region away us-east --endpoint 10.2.1.1:7401",
+		Args:    exactArgs(1),
+	}
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+		answer, err := c.RegionAway(ctx, args[0])
+		if err != nil {
+			return fmt.Errorf("region away: %w", err)
+		}
+		a := awayJSON{
+			Region: args[0], Jobs: append([]string{}, answer.GetJobs()...), Folds: append([]string{}, answer.GetFolds()...),
+			Shards: append([]uint32{}, answer.GetShards()...),
+		}
+		if len(a.Shards) > 0 {
+			a.Force = "watershed owner force --to " + answer.GetFrom() + " --all"
+		}
+		if f != output.Table {
+			return output.Object(cmd.OutOrStdout(), f, a)
+		}
+		return output.Text(cmd.OutOrStdout(), a.lines()...)
+	})
+}
+
+func (a awayJSON) lines() []string {
+	lines := slices.Concat(
+		[]string{a.Region + " is away until its sources have caught up or are idle"},
+		lineOfNames("jobs that now go on without it", a.Jobs),
+		lineOfNames("folds that keep waiting", a.Folds),
+	)
+	if n := len(a.Shards); n > 0 {
+		owns := fmt.Sprintf("it still owns %d %s, and no majority has taken over.", n, plural(n, "shard"))
+		lines = append(lines, owns+" If it is really down, jobs with `from: owner` also need:", "  "+a.Force)
+	}
+	return lines
+}

@@ -1,0 +1,54 @@
+package jobview
+
+import (
+	"slices"
+	"strings"
+
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// Outage says which sources a job goes on without.
+type Outage struct {
+	Regions []string `json:"regions"`
+	Sources uint32   `json:"sources"`
+	Waits   bool     `json:"sinks_wait"`
+	Away    []string `json:"away,omitempty"`
+	// Commands would let the sinks go on.
+	Commands []string `json:"commands,omitempty"`
+}
+
+// newOutage returns nil if all sources count.
+func newOutage(m *watershedv1.Outage) *Outage {
+	if m == nil {
+		return nil
+	}
+	o := &Outage{Regions: m.GetRegions(), Sources: m.GetSources(), Waits: m.GetWaits(), Away: m.GetAway()}
+	if !o.Waits {
+		return o
+	}
+	for _, region := range o.Regions {
+		if !slices.Contains(o.Away, region) {
+			o.Commands = append(o.Commands, "watershed region away "+region)
+		}
+	}
+	o.Commands = append(o.Commands, "watershed job defaults --unreachable partial=400ms")
+	return o
+}
+
+func (o *Outage) lines() []string {
+	if o == nil {
+		return nil
+	}
+	out := []string{"sources of " + strings.Join(o.Regions, ", ") + " could not be read, and are left out until they have caught up or are idle"}
+	if len(o.Away) > 0 {
+		out = append(out, "declared away: "+strings.Join(o.Away, ", "))
+	}
+	if !o.Waits {
+		return append(out, "windows go on with complete: false")
+	}
+	out = append(out, "queries go on, and sinks wait. They get partial windows in this outage, or in all if the file has no emit.unreachable, after:")
+	for _, command := range o.Commands {
+		out = append(out, "  "+command)
+	}
+	return out
+}

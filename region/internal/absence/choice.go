@@ -1,0 +1,63 @@
+package absence
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Advised is the choice that messages recommend.
+const Advised = "partial=400ms"
+
+// ParseDefaults reads "wait" or "partial=DURATION".
+func ParseDefaults(text string) (registry.Defaults, error) {
+	if text == "wait" {
+		return registry.Defaults{}, nil
+	}
+	after, ok := strings.CutPrefix(text, "partial=")
+	ms, err := strict.ParseDuration(after)
+	if !ok || err != nil || ms < 0 {
+		return registry.Defaults{}, fmt.Errorf("unreachable is %q; expected wait, or a duration as in %s", strict.Shorten(text), Advised)
+	}
+	return registry.Defaults{Partial: true, PartialAfter: ms}, nil
+}
+
+// DefaultsText is the inverse of ParseDefaults.
+func DefaultsText(d registry.Defaults) string {
+	if !d.Partial {
+		return "wait"
+	}
+	return "partial=" + millis(d.PartialAfter).String()
+}
+
+func millis(ms int64) time.Duration {
+	return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+}
+
+// Timed reports whether a job's results wait for a watermark. Those of a pipe, or of global windows alone, do not.
+func Timed(j *job.Job) bool {
+	return Folds(j) || (j.Needs().Time && slices.ContainsFunc(j.Stages(), func(stage *job.Job) bool {
+		return stage.Window.Kind != keyspace.Global
+	}))
+}
+
+// Folds reports whether a job is a fold. It can't correct a row, so nothing but its own file lets it go on without a source.
+func Folds(j *job.Job) bool { return j.Needs().Owner }
+
+// Unchosen reports whether a job has a choice to make, and its file makes none.
+func Unchosen(j *job.Job) bool { return Timed(j) && !j.Emit.Partial && !j.Emit.Waits }
+
+// ChoiceOf returns what holds for a job.
+func ChoiceOf(j *job.Job, d registry.Defaults) registry.Defaults {
+	if Unchosen(j) && !Folds(j) {
+		return d
+	}
+	return registry.Defaults{Partial: j.Emit.Partial, PartialAfter: j.Emit.PartialAfter}
+}

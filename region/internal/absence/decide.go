@@ -1,0 +1,161 @@
+// Package absence decides which sources a shard goes on without, and when an owner whose log is dead hands its shard over.
+// DESIGN.md gives the reasons.
+package absence
+
+import (
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/peer"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// leastSilence is the shortest silence that leaves a region out: three heartbeats.
+const leastSilence = 300 * time.Millisecond
+
+// sight is what a shard's leader sees at one moment. Its methods are pure.
+type sight struct {
+	now      time.Time
+	self     crdt.RegionID
+	state    *shard.State
+	earlier  *shard.State // about movedWithin ago
+	regions  []region     // all members, by name
+	defaults registry.Defaults
+	away     []crdt.RegionID
+	// returned says that this region was left out by the others until a moment ago.
+	returned bool
+	// unreachableAfter is the node's setting.
+	unreachableAfter time.Duration
+}
+
+// region is what the leader knows of a member. Its own region is always heard.
+type region struct {
+	peer.Contact
+	logs logwatch.Report
+}
+
+// changes returns the commands that bring all generations up to date.
+func (s *sight) changes() (list []*shard.Absent) {
+	for _, g := range s.state.Generations() {
+		if next := s.absence(g); !next.Equal(g.Absence) {
+			list = append(list, &shard.Absent{Generation: g.ID, Absence: next})
+		}
+	}
+	return list
+}
+
+// absence returns what a generation should go on without.
+func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
+	choice := ChoiceOf(g.Job, s.defaults)
+	if !Timed(g.Job) || (Folds(g.Job) && !choice.Partial) {
+		return next
+	}
+	for _, r := range s.regions {
+		switch patience := s.patience(g, r.Region); {
+		case s.state.Paused(g): // nobody reads, so no source could come back
+		case s.lost(g, r, patience):
+			next.Regions = append(next.Regions, r.Region)
+		default:
+			next.Sources = append(next.Sources, s.absent(g, r, patience)...)
+		}
+	}
+	slices.SortFunc(next.Sources, crdt.CompareSources)
+	excused := len(s.away) > 0 && lists.All(next.Origins(), func(id crdt.RegionID) bool { return slices.Contains(s.away, id) })
+	next.Sinks = !g.Job.Emit.Partial && (choice.Partial || excused)
+	return next
+}
+
+// patience returns how long a generation waits for a region that is silent.
+func (s *sight) patience(g *shard.Generation, id crdt.RegionID) time.Duration {
+	choice := ChoiceOf(g.Job, s.defaults)
+	after := max(millis(choice.PartialAfter), leastSilence)
+	switch {
+	case Folds(g.Job): // a false alarm changes the order of its events for good
+		return max(after, s.unreachableAfter)
+	case !choice.Partial: // only its feeders go on
+		return logwatch.Noticed
+	case slices.Contains(s.away, id):
+		return min(after, logwatch.Noticed)
+	}
+	return after
+}
+
+// lost reports whether a region is left out as a whole: its sources are unknown, or their idle flags may be stale.
+func (s *sight) lost(g *shard.Generation, r region, patience time.Duration) bool {
+	switch declared := g.Declared(r.Region); {
+	case s.now.Sub(r.Heard) >= patience:
+		return true
+	case g.Without(r.Region):
+		return !declared || !s.reaches(r)
+	default:
+		return !declared && r.logs.Downtime(s.now) >= max(patience, logwatch.Noticed)
+	}
+}
+
+func (s *sight) reaches(r region) bool {
+	return r.Connected && !slices.Contains(s.state.Unreachable, r.Region)
+}
+
+// absent returns the sources that are left out of a region that is not lost.
+func (s *sight) absent(g *shard.Generation, r region, patience time.Duration) (list []crdt.Source) {
+	returned := s.returned && r.Region == s.self && !Folds(g.Job)
+	if len(r.logs.Silent) == 0 && g.Absence.Empty() && !returned {
+		return nil
+	}
+	for st := range g.Sources(r.Region) {
+		var out bool
+		switch {
+		case g.Superseded(st.Source):
+		case returned || g.Absence.Has(st.Source):
+			out = !s.back(g, r, st)
+		default: // a source that moves is being read, whatever the node that asks its log may find
+			out = r.logs.Silence(s.now, st.Source) >= max(patience, logwatch.Noticed) && !s.moved(g, st)
+		}
+		if out {
+			list = append(list, st.Source)
+		}
+	}
+	return list
+}
+
+// back reports whether a source that is left out counts again: once it is idle, or has been read to its end and has got a new
+// record. Any sooner, rows would stop until it has caught up.
+func (s *sight) back(g *shard.Generation, r region, st *shard.SourceState) bool {
+	if !s.reaches(r) || r.logs.Silence(s.now, st.Source) > 0 {
+		return false
+	}
+	if st.Idle {
+		return true
+	}
+	if Folds(g.Job) { // waiting for a backlog is better than folding all of it out of order
+		return r.logs.Up
+	}
+	end, known := r.logs.Ends[logwatch.PartitionOf(st.Source)]
+	return known && st.Point.Offset > end && s.moved(g, st)
+}
+
+// moved reports whether the shard has lately taken records of a source.
+func (s *sight) moved(g *shard.Generation, st *shard.SourceState) bool {
+	earlier := s.earlier.Generation(g.ID)
+	if earlier == nil {
+		return false
+	}
+	was, ok := earlier.Point(st.Source)
+	return ok && st.Point.Offset > was.Offset
+}
+
+// due returns how long it takes until silence alone may leave a region out, but no more than limit.
+func (s *sight) due(limit time.Duration) time.Duration {
+	for _, g := range s.state.Generations() {
+		for _, r := range s.regions {
+			if left := s.patience(g, r.Region) - max(s.now.Sub(r.Heard), 0); left > 0 {
+				limit = min(limit, left)
+			}
+		}
+	}
+	return limit
+}

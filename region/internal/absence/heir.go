@@ -1,0 +1,47 @@
+package absence
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// heirs returns the regions that the shard should be handed to, the best first. There are none unless this region owns it, has rows
+// to send to its own cluster, and that is dead.
+func (s *sight) heirs() (list []crdt.RegionID) {
+	own, _ := lists.Find(s.regions, func(r region) bool { return r.Region == s.self })
+	if !s.state.Owns() || own.logs.Downtime(s.now) < logwatch.Noticed {
+		return nil
+	}
+	if all := s.state.Generations(); !slices.ContainsFunc(all, ownerWritesToLog) || slices.ContainsFunc(all, s.readsOwnLog) {
+		return nil
+	}
+	for _, r := range s.regions {
+		if r.logs.Up && s.reaches(r) && s.state.Regions().Stage(r.Region) <= registry.Member {
+			list = append(list, r.Region)
+		}
+	}
+	return list
+}
+
+// ownerWritesToLog reports whether a generation's rows go to the cluster of the region that owns the shard.
+func ownerWritesToLog(g *shard.Generation) bool {
+	return !g.Job.Emit.EveryRegion && g.Job.Needs().Shards && slices.ContainsFunc(g.Job.Emit.Sinks, func(sink job.Sink) bool {
+		return sink.Kind() == "kafka" || sink.Kind() == "pulsar"
+	})
+}
+
+// readsOwnLog reports whether records still come from this region's cluster. Then it is slow, or has lost only some brokers.
+func (s *sight) readsOwnLog(g *shard.Generation) bool {
+	for st := range g.Sources(s.self) {
+		if s.moved(g, st) {
+			return true
+		}
+	}
+	return false
+}

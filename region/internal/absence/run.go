@@ -1,0 +1,175 @@
+package absence
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/peer"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+const (
+	// lookEvery is the longest pause between two looks.
+	lookEvery = 200 * time.Millisecond
+	// movedWithin is how long a source counts as moving after a record. It is less than logwatch.Noticed.
+	movedWithin = 2 * time.Second
+	// connectWithin is what a new leader allows for reaching its peers, before their silence counts.
+	connectWithin = time.Second
+	// inboxWithin is what a process that was held up allows for reading the messages that have come meanwhile.
+	inboxWithin   = 50 * time.Millisecond
+	proposeWithin = 5 * time.Second
+	// flipPause is the pause after a flip that has failed. Each try holds the shard's writes for a moment.
+	flipPause = 3 * time.Second
+)
+
+// Replica is what Run needs of a shard's replica.
+type Replica interface {
+	Config() *shard.Config
+	State() *shard.State
+	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
+}
+
+// Options says what Run works on.
+type Options struct {
+	Replica          Replica
+	First            func() *shard.State // returns this node's state of shard 0
+	Contacts         func() []peer.Contact
+	Logs             *logwatch.Watch
+	Flip             func(ctx context.Context, to crdt.RegionID) error
+	UnreachableAfter time.Duration
+	Logger           hclog.Logger
+}
+
+// leader is one leadership of a shard.
+type leader struct {
+	Options
+	began    time.Time
+	past     []pastState // of the last movedWithin, the oldest first
+	returned bool        // it has acted on its region's return
+}
+
+type pastState struct {
+	at    time.Time
+	state *shard.State
+}
+
+// Run keeps a shard's Absences up to date until ctx ends. Call it while this node leads the shard.
+func Run(ctx context.Context, o Options) {
+	l := &leader{Options: o, began: time.Now()}
+	heirs := make(chan []crdt.RegionID)
+	defer clock.Beside(ctx, func(ctx context.Context) { l.handOver(ctx, heirs) })()
+	for pause := lookEvery; rest(ctx, pause); {
+		if o.Replica.State().Format < format.Repair {
+			continue
+		}
+		s := l.look(time.Now())
+		if err := l.act(ctx, s); err != nil && ctx.Err() == nil {
+			o.Logger.Debug("could not record which sources are left out", "error", err)
+		}
+		if list := s.heirs(); len(list) > 0 && s.now.Sub(l.began) >= movedWithin {
+			select {
+			case heirs <- list:
+			default: // a flip is under way
+			}
+		}
+		pause = s.due(clock.Next(lookEvery))
+	}
+}
+
+// rest sleeps for a pause. It returns false when ctx has ended.
+func rest(ctx context.Context, pause time.Duration) bool {
+	began := time.Now()
+	if clock.Sleep(ctx, pause) && time.Since(began) > pause+inboxWithin {
+		clock.Sleep(ctx, inboxWithin)
+	}
+	return ctx.Err() == nil
+}
+
+func (l *leader) look(now time.Time) *sight {
+	st, first := l.Replica.State(), l.First()
+	l.past = append(l.past, pastState{now, st})
+	for len(l.past) > 1 && now.Sub(l.past[1].at) >= movedWithin {
+		l.past = slices.Delete(l.past, 0, 1)
+	}
+	s := &sight{
+		now: now, self: l.Replica.Config().Self, state: st, earlier: l.past[0].state, unreachableAfter: l.UnreachableAfter,
+		defaults: first.Registry().Defaults(), away: Away(first), returned: !l.returned && l.Logs.Returned(),
+	}
+	for _, c := range append(l.Contacts(), peer.Contact{Region: s.self, Heard: now, Connected: true}) {
+		if !c.Connected && now.Sub(l.began) < connectWithin {
+			c.Heard = now
+		}
+		s.regions = append(s.regions, region{c, l.Logs.Of(c.Region)})
+	}
+	slices.SortFunc(s.regions, func(a, b region) int { return cmp.Compare(a.Region, b.Region) })
+	return s
+}
+
+// act proposes what has changed, all at once: no job waits for the fsyncs of the others.
+func (l *leader) act(ctx context.Context, s *sight) error {
+	errs := lists.Concurrently(s.changes(), func(c *shard.Absent) error {
+		err := l.propose(ctx, c)
+		g := s.state.Generation(c.Generation)
+		switch {
+		case err != nil || slices.Equal(g.Absence.Origins(), c.Absence.Origins()):
+		case c.Absence.Empty():
+			l.Logger.Info("all sources count again", "job", g.Name)
+		default:
+			l.Logger.Info("sources are left out", "job", g.Name, "regions", lists.Strings(c.Absence.Origins()))
+		}
+		return err
+	})
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	l.returned = l.returned || s.returned
+	if l.Replica.Config().Shard != 0 {
+		return nil
+	}
+	if away := s.stillAway(); !slices.Equal(away, s.away) {
+		l.Logger.Info("regions that are declared away", "regions", lists.Strings(away))
+		return l.propose(ctx, SetAway(s.state, away))
+	}
+	return nil
+}
+
+func (l *leader) propose(ctx context.Context, c shard.Command) error {
+	ctx, cancel := context.WithTimeout(ctx, proposeWithin)
+	defer cancel()
+	_, err := l.Replica.Propose(ctx, c)
+	return err
+}
+
+// handOver flips the shard whenever it is given heirs. After a failure it tries the next of them.
+func (l *leader) handOver(ctx context.Context, heirs <-chan []crdt.RegionID) {
+	var warned clock.Seldom
+	for failures := 0; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case list := <-heirs:
+			to := list[failures%len(list)]
+			err := l.Flip(ctx, to)
+			if err == nil {
+				l.Logger.Warn("the shard was handed over, since this region's log does not answer", "to", to)
+				failures = 0
+				continue
+			}
+			if ctx.Err() == nil && warned.Due("") {
+				l.Logger.Warn("this region's log does not answer, and the shard can't be handed over", "to", to, "error", err)
+			}
+			failures++
+			clock.Sleep(ctx, flipPause)
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package registry
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/watershed-db/watershed/crdt/wire"
+)
+
+// Defaults is what a deployment has chosen for the jobs whose files make no choice.
+type Defaults struct {
+	// Partial and PartialAfter are as in job.Emit.
+	Partial      bool
+	PartialAfter int64
+}
+
+func (d Defaults) appendTo(b []byte) []byte {
+	return binary.AppendUvarint(wire.AppendBool(b, d.Partial), uint64(d.PartialAfter))
+}
+
+func (r *Reader) defaults() Defaults {
+	return Defaults{Partial: r.Bool(), PartialAfter: int64(r.UvarintTo(math.MaxInt64))}
+}
+
+// Defaults returns the deployment's choice. It is zero until one is made.
+func (r *Registry) Defaults() Defaults { return r.defaults }
+
+func (r *Registry) enterDefaults(e Entry) {
+	value := Reader{wire.Reader{B: e.File}}
+	r.defaults = value.defaults()
+}
+
+// SetDefaults replaces the Defaults.
+type SetDefaults struct {
+	Epoch    uint64
+	Defaults Defaults
+}
+
+// AppendBody implements Body.
+func (c *SetDefaults) AppendBody(b []byte) []byte {
+	return c.Defaults.appendTo(binary.AppendUvarint(b, c.Epoch))
+}
+
+// ReadBody implements Body.
+func (c *SetDefaults) ReadBody(r *Reader) {
+	c.Epoch = r.Uvarint()
+	c.Defaults = r.defaults()
+}
+
+// Prepare implements Command.
+func (c *SetDefaults) Prepare(o Owner) (Command, error) {
+	c.Epoch = o.Epoch
+	return c, nil
+}
+
+// Raise implements Command.
+func (c *SetDefaults) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
+
+// Entry implements Command.
+func (c *SetDefaults) Entry(r *Registry, _ Deployment) (Entry, error) {
+	if r.defaults == c.Defaults {
+		return Entry{}, NoChange{}
+	}
+	e := r.Next(c.Epoch, DefaultsSet)
+	e.File = c.Defaults.appendTo(nil)
+	return e, nil
+}

@@ -1,0 +1,95 @@
+package region
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/log"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/internal/absence"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/owner"
+	"github.com/watershed-db/watershed/region/peer"
+	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/workflow"
+)
+
+// watchAbsence makes a replica, while it leads, go on without the sources that nobody can read.
+func (n *Node) watchAbsence(r *replica.Replica, peers *peer.Shard, owned *owner.Shard) {
+	if n.o.Config.Witness() {
+		return
+	}
+	o := absence.Options{
+		Replica: r, Contacts: peers.Contacts, Logs: &n.logs, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
+		Logger: n.o.Logger.Named("absence").With("shard", r.Shard()),
+		First:  func() *shard.State { return n.env.Router.State(0) },
+		Flip: func(ctx context.Context, to crdt.RegionID) error {
+			_, err := owned.Flip(ctx, to)
+			return err
+		},
+	}
+	r.Lead(func(ctx context.Context) { absence.Run(ctx, o) })
+}
+
+// watchLogs finds out which logs answer, until ctx ends.
+func (n *Node) watchLogs(ctx context.Context) {
+	c := n.o.Config
+	if c.Witness() {
+		return
+	}
+	o := logwatch.Options{Self: c.RegionID(), Cluster: n.o.Parts.Ends, Read: n.readLogs, Ask: n.askAboutLogs}
+	for _, r := range c.Regions {
+		if !r.Witness && r.Name != c.Region {
+			o.Others = append(o.Others, crdt.RegionID(r.Name))
+		}
+	}
+	n.logs.Run(ctx, o)
+}
+
+// readLogs returns the topics and partitions that jobs read in this region.
+func (n *Node) readLogs() ([]string, []log.Partition) {
+	first := n.env.Router.State(0)
+	topics, partitions := map[string]bool{}, map[log.Partition]bool{}
+	for _, g := range first.Generations() {
+		if first.Paused(g) {
+			continue
+		}
+		for i := range g.Job.Inputs {
+			topics[g.Job.Inputs[i].Topic] = true
+		}
+		for st := range g.Sources(n.o.Config.RegionID()) {
+			partitions[logwatch.PartitionOf(st.Source)] = true
+		}
+	}
+	return slices.Collect(maps.Keys(topics)), slices.Collect(maps.Keys(partitions))
+}
+
+// askAboutLogs implements logwatch.Options.Ask.
+func (n *Node) askAboutLogs(ctx context.Context, region crdt.RegionID) (out *peerv1.LogsResponse, err error) {
+	first := n.local.Get(0)
+	st := first.State()
+	if st.Format < format.Repair || st.Removed() || st.Registry().Live() == 0 || !slices.Contains(st.Members(first.Config()), region) {
+		return nil, nil
+	}
+	in := &peerv1.LogsRequest{Hello: workflow.HelloOf(n.o.Config, n.o.Config.Region)}
+	for _, r := range n.local.All() {
+		in.Ends = in.Ends || slices.Contains(absence.Without(r.State()), region)
+	}
+	err = n.server.AtRegion(ctx, string(region), func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
+		out, err = peerv1.NewPeerServiceClient(there).Logs(ctx, in)
+		return err
+	})
+	return out, err
+}
+
+// unreadable reports whether the log of another region's source has stopped answering there.
+func (n *Node) unreadable(s crdt.Source) bool {
+	return s.Region != n.o.Config.RegionID() && n.logs.Of(s.Region).Silence(time.Now(), s) >= logwatch.Noticed
+}

@@ -1,0 +1,87 @@
+package service
+
+import (
+	"context"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/absence"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Defaults implements the service.
+func (s lifecycleService) Defaults(ctx context.Context, _ *watershedv1.DefaultsRequest) (*watershedv1.DefaultsResponse, error) {
+	if err := s.refuseWitness(); err != nil {
+		return nil, err
+	}
+	if err := s.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	return s.describeDefaults(s.o.Router.State(0).Registry().Defaults()), nil
+}
+
+// SetDefaults implements the service.
+func (s lifecycleService) SetDefaults(ctx context.Context, in *watershedv1.SetDefaultsRequest) (*watershedv1.DefaultsResponse, error) {
+	d, err := absence.ParseDefaults(in.GetUnreachable())
+	if err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	if err := s.refuseWitness(); err != nil {
+		return nil, err
+	}
+	if s.Workflows.CommonFormat(ctx) < format.Repair {
+		return nil, errOutageFormat
+	}
+	result, err := s.Workflows.Submit(ctx, &registry.SetDefaults{Defaults: d})
+	if err != nil {
+		return nil, err
+	}
+	if !result.Code.Accepted() {
+		return nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Code, result.Reason)
+	}
+	out := s.describeDefaults(d)
+	out.Changed = result.Code == shard.Applied
+	if out.Changed {
+		_, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *registry.Registry) uint64 { return r.PositionOf(result.Generation) })
+	}
+	return out, nil
+}
+
+func (s *Server) describeDefaults(d registry.Defaults) *watershedv1.DefaultsResponse {
+	out := &watershedv1.DefaultsResponse{Unreachable: absence.DefaultsText(d)}
+	out.Jobs, out.Folds = namesOfJobs(s.o.Router.State(0), absence.Unchosen)
+	return out
+}
+
+// namesOfJobs returns the names of the serving jobs that match, with those of folds apart.
+func namesOfJobs(first *shard.State, match func(*job.Job) bool) (jobs, folds []string) {
+	for _, ref := range refsOf(first.Registry(), false) {
+		switch g := first.Generation(ref.generation.ID); {
+		case g == nil || !match(g.Job):
+		case absence.Folds(g.Job):
+			folds = append(folds, ref.name())
+		default:
+			jobs = append(jobs, ref.name())
+		}
+	}
+	return jobs, folds
+}
+
+// waitWarnings says what it means that a job waits for all regions, unless somebody has chosen that.
+func (s *Server) waitWarnings(j *job.Job) []string {
+	choice := absence.ChoiceOf(j, s.o.Router.State(0).Registry().Defaults())
+	if choice.Partial || !absence.Unchosen(j) || len(j.Emit.Sinks) == 0 || len(s.Workflows.Holders()) < 2 {
+		return nil
+	}
+	const stops = "its sinks get no new rows while any region or its log is down: "
+	if absence.Folds(j) {
+		return []string{stops + "set emit.unreachable to wait, or to {partial: 30s} if the fold may get that region's events late"}
+	}
+	return []string{stops + "set emit.unreachable to {partial: 400ms} or to wait, or choose for all jobs with " +
+		"`watershed job defaults --unreachable " + absence.Advised + "`; during an outage, `watershed region away REGION` lets them go on"}
+}

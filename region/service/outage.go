@@ -1,0 +1,143 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/absence"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+const (
+	// missedWithin is how long RegionAway waits for an outage to be noticed, and takenWithin how long for a takeover.
+	missedWithin, takenWithin = 2 * logwatch.Noticed, 3 * time.Second
+	awayPause                 = 100 * time.Millisecond
+)
+
+var errOutageFormat = status.Errorf(codes.FailedPrecondition,
+	"this needs format %d (watershed upgrade); until then, apply each job with emit.unreachable", format.Repair)
+
+func (s *Server) refuseWitness() error {
+	if s.o.Witness() {
+		return status.Errorf(codes.FailedPrecondition, "region %s is a witness, and runs no jobs: ask another region", s.o.Region)
+	}
+	return nil
+}
+
+// Logs implements the service.
+func (s peerService) Logs(_ context.Context, in *peerv1.LogsRequest) (*peerv1.LogsResponse, error) {
+	if err := s.o.Peers.Check(in.GetHello()); err != nil {
+		return nil, err
+	}
+	first := s.o.Router.State(0)
+	report := s.o.LogWatch.Of(s.o.RegionID())
+	report.Without = absence.Without(first)
+	report.Away = absence.Away(first)
+	return report.Encode(time.Now(), in.GetEnds()), nil
+}
+
+// RegionAway implements the service.
+func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAwayRequest) (*watershedv1.RegionAwayResponse, error) {
+	if err := s.refuseWitness(); err != nil {
+		return nil, err
+	}
+	holders := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })
+	if !slices.Contains(holders, in.GetRegion()) {
+		return nil, status.Errorf(codes.InvalidArgument, "no region %.64q has sources; expected one of %s",
+			in.GetRegion(), strings.Join(holders, ", "))
+	}
+	first, region := s.o.Router.State(0), crdt.RegionID(in.GetRegion())
+	if first.Format < format.Repair {
+		return nil, errOutageFormat
+	}
+	if err := s.declareAway(ctx, region); err != nil {
+		return nil, err
+	}
+	out := &watershedv1.RegionAwayResponse{From: s.o.Region, Shards: s.stranded(ctx, region)}
+	out.Jobs, out.Folds = namesOfJobs(first, func(j *job.Job) bool {
+		return absence.Timed(j) && !absence.ChoiceOf(j, first.Registry().Defaults()).Partial
+	})
+	return out, nil
+}
+
+// declareAway records a region as away, as soon as it is missed.
+func (s *Server) declareAway(ctx context.Context, region crdt.RegionID) error {
+	for began := time.Now(); ; {
+		first := s.o.Router.State(0)
+		if absence.Missed(time.Now(), first, region, s.o.LogWatch.Of(region)) {
+			result, err := s.o.Router.Propose(ctx, 0, absence.SetAway(first, append(absence.Away(first), region)))
+			if err != nil || result.Code.Accepted() {
+				return err
+			}
+		} else if time.Since(began) > missedWithin {
+			return status.Errorf(codes.FailedPrecondition, "region %s and its logs answer, as %s sees it: nothing was done; "+
+				"watershed explain JOB says what a job waits for", region, s.o.Region)
+		}
+		if !clock.Sleep(ctx, awayPause) {
+			return status.FromContextError(ctx.Err()).Err()
+		}
+	}
+}
+
+// stranded returns the shards that a region owns although it does not answer, after the time that a takeover needs.
+func (s *Server) stranded(ctx context.Context, region crdt.RegionID) []uint32 {
+	if region == s.o.RegionID() {
+		return nil
+	}
+	if _, err := s.Workflows.Summary(ctx, string(region)); err == nil {
+		return nil
+	}
+	for began := time.Now(); ; {
+		var shards []uint32
+		for _, sh := range s.OwnRegion(ctx).GetShards() {
+			if sh.GetOwner() == string(region) {
+				shards = append(shards, sh.GetShard())
+			}
+		}
+		noMajority := len(s.Workflows.Present()) < 3
+		if len(shards) == 0 || noMajority || time.Since(began) > takenWithin || !clock.Sleep(ctx, awayPause) {
+			return shards
+		}
+	}
+}
+
+// outageOf returns what shard 0 leaves out of a generation, or nil.
+func outageOf(first *shard.State, g *shard.Generation) *watershedv1.Outage {
+	if g.Absence.Empty() {
+		return nil
+	}
+	out := &watershedv1.Outage{Waits: g.Sends() && !g.SendsPartial()}
+	for _, region := range g.Absence.Origins() {
+		out.Regions = append(out.Regions, string(region))
+		out.Sources += uint32(g.AbsentSources(region))
+		if slices.Contains(absence.Away(first), region) {
+			out.Away = append(out.Away, string(region))
+		}
+	}
+	return out
+}
+
+// awaited returns the regions that are down, or whose logs are, and for which a generation's sinks wait until somebody decides.
+func (s *Server) awaited(first *shard.State, g *shard.Generation) []string {
+	if !g.Sends() || g.SendsPartial() {
+		return nil
+	}
+	return lists.Strings(lists.Filter(g.Absence.Origins(), func(region crdt.RegionID) bool {
+		down := g.Without(region) || len(s.o.LogWatch.Of(region).Silent) > 0
+		return down && !slices.Contains(absence.Away(first), region)
+	}))
+}

@@ -1,0 +1,155 @@
+package shard
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// KindAbsent is the kind of Absent.
+const KindAbsent Kind = 160
+
+// Absence names the sources that a generation's partial watermark leaves out. It has no say in the full watermark, so a wrong one
+// costs partial rows, and never a wrong complete one.
+type Absence struct {
+	Regions []crdt.RegionID // with all their sources, declared or not; sorted
+	Sources []crdt.Source   // of other regions; sorted
+	// Sinks says that sinks get partial windows even if the job's file does not ask for them.
+	Sinks bool
+}
+
+// Empty reports whether no source is left out.
+func (x Absence) Empty() bool { return len(x.Regions) == 0 && len(x.Sources) == 0 }
+
+// Has reports whether a source is left out.
+func (x Absence) Has(s crdt.Source) bool {
+	_, found := slices.BinarySearchFunc(x.Sources, s, crdt.CompareSources)
+	return found || slices.Contains(x.Regions, s.Region)
+}
+
+// Origins returns the regions of which any source is left out, sorted.
+func (x Absence) Origins() []crdt.RegionID {
+	list := slices.Clone(x.Regions)
+	for _, s := range x.Sources {
+		if !slices.Contains(list, s.Region) {
+			list = append(list, s.Region)
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// Equal reports whether both say the same.
+func (x Absence) Equal(o Absence) bool {
+	return x.Sinks == o.Sinks && slices.Equal(x.Regions, o.Regions) && slices.Equal(x.Sources, o.Sources)
+}
+
+func (x Absence) appendTo(b []byte) []byte {
+	b = registry.AppendRegions(b, x.Regions)
+	b = wire.AppendList(b, x.Sources, func(s crdt.Source, b []byte) []byte { return crdt.AppendSource(b, s) })
+	return wire.AppendBool(b, x.Sinks)
+}
+
+func readAbsence(r *registry.Reader) Absence {
+	return Absence{
+		Regions: r.Regions(),
+		Sources: wire.List(&r.Reader, registry.MaxSources, r.Source, crdt.CompareSources),
+		Sinks:   r.Bool(),
+	}
+}
+
+// Absent replaces the Absence of a generation.
+type Absent struct {
+	Generation crdt.GenerationID
+	Absence    Absence
+}
+
+func (c *Absent) AppendBody(b []byte) []byte {
+	return c.Absence.appendTo(append(b, c.Generation[:]...))
+}
+
+func (c *Absent) ReadBody(r *registry.Reader) {
+	c.Generation = r.Take16()
+	c.Absence = readAbsence(r)
+}
+
+func absenceKey(id crdt.GenerationID) []byte { return name(nameAbsence, id[:]) }
+
+func (a *applier) absent(c *Absent) {
+	switch g := a.st.generations[c.Generation]; {
+	case g == nil:
+		a.unknown()
+	case g.Absence.Equal(c.Absence):
+		a.end(Duplicate, "")
+	default:
+		g = a.edit(g.ID)
+		g.Absence = c.Absence
+		a.Set(absenceKey(g.ID), c.Absence.appendTo([]byte{registry.RecordVersion}))
+		a.tick(g)
+		a.end(Applied, "")
+	}
+}
+
+func (l *loader) absence(name, value *registry.Reader) {
+	value.RecordVersion()
+	l.of(name).Absence = readAbsence(value)
+}
+
+// Without reports whether the partial watermark leaves out a whole region.
+func (g *Generation) Without(region crdt.RegionID) bool {
+	return slices.Contains(g.Excluded, region) || slices.Contains(g.Absence.Regions, region)
+}
+
+// AbsentSources counts the sources of a region that are left out.
+func (g *Generation) AbsentSources(region crdt.RegionID) int {
+	if g.Without(region) {
+		return g.sourcesOf(region).times().all
+	}
+	return lists.Count(g.Absence.Sources, func(s crdt.Source) bool { return s.Region == region })
+}
+
+// leastPresent is leastActive for the sources that are not left out.
+func (g *Generation) leastPresent(region crdt.RegionID, away bool) (least int64, active bool) {
+	if g.Without(region) {
+		return 0, false
+	}
+	if g.AbsentSources(region) == 0 {
+		return g.leastActive(region, away)
+	}
+	least = crdt.MaxTime
+	for st := range g.Sources(region) {
+		if !st.superseded && (away || !st.Idle) && !g.Absence.Has(st.Source) {
+			least = min(least, st.Point.Watermark)
+			active = true
+		}
+	}
+	return least, active
+}
+
+// SendsPartial reports whether sinks get partial windows. Feeders always do.
+func (g *Generation) SendsPartial() bool { return g.Job.Emit.Partial || g.Absence.Sinks }
+
+// Closed returns the time up to which the stage's windows are due for sinks.
+func (g *Generation) Closed() int64 {
+	if g.SendsPartial() {
+		return g.Partial
+	}
+	return g.Watermark
+}
+
+// HoldsPartial reports whether rows of partial windows have gone into a global stage. It can't tell them from the others.
+func (g *Generation) HoldsPartial() bool {
+	return g.number > 0 && g.Job.Window.Kind == keyspace.Global && g.stages[g.number-1].sum.incomplete
+}
+
+// FeedsPartial reports whether a Feed of the stage's windows up to to has rows that sources were left out of.
+func (g *Generation) FeedsPartial(to int64) bool {
+	if g.Job.Window.Kind == keyspace.Global {
+		return g.HoldsPartial()
+	}
+	return to > g.Watermark
+}
