@@ -10,6 +10,8 @@ sources:
     aggregates: {orders: count(), revenue: sum(total), coupons: count(coupon)}
 window: {tumbling: 1h}
 emit:
+  from: every-region
+  unreachable: {partial: 400ms}
   sinks:
     - kafka: {topic: revenue, format: avro}
 side_outputs: {invalid: {topic: orders-invalid}}

@@ -20,7 +20,9 @@ window: {tumbling: 30s}
 allowed_lateness: 1m
 derive: {surge: "requests / max(drivers, 1)"}
 emit:
-  unreachable: {partial: 5s}
+  # Active-active: each region sends all rows to its own Kafka, and goes on without a region that is down.
+  from: every-region
+  unreachable: {partial: 400ms}
   sinks:
     - kafka: {topic: surge}
 side_outputs: {late: {topic: surge-late}, invalid: {topic: surge-invalid}}

@@ -136,7 +136,7 @@ var may = map[string][]string{
 	"region/backup": {"crdt", "internal/objects", "keyspace", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config",
 		"region/internal/datadir", "region/internal/peering", "region/router", "region/shard", "region/workflow"},
 	"region/internal/logwatch": {"crdt", "log", "proto"},
-	"region/internal/absence": {"crdt", "internal/strict", "keyspace", "processor/job", "region/internal/logwatch",
+	"region/internal/absence": {"crdt", "internal/sinks", "internal/strict", "keyspace", "processor/job", "region/internal/logwatch",
 		"region/internal/state/registry", "region/peer", "region/shard"},
 	"region/internal/digest": {"crdt", "processor/rows"},
 	"region/internal/demand": {},

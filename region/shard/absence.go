@@ -11,7 +11,7 @@ import (
 )
 
 // KindAbsent is the kind of Absent.
-const KindAbsent Kind = 160
+const KindAbsent Kind = 170
 
 // Absence names the sources that a generation's partial watermark leaves out. It has no say in the full watermark, so a wrong one
 // costs partial rows, and never a wrong complete one.

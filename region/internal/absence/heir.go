@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -31,9 +32,8 @@ func (s *sight) heirs() (list []crdt.RegionID) {
 
 // ownerWritesToLog reports whether a generation's rows go to the cluster of the region that owns the shard.
 func ownerWritesToLog(g *shard.Generation) bool {
-	return !g.Job.Emit.EveryRegion && g.Job.Needs().Shards && slices.ContainsFunc(g.Job.Emit.Sinks, func(sink job.Sink) bool {
-		return sink.Kind() == "kafka" || sink.Kind() == "pulsar"
-	})
+	withoutTarget := func(sink job.Sink) bool { return len(sinks.Named(sink.Kind()).Settings) == 0 }
+	return !g.Job.Emit.EveryRegion && g.Job.Needs().Shards && slices.ContainsFunc(g.Job.Emit.Sinks, withoutTarget)
 }
 
 // readsOwnLog reports whether records still come from this region's cluster. Then it is slow, or has lost only some brokers.
