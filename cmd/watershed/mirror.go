@@ -153,7 +153,8 @@ func openArchives(ctx context.Context, c config.Mirror, topics *topicList, logge
 			own = &topicList{named: a.Topics}
 		}
 		opened = append(opened, place)
-		writers = append(writers, archive.NewWriter(place, archive.Config{Topics: own.list, Interval: a.Interval.D(), Logger: logger}))
+		how := archive.Config{Topics: own.list, Interval: a.Interval.D(), Microseconds: a.Microseconds, Logger: logger}
+		writers = append(writers, archive.NewWriter(place, how))
 	}
 	return writers, func() {
 		for _, a := range opened {

@@ -241,6 +241,9 @@ func (s *S3) List(ctx context.Context, prefix string, each func(Info) bool) erro
 
 // ListAfter is List for the keys that sort after a given one. It asks for them in pages of a given size.
 func (s *S3) ListAfter(ctx context.Context, prefix, after string, page int32, each func(Info) bool) error {
+	if strings.HasSuffix(s.o.Bucket, "--x-s3") { // AWS reserves the suffix
+		return fmt.Errorf("%s is a directory bucket, which lists its keys in no order: use a general purpose bucket", s.o.Bucket)
+	}
 	bucket, whole := s.bucketKey(prefix)
 	return s.list(ctx, prefix, &s3.ListObjectsV2Input{Bucket: bucket, Prefix: whole, StartAfter: aws.String(s.o.key(after)), MaxKeys: &page}, each)
 }

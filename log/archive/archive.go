@@ -50,7 +50,7 @@ func Open(ctx context.Context, url string, region crdt.RegionID) (*Archive, erro
 	if err != nil {
 		return nil, fmt.Errorf("archive %s: %w", at, err)
 	}
-	return &Archive{bucket{s3}, at.String(), region}, nil
+	return &Archive{&bucket{s3: s3}, at.String(), region}, nil
 }
 
 // Close closes idle connections.

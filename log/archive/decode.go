@@ -143,7 +143,7 @@ func (f *file) fillColumn(column int, p *page, records []log.Record) bool {
 		case timestampColumn:
 			r.Timestamp = log.NoTimestamp
 			if p.definition[i] == 1 {
-				r.Timestamp = p.int64()
+				r.Timestamp = recordTimestamp(p.int64(), f.Version)
 			}
 		case keyColumn:
 			r.Key = p.bytes(p.definition[i] == 1)

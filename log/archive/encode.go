@@ -2,8 +2,10 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"reflect"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -11,18 +13,25 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-// schema is that of every file. The key of a header is not declared as text: Kafka does not check that it is UTF-8, and one that
-// is not would keep other programs from reading its file.
-var schema = parquet.NewSchema("record", parquet.SchemaOf(struct {
-	Offset    int64  `parquet:"offset"`
-	Timestamp int64  `parquet:"timestamp,optional,timestamp(millisecond)"`
-	Key       []byte `parquet:"key,optional"`
-	Value     []byte `parquet:"value,optional"`
-	Headers   []struct {
-		Key   []byte `parquet:"key"`
-		Value []byte `parquet:"value,optional"`
-	} `parquet:"headers,list"`
-}{}))
+// schemas are those of files, by version.
+var schemas = map[int]*parquet.Schema{millisVersion: schemaIn("millisecond"), FormatVersion: schemaIn("microsecond")}
+
+// schemaIn returns the schema with timestamps in a unit. The key of a header is not declared as text: Kafka does not check that it is
+// UTF-8, and one that is not would keep other programs from reading its file.
+func schemaIn(unit string) *parquet.Schema {
+	var record struct {
+		Offset    int64 `parquet:"offset"`
+		Timestamp int64
+		Key       []byte `parquet:"key,optional"`
+		Value     []byte `parquet:"value,optional"`
+		Headers   []struct {
+			Key   []byte `parquet:"key"`
+			Value []byte `parquet:"value,optional"`
+		} `parquet:"headers,list"`
+	}
+	tag := reflect.StructTag(`parquet:"timestamp,optional,timestamp(` + unit + `)"`)
+	return parquet.NewSchema("record", parquet.SchemaOf(record, parquet.StructTag(tag, "Timestamp")))
+}
 
 // The columns, in the order in which their pages follow each other.
 const (
@@ -44,11 +53,12 @@ func weight(r *log.Record) int {
 	return n
 }
 
-// encode returns the file of records. It fills in the fields of s from Rows on.
+// encode returns the file of records. It fills in the fields of s from Rows on. The version is the newest, unless s has one.
 func encode(s summary, records []log.Record) ([]byte, error) {
+	s.Version = cmp.Or(s.Version, FormatVersion)
 	var out bytes.Buffer
 	// Plain values in Snappy are what every program reads, and the records of a reader can point into such pages.
-	w := parquet.NewWriter(&out, schema, parquet.DefaultEncoding(&parquet.Plain), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1),
+	w := parquet.NewWriter(&out, schemas[s.Version], parquet.DefaultEncoding(&parquet.Plain), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1),
 		parquet.WriteBufferSize(0), parquet.DataPageStatistics(false), // bounds of bytes would copy whole values into the footer
 		parquet.SkipPageBounds("key"), parquet.SkipPageBounds("value"),
 		parquet.SkipPageBounds("headers", "list", "element", "key"), parquet.SkipPageBounds("headers", "list", "element", "value"))
@@ -56,7 +66,7 @@ func encode(s summary, records []log.Record) ([]byte, error) {
 	for rest := records; len(rest) > 0; {
 		n := min(len(rows), len(rest))
 		for i := range n {
-			rows[i] = appendRow(rows[i][:0], &rest[i])
+			rows[i] = appendRow(rows[i][:0], &rest[i], s.Version)
 		}
 		if _, err := w.WriteRows(rows[:n]); err != nil {
 			return nil, fmt.Errorf("encode a Parquet file: %w", err)
@@ -70,7 +80,7 @@ func encode(s summary, records []log.Record) ([]byte, error) {
 	if len(records) == 0 { // the library has not begun the file yet
 		pages = []byte(magic)
 	}
-	s.Version, s.Rows, s.PagesEnd, s.Checksum = FormatVersion, len(records), len(pages), checksum(pages)
+	s.Rows, s.PagesEnd, s.Checksum = len(records), len(pages), checksum(pages)
 	text, err := json.Marshal(s)
 	if err != nil {
 		return nil, err
@@ -85,10 +95,10 @@ func encode(s summary, records []log.Record) ([]byte, error) {
 
 // appendRow appends the values of a record. A value's definition level counts the optional or repeated things above it that are
 // there, and repetition level 1 continues the list of headers.
-func appendRow(row parquet.Row, r *log.Record) parquet.Row {
+func appendRow(row parquet.Row, r *log.Record, version int) parquet.Row {
 	timestamp := parquet.NullValue().Level(0, 0, timestampColumn)
 	if r.Timestamp != log.NoTimestamp {
-		timestamp = parquet.Int64Value(r.Timestamp).Level(0, 1, timestampColumn)
+		timestamp = parquet.Int64Value(storedTimestamp(r.Timestamp, version)).Level(0, 1, timestampColumn)
 	}
 	row = append(row, parquet.Int64Value(r.Offset).Level(0, 0, offsetColumn), timestamp,
 		nullable(r.Key, 0, 1, keyColumn), nullable(r.Value, 0, 1, valueColumn))

@@ -18,8 +18,12 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-// FormatVersion is the version of the files that this build writes, and the only one that it reads.
-const FormatVersion = 1
+const (
+	// FormatVersion is the newest version of files. Its timestamps are microseconds, the only unit that all of Iceberg's readers get right.
+	FormatVersion = 2
+	// millisVersion differs only in that they are milliseconds.
+	millisVersion = 1
+)
 
 // Bounds on a file. A Writer stays within them, and a reader takes no more.
 const (
@@ -125,7 +129,7 @@ func parseSummary(text string) (s summary, err error) {
 	switch {
 	case s.Version > FormatVersion:
 		return summary{}, fmt.Errorf("it has version %d, and this build reads version %d: upgrade it", s.Version, FormatVersion)
-	case err != nil, s.Version != FormatVersion, s.From < 0, s.Next <= s.From, s.Next > maxOffset, s.Before.After > s.From, s.Last.After > s.Next,
+	case err != nil, s.Version < millisVersion, s.From < 0, s.Next <= s.From, s.Next > maxOffset, s.Before.After > s.From, s.Last.After > s.Next,
 		s.Rows < 0, s.Rows > maxRows, s.Lost && s.Rows > 0, s.PagesEnd < len(magic):
 		return summary{}, fmt.Errorf("%w: its summary is impossible", errDamaged)
 	}

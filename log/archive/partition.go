@@ -94,6 +94,9 @@ func (w *Writer) extend(ctx context.Context, from log.Cluster, c chain, p *parti
 	defer cancel()
 	d := draft{from: from, partition: p.Partition, id: id,
 		summary: summary{Log: c.prefix, From: p.last.Next, Next: p.last.Next, Before: p.last.Last, Last: p.last.Last, Latest: p.last.Latest}}
+	if !w.config.Microseconds {
+		d.Version = p.last.Version
+	}
 	var err error
 	if d.From < span.Start {
 		err = d.lose(ctx, span)

@@ -34,7 +34,9 @@ type Config struct {
 	Topics func(context.Context) ([]string, error)
 	// Interval is how long a partition's new records wait in the cluster before they are archived.
 	Interval time.Duration
-	Logger   hclog.Logger
+	// Microseconds writes the newest version also after older files. Otherwise a partition keeps its version, and so all its readers.
+	Microseconds bool
+	Logger       hclog.Logger
 }
 
 // Writer archives topics. It keeps nothing that the files don't say, so it can be killed at any moment, and several can run at once.

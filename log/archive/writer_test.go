@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net/http/httptest"
@@ -9,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/parquet-go/parquet-go"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/log"
@@ -203,4 +205,35 @@ func TestKnownTopicsAreArchivedWhileTheListFails(t *testing.T) {
 	w.produce(w.p, 1)
 	wantError(t, w.catchUp(writer), away, "")
 	w.wantNames(0)
+}
+
+func TestAPartitionKeepsItsUnitUntilItIsToldOtherwise(t *testing.T) {
+	w := newWorld(t)
+	writer := w.writer(w.p.Topic, 1)
+	write := func(offset int64, unit string) {
+		t.Helper()
+		w.produce(w.p, 1700000000123)
+		must(t, w.catchUp(writer))
+		content, err := w.files.read(t.Context(), w.chain(w.p).key(offset))
+		must(t, err)
+		f, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)))
+		must(t, err)
+		if schema := f.Schema().String(); !strings.Contains(schema, unit) {
+			t.Errorf("file %d lacks %s: %s", offset, unit, schema)
+		}
+	}
+	write(0, "MICROS")
+	var first file
+	must(t, w.chain(w.p).load(t.Context(), 0, &first))
+	first.Version = millisVersion
+	older, err := encode(first.summary, first.records)
+	must(t, err)
+	w.replace(w.p, 0, older)
+	write(1, "MILLIS")
+	writer.config.Microseconds = true
+	write(2, "MICROS")
+	writer.config.Microseconds = false
+	write(3, "MICROS")
+	records := w.move(w.p, 1)
+	sameRecords(t, w.fetchAll(w.Log, w.p), records)
 }

@@ -612,7 +612,7 @@ func (c careless) Create(ctx context.Context, key string, body []byte) (objects.
 func TestAStoreWithoutConditionsIsRefused(t *testing.T) {
 	s := Scope{Deployment: "d", Region: "a", Member: 1, Shards: 1}
 	store := new(objects.Memory)
-	if err := claimPrefix(t.Context(), careless{store}, &s); !errors.Is(err, ErrUnconditional) {
+	if err := claimPrefix(t.Context(), careless{store}, &s); !errors.Is(err, objects.ErrUnconditional) {
 		t.Fatal(err)
 	}
 	left := 0

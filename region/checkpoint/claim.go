@@ -2,7 +2,6 @@ package checkpoint
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 
@@ -17,7 +16,7 @@ func claimPrefix(ctx context.Context, store objects.Store, s *Scope) error {
 	want := identity{FormatVersion, s.Deployment, s.Shards}
 	body, _, err := store.Get(ctx, identityKey, maxSmall)
 	if errors.Is(err, objects.ErrNotFound) {
-		if err := checkConditions(ctx, store); err != nil {
+		if err := objects.CheckConditions(ctx, store, conditionsPrefix); err != nil {
 			return err
 		}
 		if _, err = store.Create(ctx, identityKey, encode(want)); !errors.Is(err, objects.ErrExists) {
@@ -29,27 +28,6 @@ func claimPrefix(ctx context.Context, store objects.Store, s *Scope) error {
 		return err
 	}
 	return checkPrefix(body, s)
-}
-
-// ErrUnconditional says that an object store lets two writers both create the same object.
-var ErrUnconditional = errors.New("the object store ignores If-None-Match, so checkpoints could overwrite each other; use a store with conditional writes")
-
-// checkConditions makes sure that the store refuses to create an object that exists. Some servers accept the condition, but
-// ignore it.
-func checkConditions(ctx context.Context, store objects.Store) error {
-	key := conditionsPrefix + rand.Text() // other nodes may test the store at the same time
-	if _, err := store.Create(ctx, key, []byte("1")); err != nil {
-		return err
-	}
-	_, err := store.Create(ctx, key, []byte("2"))
-	_ = store.Delete(ctx, []string{key}) // if nothing may be deleted, one byte stays: no reason to do without checkpoints
-	switch {
-	case err == nil:
-		return ErrUnconditional
-	case !errors.Is(err, objects.ErrExists):
-		return err
-	}
-	return nil
 }
 
 func checkPrefix(body []byte, s *Scope) error {

@@ -55,6 +55,8 @@ type MirrorArchive struct {
 	Topics []string `yaml:"topics,omitempty"`
 	// Interval is how long new records wait before they are archived.
 	Interval Duration `yaml:"interval,omitempty"`
+	// Microseconds changes the unit of partitions whose files have milliseconds, from their next file on.
+	Microseconds bool `yaml:"microseconds,omitempty"`
 }
 
 // Relay is a region that holds copies of the origins' topics.
