@@ -13,14 +13,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/apache/iceberg-go/catalog"
-	_ "github.com/apache/iceberg-go/catalog/rest" // the only kind of catalog
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/commit"
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/place"
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/source"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -128,15 +127,30 @@ func (o *commitFlags) run(ctx context.Context, stderr io.Writer) error {
 	if o.archive != "" {
 		c.Source = source.Archive{Options: options, Topics: o.topics}
 	}
+	warnings := clock.Seldom{Every: time.Hour}
+	c.Warn = func(text string, args ...any) {
+		if warnings.Due(text) {
+			logger.Warn(text, args...)
+		}
+	}
+	var conn connection
+	defer conn.close()
 	l := &loop{logger: logger, status: newStatus(o.table), commit: func(ctx context.Context) (commit.Result, error) {
 		ctx, cancel := context.WithTimeout(ctx, o.timeout)
 		defer cancel()
-		cat, err := o.connect(ctx, p)
+		properties, err := o.catalogProperties(p)
+		if err == nil {
+			err = conn.open(ctx, properties)
+		}
 		if err != nil {
 			return commit.Result{}, err
 		}
-		defer cat.(io.Closer).Close()
-		return c.Commit(ctx, cat, time.Now())
+		c.Storage = properties
+		r, err := c.Commit(ctx, conn.catalog, time.Now())
+		if err != nil && !errors.Is(err, commit.ErrConflict) {
+			conn.close()
+		}
+		return r, err
 	}}
 	if o.http != "" {
 		stop, err := l.status.serve(o.http, logger)
@@ -153,8 +167,8 @@ func (o *commitFlags) run(ctx context.Context, stderr io.Writer) error {
 	return nil
 }
 
-// connect returns a new client of the catalog. So each commit has today's secrets, and no connection that has died silently.
-func (o *commitFlags) connect(ctx context.Context, p place.Place) (catalog.Catalog, error) {
+// catalogProperties returns those of the catalog's client, with today's secrets.
+func (o *commitFlags) catalogProperties(p place.Place) (map[string]string, error) {
 	properties := p.Properties()
 	for _, property := range o.properties {
 		name, value, _ := strings.Cut(property, "=")
@@ -169,9 +183,5 @@ func (o *commitFlags) connect(ctx context.Context, p place.Place) (catalog.Catal
 		properties[name] = value
 	}
 	maps.Copy(properties, map[string]string{"type": "rest", "uri": o.catalog})
-	cat, err := catalog.Load(ctx, "watershed", properties)
-	if err != nil {
-		return nil, fmt.Errorf("reach the catalog at %s: %w", o.catalog, err)
-	}
-	return cat, nil
+	return properties, nil
 }

@@ -305,7 +305,7 @@ func (f *forgetful) List(ctx context.Context, prefix, after string, each func(st
 // commitAt makes one commit from a place at a time, and returns the table's cursor.
 func (w *world) commitAt(p place.Place, now time.Time) source.Cursor {
 	w.Helper()
-	_, err := commit.Committer{Source: source.Sink{Options: source.Options{Place: p, Limit: 100}}, Table: w.name}.Commit(w.Context(), w.catalog, now)
+	_, err := commit.Committer{Source: source.Sink{Options: source.Options{Place: p, Limit: 100}}, Table: w.name, Warn: w.Logf}.Commit(w.Context(), w.catalog, now)
 	must(w, errors.Join(err, w.complete()))
 	cursor, err := source.ParseCursor(w.table().Properties()[commit.CursorProperty])
 	must(w, err)

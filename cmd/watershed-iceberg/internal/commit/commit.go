@@ -8,11 +8,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
+	"github.com/apache/iceberg-go/catalog/rest"
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/source"
@@ -31,6 +34,10 @@ type Committer struct {
 	Table  table.Identifier
 	// Location is where a new table keeps its metadata. If it is empty, the catalog decides.
 	Location string
+	// Storage are the properties with which the committer reaches the store by itself.
+	Storage map[string]string
+	// Warn is told of what holds up no commit. It hears the same text again and again.
+	Warn func(text string, args ...any)
 }
 
 // Result is what a call of Commit has done.
@@ -63,19 +70,23 @@ func (c Committer) Commit(ctx context.Context, cat catalog.Catalog, now time.Tim
 	}
 	files, err := dataFiles(t, batch.Files)
 	if err == nil { // a table that does not fit is not claimed
-		err = c.Source.Claim(ctx, c.name(), t.Metadata().TableUUID().String())
+		err = c.Source.Claim(ctx, cursor, c.name(), t.Metadata().TableUUID().String())
 	}
 	if err != nil {
 		return Result{}, err
 	}
 	var r Result
 	if len(files) > 0 {
-		if t, err = add(ctx, t, files, batch.Cursor); err != nil {
+		if t, err = add(ctx, c.writable(ctx, cat, t), files, batch.Cursor); err != nil {
 			return Result{}, err
 		}
 		r, cursor = Result{Files: len(files), Skipped: batch.Skipped, Snapshot: t.CurrentSnapshot().SnapshotID, More: batch.More}, batch.Cursor
 		for _, f := range files {
 			r.Rows += f.Count()
+		}
+		c.warnOf(t, batch.Files)
+		if err := c.expire(ctx, cat, t, now); err != nil {
+			c.Warn("old snapshots could not be expired; the next commit tries again", "error", err)
 		}
 	}
 	if errors.Is(batch.Stuck, source.ErrOvertaken) {
@@ -86,9 +97,24 @@ func (c Committer) Commit(ctx context.Context, cat catalog.Catalog, now time.Tim
 
 func (c Committer) name() string { return strings.Join(c.Table, ".") }
 
+// warnOf tells what other programs will do wrong with files that were added.
+func (c Committer) warnOf(t *table.Table, files []source.File) {
+	if i := slices.IndexFunc(files, func(f source.File) bool { return f.Millis }); i >= 0 {
+		c.Warn("files have timestamps in milliseconds, so Spark misses their rows when it filters by time: "+
+			"set microseconds: true for the archive in the mirror's file", "file", files[i].URL)
+	}
+	if strings.HasPrefix(files[0].URL, strings.TrimSuffix(t.Location(), "/")+"/") {
+		advice := "remove orphans only while no files wait for a commit"
+		if c.Source.Keeps() {
+			advice = "never remove orphans there, or the archive gets holes"
+		}
+		c.Warn("the files lie below the table's location: "+advice, "location", t.Location())
+	}
+}
+
 // create creates the table with the columns of the first file. While there is no file, it returns no table.
 func (c Committer) create(ctx context.Context, cat catalog.Catalog, now time.Time) (*table.Table, error) {
-	if err := c.Source.Claim(ctx, c.name(), ""); err != nil {
+	if err := c.Source.Claim(ctx, source.Cursor{}, c.name(), ""); err != nil {
 		if t, e := cat.LoadTable(ctx, c.Table); e == nil { // another committer has created and claimed it since
 			return t, nil
 		}
@@ -106,8 +132,10 @@ func (c Committer) create(ctx context.Context, cat catalog.Catalog, now time.Tim
 		return nil, err
 	}
 	properties := iceberg.Properties{table.PropertyFormatVersion: "2", table.ManifestMergeEnabledKey: "true", CursorProperty: source.Cursor{}.String()}
+	properties[table.MetadataDeleteAfterCommitEnabledKey] = "true"
 	if c.Source.Keeps() {
 		properties["gc.enabled"] = "false"
+		properties[table.MaxSnapshotAgeMsKey] = strconv.FormatInt(snapshotAge.Milliseconds(), 10)
 	}
 	options := []catalog.CreateTableOpt{catalog.WithPartitionSpec(specOf(schema, batch.Files[0])), catalog.WithProperties(properties), catalog.WithLocation(c.Location)}
 	t, err := cat.CreateTable(ctx, c.Table, schema, options...)
@@ -115,6 +143,14 @@ func (c Committer) create(ctx context.Context, cat catalog.Catalog, now time.Tim
 		if err = cat.CreateNamespace(ctx, catalog.NamespaceFromIdent(c.Table), nil); err == nil || errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
 			t, err = cat.CreateTable(ctx, c.Table, schema, options...)
 		}
+	}
+	if errors.Is(err, rest.ErrBadRequest) && c.Location == "" { // some catalogs, such as Glue, choose no location
+		namespace, _ := cat.LoadNamespaceProperties(ctx, catalog.NamespaceFromIdent(c.Table)) // the first error says more
+		if namespace["location"] == "" {
+			return nil, fmt.Errorf("create the table: %w (if the catalog needs a location, give --location)", err)
+		}
+		location := strings.TrimSuffix(namespace["location"], "/") + "/" + c.Table[len(c.Table)-1]
+		t, err = cat.CreateTable(ctx, c.Table, schema, append(options, catalog.WithLocation(location))...)
 	}
 	if errors.Is(err, catalog.ErrTableAlreadyExists) {
 		return nil, ErrConflict

@@ -50,7 +50,7 @@ func dataFiles(t *table.Table, files []source.File) ([]iceberg.DataFile, error) 
 	return all, nil
 }
 
-// boundInMicroseconds converts the bounds of timestamps in milliseconds, which an archive has. The library copies them as they are, and
+// boundInMicroseconds converts the bounds of timestamps in milliseconds, which older archives have. The library copies them as they are, and
 // readers would then skip files that have the rows which they look for.
 func boundInMicroseconds(footer *metadata.FileMetaData) {
 	for _, group := range footer.RowGroups {

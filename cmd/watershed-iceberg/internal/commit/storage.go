@@ -7,8 +7,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/apache/iceberg-go/catalog"
 	iceio "github.com/apache/iceberg-go/io"
 	_ "github.com/apache/iceberg-go/io/gocloud/s3" // for tables in buckets, also with credentials from the catalog
+	"github.com/apache/iceberg-go/table"
 
 	"github.com/watershed-db/watershed/internal/durable"
 )
@@ -18,6 +20,17 @@ func init() {
 		iceio.Unregister(scheme)
 		iceio.Register(scheme, func(context.Context, *url.URL, map[string]string) (iceio.IO, error) { return syncedFolder{}, nil })
 	}
+}
+
+// writable returns the table with the committer's own access to the store, if the library can't use what the catalog offers. It
+// can't have its requests signed remotely, for one.
+func (c Committer) writable(ctx context.Context, cat catalog.Catalog, t *table.Table) *table.Table {
+	_, err := t.FS(ctx)
+	if err == nil {
+		return t
+	}
+	c.Warn("the catalog's access to the store can't be used; writing with the committer's own credentials", "error", err)
+	return table.New(t.Identifier(), t.Metadata(), t.MetadataLocation(), iceio.LoadFSFunc(c.Storage, t.MetadataLocation()), cat)
 }
 
 // syncedFolder is the library's file system with fsync. Without it, a power cut could leave the catalog with a snapshot whose manifests are empty.

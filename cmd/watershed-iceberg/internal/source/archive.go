@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/internal/objects"
 )
 
-// archiveVersion is the version of the archive's files that this build reads.
-const archiveVersion = 1
+// The first and the last version of the archive's files that this build reads. Only the first has timestamps in milliseconds.
+const millisVersion, archiveVersion = 1, 2
 
 // Archive is the files of an archive. It writes nothing there.
 type Archive struct {
@@ -32,7 +32,7 @@ type Archive struct {
 func (Archive) Keeps() bool { return true }
 
 // Claim implements Source. An archive can fill any number of tables.
-func (Archive) Claim(context.Context, string, string) error { return nil }
+func (Archive) Claim(context.Context, Cursor, string, string) error { return nil }
 
 // Release implements Source.
 func (Archive) Release(context.Context, Cursor) error { return nil }
@@ -161,7 +161,7 @@ func (c *chain) add(f File) error {
 	switch {
 	case text == nil || json.Unmarshal([]byte(*text), &summary) != nil:
 		return fmt.Errorf("%s %w: its footer has no summary", f.URL, objects.ErrDamaged)
-	case summary.Version != archiveVersion:
+	case summary.Version < millisVersion || summary.Version > archiveVersion:
 		return fmt.Errorf("%s has version %d, and this build knows %d", f.URL, summary.Version, archiveVersion)
 	case summary.Log != c.partition+"/" || summary.From != c.next || summary.Next <= summary.From:
 		return fmt.Errorf("%s %w: it was written for offsets %d to %d of %.300q", f.URL, objects.ErrDamaged, summary.From, summary.Next-1, summary.Log)
@@ -171,6 +171,7 @@ func (c *chain) add(f File) error {
 		parts := strings.Split(c.partition, "/")
 		index, _ := strconv.Atoi(parts[3]) // it has at most 9 digits
 		f.Constants = []Constant{{"region", parts[0]}, {"topic", parts[1]}, {"topic_id", parts[2]}, {"partition", int32(index)}}
+		f.Millis = summary.Version == millisVersion
 		c.files = append(c.files, f)
 	}
 	return nil

@@ -16,6 +16,8 @@ type Cursor struct {
 	Writers map[string]Writer `json:"writers,omitempty"`
 	// Partitions has the offset at which the next file of an archive begins, by REGION/TOPIC/TOPIC-ID/PARTITION.
 	Partitions map[string]int64 `json:"partitions,omitempty"`
+	// Layouts has a copy of the layout of each sink's path, by Writer.Place.
+	Layouts map[uint32]string `json:"layouts,omitempty"`
 }
 
 // Writer is how far the manifests of an outlet are committed.
@@ -45,8 +47,19 @@ func (c Cursor) String() string {
 
 // clone returns a copy that can be changed.
 func (c Cursor) clone() Cursor {
-	next := Cursor{Writers: map[string]Writer{}, Partitions: map[string]int64{}}
+	next := Cursor{Writers: map[string]Writer{}, Partitions: map[string]int64{}, Layouts: map[uint32]string{}}
+	maps.Copy(next.Layouts, c.Layouts)
 	maps.Copy(next.Writers, c.Writers)
 	maps.Copy(next.Partitions, c.Partitions)
 	return next
+}
+
+// has reports whether the table has files of a sink's path. The writer of a path's last commit is never forgotten.
+func (c Cursor) has(place uint32) bool {
+	for _, w := range c.Writers {
+		if w.Place == place {
+			return true
+		}
+	}
+	return false
 }

@@ -81,8 +81,7 @@ type Layout struct {
 
 // ReadLayout returns the layout of a sink's path. It refuses one without Parquet files.
 func ReadLayout(ctx context.Context, p place.Place) (l Layout, err error) {
-	const key = "_watershed/schema.json"
-	text, err := p.Read(ctx, key, maxManifest)
+	text, err := p.Read(ctx, layoutKey, maxManifest)
 	if errors.Is(err, objects.ErrNotFound) {
 		return l, fmt.Errorf("no files sink has written to %s yet: name the target's url followed by the sink's path, which is the job's name by default", p.URL(""))
 	}
@@ -91,9 +90,9 @@ func ReadLayout(ctx context.Context, p place.Place) (l Layout, err error) {
 	}
 	switch err := json.Unmarshal(text, &l); {
 	case err != nil || l.Keys != nil && (*l.Keys < 0 || *l.Keys > len(l.Columns)):
-		return l, fmt.Errorf("%s %w", p.URL(key), objects.ErrDamaged)
+		return l, fmt.Errorf("%s %w", p.URL(layoutKey), objects.ErrDamaged)
 	case l.Version != sinkVersion:
-		return l, fmt.Errorf("%s has version %d, and this build knows %d", p.URL(key), l.Version, sinkVersion)
+		return l, fmt.Errorf("%s has version %d, and this build knows %d", p.URL(layoutKey), l.Version, sinkVersion)
 	case l.Format != "parquet":
 		return l, fmt.Errorf("%s has the format %.20q, and a table needs parquet: give the job such a sink, with another path", p.URL(""), l.Format)
 	}

@@ -24,6 +24,7 @@ const (
 	committed = "_committed/"
 	staged    = "_watershed/staged/"
 	claimKey  = "_watershed/iceberg.json"
+	layoutKey = "_watershed/schema.json"
 )
 
 // forgetAfter is how long a cursor keeps a writer at least. A store may still be copying a manifest whose staged file has just gone.
@@ -54,7 +55,7 @@ func (s Sink) list(ctx context.Context) (map[string][]uint64, error) {
 // Next implements Source.
 func (s Sink) Next(ctx context.Context, c Cursor, now time.Time) (Batch, error) {
 	b := Batch{Cursor: c.clone()}
-	here := crc32.ChecksumIEEE([]byte(s.Place.URL("")))
+	here := s.here()
 	moving, err := s.moving(ctx) // before the manifests, since files move from there to them
 	if err != nil {
 		return b, err
@@ -86,8 +87,32 @@ func (s Sink) Next(ctx context.Context, c Cursor, now time.Time) (Batch, error) 
 			b.Cursor.Writers[writer] = Writer{Last: last, At: now.Unix(), Place: here}
 		}
 	}
+	if len(b.Files) > 0 {
+		errs = append(errs, s.keepLayout(ctx, b.Cursor))
+	}
 	b.Stuck = stuck(errs)
 	return b, nil
+}
+
+// here returns what a cursor calls the path.
+func (s Sink) here() uint32 { return crc32.ChecksumIEEE([]byte(s.Place.URL(""))) }
+
+// keepLayout copies the path's layout into a cursor, or back if it is gone. No snapshot names it, so a table's maintenance takes it
+// for an orphan. Call it only when there are new files: a path that was emptied on purpose has its next sink's layout by then.
+func (s Sink) keepLayout(ctx context.Context, c Cursor) error {
+	text, err := s.Place.Read(ctx, layoutKey, maxManifest)
+	if err == nil {
+		c.Layouts[s.here()] = string(text)
+	}
+	if !errors.Is(err, objects.ErrNotFound) {
+		return err
+	}
+	if kept, ok := c.Layouts[s.here()]; ok {
+		if err := s.Place.Create(ctx, layoutKey, []byte(kept)); !errors.Is(err, objects.ErrExists) {
+			return err
+		}
+	}
+	return nil
 }
 
 // moving returns the writers that have staged files. In a bucket, a move that was interrupted is made again, and brings a manifest back.
@@ -199,12 +224,14 @@ type claim struct {
 	UUID  string `json:"uuid"`
 }
 
-// Claim implements Source.
-func (s Sink) Claim(ctx context.Context, name, uuid string) error {
+// Claim implements Source. A table that has files of the path claims it again, if the claim was removed as an orphan.
+func (s Sink) Claim(ctx context.Context, c Cursor, name, uuid string) error {
 	text, err := s.Place.Read(ctx, claimKey, maxManifest)
 	if errors.Is(err, objects.ErrNotFound) {
-		if _, err := ReadLayout(ctx, s.Place); err != nil || uuid == "" {
-			return err
+		if !c.has(s.here()) {
+			if _, err := ReadLayout(ctx, s.Place); err != nil || uuid == "" {
+				return err
+			}
 		}
 		text, _ = json.Marshal(claim{name, uuid}) // it has only strings
 		if err = s.Place.Create(ctx, claimKey, text); errors.Is(err, objects.ErrExists) {

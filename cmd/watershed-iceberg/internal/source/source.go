@@ -16,8 +16,9 @@ import (
 type Source interface {
 	// Next returns files that are beyond a cursor. What can't be read holds up only the later files of its writer or partition.
 	Next(ctx context.Context, c Cursor, now time.Time) (Batch, error)
-	// Claim fails unless the files may go to a table, given by its UUID. With the empty UUID it asks for a table that is yet to be created.
-	Claim(ctx context.Context, name, uuid string) error
+	// Claim fails unless the files may go to a table, given by its cursor and UUID.
+	// With the empty UUID it asks for a table that is yet to be created.
+	Claim(ctx context.Context, c Cursor, name, uuid string) error
 	// Release tidies up after the files that a committed cursor covers.
 	Release(ctx context.Context, c Cursor) error
 	// Keeps reports whether Watershed itself reads the files, so that nobody may delete them.
@@ -52,6 +53,8 @@ type File struct {
 	Hour *time.Time
 	// Constants are columns that the file lacks, since its path has them.
 	Constants []Constant
+	// Millis says that its timestamps are milliseconds.
+	Millis bool
 }
 
 // Constant is a column with one value in a whole file: a string or an int32.
