@@ -11,6 +11,7 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.ObjectReader;
+import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Stores a fold's states as JSON. */
@@ -18,7 +19,7 @@ final class States<S> {
   private static final int MAX_STATE = 64 << 10; // bytes
 
   /** A state is its fields, private and final ones too. Its methods don't count. */
-  private static final JsonMapper JSON =
+  static final JsonMapper JSON =
       JsonMapper.builder()
           .changeDefaultVisibility(
               v ->
@@ -27,6 +28,9 @@ final class States<S> {
                       .withIsGetterVisibility(Visibility.NONE)
                       .withSetterVisibility(Visibility.NONE))
           .enable(MapperFeature.ALLOW_FINAL_FIELDS_AS_MUTATORS)
+          .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
+          .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
+          .addModule(new RecordKeys())
           .build();
 
   private static final ObjectReader KEYS =
