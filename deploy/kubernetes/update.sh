@@ -13,6 +13,12 @@ evict() {
     "${kube[@]}" create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" --filename - >/dev/null
 }
 
+# No wait mends a pod that fits no machine.
+unscheduled() {
+  "${kube[@]}" get pods --selector app.kubernetes.io/name=watershed --output 'jsonpath={range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="PodScheduled")].reason}{"\n"}{end}' |
+    awk '$2 == "Unschedulable" { printf "; %s fits no machine: add one, or see \"A pod has no machine\" in docs/operations/kubernetes.md", $1 }'
+}
+
 while true; do
   # A pod's state is True if it is ready, and ends with a time if it is terminating.
   pods=$("${kube[@]}" get pods --selector app.kubernetes.io/name=watershed,controller-revision-hash --output 'jsonpath={range .items[*]}{.metadata.name} {.metadata.labels.controller-revision-hash} {.status.conditions[?(@.type=="Ready")].status}{.metadata.deletionTimestamp}{"\n"}{end}')
@@ -37,7 +43,7 @@ while true; do
   if [ "$observed" != "$generation" ]; then
     say "waiting for Kubernetes to see the change"
   elif ((ready < need || ${available:-0} < need)); then # available ones have been ready for minReadySeconds
-    say "waiting: ${available:-0} of $wanted pods are available${down:+; not ready:$down}"
+    say "waiting: ${available:-0} of $wanted pods are available${down:+; not ready:$down}$(unscheduled)"
   elif [ -z "$next" ]; then
     say "all $wanted pods are up to date"
     exit

@@ -6,7 +6,7 @@ metadata:
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: watershed}
   minReplicas: 3
-  maxReplicas: 8 # at most the number of shards. Never set it below the number of pods: Kubernetes would delete the others at once
+  maxReplicas: 8 # at most the number of shards, and of machines. Never set it below the number of nodes: Kubernetes would delete the others at once
   metrics:
     - type: Pods # so it asks for the sum over all pods, rounded up
       pods:
