@@ -45,6 +45,7 @@ webServicePort=$http
 managedLedgerDefaultEnsembleSize=1
 managedLedgerDefaultWriteQuorum=1
 managedLedgerDefaultAckQuorum=1
+nettyMaxFrameSizeBytes=6291456
 diskUsageThreshold=0.999
 diskUsageWarnThreshold=0.999
 transactionCoordinatorEnabled=true

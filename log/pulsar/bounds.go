@@ -26,6 +26,7 @@ type bounds struct {
 	start, committed, written int64
 	last                      position // the last committed entry, or earliest
 	exact                     bool     // the broker has named last itself, and not the place before an empty ledger
+	terminated                bool     // it takes no more messages
 	asked                     time.Time
 	took                      time.Duration // until the broker had told of its ledgers
 	// entries are those that gave the three offsets. They hold while the ledger of opened is written: another cluster has the same positions.
@@ -38,6 +39,7 @@ type extent struct{ first, last int64 }
 
 // ledgers is the broker's account of a partition.
 type ledgers struct {
+	State                      string
 	LastConfirmedEntry         position
 	LastLedgerCreatedTimestamp string
 	Ledgers                    []struct{ LedgerID, Entries int64 } // the open one tells of no entries
@@ -94,6 +96,7 @@ func (c *Client) askBounds(ctx context.Context, p log.Partition) (b bounds, err 
 		if all || mutant.On("pulsar-ignores-open-transactions") {
 			readable = l.LastConfirmedEntry
 		}
+		b.terminated = l.State == "Terminated"
 		b.took = time.Since(b.asked)
 		err = c.measure(ctx, &b, before, &l, readable)
 	} else {
@@ -109,6 +112,14 @@ func (c *Client) askBounds(ctx context.Context, p log.Partition) (b bounds, err 
 		delete(c.seen, p)
 	}
 	return b, err
+}
+
+// brokersOf returns where a partition is read.
+func (c *Client) brokersOf(b *bounds) brokers {
+	if b.terminated {
+		return c.brokers.terminated()
+	}
+	return c.brokers
 }
 
 func (c *Client) lastSeen(p log.Partition) bounds {

@@ -18,10 +18,22 @@ type brokers interface {
 	lastMessage(ctx context.Context, name string) (position, error)
 	// partitions returns the names of a topic's partitions.
 	partitions(ctx context.Context, topic string) ([]string, error)
-	// produce returns a producer. An exclusive one writes each message as an entry, and fails with log.ErrFenced while there is another.
-	produce(ctx context.Context, name string, exclusive bool) (producer, error)
+	// produce returns a producer. An exclusive one fails with log.ErrFenced while there is another.
+	produce(ctx context.Context, name string, how writing) (producer, error)
+	// terminated returns the same brokers for topics that are terminated, over other connections. When a reader reaches the end of
+	// such a topic, the library closes the connection, with all readers and producers on it.
+	terminated() brokers
 	close()
 }
+
+// writing is how a producer writes.
+type writing int
+
+const (
+	batched   writing = iota
+	single            // each message is an entry
+	exclusive         // so too, and it is the only producer
+)
 
 // reader returns messages as long as its first connection lasts. The broker may skip some without a word.
 type reader interface {
@@ -66,11 +78,14 @@ type message struct {
 	at          position
 	index       int64 // of the entry
 	place, size int64
-	replicated  bool // another cluster has it first
+	replicated  bool   // another cluster has it first
+	version     []byte // of its schema
+	frame       frame
 }
 
 // drop is an entry that the library has not passed on.
 type drop struct {
 	at    position
 	chunk bool // it continues a message whose beginning the reader has not seen; otherwise the library can't decode it
+	frame frame
 }

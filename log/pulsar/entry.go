@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/textproto"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,13 +46,14 @@ func (c *Client) extent(ctx context.Context, b *bounds, at position, first bool)
 		return extent{max(index-max(size, 1)+1, 0), index}, nil
 	}
 	silent := errors.Is(err, context.DeadlineExceeded)
-	if !silent && status(err) != http.StatusInternalServerError { // as for long properties
+	_, malformed := errors.AsType[textproto.ProtocolError](err)                 // a key or property has a byte that no header may have
+	if !silent && !malformed && status(err) != http.StatusInternalServerError { // as for long properties
 		return extent{}, err
 	}
 	if index, err = c.search(ctx, name, at); err != nil || !first {
 		return extent{index, index}, err
 	}
-	r, err := c.brokers.read(ctx, name, at)
+	r, err := c.brokersOf(b).read(ctx, name, at)
 	if err != nil {
 		return extent{}, err
 	}
@@ -102,7 +104,8 @@ func (c *Client) search(ctx context.Context, name string, at position) (int64, e
 
 // empty returns the message of an entry that the library has dropped. That is a message without bytes outside a batch, which the
 // library takes for damaged, or else one that is damaged.
-func (c *Client) empty(ctx context.Context, name string, at position) (message, error) {
+func (c *Client) empty(ctx context.Context, name string, d drop) (message, error) {
+	at := d.at
 	h, body, index, err := c.show(ctx, name, at)
 	if err == nil && (len(body) > 0 || h.Get("X-Pulsar-num-batch-message") != "") {
 		err = unsupported("it is damaged")
@@ -116,7 +119,7 @@ func (c *Client) empty(ctx context.Context, name string, at position) (message, 
 	if err != nil {
 		return message{}, fmt.Errorf("entry %s can't be decoded: %w", at, err)
 	}
-	m := message{at: at, index: index, size: 1, replicated: h.Get("X-Pulsar-replicated-from") != ""}
+	m := message{at: at, index: index, size: 1, replicated: h.Get("X-Pulsar-replicated-from") != "", version: d.frame.version, frame: d.frame}
 	m.Timestamp, m.Value, m.Headers = stamp.UnixMilli(), []byte{}, headersOf(properties)
 	if key := h.Get("X-Pulsar-partition-key"); key != "" {
 		m.Key = []byte(key)

@@ -24,9 +24,22 @@ type library struct {
 	endpoint
 	client  pulsar.Client
 	readers *readers
+	aside   *library // for terminated topics; nil in that one
 }
 
 func connect(e endpoint, logger hclog.Logger) (brokers, error) {
+	l, err := newLibrary(e, logger)
+	if err != nil {
+		return nil, err
+	}
+	if l.aside, err = newLibrary(e, logger); err != nil {
+		l.client.Close()
+		return nil, err
+	}
+	return l, nil
+}
+
+func newLibrary(e endpoint, logger hclog.Logger) (*library, error) {
 	l := &library{endpoint: e, readers: new(readers)}
 	options := pulsar.ClientOptions{
 		URL: e.service, TLSConfig: e.tls, ConnectionTimeout: dialWithin, OperationTimeout: operationWithin, KeepAliveInterval: keepAlive,
@@ -74,7 +87,12 @@ func briefly(close func()) {
 	_, _ = await(ctx, func() (any, error) { close(); return nil, nil }, func(any) {}) // it goes on alone
 }
 
-func (l *library) close() { briefly(l.client.Close) }
+func (l *library) close() {
+	briefly(l.client.Close)
+	briefly(l.aside.client.Close)
+}
+
+func (l *library) terminated() brokers { return l.aside }
 
 func (l *library) partitions(ctx context.Context, topic string) ([]string, error) {
 	names, err := await(ctx, func() ([]string, error) { return l.client.TopicPartitions(l.topic(topic)) }, func([]string) {})
@@ -85,8 +103,12 @@ func (l *library) partitions(ctx context.Context, topic string) ([]string, error
 }
 
 func (l *library) lastMessage(ctx context.Context, name string) (position, error) {
+	start := pulsar.LatestMessageID()
+	if l.aside == nil { // a reader at the end would lose its connection before the answer
+		start = pulsar.EarliestMessageID()
+	}
 	return await(ctx, func() (position, error) {
-		r, err := l.client.CreateReader(pulsar.ReaderOptions{Topic: l.topic(name), StartMessageID: pulsar.LatestMessageID(),
+		r, err := l.client.CreateReader(pulsar.ReaderOptions{Topic: l.topic(name), StartMessageID: start,
 			ReceiverQueueSize: 1, SubscriptionRolePrefix: "watershed"})
 		if err != nil {
 			return position{}, err

@@ -27,7 +27,16 @@ func (l libraryLog) with(fields pulsarlog.Fields) libraryLog {
 	return l
 }
 
-func (l libraryLog) SubLogger(fields pulsarlog.Fields) pulsarlog.Logger { return l.with(fields) }
+// SubLogger also learns the number by which commands name a new reader.
+func (l libraryLog) SubLogger(fields pulsarlog.Fields) pulsarlog.Logger {
+	id, numbered := fields["consumerID"].(uint64)
+	if r, ok := l.readers.Load(fields["subscription"]); ok && numbered {
+		r.(*libraryReader).id.Store(id)
+		l.readers.Store(id, r)
+	}
+	return l.with(fields)
+}
+
 func (l libraryLog) WithFields(fields pulsarlog.Fields) pulsarlog.Entry { return l.with(fields) }
 func (l libraryLog) WithError(err error) pulsarlog.Entry                { return l.WithField("error", err) }
 
@@ -35,10 +44,9 @@ func (l libraryLog) WithField(name string, value any) pulsarlog.Entry {
 	return l.with(pulsarlog.Fields{name: value})
 }
 
-func (libraryLog) Debug(...any)          {}
-func (libraryLog) Debugf(string, ...any) {}
-func (libraryLog) Info(...any)           {}
-func (libraryLog) Infof(string, ...any)  {}
+func (libraryLog) Debug(...any)         {}
+func (libraryLog) Info(...any)          {}
+func (libraryLog) Infof(string, ...any) {}
 
 func (l libraryLog) Warn(args ...any)                  { l.hear(fmt.Sprint(args...), false) }
 func (l libraryLog) Warnf(format string, args ...any)  { l.hear(fmt.Sprintf(format, args...), false) }
@@ -54,15 +62,12 @@ func (l libraryLog) hear(text string, failure bool) {
 	}
 	var at position
 	_, rest, chunk := strings.Cut(text, "unexpected chunk messageId [")
-	id, discarded := l.fields["msgID"].(interface {
-		GetLedgerId() uint64
-		GetEntryId() uint64
-	})
+	id, discarded := positionOf(l.fields["msgID"])
 	switch {
 	case chunk && at.UnmarshalText([]byte(rest)) == nil:
-		r.drop(drop{at, true})
+		r.drop(drop{at: at, chunk: true})
 	case discarded:
-		r.drop(drop{at: position{int64(id.GetLedgerId()), int64(id.GetEntryId())}})
+		r.drop(drop{at: id, frame: r.frames.latest(id)})
 	case strings.Contains(text, "decryption"):
 		r.fail(unsupported("a message is encrypted, and Watershed has no keys"))
 	case failure && !strings.Contains(text, "Failed to decompress"): // that one is discarded next

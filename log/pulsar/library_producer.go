@@ -28,11 +28,11 @@ type libraryProducer struct {
 	fail      context.CancelCauseFunc
 }
 
-func (l *library) produce(ctx context.Context, name string, exclusive bool) (producer, error) {
-	p := &libraryProducer{exclusive: exclusive}
+func (l *library) produce(ctx context.Context, name string, how writing) (producer, error) {
+	p := &libraryProducer{exclusive: how == exclusive}
 	p.failed, p.fail = context.WithCancelCause(context.Background())
 	options := pulsar.ProducerOptions{
-		Topic: l.topic(name), SendTimeout: sendWithin, CompressionType: pulsar.LZ4, DisableBatching: exclusive,
+		Topic: l.topic(name), SendTimeout: sendWithin, CompressionType: pulsar.LZ4, DisableBatching: how != batched,
 		// A producer that reconnects sends older messages after newer ones. So it ends instead, and its owner starts over.
 		MaxReconnectToBroker: new(uint),
 		BackOffPolicyFunc: func() backoff.Policy {
@@ -40,7 +40,7 @@ func (l *library) produce(ctx context.Context, name string, exclusive bool) (pro
 			return backoff.NewDefaultBackoff()
 		},
 	}
-	if exclusive {
+	if p.exclusive {
 		options.ProducerAccessMode = pulsar.ProducerAccessModeExclusive
 	}
 	return await(ctx, func() (_ producer, err error) {

@@ -16,7 +16,7 @@ import (
 // readAhead is how many messages a reader asks for before they are needed.
 const readAhead = 1000
 
-// readers are those that are open, by the name of their subscription.
+// readers are those that are open, by the name of their subscription and by their id.
 type readers = sync.Map
 
 // libraryReader implements reader.
@@ -24,6 +24,8 @@ type libraryReader struct {
 	reader  pulsar.Reader
 	broken  atomic.Pointer[error]
 	drops   atomic.Pointer[[]drop] // written by the connection's goroutine alone
+	frames  frames
+	id      atomic.Uint64 // in commands
 	release func()
 }
 
@@ -36,7 +38,10 @@ func (l *library) read(ctx context.Context, name string, from position) (reader,
 	}
 	return await(ctx, func() (reader, error) {
 		l.readers.Store(subscription, r)
-		r.release = func() { l.readers.Delete(subscription) }
+		r.release = func() {
+			l.readers.Delete(subscription)
+			l.readers.CompareAndDelete(r.id.Load(), r)
+		}
 		var err error
 		r.reader, err = l.client.CreateReader(pulsar.ReaderOptions{
 			Topic: l.topic(name), SubscriptionName: subscription, StartMessageID: start, StartMessageIDInclusive: true,
@@ -74,7 +79,8 @@ func (r *libraryReader) next(ctx context.Context, out *message) error {
 	}
 	id := m.ID()
 	*out = message{at: position{id.LedgerID(), id.EntryID()}, place: int64(max(id.BatchIdx(), 0)), size: int64(max(id.BatchSize(), 1)),
-		replicated: m.IsReplicated()}
+		replicated: m.IsReplicated(), version: m.SchemaVersion()}
+	out.frame = r.frames.reach(out.at)
 	out.index = int64(*m.Index()) - out.place + out.size - 1 // the library counts back from the entry's index
 	out.Timestamp, out.Value = m.BrokerPublishTime().UnixMilli(), m.Payload()
 	if out.Value == nil && !m.IsNullValue() {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/log"
@@ -40,15 +41,16 @@ type stream struct {
 	fresh    bool     // it has passed nothing at or above next
 	handled  int      // of its drops
 	lookBack int64
-	markers  bool // gaps of one entry are natural here, and messages don't expire
-	asked    bool // whether they expire
+	markers  bool             // gaps of one entry are natural here, and messages don't expire
+	asked    bool             // whether they expire
+	schemas  map[int64]schema // by version
 
 	records []log.Record
 	bytes   int
 	whole   bool // next is the beginning of an entry
 }
 
-// open starts a reader at the entry of next, or before.
+// open starts a reader at the entry of next, or before. At the end of a terminated topic it starts none.
 func (s *stream) open(ctx context.Context) error {
 	s.close()
 	b, err := s.verify(ctx)
@@ -60,6 +62,10 @@ func (s *stream) open(ctx context.Context) error {
 
 // openWithin is open for bounds that were just verified.
 func (s *stream) openWithin(ctx context.Context, b bounds) error {
+	if b.terminated && s.next >= b.written {
+		return nil
+	}
+	s.schemas = nil // versions count anew after a schema was deleted
 	from := b.last
 	if b.start < b.written { // the broker can't search an empty log
 		switch there, found, err := s.c.locate(ctx, b.name, max(offsets.Entry(s.next)-s.lookBack, 0)); {
@@ -70,7 +76,7 @@ func (s *stream) openWithin(ctx context.Context, b bounds) error {
 		}
 	}
 	s.name, s.from, s.last, s.fresh, s.handled = b.name, from, earliest, true, 0
-	r, err := s.c.brokers.read(ctx, b.name, from)
+	r, err := s.c.brokersOf(&b).read(ctx, b.name, from)
 	if err == nil {
 		s.reader = r
 		_, err = s.verify(ctx) // the reader is of this log
@@ -108,8 +114,12 @@ func (s *stream) read(ctx context.Context, maxBytes int) (records []log.Record, 
 		if s.reader == nil {
 			err = s.open(ctx)
 		}
-		if err == nil {
+		switch {
+		case err != nil:
+		case s.reader != nil:
 			err = s.gather(ctx, maxBytes)
+		case !clock.Sleep(ctx, staleAfter): // a terminated topic may still be deleted
+			err = ctx.Err()
 		}
 		if errors.Is(err, errAgain) {
 			s.close()
@@ -177,6 +187,11 @@ func (s *stream) take(ctx context.Context, m *message) error {
 			s.add(&bundled[i])
 		}
 	default:
+		written, err := s.schemaOf(ctx, m)
+		if err != nil {
+			return err
+		}
+		m.addNotes(written)
 		s.add(&m.Record)
 	}
 	s.next, s.whole, s.last, s.fresh, s.leapt = after, whole, m.at, false, 0
@@ -226,7 +241,7 @@ func (s *stream) takeDropped(ctx context.Context, below position) error {
 		case d.chunk:
 			s.c.logger.Warn("a chunk is skipped, since the topic lacks the beginning of its message", "partition", s.Partition, "entry", d.at)
 		default:
-			m, err := s.c.empty(ctx, s.name, d.at)
+			m, err := s.c.empty(ctx, s.name, d)
 			if err == nil {
 				err = s.take(ctx, &m)
 			}
@@ -249,7 +264,7 @@ func (s *stream) quiet(ctx context.Context) (err error) {
 	if b.committed <= s.next {
 		return nil
 	}
-	last, err := s.c.brokers.lastMessage(ctx, s.name)
+	last, err := s.c.brokersOf(&b).lastMessage(ctx, s.name)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errBroken, err)
 	}

@@ -16,6 +16,7 @@ import (
 type Writer struct {
 	brokers   brokers
 	topic     string
+	how       writing
 	names     []string
 	producers []producer // nil until a partition gets a message
 	written   map[int32]bool
@@ -38,7 +39,7 @@ func (c *Client) NewExclusiveWriter(ctx context.Context, topic string) (*Writer,
 		return nil, err
 	}
 	for i, name := range w.names { // in order, so that one of two rivals gets them all
-		p, err := c.brokers.produce(ctx, name, true)
+		p, err := c.brokers.produce(ctx, name, exclusive)
 		if err != nil {
 			w.Close()
 			return nil, fmt.Errorf("topic %s: %w", topic, err)
@@ -47,6 +48,10 @@ func (c *Client) NewExclusiveWriter(ctx context.Context, topic string) (*Writer,
 	}
 	return w, nil
 }
+
+// KeepKeysApart makes the Writer use no batches, since a Key_Shared subscription hands a whole batch to the consumer of its first key.
+// Batches by key would reorder a partition, and save little where keys seldom repeat. Call it before the first Write.
+func (w *Writer) KeepKeysApart() { w.how = single }
 
 // Partitions returns their number.
 func (w *Writer) Partitions() int32 { return int32(len(w.names)) }
@@ -61,7 +66,7 @@ func (w *Writer) Write(ctx context.Context, m *log.Message) error {
 		return fmt.Errorf("topic %s, partition %d: %w", w.topic, i, log.ErrUnknownTopic)
 	}
 	if w.producers[i] == nil {
-		p, err := w.brokers.produce(ctx, w.names[i], false)
+		p, err := w.brokers.produce(ctx, w.names[i], w.how)
 		if err != nil {
 			return fmt.Errorf("topic %s: %w", w.topic, err)
 		}

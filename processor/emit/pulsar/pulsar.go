@@ -103,6 +103,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	if err != nil {
 		return nil, err
 	}
+	out.writer.KeepKeysApart()
 	return out, nil
 }
 
