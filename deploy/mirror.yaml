@@ -15,6 +15,9 @@ kafka:
   brokers: ["10.1.1.10:9092", "10.1.1.11:9092"]
   client_id: watershed-mirror # Default: watershed-mirror
   disable_bypass: false
+  compression: snappy
+  write_connections: 128
+  transaction_timeout: 5m
   tls:
     ca: /etc/watershed/kafka-ca.pem
     cert: /etc/watershed/mirror.pem
@@ -29,6 +32,9 @@ origins:
       brokers: ["10.0.1.10:9092", "10.0.1.11:9092"]
       client_id: watershed-mirror
       disable_bypass: false
+      compression: snappy # these three count only where the mirror writes
+      write_connections: 128
+      transaction_timeout: 5m
       tls:
         ca: /etc/watershed/kafka-ca.pem
         cert: /etc/watershed/mirror.pem
@@ -49,6 +55,9 @@ relays:
       brokers: ["10.2.1.10:9092"]
       client_id: watershed-mirror
       disable_bypass: false
+      compression: snappy # these three count only where the mirror writes
+      write_connections: 128
+      transaction_timeout: 5m
       tls:
         ca: /etc/watershed/kafka-ca.pem
         cert: /etc/watershed/mirror.pem
@@ -62,6 +71,7 @@ archives:
   - url: "s3://rides-lake/raw"  # s3://BUCKET/PREFIX, with ?endpoint= and ?region= as in node.yaml, or the absolute path of a folder that exists
     topics: [ride-requests]     # Default: those that `topics` and `endpoints` give
     interval: 5m                # how long new records wait in Kafka. Keep it far below the retention. Default: 5m
+    microseconds: false         # also in partitions whose files have timestamps in milliseconds so far. Default: false
 
 # The topics to copy. `topics` lists them by name. With `endpoints`, gRPC addresses of nodes, the mirror copies all topics that the
 # deployment's jobs read, including later jobs. Give at least one of the two. Compacted topics and copies are refused.

@@ -105,6 +105,9 @@ kafka:
   brokers: ["127.0.0.1:9092"] # at least one; the node learns the others from it
 #  client_id: watershed        # this client's name in brokers' logs and quotas. Default: watershed
 #  disable_bypass: true        # the client library decodes all records itself, which is slower (docs/operations/production.md). Default: false
+#  compression: zstd           # none | snappy | gzip | lz4 | zstd. Default: snappy, and gzip or zstd for a record that is too large with that
+#  write_connections: 16       # to each broker, for all sinks and pipes of the node: 4 to 1024. Default: 128
+#  transaction_timeout: 1m     # 10s to 1h, and at most the brokers' transaction.max.timeout.ms. Default: 5m
 #  tls:                        # leave out for unencrypted connections
 #    ca: /etc/watershed/ca.pem           # authorities to trust. Default: the system's
 #    cert: /etc/watershed/client.pem     # the client's certificate, with key; leave out both for none

@@ -127,11 +127,11 @@ func (c *Client) fetchOnce(ctx context.Context, p log.Partition, offset int64, b
 		return fp, 0, err
 	}
 	defer places.(*semaphore.Weighted).Release(1)
-	resp, err := c.cl.Broker(int(part.Leader)).RetriableRequest(ctx, fetchRequest(p, topic.ID, offset, bytes))
+	leader := naming(requestor(c.cl.Broker(int(part.Leader)).RetriableRequest), topic.ID == [16]byte{})
+	fetch, err := fetchRequest(p, topic.ID, offset, bytes).RequestWith(ctx, leader)
 	if err != nil {
 		return fp, 0, err
 	}
-	fetch := resp.(*kmsg.FetchResponse)
 	if err := kerr.ErrorForCode(fetch.ErrorCode); err != nil {
 		return fp, 0, err
 	}

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ type Client struct {
 	usesCursorTopic atomic.Bool // cursors lie beside CursorTopic
 	fetching        sync.Map    // a semaphore for each broker; see atOnce
 	recent          recentTopics
+	compression     compression
 
 	library            *clientLogger
 	explicit, implicit *shared // the connections of Transactors, with versions 1 and 2 of the transaction protocol
@@ -44,6 +46,9 @@ type Client struct {
 // Dial connects to a cluster. While it can't reach a broker, it retries until ctx is done, and logs that at once and then less
 // and less often. If it fails, the error says why the last attempt failed.
 func Dial(ctx context.Context, config Config, logger hclog.Logger) (*Client, error) {
+	if err := config.prepare(); err != nil {
+		return nil, fmt.Errorf("kafka %s: %w", config, err)
+	}
 	opts, err := config.options()
 	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", config, err)
@@ -54,8 +59,9 @@ func Dial(ctx context.Context, config Config, logger hclog.Logger) (*Client, err
 	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", config, err)
 	}
-	c := &Client{config: config, logger: logger, cl: cl, adm: kadm.NewClient(cl), library: library}
-	c.explicit, c.implicit = newShared(c, false, sharedClients), newShared(c, true, sharedClients)
+	c := &Client{config: config, logger: logger, cl: cl, adm: kadm.NewClient(cl), library: library, compression: newCompression(config.Compression)}
+	clients := cmp.Or(config.WriteConnections/2, sharedClients)
+	c.explicit, c.implicit = newShared(c, false, clients), newShared(c, true, clients)
 	if err := c.await(ctx); err != nil {
 		cl.Close()
 		return nil, err

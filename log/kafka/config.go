@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
@@ -34,6 +35,15 @@ type Config struct {
 	ClientID string `yaml:"client_id,omitempty"`
 	// DisableBypass leaves all of a fetch response to the client library; see package bypass.
 	DisableBypass bool `yaml:"disable_bypass,omitempty"`
+	// Compression is that of written batches: none, snappy, gzip, lz4 or zstd. By default it is Snappy, and a stronger one for a record
+	// that is too large with that.
+	Compression string `yaml:"compression,omitempty"`
+	// WriteConnections bounds the connections of all Transactors to one broker. Default: 128.
+	WriteConnections int `yaml:"write_connections,omitempty"`
+	// TransactionTimeout is when the cluster ends a transaction whose writer is gone. Default: 5 minutes.
+	TransactionTimeout time.Duration `yaml:"transaction_timeout,omitempty"`
+
+	login sasl.Mechanism // set by Dial, so that all connections of a Client share the credentials that one of them has fetched
 }
 
 // SASL says how a client logs in. Secrets are read again for each connection, and whenever a broker asks for them again.
@@ -62,6 +72,12 @@ func (c Config) Validate() error {
 	if t := c.TLS; t != nil && (t.Cert == "") != (t.Key == "") {
 		errs = append(errs, errors.New("tls: cert and key belong together; one of them is missing"))
 	}
+	if _, ok := codecs[c.Compression]; !ok {
+		errs = append(errs, fmt.Errorf("compression: %q is none of none, snappy, gzip, lz4, zstd", c.Compression))
+	}
+	if c.WriteConnections != 0 && c.WriteConnections < minWriteConnections {
+		errs = append(errs, fmt.Errorf("write_connections: %d is less than %d", c.WriteConnections, minWriteConnections))
+	}
 	if c.SASL != nil {
 		errs = append(errs, c.SASL.validate())
 	}
@@ -80,11 +96,17 @@ func (c Config) String() string {
 	return s
 }
 
-// options returns the options that all clients of the cluster share.
-func (c Config) options() ([]kgo.Opt, error) {
-	if err := c.Validate(); err != nil {
-		return nil, err
+// prepare validates the configuration, and sets its login.
+func (c *Config) prepare() error {
+	err := c.Validate()
+	if err == nil && c.SASL != nil {
+		c.login, err = c.SASL.mechanism()
 	}
+	return err
+}
+
+// options returns the options that all clients of the cluster share. The configuration must be prepared.
+func (c Config) options() ([]kgo.Opt, error) {
 	id := c.ClientID
 	id = cmp.Or(id, "watershed")
 	opts := []kgo.Opt{
@@ -100,12 +122,8 @@ func (c Config) options() ([]kgo.Opt, error) {
 		}
 		opts = append(opts, kgo.Dialer(c.TLS.Dial))
 	}
-	if c.SASL != nil {
-		login, err := c.SASL.mechanism()
-		if err != nil {
-			return nil, err
-		}
-		opts = append(opts, kgo.SASL(login))
+	if c.login != nil {
+		opts = append(opts, kgo.SASL(c.login))
 	}
 	return opts, nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka/bypass"
+	"github.com/watershed-db/watershed/log/kafka/internal/streak"
 )
 
 // ConsumerConfig bounds what a Consumer fetches ahead. Zero fields get the defaults.
@@ -99,6 +100,7 @@ type assigned struct {
 	topicID log.TopicID
 	next    int64     // no record below it may come
 	missing time.Time // since when the cluster has not known the topic; zero if it does
+	failed  streak.Streak
 }
 
 // NewConsumer returns a consumer without partitions, with its own connections. It asks client about positions and topics, so close
@@ -243,6 +245,9 @@ func (r *Consumer) fail(ctx context.Context, p log.Partition, a *assigned, err e
 		r.checkUnknownTopic(ctx, p, a)
 	case kerr.IsRetriable(err), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		r.logger.Debug("fetch failed, trying again", "partition", p, "error", err)
+		if lasting := a.failed.Add(err, time.Now()); lasting != nil {
+			r.stop(p, lasting)
+		}
 	default:
 		r.stop(p, err)
 	}

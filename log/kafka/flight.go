@@ -52,7 +52,7 @@ func (t *Transactor) startFlight(batches []*batch) *flight {
 		defer close(f.done)
 		defer drop()
 		for _, b := range batches {
-			b.seal(f.identity)
+			b.seal(f.identity, f.shared.client.compression.usual)
 		}
 		prefetched.await(waits) // two requests that add to a transaction at once collide in the coordinator, and the later one waits 20 ms
 		left, tried := slices.Clone(batches), false
@@ -63,7 +63,7 @@ func (t *Transactor) startFlight(batches []*batch) *flight {
 			if tried = true; err == nil {
 				err = f.addPartitions(waits, left)
 			}
-			if err == nil {
+			for err == nil && len(left) > 0 {
 				left, err = f.try(waits, requests, left)
 			}
 			return err
@@ -152,6 +152,8 @@ func (f *flight) reroute(ctx context.Context, batches []*batch) error {
 
 func topicOf(b *batch) string { return b.Topic }
 
+func lacksID(b *batch) bool { return b.topicID == log.TopicID{} }
+
 func grouped[K comparable](batches []*batch, by func(*batch) K) map[K][]*batch {
 	groups := make(map[K][]*batch)
 	for _, b := range batches {
@@ -230,13 +232,13 @@ func (f *flight) deliver(waits, requests context.Context, broker int32, batches 
 	}
 	ctx, cancel := stepContext(requests)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, cl.Broker(int(broker)))
+	resp, err := req.RequestWith(ctx, naming(cl.Broker(int(broker)), slices.ContainsFunc(batches, lacksID)))
 	if err != nil {
 		f.unanswered.Store(true)
 		cl.ForceMetadataRefresh() // the broker may have another address now
 		return batches, fmt.Errorf("produce to %s: broker %d: %w", topics, broker, err)
 	}
-	return unacknowledged(batches, resp)
+	return f.unacknowledged(batches, resp)
 }
 
 // request returns the request for batches, and the names of their topics.
@@ -255,8 +257,9 @@ func (f *flight) request(batches []*batch) (*kmsg.ProduceRequest, string) {
 	return req, strings.Join(names, ",")
 }
 
-// unacknowledged returns the batches that a response does not say are written, and why.
-func unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (left []*batch, err error) {
+// unacknowledged returns the batches that a response does not say are written whole, and why. There is no error for one that
+// goes on with another request.
+func (f *flight) unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (left []*batch, err error) {
 	answers := make(map[log.Partition]*kmsg.ProduceResponseTopicPartition, len(batches))
 	for _, t := range resp.Topics {
 		if i := slices.IndexFunc(batches, func(b *batch) bool { return b.topicID == t.TopicID }); t.Topic == "" && i >= 0 {
@@ -272,9 +275,18 @@ func unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (left []*batch
 		case a == nil:
 			why = errors.New("the broker's answer leaves the partition out")
 		case a.ErrorCode == 0 || a.ErrorCode == kerr.DuplicateSequenceNumber.Code:
+			if b.advance(f.identity, f.shared.client.compression) {
+				left = append(left, b)
+			}
 			continue
-		case a.ErrorCode == kerr.MessageTooLarge.Code:
-			why = fmt.Errorf("%w (%d bytes, %d after compression)", kerr.MessageTooLarge, len(b.records), len(b.sealed))
+		case a.ErrorCode == kerr.MessageTooLarge.Code || a.ErrorCode == kerr.RecordListTooLarge.Code:
+			why = fmt.Errorf("%w (one record of %d bytes, %d after compression)", kerr.ErrorForCode(a.ErrorCode), b.next.bytes, len(b.sealed))
+			if b.shrink(f.identity, f.shared.client.compression) {
+				left = append(left, b)
+				continue
+			}
+		case a.ErrorCode == kerr.UnsupportedCompressionType.Code:
+			why = fmt.Errorf("%w (set kafka.compression)", kerr.UnsupportedCompressionType)
 		case a.ErrorMessage != nil:
 			why = fmt.Errorf("%w (%s)", kerr.ErrorForCode(a.ErrorCode), *a.ErrorMessage)
 		default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -70,7 +71,9 @@ func (l *lanes) Line(broker int32, number int) cache.Line {
 		if err != nil {
 			return cache.Response{}, err
 		}
-		resp, err := s.request(r).RequestWith(ctx, a.cl.Broker(int(broker)))
+		lackID := slices.ContainsFunc(r.Asks, func(a cache.Ask) bool { return a.TopicID == log.TopicID{} })
+		req := s.request(r)
+		resp, err := req.RequestWith(ctx, naming(a.cl.Broker(int(broker)), lackID))
 		claimed := a.bypass.Claim(broker)
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
@@ -80,12 +83,18 @@ func (l *lanes) Line(broker int32, number int) cache.Line {
 			return a.unpack(r, resp, claimed), nil
 		}
 		s = session{}
-		if errors.Is(err, kerr.FetchSessionIDNotFound) || errors.Is(err, kerr.InvalidFetchSessionEpoch) || errors.Is(err, kerr.FetchSessionTopicIDError) {
-			return cache.Response{}, nil // the next request begins another
+		if req.SessionEpoch >= 0 && endsSession(err) {
+			s.refused = req.SessionID == 0
+			return cache.Response{}, nil // the next request begins another, or does without
 		}
 		a.cl.ForceMetadataRefresh() // the broker may have another address now
 		return cache.Response{}, err
 	}
+}
+
+func endsSession(err error) bool {
+	return errors.Is(err, kerr.FetchSessionIDNotFound) || errors.Is(err, kerr.InvalidFetchSessionEpoch) ||
+		errors.Is(err, kerr.FetchSessionTopicIDError)
 }
 
 // session is what a broker remembers of a connection's fetches (KIP-227). A request names only what differs from the last one, and its
@@ -93,6 +102,7 @@ func (l *lanes) Line(broker int32, number int) cache.Line {
 type session struct {
 	id, epoch int32
 	asks      map[log.Partition]*remembered
+	refused   bool // the broker would not begin one
 }
 
 type remembered struct {
@@ -110,7 +120,7 @@ func (s *session) request(r cache.Request) *kmsg.FetchRequest {
 	}
 	asks := r.Asks
 	req.SessionEpoch = -1
-	if r.Session {
+	if r.Session && !s.refused {
 		asks, req.ForgottenTopics = s.change(r.Asks)
 		req.SessionID, req.SessionEpoch = s.id, s.epoch
 	}

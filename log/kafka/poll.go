@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka/bypass"
+	"github.com/watershed-db/watershed/log/kafka/internal/streak"
 )
 
 // maxPollBytes is how many bytes a poll decompresses before it ends.
@@ -131,6 +132,7 @@ func (r *Consumer) takeRecords(f *fetched, limit int) error {
 			return err
 		}
 		f.begun, f.of.missing = true, time.Time{}
+		f.of.failed = streak.Streak{}
 	}
 	for ; len(f.Records) > 0 && len(r.records) < limit && r.decoded < maxPollBytes; f.Records = f.Records[1:] {
 		switch rec := f.Records[0]; {

@@ -56,7 +56,7 @@ func NewProducer(client *Client, config ProducerConfig, logger hclog.Logger) (*P
 	opts = append(opts,
 		kgo.WithLogger(newClientLogger(logger)),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.ProducerBatchCompression(kgo.SnappyCompression()),
+		kgo.ProducerBatchCompression(codecs[client.config.Compression]),
 		kgo.ProducerLinger(config.Linger),
 		kgo.MaxBufferedBytes(config.MaxBuffered),
 		kgo.AllowIdempotentProduceCancellation(),

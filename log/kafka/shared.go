@@ -13,9 +13,12 @@ import (
 	"github.com/watershed-db/watershed/internal/lease"
 )
 
-// sharedClients is how many clients of the library the Transactors of a Client share. Each has one connection to a broker for records,
-// and one for all other requests.
+// sharedClients is how many clients of the library the Transactors of a Client share by default. Each has one connection to a broker for
+// records, and one for all other requests.
 const sharedClients = 64
+
+// minWriteConnections leaves a connection for other topics while one hangs.
+const minWriteConnections = 4
 
 // shared is the connections of all Transactors that speak one version of the transaction protocol. They are opened when needed. It is safe
 // for concurrent use.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	// transactionTimeout is when the cluster itself ends a transaction whose writer is gone for good. Until then, consumers of
+	// transactionTimeout is when, by default, the cluster ends a transaction whose writer is gone for good. Until then, consumers of
 	// committed records wait for it. A successor of the writer ends it at once.
 	transactionTimeout = 5 * time.Minute
 	// stepTimeout bounds each step of a Transactor.
@@ -99,12 +100,16 @@ func (t *Transactor) initProducer(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	timeout := cmp.Or(t.client.config.TransactionTimeout, transactionTimeout)
 	return retryWhileConcurrent(ctx, func() error {
 		req := kmsg.NewPtrInitProducerIDRequest()
-		req.TransactionalID, req.TransactionTimeoutMillis = &t.id, int32(transactionTimeout.Milliseconds())
+		req.TransactionalID, req.TransactionTimeoutMillis = &t.id, int32(timeout.Milliseconds())
 		resp, err := req.RequestWith(ctx, t.cl)
 		if err != nil {
 			return err
+		}
+		if resp.ErrorCode == kerr.InvalidTransactionTimeout.Code {
+			return fmt.Errorf("%w (lower kafka.transaction_timeout, which is %s)", kerr.InvalidTransactionTimeout, timeout)
 		}
 		t.producer, t.epoch = resp.ProducerID, resp.ProducerEpoch
 		return kerr.ErrorForCode(resp.ErrorCode)

@@ -92,7 +92,7 @@ func finder(asks []cache.Ask, resp *kmsg.FetchResponse) func(*kmsg.FetchResponse
 		index int32
 	}
 	keyOf := func(name string, id log.TopicID, index int32) key {
-		if resp.Version >= 13 {
+		if resp.Version > lastNamingVersion {
 			return key{id: id, index: index}
 		}
 		return key{name: name, index: index}

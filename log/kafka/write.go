@@ -25,6 +25,7 @@ type route struct {
 	byKey      kgo.TopicPartitioner
 	keyed      kgo.Record // what byKey is shown
 	keyless    int32      // where records without a key go in the next flight, or log.AnyPartition
+	limit      int        // see batch; it is forgotten with the leaders, so a raised max.message.bytes takes effect
 }
 
 // partitionState is what a Transactor knows of a partition.
@@ -108,6 +109,7 @@ func (t *Transactor) route(ctx context.Context, topic string, partition int32) (
 		}
 		r.partitions[i].leader = leader
 	}
+	r.limit = 0
 	r.asked, t.routes[topic] = time.Now(), r
 	return r, nil
 }
@@ -139,6 +141,7 @@ func (t *Transactor) send(ctx context.Context) error {
 		r := t.routes[b.Topic]
 		p := &r.partitions[b.Index]
 		b.leader, b.sequence, b.known = p.leader, p.sequence, p.added || t.shared.implicit
+		b.limit = r.limit
 		p.sequence, p.added, p.queued = (p.sequence+b.count)&math.MaxInt32, true, nil // sequence numbers wrap around to 0
 		r.keyless, r.keyed.Key = log.AnyPartition, nil
 	}
@@ -164,6 +167,9 @@ func (t *Transactor) awaitFlight(ctx context.Context) error {
 	for _, b := range f.batches {
 		if f.rerouted {
 			t.routes[b.Topic].asked = time.Time{}
+		}
+		if b.limit > 0 {
+			t.routes[b.Topic].limit = b.limit
 		}
 		b.free()
 	}

@@ -134,6 +134,15 @@ func (k *checker) nodes(c Config) {
 func (k *checker) kafka(path string, c Kafka) {
 	k.refuse(len(c.Brokers) == 0, path+".brokers", "at least one HOST:PORT", "is empty")
 	k.addresses(path+".brokers", c.Brokers)
+	if codecs := []string{"none", "snappy", "gzip", "lz4", "zstd"}; c.Compression != "" {
+		k.refuse(!slices.Contains(codecs, c.Compression), path+".compression", strings.Join(codecs, " | "), "is %q", c.Compression)
+	}
+	if n := c.WriteConnections; n != 0 {
+		k.refuse(n < 4 || n > 1024, path+".write_connections", "4 to 1024", "is %d", n)
+	}
+	if d := time.Duration(c.TransactionTimeout); d != 0 {
+		k.refuse(d < 10*time.Second || d > time.Hour, path+".transaction_timeout", "10s to 1h", "is %s", d)
+	}
 	if c.TLS != nil {
 		k.refuse((c.TLS.Cert == "") != (c.TLS.Key == ""), path+".tls", "cert and key, both or neither", "has one of cert and key")
 	}

@@ -102,6 +102,10 @@ type Kafka struct {
 	SASL     *SASL    `yaml:"sasl,omitempty"`
 	// DisableBypass leaves all of a fetch response to the client library.
 	DisableBypass bool `yaml:"disable_bypass,omitempty"`
+
+	Compression        string   `yaml:"compression,omitempty"`         // "": Snappy, or a stronger one where a record needs it
+	WriteConnections   int      `yaml:"write_connections,omitempty"`   // to one broker; 0: 128
+	TransactionTimeout Duration `yaml:"transaction_timeout,omitempty"` // 0: 5m
 }
 
 // Pulsar says how a namespace of the region's Pulsar is reached. Token is the name of a secret.

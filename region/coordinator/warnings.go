@@ -48,7 +48,7 @@ func (n *warningLog) setDescribeError(err error) {
 	defer n.mu.Unlock()
 	n.describeError = ""
 	if err != nil {
-		n.describeError = fmt.Sprintf("Kafka did not describe the job's topics; retrying: %v", err)
+		n.describeError = fmt.Sprintf("the brokers did not describe the job's topics; retrying: %v", err)
 	}
 }
 

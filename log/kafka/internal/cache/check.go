@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka/internal/streak"
 )
 
 const (
@@ -44,6 +45,7 @@ func (c *Cache) check(u *run) {
 // locate asks until it is known whether the log fits a position.
 func (c *Cache) locate(ctx context.Context, pos log.Position) (route Route, head int64, err error) {
 	var missing time.Time // since when the cluster has not known the topic
+	var failed streak.Streak
 	for backoff := (clock.Backoff{First: firstPause, Last: maxPause}); backoff.Sleep(ctx); {
 		trying, cancel := context.WithTimeout(ctx, checkWithin)
 		route, head, err = c.cluster.Locate(trying, pos)
@@ -56,6 +58,9 @@ func (c *Cache) locate(ctx context.Context, pos log.Position) (route Route, head
 		case err == nil || c.cluster.Refuses(err):
 			return route, head, err
 		case !errors.Is(err, log.ErrUnknownTopic):
+			if lasting := failed.Add(err, time.Now()); lasting != nil {
+				return route, 0, lasting
+			}
 			c.config.Logger.Debug("a partition can't be checked, trying again", "partition", pos.Partition, "error", err)
 		case missing.IsZero():
 			missing = time.Now()

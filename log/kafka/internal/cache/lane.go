@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/log/kafka/internal/streak"
 )
 
 // The lanes of a broker. One follows the logs' ends. Its request may be held back for long, and takes in no further run meanwhile, so a
@@ -264,6 +265,7 @@ func (c *Cache) arrive(t *trip, response Response, err error) bool {
 		switch u := t.runs[a.Ask]; {
 		case u.gone() || u.head != t.Asks[a.Ask].Offset: // another lane was faster
 		case a.Err != nil:
+			c.config.Logger.Debug("fetch failed", "partition", u.of.Partition, "error", a.Err)
 			c.fail(u, a.Err, a.Moved)
 		default:
 			if a.Stored > 0 {
@@ -289,6 +291,9 @@ func (c *Cache) answered(u *run, end int64, now time.Time) {
 		u.kept = now
 	}
 	u.end = max(end, 0)
+	for _, k := range u.cursors {
+		k.failed = streak.Streak{}
+	}
 	c.setLive(u, u.head >= u.end && slices.ContainsFunc(u.cursors, func(k *cursor) bool { return k.unread() <= 2*c.fetchBytes }))
 	if !u.live || !u.followed() && len(u.of.runs) > 1 {
 		for _, k := range u.cursors {
@@ -297,11 +302,17 @@ func (c *Cache) answered(u *run, end int64, now time.Time) {
 	}
 }
 
-// fail ends a run whose fetch has failed. If the cause passes, its readers go on.
+// fail ends a run whose fetch has failed. If the cause passes, its readers go on, unless it has lasted.
 func (c *Cache) fail(u *run, err error, passes bool) {
-	if passes {
-		c.doubt(u)
-	} else {
+	if !passes {
 		c.stop(u, err)
+		return
 	}
+	for _, k := range u.cursors {
+		if lasting := k.failed.Add(err, time.Now()); lasting != nil {
+			c.stop(u, lasting)
+			return
+		}
+	}
+	c.doubt(u)
 }

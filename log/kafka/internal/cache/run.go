@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka/internal/streak"
 )
 
 // unknownEnd is the end of a run for which no broker has answered yet.
@@ -59,8 +60,9 @@ type cursor struct {
 	knows  knowledge    // while it has none
 	piece  *piece       // the one to read; nil at the head of the run
 	place  place
-	ready  bool  // it is among its reader's that are
-	err    error // why it stops
+	ready  bool          // it is among its reader's that are
+	err    error         // why it stops
+	failed streak.Streak // it outlives runs, since each failure ends one
 }
 
 // unread returns about how many bytes of its run the cursor has before it.
