@@ -36,18 +36,19 @@ func (c Catalogs) Of(origin crdt.RegionID) Catalog {
 // at them. On an error it returns the number of the record whose schema is missing. An error decides nothing about that record: a
 // registry that lacks an id now may have it later, or elsewhere.
 func LookUp(ctx context.Context, c Catalog, records []log.Record, keys bool) (int, error) {
-	i, err := lookUp(ctx, c, records, func(r *log.Record) []byte { return r.Value })
+	i, err := lookUp(ctx, c, records, func(m log.Meant) ([]byte, []byte) { return m.Value, m.Schema })
 	if err != nil || !keys {
 		return i, err
 	}
-	return lookUp(ctx, c, records, func(r *log.Record) []byte { return r.Key })
+	return lookUp(ctx, c, records, func(m log.Meant) ([]byte, []byte) { return m.Key, m.KeySchema })
 }
 
-func lookUp(ctx context.Context, c Catalog, records []log.Record, part func(*log.Record) []byte) (int, error) {
+func lookUp(ctx context.Context, c Catalog, records []log.Record, part func(log.Meant) (content, noted []byte)) (int, error) {
 	var last int32
 	for i := range records {
-		id, ok := schema.IDOf(part(&records[i]))
-		if !ok || id == last || records[i].Oversized {
+		content, noted := part(records[i].Meant())
+		id, ok := schema.IDOf(content)
+		if !ok || len(noted) > 0 || id == last || records[i].Oversized {
 			continue
 		}
 		if last = id; c == nil {

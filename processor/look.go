@@ -20,6 +20,7 @@ type look struct {
 	hash     crdt.Hash
 	decision Decision       // its Outcome is Counted where the rest depends on what came before
 	moves    bool           // its time moves the watermark
+	noted    bool           // its notes have changed how it was read, which its hash does not show
 	states   []decode.State // of its fields; nil where it can't be decoded, or they are no news to a Sight
 	key      []byte
 	args     []crdt.Value // of the aggregates, or the one event; what count() takes stays null
@@ -137,7 +138,15 @@ func (k *looker) look(r *log.Record, l *look) {
 	}
 }
 
-func (k *looker) judge(r *log.Record, l *look) (v Decision) {
+func (k *looker) judge(r *log.Record, l *look) Decision {
+	l.noted = false
+	if k.view != nil && r.Noted() && k.input.NotesMatter() {
+		return k.judgeNoted(r, l)
+	}
+	return k.judgeBytes(r, l)
+}
+
+func (k *looker) judgeBytes(r *log.Record, l *look) (v Decision) {
 	v = Decision{Outcome: crdt.Invalid, Time: crdt.MinTime}
 	var err error
 	switch {

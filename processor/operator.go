@@ -105,7 +105,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	if o.call != nil && l.made == nil && l.decision.Outcome == crdt.Counted {
 		panic("processor: a record is taken that its function was not asked about")
 	}
-	if o.input.NeedsRegistry() {
+	if l.noted || o.input.NeedsRegistry() {
 		if err := o.settleSchema(offset, l); err != nil {
 			return Decision{}, err
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Sight collects what an operator notices about its records beyond its decisions, such as fields that the job reads and no
@@ -16,6 +17,13 @@ type Sight struct {
 	News     bool // something of Mixed is new; who has looked at it sets it back
 	absent   int
 	extremes bool // there is a min or a max
+
+	Records uint64 // that it has seen
+	Whole   bool   // they are all of their source so far
+
+	input         *plan.Input
+	timed, in1970 uint64 // records with an event time, and those with one that a coarser unit would make plausible
+	sample        *sample
 }
 
 // Mixed is what a min or max has taken.
@@ -29,12 +37,32 @@ type Mixed struct {
 func (r Reader) Observe() *Sight {
 	o := r.fed.op
 	o.sight = &Sight{Fields: make([]bool, len(o.input.Fields)), Mixed: make([]Mixed, len(o.ops)), absent: len(o.input.Fields)}
+	o.sight.input = o.input
+	o.sight.Whole = o.point.Last == crdt.Hash{}
 	o.sight.extremes = slices.Contains(o.takes, aggregate.Ordered)
 	return o.sight
 }
 
+// CopyFrom makes s know what another Sight of the same input does.
+func (s *Sight) CopyFrom(other *Sight) {
+	fields, mixed := s.Fields[:0], s.Mixed[:0]
+	*s = *other
+	s.Fields = append(fields, other.Fields...)
+	s.Mixed = append(mixed, other.Mixed...)
+}
+
+// Times of 1990 to 2100 lie between these, if their unit is a thousand times coarser than the declared one.
+const from1990, to2100 = 631_152_000, 4_102_444_800
+
 // take notes what a record has shown.
 func (s *Sight) take(l *look, takes []aggregate.Argument) {
+	s.Records++
+	if t := l.decision.Time; t != crdt.MinTime {
+		s.timed++
+		if t >= from1990 && t < to2100 {
+			s.in1970++
+		}
+	}
 	if s.absent > 0 {
 		s.fields(l.states)
 	}

@@ -26,7 +26,8 @@ type table struct {
 	ranked int        // of another job's rows: the first of rowMembers
 	keys   *keyReader // nil if the record's key tells nothing
 
-	identity []byte // of another job's row
+	inKey    []oldField // see withKeyMembers
+	identity []byte     // of another job's row
 }
 
 // version is what orders a record among the versions of its row: see rows.VersionCell.
@@ -58,6 +59,7 @@ func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.
 		}
 	case plan.JobRows:
 		t.ranked, read.Fields = len(read.Fields), append(read.Fields, rowMembers[:]...)
+		t.inKey, read.Fields = withKeyMembers(k.input, read.Fields)
 	}
 	k.table, k.row = t, decode.NewRow(len(read.Fields))
 	t.keys, err = newKeyReader(k.input, layout)

@@ -38,6 +38,7 @@ var (
 
 // seeRank finds the identity and the rank of another job's row, and reports whether it is retracted.
 func (k *looker) seeRank(r *log.Record, l *look) (retracted bool, err error) {
+	k.completeRow(r)
 	m := k.row.Values[k.table.ranked:]
 	revision := m[rowRevision]
 	is := func(flag int) bool { return m[flag].Kind() == crdt.KindBool && m[flag].Bool() }

@@ -32,6 +32,7 @@ type view struct {
 	was       *decode.Row // see doubtUpdate
 	// The conversions of the record's fields, and those of an element's.
 	ofRecord, ofItem conversions
+	notes            notes
 }
 
 // side is one way in which the job's fields can lie in a value.
@@ -95,6 +96,7 @@ func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view,
 	v = &view{input: in, partition: source.Partition, was: decode.NewRow(len(in.Fields))}
 	v.ofRecord, v.ofItem = newConversions(in)
 	v.times = newFieldTimes(in)
+	layout.Noted = &v.notes.writer
 	for wrapped, prefix := range [][]string{nil, {payload}} {
 		for before, image := range []plan.Image{plan.After, plan.Before} {
 			if in.Envelope == plan.NoEnvelope && wrapped+before > 0 {
@@ -173,7 +175,7 @@ func (s *side) open(in *plan.Input, layout decode.Layout, paths wanted) (err err
 func newBinary(in *plan.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
 	e := in.Encoding
 	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First,
-		Exact: in.KeepsDecimals}
+		Noted: layout.Noted, Exact: in.KeepsDecimals}
 	if schemas.Writer == nil && !e.Confluent {
 		schemas.Writer = e.Type
 	}

@@ -2,7 +2,6 @@ package bounded
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,8 +57,7 @@ type diagnostics struct {
 	file   string
 	left   []*LeftOut
 	sight  *processor.Sight
-	sample []byte // the first record
-	counts struct{ timed, before1971 uint64 }
+	counts struct{ timed uint64 }
 	latest int64 // event time
 	behind int64 // how far the latest late event is behind the latest event before it
 	mixed  []string
@@ -75,28 +73,17 @@ func newDiagnostics(in *job.Input, name string, sight *processor.Sight) *diagnos
 	return &diagnostics{input: in, file: name, sight: sight, latest: crdt.MinTime, mixed: make([]string, in.Aggregates)}
 }
 
-// Times of 1990 to 2100 lie between these, if their unit is a thousand times coarser than the declared one.
-const (
-	from1990 = 631_152_000
-	to2100   = 4_102_444_800
-)
-
 // take records the decision about a record. It calls lines only when it reports the place.
 func (a *diagnostics) take(rec *log.Record, v processor.Decision, lines func() file.Lines) {
 	if v.Time != crdt.MinTime {
 		a.counts.timed++
-		if v.Time >= from1990 && v.Time < to2100 {
-			a.counts.before1971++
-		}
 		if v.Outcome == crdt.Late {
 			a.behind = max(a.behind, a.latest-v.Time)
 		} else if v.Outcome != crdt.Implausible {
 			a.latest = max(a.latest, v.Time)
 		}
 	}
-	if a.sample == nil && len(rec.Value) < 1<<20 {
-		a.sample = slices.Clone(rec.Value)
-	}
+	a.sight.Sample(rec)
 	if a.sight.News {
 		a.sight.News = false
 		a.noteMixed(lines())
@@ -201,13 +188,11 @@ func roundUp(ms int64) int64 {
 	return (ms + unit - 1) / unit * unit
 }
 
-var coarser = map[string]string{"ms": "seconds", "us": "milliseconds", "ns": "microseconds"}
-
 // warnings returns what looks wrong although the records were accepted.
 func (a *diagnostics) warnings(known bool) []string {
 	var out []string
-	if t := a.input.Time; coarser[t.Unit] != "" && a.counts.timed > 0 && a.counts.before1971 == a.counts.timed {
-		out = append(out, fmt.Sprintf("%s: all event times lie in 1970: is %s in %s? The unit is %s", a.file, a.input.Fields[t.Field].Name, coarser[t.Unit], t.Unit))
+	if unit := a.sight.WrongUnit(); unit != "" {
+		out = append(out, a.file+": "+unit)
 	}
 	for _, d := range a.doubts {
 		if d.records > 1 {
@@ -217,37 +202,15 @@ func (a *diagnostics) warnings(known bool) []string {
 	}
 	for i, at := range a.mixed {
 		if at != "" && a.sight.Mixed[i].Numbers {
-			out = append(out, fmt.Sprintf(`a min or max of %s compares numbers with texts, which come behind all numbers: %s`, a.input.Topic, at))
+			out = append(out, a.sight.MixedWarning()+": "+at)
 		}
 	}
-	if !known || !slices.Contains(a.sight.Fields, true) { // if no record had any field, none could be read
-		return out
-	}
-	for i, seen := range a.sight.Fields {
-		if name := a.input.Fields[i].Name; !seen && (!a.input.Fields[i].Item || a.counts.timed > 0) { // elements are read after the time
-			out = append(out, fmt.Sprintf("no record of %s has the field %s%s", a.input.Topic, name, strict.DidYouMean(name, names(a.sample))))
+	if known {
+		for _, s := range a.sight.Absent() {
+			out = append(out, s.What+s.Hint)
 		}
 	}
-	return slices.Compact(out) // a field may be read plainly and from its digits
-}
-
-// names lists the fields of a JSON record, nested ones by path.
-func names(record []byte) []string {
-	var all []string
-	var walk func(prefix string, b []byte)
-	walk = func(prefix string, b []byte) {
-		var members map[string]json.RawMessage
-		if json.Unmarshal(b, &members) != nil {
-			return
-		}
-		for name, value := range members {
-			all = append(all, prefix+name)
-			walk(prefix+name+".", value)
-		}
-	}
-	walk("", record)
-	slices.Sort(all)
-	return all
+	return out
 }
 
 // merge combines what several files left out, by reason. Within an outcome, the reason with most events comes first.

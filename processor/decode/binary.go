@@ -23,6 +23,9 @@ type Schemas struct {
 	// Writer is the type of all records, which have no header. If it is nil, they are in Confluent's wire format, and Writers knows their ids.
 	Writer  *schema.Type
 	Writers schema.Writers
+	// Noted, if set, is where the caller puts the type of the next record, if its log tells it. Such a record has no header either.
+	Noted **schema.Type
+
 	JSON    bool // records that are not in the wire format are JSON
 	Connect bool // and are read as Connect reads them
 	First   bool // the job has pinned version 1 of the format; Reader and Writer are of that version
@@ -43,6 +46,9 @@ type Binary struct {
 	plan *plan // of the last record; nil if it had none
 	scan scan
 }
+
+// maxPlans bounds the plans that a decoder keeps.
+const maxPlans = 1024
 
 // plan reads the records of one writer's type.
 type plan struct {
@@ -91,6 +97,8 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 		return tooLong(len(record))
 	case record == nil:
 		return fmt.Errorf("%w: its value is null", ErrMalformed)
+	case d.Noted != nil && *d.Noted != nil:
+		return d.explain(d.read(*d.Noted, previous, record, 0, row), record)
 	case d.Writer != nil:
 		return d.explain(d.read(d.Writer, previous, record, 0, row), record)
 	case !framed && d.json != nil:
@@ -226,6 +234,9 @@ func (d *Binary) planOf(writer *schema.Type) *plan {
 	}
 	if !d.Exact {
 		p.remark = roundedFields(p.remark, writer, d.paths)
+	}
+	if len(d.plans) == maxPlans {
+		clear(d.plans)
 	}
 	d.plans[writer] = p
 	return p

@@ -35,6 +35,7 @@ type Layout struct {
 	// Of Avro and Protobuf: the type of all records of a file that tells it; and the schemas that records name.
 	Writer  *schema.Type
 	Writers schema.Writers
+	Noted   **schema.Type // see Schemas
 }
 
 // separator returns the byte between two fields.

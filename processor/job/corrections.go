@@ -7,13 +7,14 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // correction is a version that mends wrong results. A new job pins it if it is concerned. A running job keeps what it has pinned, since
 // all builds must give a record one outcome, and is told that a replay would correct it.
 type correction struct {
 	builtinRow
-	// wrong says what a job without the version does.
+	// wrong says what a job without the version does. It is empty if the job says so when it meets such a record.
 	wrong string
 	// concerns is asked of each stage. It must hold wherever the version changes a result, and with or without the version alike.
 	concerns func(stage *Job) bool
@@ -21,6 +22,8 @@ type correction struct {
 
 // corrections are rows of builtins too.
 var corrections = []correction{
+	{builtinRow{"notes", 1, format.Repair}, "", notesMatter},
+	{builtinRow{"plain_rows", 1, format.Repair}, "", readsRowsOfAJob},
 	{builtinRow{"format.csv", 3, format.Repair}, "a whole number that CSV writes as 5.0 is invalid", readsCSVIntegers},
 }
 
@@ -35,7 +38,7 @@ func (j *Job) corrections() (has, lacks []correction) {
 		case !slices.ContainsFunc(j.Stages(), c.concerns):
 		case j.versions.of(c.name) >= c.version:
 			has = append(has, c)
-		default:
+		case c.wrong != "":
 			lacks = append(lacks, c)
 		}
 	}
@@ -55,6 +58,14 @@ func (j *Job) correctionWarnings() []string {
 	wrong := strings.Join(lists.Map(lacks, func(c correction) string { return c.wrong }), "; ")
 	needs := slices.Max(lists.Map(lacks, func(c correction) uint32 { return c.format }))
 	return []string{fmt.Sprintf("the %s keeps the faults of the versions that it began with: %s. With format %d in force, %s", j.Kind(), wrong, needs, how)}
+}
+
+func notesMatter(j *Job) bool {
+	return j.Pipe == nil && slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.NotesMatter() })
+}
+
+func readsRowsOfAJob(j *Job) bool {
+	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Envelope == plan.JobRows })
 }
 
 func readsCSVIntegers(j *Job) bool {

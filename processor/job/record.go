@@ -41,6 +41,8 @@ func (v versions) members() (names []string) {
 func (p *parser) pinRecord(in *Input) {
 	v, aggregates := p.job.versions, p.job.Aggregates[in.FirstAggregate:]
 	in.CountsItems = v.of("explode") > 1 && countsOnly(in)
+	in.FollowsNotes = v.has("notes") && in.NotesMatter()
+	in.PlainRows = v.has("plain_rows") && in.Envelope == plan.JobRows
 	in.OrdersRows = v.has("row_order") && needsRowOrder(in, aggregates)
 	in.Connect = v.has("connect") && (in.Format == JSON || in.Encoding != nil && in.Encoding.JSON) &&
 		(in.Envelope != NoEnvelope || slices.ContainsFunc(in.Fields, func(f Field) bool { return strings.HasPrefix(f.Name, "payload.") }))

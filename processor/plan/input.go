@@ -50,7 +50,10 @@ type Input struct {
 	Connect     bool // JSON with the schema of Kafka Connect is read by that schema
 	CountsItems bool // the array's elements count although no expression reads them
 	OrdersRows  bool // first and last go by the order of a record's elements, or of its function's rows
-	Typed       bool // columns are declared for a format other than CSV, or one is a decimal
+
+	FollowsNotes bool // records are read as their notes say; see NotesMatter
+	PlainRows    bool // another job's rows may be as `run` prints them, and a member of their key is found by its name alone
+	Typed        bool // columns are declared for a format other than CSV, or one is a decimal
 	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
 	KeepsDecimals bool
 

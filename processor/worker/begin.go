@@ -59,6 +59,9 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 		}
 		p, _ := t.feed.Point(s.ID)
 		x := &source{Source: s, reader: r, watch: t.f.job.Window.LastEnd(p.Watermark)}
+		if t.only < 0 {
+			x.sight = t.f.observe(s.ID, r)
+		}
 		x.after = time.Duration(t.f.job.Inputs[s.ID.Input].IdleAfter) * time.Millisecond
 		x.end = log.End{Committed: -1, Written: log.UnknownEnd}
 		x.heard = t.f.heard(now, s.ID, p.Offset)

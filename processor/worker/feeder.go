@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -55,6 +56,7 @@ type feeder struct {
 		suspended map[uint16]suspension // by input
 		expired   map[crdt.Source]expiry
 		omitted   map[omissionKind]Omission
+		sights    map[crdt.Source]*processor.Sight
 		answered  map[key]int64 // see Report
 
 		upstream map[crdt.Source][]Upstream // see Assigned
@@ -103,6 +105,7 @@ func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 	f.mu.changed, f.mu.answered = make(chan struct{}), make(map[key]int64)
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
+	f.mu.sights = make(map[crdt.Source]*processor.Sight)
 	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]sourceProgress), make(map[crdt.Source]bool), make(map[crdt.Source]string)
 	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream
 	return f
@@ -356,6 +359,7 @@ func (f *feeder) report(out []Report) []Report {
 			r.Offset, r.Read, r.LogEnd, r.Idle, r.Waits = at.offset, at.read.Beyond(at.offset), at.end, at.idle, at.waits
 			r.Unanswered, r.Fails = at.unanswered, at.fails || at.unanswered
 		}
+		r.Sight = f.sightLocked(s)
 		f.reportSuspectLocked(&r)
 		out = append(out, r)
 	}

@@ -1,7 +1,9 @@
 package worker
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +28,24 @@ type Omission struct {
 type omissionKind struct {
 	input   uint16
 	outcome crdt.Outcome
+	place   int // of a doubt, below maxDoubts
+}
+
+// maxDoubts bounds the different doubts that a feeder keeps of an input.
+const maxDoubts = 8
+
+// placeLocked returns where a doubt is kept: in the place of the same one, or else of the oldest.
+func (f *feeder) placeLocked(input uint16, doubt string) (oldest int) {
+	at := func(place int) Omission { return f.mu.omitted[omissionKind{input, crdt.Counted, place}] }
+	for place := range maxDoubts {
+		if at(place).Reason == doubt {
+			return place
+		}
+		if at(place).Read.Before(at(oldest).Read) {
+			oldest = place
+		}
+	}
+	return oldest
 }
 
 // lastOmitted holds the last record of each outcome among some records of a source. It keeps the feeder's lock off the path
@@ -56,8 +76,11 @@ func (f *feeder) omit(s crdt.Source, offset int64, outcome crdt.Outcome, reason 
 		return
 	}
 	reason = strings.Clone(strings.ToValidUTF8(reason[:min(len(reason), maxOmissionReason)], "?"))
-	kind := omissionKind{s.Input, outcome}
+	kind := omissionKind{input: s.Input, outcome: outcome}
 	f.mu.Lock()
+	if outcome == crdt.Counted {
+		kind.place = f.placeLocked(s.Input, reason)
+	}
 	was, known := f.mu.omitted[kind]
 	again := known && was.Source == s && was.Offset >= offset // a task that resumes reads records again
 	if !again {
@@ -76,10 +99,14 @@ func (f *feeder) omit(s crdt.Source, offset int64, outcome crdt.Outcome, reason 
 
 // omittedLocked returns those of the latest omissions that are of a source.
 func (f *feeder) omittedLocked(s crdt.Source) (list []Omission) {
-	for outcome := range crdt.Outcome(crdt.Outcomes) {
-		if o, ok := f.mu.omitted[omissionKind{s.Input, outcome}]; ok && o.Source == s {
+	for _, o := range f.mu.omitted {
+		if o.Source == s {
 			list = append(list, o)
 		}
 	}
+	// Doubts come last, since a coordinator takes only so many.
+	slices.SortFunc(list, func(a, b Omission) int {
+		return cmp.Or(cmp.Compare(b.Outcome, a.Outcome), cmp.Compare(a.Offset, b.Offset))
+	})
 	return list
 }

@@ -69,3 +69,25 @@ func TestManyRecordsThatAreLeftOutTakeOneShortReportAndOneLine(t *testing.T) {
 		t.Errorf("the log has %q", text)
 	}
 }
+
+func TestOneDoubtHidesNoOther(t *testing.T) {
+	f := &feeder{logger: hclog.NewNullLogger()}
+	f.mu.omitted = map[omissionKind]Omission{}
+	for offset, doubt := range []string{"once", "often", "often"} {
+		f.omit(crdt.Source{}, int64(offset), crdt.Counted, doubt)
+	}
+	if got := f.omittedLocked(crdt.Source{}); len(got) != 2 || got[0].Reason != "once" || got[1].Offset != 2 {
+		t.Errorf("the report has %+v", got)
+	}
+}
+
+func TestAJobReportsWhatLooksWrongUntilARecordDisprovesIt(t *testing.T) {
+	b := newBench(t, 1)
+	b.start()
+	defer b.stop()
+	reported := func(text string) bool { return strings.Contains(fmt.Sprint(b.region.reports), text) }
+	b.produce(2, func(int) string { return `{"ts":1772355600,"row":{"k":"a"}}` })
+	b.await("the field and the unit are suspected", func() bool { return reported(`did you mean "row.k"`) && reported("is ts in seconds") })
+	b.produce(2, func(int) string { return `{"ts":9000,"k":"a"}` })
+	b.await("neither is", func() bool { return !reported("has the field k") && !reported("is ts in seconds") })
+}

@@ -83,11 +83,12 @@ type key struct {
 type source struct {
 	Source
 	reader    processor.Reader
-	furthest  crdt.Point // of any shard, when the task began
-	open      bool       // its log is being read
-	openError string     // why its log can't be opened
-	readError string     // why its log could not be read on, until records come again
-	watch     int64      // the last window end that its watermark has passed
+	sight     *processor.Sight // nil in a catch-up task
+	furthest  crdt.Point       // of any shard, when the task began
+	open      bool             // its log is being read
+	openError string           // why its log can't be opened
+	readError string           // why its log could not be read on, until records come again
+	watch     int64            // the last window end that its watermark has passed
 	idleDetector
 	state activity // as of task.judged
 }
@@ -340,10 +341,13 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	done := func(r *log.Record, v processor.Decision) {
 		counts[v.Outcome]++
 		if v.Reason != "" && t.only < 0 {
-			last[v.Outcome].offset, last[v.Outcome].Decision = r.Offset, v
 			if v.Outcome == crdt.Counted || v.Outcome == crdt.Filtered {
 				t.f.w.metrics.doubtful.Inc()
+				if was := last[v.Outcome]; was.Reason != "" && was.Reason != v.Reason { // one doubt must not hide another
+					t.f.omit(s.ID, was.offset, crdt.Counted, was.Reason)
+				}
 			}
+			last[v.Outcome].offset, last[v.Outcome].Decision = r.Offset, v
 		}
 		if v.Expired {
 			t.f.expire(s.ID, r.Offset)
@@ -359,6 +363,9 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	} else {
 		err = s.reader.TakeAll(records, f.looked, f.next, done)
 		f.next += len(records)
+	}
+	if s.sight != nil {
+		s.sight.Sample(&records[0])
 	}
 	switch {
 	case errors.Is(err, processor.ErrAnswers) && !mutant.On("stopped-by-one-node"):
@@ -376,6 +383,9 @@ func (t *task) moved(s *source, now time.Time) {
 	p, _ := t.feed.Point(s.ID)
 	s.heard, s.state, s.watch = now, awake, t.f.job.Window.LastEnd(p.Watermark)
 	s.take(p.Offset)
+	if s.sight != nil {
+		t.f.keepSight(s.ID, s.sight)
+	}
 	for _, to := range t.targets {
 		if _, flagged := to.flags[s.ID]; flagged {
 			delete(to.flags, s.ID) // the next Advance removes the flag. Until then time goes on without the source.

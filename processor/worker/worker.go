@@ -140,6 +140,7 @@ type Report struct {
 	Suspect    *int64 // the offset of a record that is proved to end the processor; nil for none
 	// Omitted has the latest record of the source's input with each outcome that leaves it out, if that record is of this source.
 	Omitted []Omission
+	Sight   Sight
 }
 
 // Config describes a worker. Zero fields get the defaults that their comments name.

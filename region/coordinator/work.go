@@ -62,6 +62,7 @@ type SourceStatus struct {
 	LeftOut  []*watershedv1.LeftOut // see regionv1.SourceReport; nobody changes them
 	Answered int64                  // the offset that its function has reached within a long poll
 	Fails    bool                   // Waits is an error
+	Sight    *regionv1.Sight        // nil for none; nobody changes it
 }
 
 // Work serves a worker's session on the leader of shard 0. On other nodes it redirects the worker there.
@@ -187,7 +188,8 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),
 			shorten(sr.GetWaits()), sr.GetStopped(),
-			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered(), sr.GetFails()})
+			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered(), sr.GetFails(),
+			boundSight(sr.GetSight())})
 		if known && sr.GetUnanswered() {
 			c.unanswered(name, task)
 		}
@@ -209,9 +211,23 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	return nil
 }
 
+// maxRemarks bounds the records and the suspicions that are kept of a source's report.
+const maxRemarks = 16
+
+// boundSight returns a report's sight within bounds.
+func boundSight(s *regionv1.Sight) *regionv1.Sight {
+	if len(s.GetSuspicions()) > maxRemarks {
+		s.Suspicions = s.Suspicions[:maxRemarks]
+	}
+	for _, x := range s.GetSuspicions() {
+		x.What, x.Hint = shorten(x.GetWhat()), shorten(x.GetHint())
+	}
+	return s
+}
+
 // leftOut returns a report's records that were left out, within bounds and with their source.
 func leftOut(s crdt.Source, list []*watershedv1.LeftOut) []*watershedv1.LeftOut {
-	list = list[:min(len(list), crdt.Outcomes)]
+	list = list[:min(len(list), maxRemarks)]
 	for _, l := range list {
 		l.Source, l.Outcome, l.Reason = s.String(), shorten(l.GetOutcome()), shorten(l.GetReason())
 	}

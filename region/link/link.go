@@ -274,10 +274,24 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 		m.Sources = append(m.Sources, &regionv1.SourceReport{Generation: r.Generation[:],
 			Source: crdt.AppendSource(nil, r.Source), LogEnd: r.LogEnd, Idle: r.Idle, Reads: r.Reads, Offset: r.Offset, Read: r.Read, Waits: strings.ToValidUTF8(r.Waits, ""),
 			Expired: r.Expired, Suspect: r.Suspect, Unanswered: r.Unanswered, Answered: r.Answered,
-			Fails: r.Fails, LeftOut: lists.Map(r.Omitted, leftOut),
+			Fails: r.Fails, LeftOut: lists.Map(r.Omitted, leftOut), Sight: sight(r.Sight),
 			Stopped: strings.ToValidUTF8(r.Stopped[:min(len(r.Stopped), shard.MaxReason)], "")})
 	}
 	return m
+}
+
+// maxSuspicions bounds those of one source, so that a report of thousands stays small.
+const maxSuspicions = 8
+
+func sight(s worker.Sight) *regionv1.Sight {
+	if s.Records == 0 {
+		return nil
+	}
+	out := &regionv1.Sight{Records: s.Records, Whole: s.Whole}
+	for _, x := range s.Suspicions[:min(len(s.Suspicions), maxSuspicions)] {
+		out.Suspicions = append(out.Suspicions, &regionv1.Suspicion{What: strings.ToValidUTF8(x.What, "?"), Hint: x.Hint, Proved: x.Proved})
+	}
+	return out
 }
 
 func leftOut(o worker.Omission) *watershedv1.LeftOut {

@@ -45,7 +45,7 @@ func (s jobService) missingFunctions(ctx context.Context, name string, j *job.Jo
 
 // missingFunctionsHere returns which functions of a job this node can't call and knows no other node to have, and why; and whether it lacks a schema registry that the job needs.
 func (s *Server) missingFunctionsHere(ctx context.Context, j *job.Job) (problems []string) {
-	if c := s.o.Config; j.NeedsRegistry() && !c.Witness() && !c.HasSchemaRegistry() {
+	if c := s.o.Config; j.NeedsRegistry() && !c.Witness() && !c.HasSchemaRegistry() && c.Pulsar == nil {
 		problems = append(problems, fmt.Sprintf("node %s of region %s has no schema registry, which the job needs: "+
 			"add schema_registries to the configuration of every node, or --schema-registry to watershed dev", s.o.Node, s.o.Region))
 	}

@@ -12,6 +12,9 @@ import (
 	"github.com/watershed-db/watershed/region/coordinator"
 )
 
+// doubtWarning begins the warnings about records that were taken.
+const doubtWarning = "records may not count as the job means them to"
+
 // leftOutWarnsFor is how long a record that was left out is among a job's warnings.
 const leftOutWarnsFor = time.Hour
 
@@ -20,19 +23,26 @@ func addLeftOut(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coordi
 	type kind struct {
 		input   uint32
 		outcome string
+		doubt   string
 	}
 	latest := map[kind]*watershedv1.LeftOut{}
 	for _, src := range j.GetSources() {
 		for _, l := range status(src.GetPoint()).LeftOut {
-			if k := (kind{src.GetPoint().GetInput(), l.GetOutcome()}); l.GetReadMs() >= latest[k].GetReadMs() {
+			k := kind{input: src.GetPoint().GetInput(), outcome: l.GetOutcome()}
+			if k.outcome == crdt.Counted.String() {
+				k.doubt = l.GetReason()
+			}
+			if l.GetReadMs() >= latest[k].GetReadMs() {
 				latest[k] = l
 			}
 		}
 	}
-	byKind := func(a, b kind) int { return cmp.Or(cmp.Compare(a.input, b.input), cmp.Compare(a.outcome, b.outcome)) }
+	byKind := func(a, b kind) int {
+		return cmp.Or(cmp.Compare(a.input, b.input), cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.doubt, b.doubt))
+	}
 	for _, k := range slices.SortedFunc(maps.Keys(latest), byKind) {
 		l := latest[k]
-		what := "records may not count as the job means them to"
+		what := doubtWarning
 		if l.GetOutcome() != crdt.Counted.String() { // which stands for a doubt
 			j.LeftOut, what = append(j.LeftOut, l), "records are left out as "+l.GetOutcome()
 		}
@@ -40,4 +50,5 @@ func addLeftOut(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coordi
 			j.Warnings = append(j.Warnings, fmt.Sprintf("%s; the latest is %s offset %d: %s", what, l.GetSource(), l.GetOffset(), l.GetReason()))
 		}
 	}
+	addSuspicions(j, status)
 }

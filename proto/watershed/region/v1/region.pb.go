@@ -2384,6 +2384,7 @@ type SourceReport struct {
 	LeftOut       []*v1.LeftOut          `protobuf:"bytes,13,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // those of the worker's latest that are of this source; they don't name it
 	Answered      int64                  `protobuf:"varint,14,opt,name=answered,proto3" json:"answered,omitempty"`             // the offset that its function has reached within a long poll
 	Fails         bool                   `protobuf:"varint,15,opt,name=fails,proto3" json:"fails,omitempty"`                   // waits is an error
+	Sight         *Sight                 `protobuf:"bytes,16,opt,name=sight,proto3" json:"sight,omitempty"`                    // unset until a record could be read
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2523,6 +2524,135 @@ func (x *SourceReport) GetFails() bool {
 	return false
 }
 
+func (x *SourceReport) GetSight() *Sight {
+	if x != nil {
+		return x.Sight
+	}
+	return nil
+}
+
+// Sight is what a worker has noticed in the records of a source together.
+type Sight struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Records       uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"` // that it has seen
+	Whole         bool                   `protobuf:"varint,2,opt,name=whole,proto3" json:"whole,omitempty"`     // they are all that the source has had
+	Suspicions    []*Suspicion           `protobuf:"bytes,3,rep,name=suspicions,proto3" json:"suspicions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Sight) Reset() {
+	*x = Sight{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Sight) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Sight) ProtoMessage() {}
+
+func (x *Sight) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Sight.ProtoReflect.Descriptor instead.
+func (*Sight) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *Sight) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *Sight) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
+func (x *Sight) GetSuspicions() []*Suspicion {
+	if x != nil {
+		return x.Suspicions
+	}
+	return nil
+}
+
+// Suspicion is what looks wrong in records that were taken.
+type Suspicion struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	What          string                 `protobuf:"bytes,1,opt,name=what,proto3" json:"what,omitempty"`      // the same for all sources of an input
+	Hint          string                 `protobuf:"bytes,2,opt,name=hint,proto3" json:"hint,omitempty"`      // continues what; it may quote a record
+	Proved        bool                   `protobuf:"varint,3,opt,name=proved,proto3" json:"proved,omitempty"` // otherwise it counts only if all sources of the input have it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Suspicion) Reset() {
+	*x = Suspicion{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Suspicion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Suspicion) ProtoMessage() {}
+
+func (x *Suspicion) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Suspicion.ProtoReflect.Descriptor instead.
+func (*Suspicion) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *Suspicion) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
+func (x *Suspicion) GetHint() string {
+	if x != nil {
+		return x.Hint
+	}
+	return ""
+}
+
+func (x *Suspicion) GetProved() bool {
+	if x != nil {
+		return x.Proved
+	}
+	return false
+}
+
 type Assignment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -2535,7 +2665,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2547,7 +2677,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2560,7 +2690,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Assignment) GetRevision() uint64 {
@@ -2608,7 +2738,7 @@ type JobAssignment struct {
 
 func (x *JobAssignment) Reset() {
 	*x = JobAssignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2620,7 +2750,7 @@ func (x *JobAssignment) String() string {
 func (*JobAssignment) ProtoMessage() {}
 
 func (x *JobAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2633,7 +2763,7 @@ func (x *JobAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAssignment.ProtoReflect.Descriptor instead.
 func (*JobAssignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *JobAssignment) GetGeneration() []byte {
@@ -2709,7 +2839,7 @@ type PinnedVersion struct {
 
 func (x *PinnedVersion) Reset() {
 	*x = PinnedVersion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2721,7 +2851,7 @@ func (x *PinnedVersion) String() string {
 func (*PinnedVersion) ProtoMessage() {}
 
 func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2734,7 +2864,7 @@ func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinnedVersion.ProtoReflect.Descriptor instead.
 func (*PinnedVersion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PinnedVersion) GetName() string {
@@ -2767,7 +2897,7 @@ type AssignedSource struct {
 
 func (x *AssignedSource) Reset() {
 	*x = AssignedSource{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2779,7 +2909,7 @@ func (x *AssignedSource) String() string {
 func (*AssignedSource) ProtoMessage() {}
 
 func (x *AssignedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2792,7 +2922,7 @@ func (x *AssignedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedSource.ProtoReflect.Descriptor instead.
 func (*AssignedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AssignedSource) GetSource() []byte {
@@ -2864,7 +2994,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2876,7 +3006,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2889,7 +3019,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Upstream) GetPipe() string {
@@ -2934,7 +3064,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2946,7 +3076,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2959,7 +3089,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -3018,7 +3148,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +3160,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +3173,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -3098,7 +3228,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3110,7 +3240,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3123,7 +3253,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -3149,7 +3279,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3161,7 +3291,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3174,7 +3304,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -3200,7 +3330,7 @@ type UnflushedRequest_Read struct {
 
 func (x *UnflushedRequest_Read) Reset() {
 	*x = UnflushedRequest_Read{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3342,7 @@ func (x *UnflushedRequest_Read) String() string {
 func (*UnflushedRequest_Read) ProtoMessage() {}
 
 func (x *UnflushedRequest_Read) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3289,7 +3419,7 @@ type UnflushedResponse_Flush struct {
 
 func (x *UnflushedResponse_Flush) Reset() {
 	*x = UnflushedResponse_Flush{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3431,7 @@ func (x *UnflushedResponse_Flush) String() string {
 func (*UnflushedResponse_Flush) ProtoMessage() {}
 
 func (x *UnflushedResponse_Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3563,7 +3693,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"takesParts\"D\n" +
 	"\x0eWorkerFunction\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
-	"\x05build\x18\x02 \x01(\tR\x05build\"\xae\x03\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\"\xe0\x03\n" +
 	"\fSourceReport\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3584,9 +3714,20 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"unanswered\x120\n" +
 	"\bleft_out\x18\r \x03(\v2\x15.watershed.v1.LeftOutR\aleftOut\x12\x1a\n" +
 	"\banswered\x18\x0e \x01(\x03R\banswered\x12\x14\n" +
-	"\x05fails\x18\x0f \x01(\bR\x05failsB\n" +
+	"\x05fails\x18\x0f \x01(\bR\x05fails\x120\n" +
+	"\x05sight\x18\x10 \x01(\v2\x1a.watershed.region.v1.SightR\x05sightB\n" +
 	"\n" +
-	"\b_suspect\"\x8f\x01\n" +
+	"\b_suspect\"w\n" +
+	"\x05Sight\x12\x18\n" +
+	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x14\n" +
+	"\x05whole\x18\x02 \x01(\bR\x05whole\x12>\n" +
+	"\n" +
+	"suspicions\x18\x03 \x03(\v2\x1e.watershed.region.v1.SuspicionR\n" +
+	"suspicions\"K\n" +
+	"\tSuspicion\x12\x12\n" +
+	"\x04what\x18\x01 \x01(\tR\x04what\x12\x12\n" +
+	"\x04hint\x18\x02 \x01(\tR\x04hint\x12\x16\n" +
+	"\x06proved\x18\x03 \x01(\bR\x06proved\"\x8f\x01\n" +
 	"\n" +
 	"Assignment\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x126\n" +
@@ -3692,7 +3833,7 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_watershed_region_v1_region_proto_goTypes = []any{
 	(Outcome)(0),                    // 0: watershed.region.v1.Outcome
 	(UploadOutcome)(0),              // 1: watershed.region.v1.UploadOutcome
@@ -3731,90 +3872,94 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*WorkerReport)(nil),            // 34: watershed.region.v1.WorkerReport
 	(*WorkerFunction)(nil),          // 35: watershed.region.v1.WorkerFunction
 	(*SourceReport)(nil),            // 36: watershed.region.v1.SourceReport
-	(*Assignment)(nil),              // 37: watershed.region.v1.Assignment
-	(*JobAssignment)(nil),           // 38: watershed.region.v1.JobAssignment
-	(*PinnedVersion)(nil),           // 39: watershed.region.v1.PinnedVersion
-	(*AssignedSource)(nil),          // 40: watershed.region.v1.AssignedSource
-	(*Upstream)(nil),                // 41: watershed.region.v1.Upstream
-	(*UploadRequest)(nil),           // 42: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),          // 43: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),            // 44: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),           // 45: watershed.region.v1.VouchResponse
-	(*UnflushedRequest_Read)(nil),   // 46: watershed.region.v1.UnflushedRequest.Read
-	(*UnflushedResponse_Flush)(nil), // 47: watershed.region.v1.UnflushedResponse.Flush
-	(*v1.ScanRequest)(nil),          // 48: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),           // 49: watershed.v1.ShardState
-	(*v1.Row)(nil),                  // 50: watershed.v1.Row
-	(*v1.TableValue)(nil),           // 51: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil),     // 52: watershed.v1.GetValueResponse
-	(*v1.Stall)(nil),                // 53: watershed.v1.Stall
-	(*v11.Extent)(nil),              // 54: watershed.peer.v1.Extent
-	(*v1.LeftOut)(nil),              // 55: watershed.v1.LeftOut
+	(*Sight)(nil),                   // 37: watershed.region.v1.Sight
+	(*Suspicion)(nil),               // 38: watershed.region.v1.Suspicion
+	(*Assignment)(nil),              // 39: watershed.region.v1.Assignment
+	(*JobAssignment)(nil),           // 40: watershed.region.v1.JobAssignment
+	(*PinnedVersion)(nil),           // 41: watershed.region.v1.PinnedVersion
+	(*AssignedSource)(nil),          // 42: watershed.region.v1.AssignedSource
+	(*Upstream)(nil),                // 43: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),           // 44: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),          // 45: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),            // 46: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),           // 47: watershed.region.v1.VouchResponse
+	(*UnflushedRequest_Read)(nil),   // 48: watershed.region.v1.UnflushedRequest.Read
+	(*UnflushedResponse_Flush)(nil), // 49: watershed.region.v1.UnflushedResponse.Flush
+	(*v1.ScanRequest)(nil),          // 50: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),           // 51: watershed.v1.ShardState
+	(*v1.Row)(nil),                  // 52: watershed.v1.Row
+	(*v1.TableValue)(nil),           // 53: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil),     // 54: watershed.v1.GetValueResponse
+	(*v1.Stall)(nil),                // 55: watershed.v1.Stall
+	(*v11.Extent)(nil),              // 56: watershed.peer.v1.Extent
+	(*v1.LeftOut)(nil),              // 57: watershed.v1.LeftOut
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
-	46, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
-	47, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
+	48, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
+	49, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
 	0,  // 2: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
 	18, // 3: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
 	15, // 4: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
 	17, // 5: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
 	18, // 6: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
-	48, // 7: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	49, // 8: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	50, // 9: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
-	51, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	52, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	49, // 12: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	53, // 13: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	54, // 14: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	50, // 7: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	51, // 8: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	52, // 9: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
+	53, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	54, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	51, // 12: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	55, // 13: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	56, // 14: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
 	25, // 15: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
 	28, // 16: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
 	29, // 17: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
 	36, // 18: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
 	35, // 19: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	55, // 20: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	38, // 21: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	40, // 22: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	39, // 23: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	41, // 24: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 25: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 26: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 27: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 28: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 29: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 30: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 31: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 32: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	23, // 33: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	26, // 34: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	30, // 35: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 36: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 37: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	32, // 38: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	34, // 39: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	42, // 40: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	44, // 41: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 42: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 43: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 44: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 45: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 46: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 47: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 48: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	24, // 49: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	27, // 50: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	31, // 51: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 52: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 53: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	33, // 54: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	37, // 55: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	43, // 56: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	45, // 57: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	42, // [42:58] is the sub-list for method output_type
-	26, // [26:42] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	57, // 20: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	37, // 21: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
+	38, // 22: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	40, // 23: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	42, // 24: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	41, // 25: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	43, // 26: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 27: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 28: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 29: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 30: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 31: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 32: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 33: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 34: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	23, // 35: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	26, // 36: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	30, // 37: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 38: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 39: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	32, // 40: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	34, // 41: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	44, // 42: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	46, // 43: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 44: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 45: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 46: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 47: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 48: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 49: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 50: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	24, // 51: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	27, // 52: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	31, // 53: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 54: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 55: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	33, // 56: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	39, // 57: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	45, // 58: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	47, // 59: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	44, // [44:60] is the sub-list for method output_type
+	28, // [28:44] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }
@@ -3825,14 +3970,14 @@ func file_watershed_region_v1_region_proto_init() {
 	file_watershed_region_v1_region_proto_msgTypes[7].OneofWrappers = []any{}
 	file_watershed_region_v1_region_proto_msgTypes[19].OneofWrappers = []any{}
 	file_watershed_region_v1_region_proto_msgTypes[34].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[36].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[38].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   46,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

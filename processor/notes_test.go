@@ -1,0 +1,67 @@
+package processor
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+)
+
+func noted(key, value string, notes ...string) *log.Record {
+	r := &log.Record{Timestamp: 1, Key: []byte(key), Value: []byte(value)}
+	for i := 0; i < len(notes); i += 2 {
+		r.Headers = append(r.Headers, crdt.Header{Key: notes[i], Value: []byte(notes[i+1])})
+	}
+	return r
+}
+
+func twoLongs(first, second string) string {
+	return fmt.Sprintf(`{"type":"record","name":"R","fields":[{"name":%q,"type":"long"},{"name":%q,"type":"long"}]}`, first, second)
+}
+
+func TestARecordIsReadByTheSchemaThatItsLogTells(t *testing.T) {
+	for _, test := range []struct {
+		pinned bool
+		schema string
+		fare   int64
+		doubt  string
+	}{
+		{true, twoLongs("fare", "zone"), 1, ""},
+		{true, "", 2, schemaLost},
+		{false, twoLongs("fare", "zone"), 2, notesIgnored},
+		{false, twoLongs("zone", "fare"), 2, ""},
+	} {
+		o := newOperator(t, `{name: j, window: {tumbling: 1s}, schemas: {r.avsc: '`+twoLongs("zone", "fare")+`'},
+			sources: [{topic: rides, format: avro, schema: r.avsc, time: $timestamp, key: [zone], aggregates: {n: sum(fare)}}]}`)
+		o.input.FollowsNotes = o.input.FollowsNotes && test.pinned
+		v, err := o.Judge(noted("", "\x02\x04", log.SchemaNote, test.schema))
+		if err != nil || v.Reason != test.doubt || o.args[0].Int() != test.fare {
+			t.Errorf("%+v: got %+v, %v, %v", test, v, o.args, err)
+		}
+		if _, err := o.Judge(&log.Record{Offset: 1, Timestamp: 1, Value: []byte{2, 4}}); err != nil || o.args[0].Int() != 2 {
+			t.Errorf("%+v: the next record, without notes, gives %v, %v", test, o.args, err)
+		}
+	}
+}
+
+func TestATableFollowsTheKeysAndDeletesThatItsLogTells(t *testing.T) {
+	for members, r := range map[string]*log.Record{
+		"format: json, key: {id: int($key)}": noted("Nw==", "", log.KeyNote, "7", log.DeleteNote, ""),
+		"format: avro, key: [id]":            noted("AA4=", "", log.KeyNote, "\x00\x0e", log.KeySchemaNote, twoLongs("x", "id"), log.DeleteNote, ""),
+	} {
+		o := newOperator(t, "{name: t, sources: [{topic: rides, table: true, envelope: upsert, "+members+"}], select: {n: n}}")
+		v, err := o.Judge(r)
+		if err != nil || v.Outcome != crdt.Counted || !o.version.deletes || string(o.slot.Key) != string(crdt.Int(7).AppendKey(nil)) {
+			t.Errorf("%s: %+v, %v, the key %q", members, v, err, o.slot.Key)
+		}
+	}
+}
+
+func TestARowThatRunHasPrintedIsAnotherJobsRow(t *testing.T) {
+	o := newOperator(t, "{name: t, sources: [{topic: rides, format: json, table: true, envelope: rows}], select: {z: zone, n: n}}")
+	v, err := o.Judge(&log.Record{Timestamp: log.NoTimestamp, Value: []byte(`{"key":{"zone":"a","n":1},"n":2}`)})
+	if err != nil || v.Outcome != crdt.Counted || o.args[0].Text() != "a" || o.args[1].Int() != 2 {
+		t.Errorf("%+v, %v, %v", v, err, o.args)
+	}
+}

@@ -1,0 +1,42 @@
+package worker
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor"
+)
+
+// Sight is what a worker has noticed in the records of a source, since it got that source. It is zero until one could be read.
+type Sight struct {
+	Records    uint64
+	Whole      bool // they are all that the source has had
+	Suspicions []processor.Suspicion
+}
+
+// observe returns the Sight of a main task's reader. It goes on from what earlier tasks have seen.
+func (f *feeder) observe(s crdt.Source, r processor.Reader) *processor.Sight {
+	sight := r.Observe()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if earlier := f.mu.sights[s]; earlier != nil {
+		sight.CopyFrom(earlier)
+	}
+	return sight
+}
+
+// keepSight copies a task's Sight for the reports.
+func (f *feeder) keepSight(s crdt.Source, sight *processor.Sight) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.mu.sights[s] == nil {
+		f.mu.sights[s] = new(processor.Sight)
+	}
+	f.mu.sights[s].CopyFrom(sight)
+}
+
+func (f *feeder) sightLocked(s crdt.Source) Sight {
+	sight := f.mu.sights[s]
+	if sight == nil || !sight.Readable() {
+		return Sight{}
+	}
+	return Sight{sight.Records, sight.Whole, sight.Suspicions()}
+}
