@@ -24,7 +24,11 @@ func newClock(t plan.Time) (clock, error) {
 		if err != nil {
 			return nil, err
 		}
-		return times.NewClock(t.Unit, t.Layout, z)
+		c, err := times.NewClock(t.Unit, t.Layout, z)
+		if err == nil {
+			c.Integers = t.Integers
+		}
+		return c, err
 	}
 	f, err := times.Format{}, error(nil)
 	switch {

@@ -34,8 +34,8 @@ var (
 	nameWord = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+`)
 )
 
-// namesMoney reports whether a name such as unit_price or totalAmount ends in a word for money. tax_rate does not.
-func namesMoney(name string) bool {
+// NamesMoney reports whether a name such as unit_price or totalAmount ends in a word for money. tax_rate does not.
+func NamesMoney(name string) bool {
 	words := append([]string{""}, nameWord.FindAllString(name, -1)...)
 	last := strings.ToLower(words[len(words)-1])
 	return slices.Contains(moneyWords, last) || slices.Contains(moneyWords, strings.TrimSuffix(last, "s"))
@@ -69,10 +69,10 @@ func moneyField(a plan.Aggregate) string {
 	if len(fields) == 0 || slices.Contains(tree.Functions(), "float") || slices.Contains(tree.Functions(), "decimal") {
 		return ""
 	}
-	if i := slices.IndexFunc(fields, func(f *expr.Node) bool { return namesMoney(f.Name) || f.Name == "total" }); i >= 0 {
+	if i := slices.IndexFunc(fields, func(f *expr.Node) bool { return NamesMoney(f.Name) || f.Name == "total" }); i >= 0 {
 		return fields[i].Name
 	}
-	if namesMoney(a.Name) {
+	if NamesMoney(a.Name) {
 		return fields[0].Name
 	}
 	return ""

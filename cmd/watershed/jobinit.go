@@ -42,7 +42,8 @@ func newJobInit() *cobra.Command {
 		Long: "Write a first job from a file of records, as `watershed run` reads them: JSON, CSV, Avro or Protobuf, with gzip or zstd\n" +
 			"or without; - is standard input. The command reads at most the first 10,000 records or 16 MiB. It finds the time\n" +
 			"field with its unit or layout, and proposes a key, aggregates, a window and out_of_orderness. If the sample can be\n" +
-			"read in two ways, it names the flag that decides. It never overwrites a file.",
+			"read in two ways, it names the flag that decides. It never overwrites a file.\n\n" +
+			"Money is added as exact decimals. Debezium's changes become a table, whose primary key is id unless --key names it.",
 		Example: "  watershed job init orders.jsonl\n" +
 			"  watershed job init rides.csv.gz --time pickup --time-zone America/New_York --key borough --job -\n" +
 			"  watershed consume orders --kafka broker-1:9092 --limit 10000 | watershed job init - --topic orders",

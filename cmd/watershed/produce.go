@@ -5,23 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
+	"github.com/watershed-db/watershed/log/pulsar"
 )
 
 const (
 	// produceRecords and produceBytes bound one write.
 	produceRecords, produceBytes = 1000, 1 << 20
+	// recordFrame is more than a batch takes for a record besides its key and value.
+	recordFrame = 100
 )
 
 // produceOptions are the flags of `watershed produce`.
 type produceOptions struct {
 	cluster clusterFlags
 	skip    int64
+	key     []string
 	schemaFlags
 }
 
@@ -34,7 +39,10 @@ func newProduce() *cobra.Command {
 			"be a single array of records, or have records that span several lines. gzip and zstd files are unpacked, - is\n" +
 			"standard input, and blank lines are skipped. The topic belongs to a running `watershed dev` (to its first region\n" +
 			"unless you name another), or to the cluster that --kafka names.\n\n" +
-			"With --schema, each JSON object becomes an Avro or Protobuf record. A file whose name ends in .avro has its own schema.",
+			"Only a partition keeps an order. With --key, each record gets a key such as {\"id\":7}, which chooses its partition.\n" +
+			"Without it, all go to the first partition if they are Debezium's changes, or if a job of the dev reads them as a table.\n\n" +
+			"With --schema, each JSON object becomes an Avro or Protobuf record. A file whose name ends in .avro has its own schema.\n" +
+			"Keys stay JSON, so a table of upserts needs key_format: json then.",
 		Example: "  watershed produce ride-requests requests.jsonl --data ./rides\n" +
 			"  watershed produce orders orders.jsonl --schema order.avsc --schema-registry http://127.0.0.1:8081\n" +
 			"  watershed produce orders orders.csv --skip 1 --kafka broker-1:9092",
@@ -45,6 +53,7 @@ func newProduce() *cobra.Command {
 	}
 	o.cluster.flags(cmd, "write to")
 	cmd.Flags().Int64Var(&o.skip, "skip", 0, "number of records to skip at the beginning, such as the header line of a CSV file")
+	cmd.Flags().StringSliceVar(&o.key, "key", nil, "a `field` of the records' key, which in Debezium's changes is a column of the row; repeatable")
 	o.flagsToWrite(cmd)
 	return cmd
 }
@@ -81,17 +90,35 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 		return err
 	}
 	defer out.Close()
-	written, err := o.copyLines(ctx, in, out, topic, partitions)
+	if w, ok := out.(*pulsar.Writer); ok && o.key != nil {
+		w.KeepKeysApart()
+	}
+	to := &spreader{partitions: partitions, key: o.key}
+	spreads := partitions > 1 && o.key == nil
+	to.table = spreads && o.cluster.readAsTable(ctx, topic)
+	written, err := o.copyLines(ctx, in, out, topic, to, writeBytes(ctx, client, topic))
 	if err != nil {
 		return fmt.Errorf("%s: %d records are written, and perhaps some of those after them: %w", path, written, err)
 	}
 	fmt.Fprintf(stderr, "watershed: %d %s written to %s, %d %s\n", written, plural(int(written), "record"), topic,
 		partitions, plural(int(partitions), "partition"))
+	if spreads && to.table {
+		fmt.Fprintln(stderr, "watershed: they are changes of a table, so all are in the first partition, in order; --key spreads them")
+	}
 	return nil
 }
 
+// writeBytes returns how much one write may have, since a topic's limit is on a whole batch.
+func writeBytes(ctx context.Context, client logClient, topic string) int {
+	settings, _ := client.Settings(ctx, topic) // writing takes fewer rights
+	if limit, err := strconv.Atoi(settings["max.message.bytes"]); err == nil {
+		return min(limit, produceBytes)
+	}
+	return produceBytes
+}
+
 // copyLines writes all records after the skipped ones, and returns how many the cluster has acknowledged.
-func (o *produceOptions) copyLines(ctx context.Context, in inputFile, out producer, topic string, partitions int32) (written int64, err error) {
+func (o *produceOptions) copyLines(ctx context.Context, in inputFile, out producer, topic string, to *spreader, limit int) (written int64, err error) {
 	var batch []log.Message
 	size := 0
 	flush := func() error {
@@ -116,9 +143,22 @@ func (o *produceOptions) copyLines(ctx context.Context, in inputFile, out produc
 		if rec.Oversized {
 			return written, errors.Join(fmt.Errorf("line %d is longer than %d bytes", in.Line(), file.DefaultMaxRecord), flush())
 		}
-		to := int32((rec.Offset - o.skip) % int64(partitions))
-		batch = append(batch, log.Message{Topic: topic, Partition: to, Value: append([]byte{}, rec.Value...)})
-		if size += len(rec.Value); len(batch) == produceRecords || size >= produceBytes {
+		m := log.Message{Topic: topic, Value: append([]byte{}, rec.Value...)}
+		if to.key != nil && to.table && string(m.Value) == "null" {
+			continue // a tombstone as consumers print it: it names no row, and follows a delete that does
+		}
+		if err := to.place(&m, func() []byte { return jsonOf(ctx, in, m.Value) }); err != nil {
+			return written, errors.Join(fmt.Errorf("line %d: %w", in.Line(), err), flush())
+		}
+		adds := len(m.Key) + len(m.Value) + recordFrame
+		if size+adds > limit {
+			if err := flush(); err != nil {
+				return written, err
+			}
+		}
+		batch = append(batch, m)
+		size += adds
+		if len(batch) == produceRecords {
 			if err := flush(); err != nil {
 				return written, err
 			}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/consume"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
@@ -22,8 +23,9 @@ type inputFile interface {
 // encodedFile is a file of Avro or Protobuf records, with the header that each gets.
 type encodedFile struct {
 	*dump.Reader
-	header []byte
-	one    [1]log.Record
+	header  []byte
+	decoder consume.Decoder
+	one     [1]log.Record
 }
 
 // Next implements produced.
@@ -37,6 +39,14 @@ func (e *encodedFile) Next() (*log.Record, error) {
 
 // Line implements produced.
 func (e *encodedFile) Line() int64 { return e.one[0].Offset + 1 }
+
+// jsonOf returns a file's record as JSON, or nil if it can't be decoded.
+func jsonOf(ctx context.Context, in inputFile, record []byte) []byte {
+	if e, ok := in.(*encodedFile); ok {
+		record, _ = e.decoder.Value(ctx, record[len(e.header):])
+	}
+	return record
+}
 
 // open opens the file, and registers its schema where the flags ask for it.
 func (o *schemaFlags) open(ctx context.Context, path, topic string) (inputFile, error) {
@@ -70,6 +80,7 @@ func (o *schemaFlags) open(ctx context.Context, path, topic string) (inputFile, 
 	if err != nil {
 		return nil, err
 	}
+	e.decoder = consume.Decoder{Format: e.Schema.Format, Type: e.Writer}
 	for _, c := range catalogs {
 		id, err := c.Register(ctx, topic+"-value", e.Schema)
 		if err != nil {

@@ -23,6 +23,7 @@ type correction struct {
 // corrections are rows of builtins too.
 var corrections = []correction{
 	{builtinRow{"notes", 1, format.Repair}, "", notesMatter},
+	{builtinRow{"time_digits", 1, format.Repair}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, hasTimeInDigits) }},
 	{builtinRow{"plain_rows", 1, format.Repair}, "", readsRowsOfAJob},
 	{builtinRow{"format.csv", 3, format.Repair}, "a whole number that CSV writes as 5.0 is invalid", readsCSVIntegers},
 }
@@ -62,6 +63,10 @@ func (j *Job) correctionWarnings() []string {
 
 func notesMatter(j *Job) bool {
 	return j.Pipe == nil && slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.NotesMatter() })
+}
+
+func hasTimeInDigits(in Input) bool {
+	return in.Time.Layout != "" && strings.Trim(in.Time.Layout, "0123456789") == ""
 }
 
 func readsRowsOfAJob(j *Job) bool {

@@ -149,6 +149,11 @@ func (p *parser) reserved(what, name string) string {
 // stagedMembers are the members that the rows of later stages have in sinks, besides rowMembers.
 var stagedMembers = []string{"shard", "sweep"}
 
+// IsRowMember reports whether rows may have a member of that name besides their values.
+func IsRowMember(name string) bool {
+	return name == plan.RowMember || slices.Contains(rowMembers, name) || slices.Contains(stagedMembers, name)
+}
+
 // settleWindow checks the window of a stage against its sources, or finds it where the file names none.
 func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 	j, w := p.job, m["window"]

@@ -154,6 +154,8 @@ type Time struct {
 	Zone   string // of the time zone database; "" is UTC
 	Reader uint16 // the pinned version of how times are read
 	Shared bool   // something else reads the field too
+	// Integers says that the layout also reads the digits of an integer.
+	Integers bool
 }
 
 // Form says in what form event times are expected.

@@ -1,6 +1,7 @@
 package times
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -13,6 +14,9 @@ import (
 // It is not safe for concurrent use. A local time that a clock change skips moves forward by the size of the change. One
 // that occurs twice means the first.
 type Clock struct {
+	// Integers lets the layout read the digits of an integer, such as 2026030109.
+	Integers bool
+
 	Format
 	named bool // the layout has the name of a zone
 	// What local clocks show from one time to another, in ms since 1970 as if they showed UTC, is that far ahead of UTC. It is a cache.
@@ -54,6 +58,9 @@ func (c *Clock) Parse(v crdt.Value) (int64, error) {
 			v = crdt.Raw(trimSpaces(v.Text()))
 		}
 		return c.number(v)
+	}
+	if c.Integers && v.Kind() == crdt.KindInt {
+		return c.Parse(crdt.Text(strconv.FormatInt(v.Int(), 10)))
 	}
 	if !text {
 		return 0, ErrTime

@@ -78,6 +78,7 @@ func (f controlFile) guard(next http.Handler) http.Handler {
 
 func controlMux(d *Deployment) http.Handler {
 	mux := http.NewServeMux()
+	mux.HandleFunc("POST /tables", d.serveTableTopics)
 	mux.HandleFunc("POST /{order}", func(w http.ResponseWriter, r *http.Request) {
 		if err := d.Do(r.Context(), r.PathValue("order"), r.URL.Query()["to"]...); err != nil {
 			http.Error(w, err.Error(), http.StatusConflict)
@@ -88,33 +89,39 @@ func controlMux(d *Deployment) http.Handler {
 
 // Do makes the dev that runs on a folder carry out an order; see Deployment.Do.
 func Do(ctx context.Context, dir, order string, to ...string) error {
+	_, err := ask(ctx, dir, order, to)
+	return err
+}
+
+// ask is Do, and returns the answer.
+func ask(ctx context.Context, dir, order string, to []string) (string, error) {
 	text, err := os.ReadFile(controlName(dir))
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s: %w", dir, ErrNotRunning)
+		return "", fmt.Errorf("%s: %w", dir, ErrNotRunning)
 	}
 	if err != nil {
-		return fmt.Errorf("reach the running dev: %w", err)
+		return "", fmt.Errorf("reach the running dev: %w", err)
 	}
 	var file controlFile
 	if err := json.Unmarshal(text, &file); err != nil {
-		return fmt.Errorf("reach the running dev: %s: %w", controlName(dir), err)
+		return "", fmt.Errorf("reach the running dev: %s: %w", controlName(dir), err)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+file.Address+"/"+order+"?"+url.Values{"to": to}.Encode(), nil)
 	if err != nil {
-		return fmt.Errorf("reach the running dev: %w", err)
+		return "", fmt.Errorf("reach the running dev: %w", err)
 	}
 	req.Header.Set("Authorization", "Bearer "+file.Token)
 	answer, err := http.DefaultClient.Do(req)
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
-		return fmt.Errorf("%s: %w", dir, ErrNotRunning) // the dev was killed and left the file
+		return "", fmt.Errorf("%s: %w", dir, ErrNotRunning) // the dev was killed and left the file
 	}
 	if err != nil {
-		return fmt.Errorf("reach the running dev: %w", err)
+		return "", fmt.Errorf("reach the running dev: %w", err)
 	}
 	defer answer.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(answer.Body, 1<<16))
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", order, strings.TrimSpace(string(body)))
+		return "", fmt.Errorf("%s: %s", order, strings.TrimSpace(string(body)))
 	}
-	return err
+	return string(body), err
 }

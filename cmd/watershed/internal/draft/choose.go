@@ -139,7 +139,7 @@ func (s *Sample) choose(clock reading, key []string) (c choice, err error) {
 	if key == nil {
 		c.key, c.cell = chooseKey(all)
 	}
-	c.chooseAggregates(lists.Filter(all, func(p profile) bool {
+	c.chooseAggregates(s, lists.Filter(all, func(p profile) bool {
 		return !slices.ContainsFunc(c.key, func(k profile) bool { return k.field == p.field })
 	}))
 	return c, nil
@@ -173,17 +173,14 @@ func chooseKey(all []profile) (key []profile, cell bool) {
 	), false
 }
 
-func (c *choice) chooseAggregates(all []profile) {
+func (c *choice) chooseAggregates(s *Sample, all []profile) {
 	const measures = 3
 	c.add("records", "count()")
 	amounts := lists.Filter(all, func(p profile) bool {
 		return p.numeric() && !p.spoilt && !p.namedLike(idWords) && !p.namedLike(latitudeWords) && !p.namedLike(longitudeWords)
 	})
 	for _, p := range amounts[:min(len(amounts), measures)] {
-		value := p.expression()
-		if p.texts > 0 {
-			value = "float(" + value + ")"
-		}
+		value := s.number(p)
 		c.add("sum_"+p.slug(), "sum("+value+")")
 		c.add("avg_"+p.slug(), "avg("+value+")")
 	}

@@ -29,7 +29,7 @@ type Job struct {
 	Notes []string // what a user should check
 }
 
-// Draft returns a job that counts the sample's records.
+// Draft returns a job that counts the sample's records, or that keeps the table whose changes they are.
 func (s *Sample) Draft(o Options) (*Job, error) {
 	switch {
 	case s.records == 0 && s.problem != nil:
@@ -38,6 +38,9 @@ func (s *Sample) Draft(o Options) (*Job, error) {
 		return nil, fmt.Errorf("the first %d MiB hold no whole record", MaxBytes>>20)
 	case s.records == 0:
 		return nil, errors.New("there is no record")
+	}
+	if c, ok := s.changes(); ok {
+		return c.draft(o)
 	}
 	clock, err := s.eventTime(o)
 	if err != nil {
@@ -115,9 +118,12 @@ func (w *writer) format(clock reading) {
 	for i, name := range w.csv.columns {
 		kind := "text"
 		if i < len(w.fields) && (w.fields[i] != clock.field || clock.unit != "") {
-			if p := profileOf(w.fields[i]); p.floats > 0 {
+			switch p := profileOf(w.fields[i]); {
+			case p.floats > 0 && p.moneyPlaces() > 0:
+				kind = fmt.Sprintf("decimal(%d)", p.moneyPlaces())
+			case p.floats > 0:
 				kind = "float"
-			} else if p.ints > 0 {
+			case p.ints > 0:
 				kind = "int"
 			}
 		}

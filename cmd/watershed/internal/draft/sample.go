@@ -47,7 +47,7 @@ type field struct {
 	values []crdt.Value
 	absent bool // from some record
 	spoilt bool // some record has an object, an array or an integer beyond 64 bits in it
-	digits bool // it is a column of CSV, whose integers a job can also read as texts
+	digits bool // it is a column of CSV
 }
 
 func (f *field) name() string { return strings.Join(f.path, ".") }

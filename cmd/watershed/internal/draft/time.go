@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -36,7 +35,7 @@ var layouts = sync.OnceValue(func() (all []string) {
 			}
 		}
 	}
-	return append(all, "20060102", "20060102150405", "20060102T150405", "20060102T150405Z0700", time.ANSIC, time.UnixDate, time.RubyDate)
+	return append(all, "20060102", "2006010215", "200601021504", "20060102150405", "20060102T150405", "20060102T150405Z0700", time.ANSIC, time.UnixDate, time.RubyDate)
 })
 
 // reading is one way to read a field as event times: by a unit, by a layout, or as ISO 8601 if it has neither.
@@ -50,12 +49,12 @@ type reading struct {
 // parser returns what reads one value, with a zone for local times.
 func (r reading) parser(zone *time.Location) func(crdt.Value) int64 {
 	c, err := times.NewClock(r.unit, r.layout, zone)
+	if err == nil {
+		c.Integers = r.inDigits()
+	}
 	return func(v crdt.Value) int64 {
 		if err != nil {
 			return noTime
-		}
-		if r.layout != "" && v.Kind() == crdt.KindInt && r.digits {
-			v = crdt.Text(strconv.FormatInt(v.Int(), 10))
 		}
 		if ms, err := c.Parse(v); err == nil {
 			return ms
@@ -63,6 +62,9 @@ func (r reading) parser(zone *time.Location) func(crdt.Value) int64 {
 		return noTime
 	}
 }
+
+// inDigits reports whether the layout has only digits, so that its times look like numbers.
+func (r reading) inDigits() bool { return r.layout != "" && digitsIn(r.layout) == len(r.layout) }
 
 func (r reading) read() reading {
 	r.times = lists.Map(r.values, r.parser(time.UTC))
@@ -106,7 +108,8 @@ func readings(f *field) (found []reading) {
 		parse := r.parser(time.UTC)
 		plausible := func(v crdt.Value) bool {
 			ms := parse(v)
-			return ms >= from1990 && ms < to2100 || ms != noTime && r.unit == "" && v.Kind() == crdt.KindText
+			spelled := r.unit == "" && v.Kind() == crdt.KindText && (!r.inDigits() || r.layout == "20060102") // it is no number since 1970
+			return (ms >= from1990 && ms < to2100) || (ms != noTime && spelled)
 		}
 		if !slices.ContainsFunc(some, plausible) {
 			continue
@@ -124,7 +127,7 @@ func readings(f *field) (found []reading) {
 func only(all []reading) (reading, error) {
 	best := all[0]
 	for _, other := range all[1:] {
-		differs, ruledOut := -1, other.count < best.count
+		differs, ruledOut := -1, other.count < best.count && !other.inDigits() // a unit reads any number, so its count proves nothing
 		for i, ms := range other.times {
 			ruledOut = ruledOut && (ms == noTime || best.times[i] != noTime)
 			if differs < 0 && ms != noTime && best.times[i] != noTime && ms != best.times[i] {
@@ -190,6 +193,8 @@ func (s *Sample) searchTime(o Options) (reading, error) {
 		all := o.readingsFor(f)
 		switch {
 		case all == nil:
+		case all[0].inDigits() && !f.digits && all[0].values[all[0].first()].Kind() == crdt.KindInt && f.namedLike(timeWords):
+			possible = append(possible, all) // such as a day beside the exact time
 		case all[0].unit == "" && all[0].values[all[0].first()].Kind() == crdt.KindText, f.namedLike(timeWords):
 			sure = append(sure, all)
 		case !f.namedLike(idWords):
