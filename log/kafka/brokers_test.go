@@ -50,8 +50,10 @@ func TestATopicsLimitBoundsARecordAndNoBatch(t *testing.T) {
 		}
 		wantErr(t, tr.Produce(t.Context(), messages("narrow", "fits", noise(30_000))), kerr.MessageTooLarge)
 		tr.Close()
-		if got := c.committed(t, "narrow"); !slices.Equal(got, values) {
-			t.Errorf("the topic's %d records are not the %d that were committed", len(got), len(values))
+		for i, r := range logtest.Read(t, open(t, c.client, beginnings("narrow", 1)...), len(values)) {
+			if string(r.Value) != values[i] {
+				t.Fatalf("record %d is %q, want %q", i, r.Value, values[i])
+			}
 		}
 	})
 }
@@ -90,8 +92,8 @@ func TestABrokerMayLackTopicIDsAndSessions(t *testing.T) {
 	<-refused
 	numbered(t, c.addrs, topic, 1, 1, 200, 500)
 	check(t, "follow", readNumbered(ctx, r, 1, 1, 200, func() {}))
-	_, err := c.client.Check(ctx, c.position(t, topic, 1, true))
-	check(t, "check", err)
+	_, err := c.client.At(ctx, log.Partition{Topic: topic}, 100)
+	check(t, "read one", err)
 	check(t, "write", c.transactor(t, topic).Produce(ctx, messages(topic, "row")))
 }
 
@@ -102,7 +104,7 @@ func TestReadersLearnOfABrokenDisk(t *testing.T) {
 	topic := c.topic(t, 1)
 	c.produce(t, topic, "r", 2)
 	broken := kmsg.FetchResponseTopic{Topic: topic, TopicID: c.topicID(t, topic),
-		Partitions: []kmsg.FetchResponseTopicPartition{{ErrorCode: kerr.KafkaStorageError.Code}}}
+		Partitions: []kmsg.FetchResponseTopicPartition{{ErrorCode: kerr.KafkaStorageError.Code, PreferredReadReplica: -1}}}
 	fake.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		return &kmsg.FetchResponse{Version: r.GetVersion(), Topics: []kmsg.FetchResponseTopic{broken}}, nil, true

@@ -86,6 +86,8 @@ func (c changes) draft(o Options) (*Job, error) {
 	if c.envelope.field("source.ts_ms") != nil {
 		w.line("    # When the database made a change.")
 		w.line("    time: {field: $envelope.source.ts_ms, unit: ms}")
+	} else {
+		w.line("    time: $timestamp")
 	}
 	if o.Key == nil {
 		w.note("the records are Debezium's changes, and %s is taken for the primary key: if it is not, give --key", scalar(key[0].name()))
