@@ -240,6 +240,7 @@ func TestJobsThatReachTheEndFetchOnceFromThenOn(t *testing.T) {
 				before = w.cache.Stats().Fetched
 			}
 			w.write(p0, "a", 3000+i, 1)
+			synctest.Wait() // a run merges only into one that has come as far
 			for _, j := range jobs {
 				j.takes(1)
 			}
