@@ -187,6 +187,7 @@ kafka:
 #      ca: file:/etc/cache/ca.crt            # Default: the system's authorities
 #      certificate: file:/etc/cache/tls.crt  # for a server that asks for one. Default: none
 #      key: file:/etc/cache/tls.key          # of that certificate
+#      sentinel_user: env:SENTINEL_USER      # if the sentinels have users. Default: none
 #      sentinel_password: env:SENTINELS      # if the URL lists sentinels. Default: none
 #  pulsar:                     # docs/guides/pulsar.md
 #    - name: bus

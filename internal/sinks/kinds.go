@@ -29,7 +29,7 @@ type Kind struct {
 	// every build has is not pinned, and has neither.
 	Version uint16
 	Format  uint32
-	// Options are the pins of what the kind has gained in later formats.
+	// Options are the pins of what the kind has gained in later formats. One may be a later version of the kind itself.
 	Options []Pin
 
 	// parse reads the sink's mapping in a job file. It returns nil if a mistake leaves the sink's Target unknown.

@@ -18,7 +18,7 @@ func TestEveryDescriptorIsComplete(t *testing.T) {
 			t.Errorf("%s needs a version and a format, or jobs would bring it to builds that lack it", k.Name)
 		}
 		for _, p := range k.Options {
-			if !strings.HasPrefix(p.Name, PinPrefix+k.Name+".") || p.Format <= k.Format {
+			if !strings.HasPrefix(p.Name+".", PinPrefix+k.Name+".") || p.Format <= k.Format {
 				t.Errorf("%v is no later option of %s", p, k.Name)
 			}
 		}

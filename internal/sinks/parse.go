@@ -47,6 +47,10 @@ type Job struct {
 	Keys, Values, Members []string
 	// Staged says that the rows are those of a later stage, and EveryRegion that each region sends them.
 	Staged, EveryRegion bool
+	// Opaque says that only the member row tells the rows of a window apart. It is set for NameWarnings.
+	Opaque bool
+	// Versions are those that the job may pin, by name.
+	Versions map[string]uint16
 	// Columns returns the keys and values with their types. After a mistake in the file they are not known, and it returns nil.
 	Columns func() []Column
 }

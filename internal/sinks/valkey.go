@@ -12,16 +12,21 @@ var valkey = &Kind{
 	Name:    "valkey",
 	Version: 1,
 	Format:  format.Refill,
+	Options: []Pin{valkeyAddresses},
 	parse:   parseValkey,
 	Settings: []Setting{
 		{Name: "url", Form: Secret},
 		{Name: "ca", Form: Secret, Optional: true}, // these three hold PEM
 		{Name: "certificate", Form: Secret, Optional: true},
 		{Name: "key", Form: Secret, Optional: true},
+		{Name: "sentinel_user", Form: Secret, Optional: true},
 		{Name: "sentinel_password", Form: Secret, Optional: true},
 	},
 	Volatile: true,
 }
+
+// valkeyAddresses is the version of a sink that is Addressed.
+var valkeyAddresses = Pin{Name: PinPrefix + "valkey", Version: 2, Format: format.Repair}
 
 // ValkeySink is a set of keys in a server of Valkey or Redis.
 type ValkeySink struct {
@@ -29,6 +34,9 @@ type ValkeySink struct {
 	Prefix  string // of the keys' names
 	Windows bool   // each window has its own key; else a key holds the row of its newest window
 	TTL     int64  // how long a row stays after its window's end, in ms; 0: for ever
+	// Addressed says that names leave out the member row where they can, and escape only quotes and backslashes.
+	// It follows from the job's pins, so the keys of a running job keep their names.
+	Addressed bool
 }
 
 // Kind implements Sink.
@@ -42,9 +50,20 @@ func (s ValkeySink) Target() string {
 	return s.Server + "/" + s.Prefix
 }
 
-func (ValkeySink) traits() Traits { return Traits{} }
+func (s ValkeySink) traits() Traits {
+	if s.Addressed {
+		return Traits{Options: []Pin{valkeyAddresses}}
+	}
+	return Traits{}
+}
 
-func (ValkeySink) nameWarnings(*Job) []string { return nil }
+func (s ValkeySink) nameWarnings(j *Job) []string {
+	if !j.Opaque {
+		return nil
+	}
+	return []string{"the valkey keys " + s.Prefix + ":* have the opaque member row in their names, so no service can look them up, " +
+		"and no row replaces another: aggregate by a key, or select all members of the key of the stage before"}
+}
 
 func (s ValkeySink) overlap(sink Sink, place func(Sink) string) Overlap {
 	other, ok := sink.(ValkeySink)
@@ -72,6 +91,7 @@ func parseValkey(f Field, j *Job) described {
 	m := f.Fields("target", "prefix", "keep", "ttl")
 	name, ok := targetName(m["target"])
 	s := ValkeySink{Server: name, Prefix: j.Name, Windows: m["keep"].Choice("latest", "windows") == "windows"}
+	s.Addressed = j.Versions[valkeyAddresses.Name] >= valkeyAddresses.Version
 	if prefix := m["prefix"]; prefix.Given() {
 		const expected = "letters, digits, ., _ and -, with : between such parts"
 		text, given := prefix.Text(expected)

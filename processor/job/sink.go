@@ -49,9 +49,14 @@ func OutletOf(s Sink) string { return sinks.OutletOf(s) }
 // Exposes reports whether an outlet's reader may see rows of a batch that fails: a webhook has no transactions.
 func Exposes(outlet string) bool { return sinks.Exposes(outlet) }
 
-// SinkPins returns those of the job's Builtins that its sinks need.
-func (j *Job) SinkPins() []Pinned {
-	return slices.DeleteFunc(j.Builtins(), func(p Pinned) bool { return !strings.HasPrefix(p.Name, SinkPin) })
+// SinkPins returns the first versions of those of the job's Builtins that its sinks need.
+func (j *Job) SinkPins() (pins []Pinned) {
+	for _, p := range j.Builtins() {
+		if strings.HasPrefix(p.Name, SinkPin) {
+			pins = append(pins, Pinned{p.Name, 1})
+		}
+	}
+	return pins
 }
 
 // Outlets returns the names of the job's outlets, sorted.

@@ -57,7 +57,10 @@ func (p *parser) writtenTopic(n *yaml.Node, m map[string]strict.Pair, what strin
 // nameWarnings lists the names that a target takes, and that some of its readers can't tell apart.
 func (j *Job) nameWarnings() (list []string) {
 	for _, s := range j.Emit.Sinks {
-		for _, w := range sinks.NameWarnings(s, j.forSinks()) {
+		described := j.forSinks()
+		_, addressed := j.Plan().Address()
+		described.Opaque = !addressed
+		for _, w := range sinks.NameWarnings(s, described) {
 			if !slices.Contains(list, w) {
 				list = append(list, w)
 			}

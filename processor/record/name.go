@@ -111,6 +111,16 @@ func AppendRank(name []byte, rank int) []byte {
 	return appendNumber(append(name, '.'), uint64(rank))
 }
 
+// Rank returns what the last AppendRank has written into a name, or 0.
+func Rank(name []byte) int {
+	at := bytes.LastIndexByte(name, '.')
+	if at < 0 {
+		return 0
+	}
+	rank, _ := cutNumber(name[at+1:])
+	return int(rank)
+}
+
 // AppendOfWindow appends the name of a row of aggregates, for the stage that selects from it. key is the row's. A row of a select needs
 // none: it passes on its own, which Cut finds in its key. AppendRank follows either in an explode.
 //

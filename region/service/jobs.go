@@ -81,7 +81,9 @@ func (s jobService) pin(ctx context.Context, name string, j *job.Job) (*job.Job,
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	if live, ok := s.o.Router.State(0).Registry().Serving(j.Name); ok && !s.replay {
-		pins, why = live.Pinned, "the job runs with older versions of what it uses ("+s.anew()+" begins with the newest), and"
+		pins, why = withNewSinks(live.Pinned, pins), "the job runs with older versions of what it uses ("+s.anew()+" begins with the newest), and"
+	} else if ok {
+		pins = withSharedSinks(pins, live, j)
 	}
 	if s.pipes && !job.PinsAPipe(pins) {
 		return nil, fmt.Errorf("%s: pipes need the newest format in force in every region (watershed upgrade)", name)

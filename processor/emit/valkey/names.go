@@ -3,6 +3,7 @@ package valkey
 import (
 	"encoding/json"
 	"hash/crc32"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/record"
 )
 
 // The keys of a sink. Readers rely on the first two, and running jobs on all of them.
@@ -24,12 +26,14 @@ import (
 //	watershed:@latest:PREFIX:KEY         index of those
 //	watershed:@sessions:PREFIX:KEY       index of a key's sessions, with keep: windows
 //	watershed:@rows:SHARD:PREFIX[/windows]  index of a shard's rows of a later stage, for sweeps
+//	watershed:@name:PREFIX[/windows]:KEY:END  hash: the name of a select's row, by its whole key, which is all that a retraction has
 //
 // An index is a sorted set of names, by the ends of their windows.
 const (
 	headKeys    = sinks.OwnKeys + "@head:"
 	earlierKeys = sinks.OwnKeys + "@earlier:"
 	sweptKeys   = sinks.OwnKeys + "@rows:"
+	aliasKeys   = sinks.OwnKeys + "@name:"
 )
 
 // keptWindows is how many rows of a key are kept with keep: latest, if the job can retract rows.
@@ -43,13 +47,22 @@ type layout struct {
 	global, sessions, earlier bool
 
 	prefix  string
-	typed   []bool // for each member of the key: whether it is always a text or null
-	tail    []byte // of a row's JSON
+	members []member // of a name
+	ranked  bool     // the row's number in its list follows them
+	aliased bool     // a retraction finds its row by an alias
+	tail    []byte   // of a row's JSON
 	printer job.Printer
 
 	// The rows of one window arrive together, and share these.
 	start, end            int64
 	suffix, before, after []byte // of the name; around the revision in the rank
+}
+
+// member is a column that names have.
+type member struct {
+	name  string
+	index int  // among the key's members, followed by the values
+	typed bool // it is always a text or null
 }
 
 func newLayout(spec emit.Spec) *layout {
@@ -61,8 +74,16 @@ func newLayout(spec emit.Spec) *layout {
 	if l.earlier {
 		l.prefix = earlierKeys + l.prefix
 	}
-	for _, c := range j.KeyColumns() {
-		l.typed = append(l.typed, c.Type.String() == "text")
+	names := j.KeyNames
+	if address, ok := j.Plan().Address(); ok && l.sink.Addressed {
+		names = address.Columns
+		l.ranked = address.Ranked
+		l.aliased = spec.Selects() && spec.Staged()
+	}
+	columns := slices.Concat(j.KeyColumns(), j.ValueColumns())
+	for _, name := range names {
+		i := slices.IndexFunc(columns, func(c job.RowColumn) bool { return c.Name == name })
+		l.members = append(l.members, member{name, i, columns[i].Type == job.RowText})
 	}
 	return l
 }
@@ -103,23 +124,68 @@ func (l *layout) enter(row *job.Row) {
 	l.after = append(appendTime(l.after[:0], start), stays)
 }
 
-// appendName appends the name of a row's hash.
+// appendName appends the name of a row's hash, and nothing for a retraction that goes by its alias.
 func (l *layout) appendName(b []byte, row *job.Row) []byte {
-	l.enter(row)
-	b = append(b, l.prefix...)
-	for i, v := range row.KeyValues {
-		b = appendMember(append(b, ':'), v, l.typed[i])
+	if l.aliased && row.Hidden {
+		return b
 	}
-	return append(b, l.suffix...)
+	l.enter(row)
+	return append(l.appendKey(append(b, l.prefix...), row), l.suffix...)
 }
 
+// appendKey appends the members of a row's name, each after a colon.
+func (l *layout) appendKey(b []byte, row *job.Row) []byte {
+	keys := len(row.KeyValues)
+	for _, m := range l.members {
+		b = append(b, ':')
+		if m.index < keys {
+			b = l.appendMember(b, row.KeyValues[m.index], m.typed)
+		} else {
+			b = l.appendMember(b, row.Values[m.index-keys], m.typed)
+		}
+	}
+	if l.ranked {
+		b = strconv.AppendInt(append(b, ':'), int64(record.Rank([]byte(row.KeyValues[keys-1].Text()))), 10)
+	}
+	return b
+}
+
+// appendAlias appends the name of the hash that has the row's name, if rows have one.
+func (l *layout) appendAlias(b []byte, row *job.Row) []byte {
+	if !l.aliased {
+		return b
+	}
+	b = append(append(b, aliasKeys...), l.place()...)
+	for _, v := range row.KeyValues {
+		b = l.appendMember(append(b, ':'), v, false)
+	}
+	return strconv.AppendInt(append(b, ':'), row.End, 10)
+}
+
+// pattern says for people how rows are named.
+func (l *layout) pattern() string {
+	pattern := l.sink.Prefix
+	for _, m := range l.members {
+		pattern += ":<" + m.name + ">"
+	}
+	if l.ranked {
+		pattern += ":<$rank>"
+	}
+	return pattern
+}
+
+var escapes = strings.NewReplacer(`"`, `\"`, `\`, `\\`)
+
 // appendMember appends a member of a key as JSON, but a text without quotes if no other key can then have the same name.
-func appendMember(b []byte, v crdt.Value, typed bool) []byte {
+func (l *layout) appendMember(b []byte, v crdt.Value, typed bool) []byte {
 	if k := v.Kind(); k != crdt.KindText && k != crdt.KindRaw {
 		return v.AppendJSON(b)
 	}
 	text := v.Text()
 	if text == "null" || strings.ContainsAny(text, `:"`) || !typed && spellsJSON(text) && !mutant.On("valkey-text-meets-number") {
+		if l.sink.Addressed {
+			return append(append(append(b, '"'), escapes.Replace(text)...), '"')
+		}
 		return strconv.AppendQuote(b, text)
 	}
 	return append(b, text...)

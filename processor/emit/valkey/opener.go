@@ -45,6 +45,20 @@ func (o *Opener) Place(sink job.Sink) string {
 	return fmt.Sprintf("%s/%s/%d", s.options.InitAddress[0], s.options.Sentinel.MasterSet, s.options.SelectDB)
 }
 
+// Fit implements emit.Fitter. A select's row can only replace one that is named by the same columns.
+func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
+	mine := newLayout(spec)
+	for _, other := range spec.Others() {
+		theirs := newLayout(emit.Spec{Job: other, Sinks: other.Emit.SinksOf(job.OutletOf(mine.sink))})
+		selects := spec.Selects() || theirs.spec.Selects()
+		if selects && mine.sink.Addressed && mine.pattern() != theirs.pattern() {
+			return fmt.Errorf("%w: the keys are named %s, and would be named %s: give the sink another prefix",
+				emit.ErrShape, theirs.pattern(), mine.pattern())
+		}
+	}
+	return nil
+}
+
 // configure reads the secrets of a sink's target again.
 func (o *Opener) configure(sink job.Sink) (*server, error) {
 	name := sink.(job.ValkeySink).Server

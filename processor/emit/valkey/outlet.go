@@ -44,7 +44,7 @@ type outlet struct {
 	evicted string // the server's count of evicted keys at the opening
 	cursor  string
 
-	// The rows that wait for a call: name, rank and JSON of each, and where these end.
+	// The rows that wait for a call: name, rank, JSON and alias of each, and where these end.
 	text []byte
 	ends []int
 }
@@ -122,7 +122,8 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 		o.part(o.appendName(o.text, row))
 		o.part(o.appendRank(o.text, row))
 		o.part(o.appendRow(o.text, row))
-		if len(o.ends) >= 3*callRows || len(o.text) >= callBytes {
+		o.part(o.appendAlias(o.text, row))
+		if len(o.ends) >= 4*callRows || len(o.text) >= callBytes {
 			if _, err := o.call(ctx, "", sweepStep{}); err != nil {
 				return err
 			}

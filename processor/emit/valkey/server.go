@@ -16,7 +16,7 @@ import (
 )
 
 // secrets are the values of a target's settings.
-type secrets struct{ url, ca, certificate, key, sentinelPassword string }
+type secrets struct{ url, ca, certificate, key, sentinelUser, sentinelPassword string }
 
 // server says how to reach a target.
 type server struct {
@@ -30,7 +30,11 @@ const sentinelEvery = 5 * time.Second
 // readServer resolves a target's secrets. Its errors never quote one.
 func readServer(t sinks.Target) (_ *server, err error) {
 	s := new(server)
-	for name, value := range map[string]*string{"url": &s.url, "ca": &s.ca, "certificate": &s.certificate, "key": &s.key, "sentinel_password": &s.sentinelPassword} {
+	settings := map[string]*string{
+		"url": &s.url, "ca": &s.ca, "certificate": &s.certificate, "key": &s.key,
+		"sentinel_user": &s.sentinelUser, "sentinel_password": &s.sentinelPassword,
+	}
+	for name, value := range settings {
 		if t[name] == "" && name != "url" {
 			continue
 		}
@@ -46,6 +50,7 @@ func readServer(t sinks.Target) (_ *server, err error) {
 		return nil, err
 	}
 	o := &s.options
+	o.Sentinel.Username = s.sentinelUser
 	o.Sentinel.Password, o.Sentinel.TLSConfig, o.Sentinel.TopologyRefreshInterval = s.sentinelPassword, o.TLSConfig, sentinelEvery
 	o.Sentinel.Dialer.Timeout = valkey.DefaultDialTimeout
 	o.ClientName, o.ConnWriteTimeout = "watershed", stepTimeout

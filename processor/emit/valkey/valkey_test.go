@@ -290,7 +290,8 @@ func FuzzDifferentKeysHaveDifferentNames(f *testing.F) {
 	f.Add(`"a`, `b"`, "a:b", "")
 	f.Fuzz(func(t *testing.T, a, b, c, d string) {
 		name := func(x, y string) string {
-			return string(appendMember(append(appendMember(nil, crdt.Text(x), true), ':'), crdt.Text(y), false))
+			l := layout{sink: job.ValkeySink{Addressed: true}}
+			return string(l.appendMember(append(l.appendMember(nil, crdt.Text(x), true), ':'), crdt.Text(y), false))
 		}
 		if (a != c || b != d) && name(a, b) == name(c, d) {
 			t.Errorf("both keys have the name %s", name(a, b))

@@ -66,7 +66,27 @@ local function split(name)
   return windowsOf .. key, key
 end
 
+-- unlink removes what points to a row that has an alias. Another shard may have written it.
+local function unlink(name)
+  local links = call('HMGET', name, 'alias', 'index')
+  if not links[1] then return end
+  call('DEL', links[1])
+  call('ZREM', links[2], name)
+end
+
+-- link makes an alias the only one of a row.
+local function link(alias, name, rank)
+  unlink(name)
+  call('HSET', name, 'alias', alias, 'index', swept)
+  call('HSET', alias, 'name', name)
+  if ttl > 0 then
+    expire(name, finish(rank)) -- put may have ended it already
+    expire(alias, finish(rank))
+  end
+end
+
 local function forget(index, name)
+  if swept ~= '' then unlink(name) end
   call('DEL', name)
   if index then call('ZREM', index, name) end
   if swept ~= '' then call('ZREM', swept, name) end
@@ -104,8 +124,9 @@ local function retract(name, rank)
   if old and sameWindow(rank, old) and replaces(rank, old) then remove(name, old) end
 end
 
-local function add(name, rank, row)
+local function add(name, rank, row, alias)
   if not put(name, rank, row) then return end
+  if alias ~= '' then link(alias, name, rank) end
   if swept ~= '' then list(swept, name, rank) end
   if not sessions and keep == 0 then return end
   local index, key = split(name)
@@ -116,10 +137,15 @@ local function add(name, rank, row)
 end
 
 if swept == '' and not sessions and keep == 0 then add = put end
-for i = firstRow, #ARGV, 3 do
-  local name, rank, row = ARGV[i], ARGV[i + 1], ARGV[i + 2]
-  if sessions then displace(name, rank, row == '') end
-  if row == '' then retract(name, rank) else add(name, rank, row) end
+for i = firstRow, #ARGV, 4 do
+  local name, rank, row, alias = ARGV[i], ARGV[i + 1], ARGV[i + 2], ARGV[i + 3]
+  if name == '' then name = call('HGET', alias, 'name') end
+  if name and sessions then displace(name, rank, row == '') end
+  if row ~= '' then
+    add(name, rank, row, alias)
+  elseif name then
+    retract(name, rank)
+  end
 end
 
 -- A sweep continues behind the last row that it has left standing.

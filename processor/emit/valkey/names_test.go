@@ -1,0 +1,96 @@
+package valkey
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/jepsen/valkey"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/emit/emittest"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+const (
+	accounts = "sources: [{topic: a, format: json, table: true, envelope: upsert, key: [id]}], select: {n: n}"
+	ranking  = `stages: {top: {sources: [{topic: a, format: json, time: ts, key: [city], aggregates: {best: "topn(n, n, 2)"}}],
+		window: {tumbling: 1m}}}, sources: [{stage: top, explode: best}], `
+	places = ranking + "select: {city: city, n: best}"
+)
+
+// pinnedSpec returns the spec of a job that was applied under a format.
+func pinnedSpec(t *testing.T, under uint32, body string) emit.Spec {
+	t.Helper()
+	file := "{name: p, " + strings.ReplaceAll(body, "\t", " ") + ", emit: {sinks: [{valkey: {target: cache}}]}}"
+	j, err := job.ParsePinned("test.yaml", []byte(file), job.BuiltinsAt(under))
+	must(t, err)
+	j, err = job.ParsePinned("test.yaml", []byte(file), j.Builtins())
+	must(t, err)
+	spec := specOf(t, minutes, "")
+	spec.Job, spec.Sinks, spec.Shards = j, j.Emit.Sinks, 2
+	return spec
+}
+
+func TestASelectsRowsAreNamedByWhatAReaderKnows(t *testing.T) {
+	for body, pattern := range map[string]string{
+		accounts: "p:<id>",
+		places:   "p:<city>:<$rank>",
+		ranking + "select: {place: $rank, town: city}":                             "p:<town>:<place>",
+		ranking + "select: {place: $rank}":                                         "p:<row>",
+		"sources: [{topic: a, format: json, time: ts, key: [id]}], select: {n: n}": "p:<id>:<row>",
+	} {
+		spec := pinnedSpec(t, format.Repair, body)
+		warned := slices.ContainsFunc(spec.Job.Warnings(), func(w string) bool { return strings.Contains(w, "valkey") })
+		if got := newLayout(spec).pattern(); got != pattern || warned != strings.HasSuffix(pattern, "<row>") {
+			t.Errorf("%s: the names are %s, want %s; warned: %t", body, got, pattern, warned)
+		}
+		if got := newLayout(pinnedSpec(t, format.Refill, body)).pattern(); !strings.HasSuffix(got, ":<row>") {
+			t.Errorf("%s: a running job's names have become %s", body, got)
+		}
+	}
+	next := emittest.Successor(pinnedSpec(t, format.Repair, places), pinnedSpec(t, format.Repair, ranking+"select: {n: best}").Job)
+	if err := New(nil).Fit(t.Context(), next); !errors.Is(err, emit.ErrShape) {
+		t.Errorf("a generation with other names may share the prefix: %v", err)
+	}
+}
+
+func TestOnlyQuotesAndBackslashesAreEscapedInNewSinks(t *testing.T) {
+	for under, name := range map[uint32]string{format.Refill: `"\t:\u00a0\"\\"`, format.Repair: "\"\t:\u00a0" + `\"\\"`} {
+		if got := newLayout(pinnedSpec(t, under, accounts)).appendMember(nil, crdt.Text("\t:\u00a0\"\\"), true); string(got) != name {
+			t.Errorf("under format %d the member is %s, want %s", under, got, name)
+		}
+	}
+}
+
+// place returns a row of the job places.
+func place(window, rank int, revision uint64) job.Row {
+	name := record.AppendRank(record.AppendOfWindow(nil, int64(window), 0, nil), rank)
+	return emittest.Typed(window, revision, record.Text(name), crdt.Text("rome"), crdt.Int(1))
+}
+
+func TestARankingsPlacesAreReplacedAndRetractedAcrossShards(t *testing.T) {
+	s := valkey.Serve(t)
+	opener := openerOf(t, limitedURL(t, s, "p"))
+	one := pinnedSpec(t, format.Repair, places)
+	two := one
+	two.Shard++
+	must(t, emittest.Send(t, opener, one, "1", place(0, 1, 50), place(0, 2, 50)))
+	must(t, emittest.Send(t, opener, two, "1", place(1, 1, 7), place(1, 2, 7)))
+	want(t, s, "p:rome:1=7 p:rome:2=7")
+	gone := place(1, 2, 8)
+	gone.Hidden, gone.Values = true, nil
+	must(t, emittest.Send(t, opener, two, "2", gone, gone))
+	want(t, s, "p:rome:1=7 p:rome:2=50")
+	for window := 2; window < 2+keptWindows; window++ {
+		must(t, emittest.Send(t, opener, two, "3", place(window, 1, 9), place(window, 2, 9)))
+	}
+	for _, name := range []string{newLayout(one).swept(), string(newLayout(one).appendAlias(nil, new(place(0, 1, 50))))} {
+		if s.Do(t, "EXISTS", name) != "0" {
+			t.Errorf("%s outlives its rows", name)
+		}
+	}
+}

@@ -1,0 +1,32 @@
+package service
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// withNewSinks returns a running job's pins, and the newest of the kinds of sinks that it has not had yet.
+func withNewSinks(live, newest []job.Pinned) []job.Pinned {
+	return registry.Updated(live, lists.Filter(newest, func(p job.Pinned) bool { return strings.HasPrefix(p.Name, job.SinkPin) }))
+}
+
+// withSharedSinks returns the pins of a replay. A sink that it shares with the serving generation keeps its version, since readers
+// rely on what that writes.
+func withSharedSinks(newest []job.Pinned, serving registry.Entry, replay *job.Job) []job.Pinned {
+	before, err := job.ParsePinned(serving.Name, serving.File, serving.Pinned)
+	if err != nil { // then it writes to no sink here
+		return newest
+	}
+	pins := slices.Clone(newest)
+	for _, sink := range replay.Emit.Sinks {
+		ofKind := func(p job.Pinned) bool { return p.Name == job.SinkPin+sink.Kind() }
+		if kept, ok := lists.Find(serving.Pinned, ofKind); ok && slices.Contains(before.Emit.Outlets(), job.OutletOf(sink)) {
+			pins = append(slices.DeleteFunc(pins, ofKind), kept)
+		}
+	}
+	return pins
+}
