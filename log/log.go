@@ -33,6 +33,8 @@ var (
 	// ErrUnknownTopic: the cluster has no such topic or partition, or has not heard of it yet. Whether it is the same topic
 	// is checked when it appears.
 	ErrUnknownTopic = errors.New("no such topic or partition")
+	// ErrDenied: the cluster does not let this client use the topic.
+	ErrDenied = errors.New("access denied")
 	// ErrNoRecord: the log covers the offset, but has no committed record there.
 	ErrNoRecord = errors.New("no record at this offset")
 	// ErrDoubtful: the log may not be the one that was read so far. The reader should restart at its position, which checks

@@ -186,7 +186,7 @@ func (c *Client) spans(ctx context.Context, topics ...string) (map[log.Partition
 	}
 	starts, err := c.adm.ListStartOffsets(ctx, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("list starts of %s: %w", strings.Join(topics, ","), err)
+		return nil, fmt.Errorf("list starts of %s: %w", strings.Join(topics, ","), asLogError(err))
 	}
 	ends, err := c.adm.ListCommittedOffsets(ctx, topics...)
 	if err != nil {
@@ -217,7 +217,18 @@ func asLogError(err error) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
 		return fmt.Errorf("%w: %w", log.ErrUnknownTopic, err)
 	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return fmt.Errorf("%w: %w", log.ErrDenied, err)
+	}
 	return err
+}
+
+// DeleteTopic deletes a topic with its records.
+func (c *Client) DeleteTopic(ctx context.Context, name string) error {
+	if _, err := c.adm.DeleteTopic(ctx, name); err != nil {
+		return fmt.Errorf("delete topic %s: %w", name, asLogError(err))
+	}
+	return nil
 }
 
 // CreateTopic creates a topic unless it exists, and reports whether it did. With replicas 0 the topic gets the cluster's

@@ -71,6 +71,9 @@ func (s *Server) ownShards() *watershedv1.Region {
 	out := &watershedv1.Region{
 		Name: self.Name, Member: uint32(self.Member), Reachable: true, Witness: self.Witness, Begins: s.Workflows.InitialFormat(),
 	}
+	if s.o.Kafka.TLS == nil && s.o.Kafka.SASL == nil {
+		out.Brokers = s.o.Kafka.Brokers
+	}
 	for i := range s.o.Router.Shards() {
 		id := keyspace.ShardID(i)
 		here := s.o.Router.Replica(id)

@@ -1,0 +1,45 @@
+package config
+
+import "fmt"
+
+// Drill says how drills reach what lies beside a deployment's API. deploy/drill.yaml describes its fields.
+type Drill struct {
+	Regions  []DrillRegion `yaml:"regions,omitempty"`
+	Commands DrillCommands `yaml:"commands,omitempty"`
+}
+
+// DrillRegion is a region's Kafka, with the drill's own login.
+type DrillRegion struct {
+	Region string `yaml:"region"`
+	Kafka  Kafka  `yaml:"kafka"`
+}
+
+// DrillCommands are what a shell runs for the steps that act on processes and links.
+type DrillCommands struct {
+	Kill    string `yaml:"kill,omitempty"`
+	Restart string `yaml:"restart,omitempty"`
+	Pause   string `yaml:"pause,omitempty"`
+	Resume  string `yaml:"resume,omitempty"`
+	Cut     string `yaml:"cut,omitempty"`
+	Heal    string `yaml:"heal,omitempty"`
+}
+
+// ParseDrill reads the configuration of drills as Parse reads a node's.
+func ParseDrill(filename string, src []byte) (Drill, error) {
+	var d Drill
+	err := parse(filename, src, "the configuration of drills", &d, func() []problem {
+		k := &checker{}
+		seen := map[string]bool{}
+		for i := range d.Regions {
+			r := &d.Regions[i]
+			at := fmt.Sprintf("regions[%d]", i)
+			or(&r.Kafka.ClientID, "watershed-drill")
+			k.name(at+".region", r.Region)
+			k.refuse(seen[r.Region], at+".region", "each region once", "is %q again", r.Region)
+			seen[r.Region] = true
+			k.kafka(at+".kafka", r.Kafka)
+		}
+		return k.list
+	})
+	return d, err
+}
