@@ -192,6 +192,7 @@ kafka:
 #  pulsar:                     # docs/guides/pulsar.md
 #    - name: bus
 #      url: env:PULSAR_URL                 # holds pulsar+ssl://HOST:PORT/TENANT/NAMESPACE
+#      admin_url: env:PULSAR_ADMIN         # holds https://HOST:PORT. Default: none, and repairs can't read the topics
 #      token: file:/run/secrets/bus        # Default: none
 #      ca: file:/etc/bus/ca.crt            # Default: the system's authorities
 #      certificate: file:/etc/bus/tls.crt  # for brokers that ask for one. Default: none

@@ -9,6 +9,7 @@ var pulsar = &Kind{
 	parse:   parsePulsar,
 	Settings: []Setting{
 		{Name: "url", Form: Secret},
+		{Name: "admin_url", Form: Secret, Optional: true},
 		{Name: "token", Form: Secret, Optional: true},
 		{Name: "ca", Form: Secret, Optional: true}, // these three hold PEM
 		{Name: "certificate", Form: Secret, Optional: true},

@@ -198,10 +198,17 @@ var ErrIncompatible = errors.New("the schema does not fit its earlier versions")
 
 func (c *Catalog) failed(err error) error {
 	if answer := new(sr.ResponseError); errors.As(err, &answer) {
-		return fmt.Errorf("%s answers %d %.300q", c.name, answer.StatusCode, answer.Error())
+		err = fmt.Errorf("%s answers %d %.300q", c.name, answer.StatusCode, answer.Error())
+		if answer.StatusCode == http.StatusForbidden {
+			return fmt.Errorf("%w: %w", err, ErrDenied)
+		}
+		return err
 	}
 	if inner := new(url.Error); errors.As(err, &inner) {
 		err = inner.Err // what is around it only repeats the address
 	}
 	return fmt.Errorf("%s does not answer: %w", c.name, err)
 }
+
+// ErrDenied says that the registry knows this client, and refuses its request.
+var ErrDenied = errors.New("access denied")

@@ -5,15 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/processor/emit"
 )
 
-var tests = []struct {
+type test struct {
 	name string
 	run  func(*contract)
-}{
+}
+
+var tests = []test{
 	{"the descriptor is true", descriptor},
 	{"rows and cursor stand together", rowsAndCursor},
 	{"versions keep their order, and retractions", order},
@@ -21,6 +24,7 @@ var tests = []struct {
 	{"each version once after a kill at any moment", kills},
 	{"an earlier outlet is fenced", fencing},
 	{"an older epoch is fenced", epochs},
+	{"lost commits are noticed", lostCommits},
 	{"shards and deployments do not meet", neighbours},
 	{"a large batch catches up", catchUp},
 	{"versions that come again", repeats},
@@ -151,6 +155,9 @@ func epochs(c *contract) {
 	second.Epoch, third.Epoch = theirs.Epoch, theirs.Epoch
 	b := c.open(theirs)
 	c.wantCursor(b, "")
+	if found, err := b.(emit.Neighbors).OtherCursors(c.Context()); err != nil || !slices.Equal(found, []string{"a"}) {
+		c.Errorf("the other regions' cursors are %q, %v; want that of a", found, err)
+	}
 	c.must(c.send(b, "b", second))
 	refused := func(what string, err error) {
 		if e := new(emit.EpochError); !errors.As(err, &e) || e.Epoch != theirs.Epoch {

@@ -41,6 +41,8 @@ type Target struct {
 	Read func() []Row
 	// Misshape makes the empty target unfit for the job's rows. It is nil if every target fits.
 	Misshape func()
+	// Backup returns what sets the target's cursors back to now. It is nil if commits don't compare them.
+	Backup func() (restore func())
 }
 
 // File is the job whose rows the tests write. The verb stands for Target.Sink.
@@ -93,7 +95,9 @@ func FromJSON(t testing.TB, value []byte, epoch uint64) Row {
 func Millis(t time.Time) int64 { return max(t.UnixMilli(), 0) }
 
 // Run runs the contract for the kind of a name. TestEveryKindRunsTheContract looks for such a call for each of sinks.Kinds.
-func Run(t *testing.T, kind string, s Sink) {
+func Run(t *testing.T, kind string, s Sink) { run(t, kind, s, slices.Concat(readBackTests, tests)) }
+
+func run(t *testing.T, kind string, s Sink, tests []test) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			c := &contract{T: t, Sink: s, Target: s.New(t), kind: sinks.Named(kind)}

@@ -33,3 +33,12 @@ func appendUnits(b []byte, v crdt.Value) []byte {
 	units := v.BigUnits()
 	return append(b, units.And(units, lowest128).FillBytes(make([]byte, decimalBytes))...)
 }
+
+// unitsOf is the reverse of appendUnits.
+func unitsOf(b []byte) *big.Int {
+	units := new(big.Int).SetBytes(b)
+	if units.BitLen() == 8*decimalBytes {
+		units.Not(units.Xor(units, lowest128))
+	}
+	return units
+}

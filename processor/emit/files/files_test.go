@@ -150,7 +150,7 @@ func sink(more string) string { return "{files: {target: lake, path: out" + more
 func contract(t *testing.T, format string, url func(*testing.T) string) {
 	emittest.Run(t, "files", emittest.Sink{Shared: true, Unordered: true, New: func(t *testing.T) emittest.Target {
 		l := at(t, url(t))
-		return emittest.Target{Sink: sink(", format: " + format), Opener: l.opener,
+		return emittest.Target{Sink: sink(", format: " + format), Opener: l.opener, Backup: l.backup,
 			Misshape: func() { l.must(emittest.Send(t, l.opener(), emittest.Spec(t, counts, sink(", format: "+format)), "1")) },
 			Read: func() []emittest.Row {
 				all := l.all()

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -127,16 +128,18 @@ func (f folder) Move(_ context.Context, from, to string) error {
 
 // List implements store.
 func (f folder) List(_ context.Context, prefix string, each func(objects.Info) bool) error {
-	entries, err := os.ReadDir(f.path(prefix))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	for _, e := range entries {
-		if !each(objects.Info{Key: prefix + e.Name()}) {
-			break
+	return fs.WalkDir(os.DirFS(f.path(prefix)), ".", func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return fmt.Errorf("list %s: %w", f.path(prefix), err)
+		case e.IsDir() && strings.HasPrefix(name, "_"):
+			return fs.SkipDir
+		case !e.IsDir() && !each(objects.Info{Key: prefix + name}):
+			return fs.SkipAll
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // Delete implements store.

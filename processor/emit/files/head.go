@@ -39,6 +39,13 @@ type writer struct {
 	Cursor *string `json:"cursor,omitempty"`
 }
 
+func (w writer) cursor() string {
+	if w.Cursor == nil {
+		return ""
+	}
+	return *w.Cursor
+}
+
 // move moves a staged file to its final name. Both are under the sink's path.
 type move struct {
 	From string `json:"from"`
@@ -60,7 +67,9 @@ func parseHead(body []byte) (h head, err error) {
 	return h, nil
 }
 
-func (o *outlet) headKey() string { return o.key("_watershed/heads/" + o.spec.ID() + ".json") }
+const headsFolder = "_watershed/heads/"
+
+func (o *outlet) headKey() string { return o.key(headsFolder + o.spec.ID() + ".json") }
 
 // load reads the head, and finishes its moves.
 func (o *outlet) load(ctx context.Context) error {

@@ -26,7 +26,7 @@ type store interface {
 	Replace(ctx context.Context, key string, body []byte, tag objects.Tag, ready func() error) (objects.Tag, error)
 	Upload(ctx context.Context, key string, body func() ([]byte, error)) error
 	Move(ctx context.Context, from, to string) error
-	// List is called only with prefixes that end with a slash, and whose keys have no further slash.
+	// List is called only with prefixes that end with a slash. It may leave out further folders that begin with _.
 	List(ctx context.Context, prefix string, each func(objects.Info) bool) error
 	Delete(ctx context.Context, keys []string) error
 }

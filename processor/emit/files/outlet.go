@@ -153,6 +153,16 @@ func (o *outlet) Cursors(context.Context) ([]string, error) {
 	return nil, nil
 }
 
+// OtherCursors implements emit.Neighbors. No other region has committed since the opening, unless it has a higher epoch.
+func (o *outlet) OtherCursors(context.Context) (cursors []string, _ error) {
+	for region, w := range o.head.Regions {
+		if region != o.spec.Region && w.cursor() != "" {
+			cursors = append(cursors, w.cursor())
+		}
+	}
+	return cursors, nil
+}
+
 // noHour stands for the hour of rows without a window.
 const noHour = -1
 
@@ -284,12 +294,17 @@ func (o *outlet) stage(ctx context.Context, last bool) (staged func() error) {
 func (o *outlet) Commit(ctx context.Context, cursor string) error {
 	staged := o.stage(ctx, true)
 	defer staged() // if the head is refused first
+	expected := o.head.Regions[o.spec.Region].cursor()
 	err := o.update(ctx, staged, func(h *head) error {
 		if err := o.checkEpoch(h); err != nil {
 			return err
 		}
-		if h.Regions[o.spec.Region].Token != o.token {
+		found, ok := h.Regions[o.spec.Region]
+		if ok && found.Token != o.token {
 			return fmt.Errorf("%w: %s has another outlet's token", emit.ErrFenced, o.headKey())
+		}
+		if !ok || (found.cursor() != expected && found.cursor() != cursor) { // the answer to this very write may have been lost
+			return fmt.Errorf("%w: the cursor in %s has gone back", emit.ErrLost, o.headKey())
 		}
 		h.Regions[o.spec.Region], h.Moves = writer{Token: o.token, Cursor: &cursor}, o.moves
 		return nil

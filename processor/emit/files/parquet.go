@@ -20,11 +20,12 @@ import (
 
 // parquetFile is a Parquet file. It gathers plain Go values, which take far less memory than the library's.
 type parquetFile struct {
-	layout *layout
-	ranks  []rank
-	cells  [][]cell   // by column of the job; as long as ranks can get
-	types  []cellType // likewise
-	text   []byte     // what cells point into
+	layout  *layout
+	ranks   []rank
+	cells   [][]cell   // by column of the job; as long as ranks can get
+	types   []cellType // likewise
+	text    []byte     // what cells point into
+	spelled []byte     // see spelledKey
 
 	start, end int64 // of the last row, in ms
 	perRow     int   // bytes that a row took in the last file
@@ -82,6 +83,7 @@ func newParquetFile(l *layout) *parquetFile {
 		t.types[i] = cellTypes[name]
 	}
 	t.layout, t.ranks, t.text = l, t.ranks[:0], t.text[:0]
+	t.spelled = bytes.Repeat([]byte{spelledNothing}, l.Keys)
 	return t
 }
 
@@ -135,6 +137,9 @@ func (t *parquetFile) add(row *job.Row) (int, error) {
 func (t *parquetFile) convert(c *cell, column int, v *crdt.Value, key bool) bool {
 	to, kind, at := t.types[column], v.Kind(), len(t.text)
 	c.set = kind != crdt.KindNull
+	if c.set && key && to == textCell {
+		t.noteSpelled(column, v)
+	}
 	switch {
 	case !c.set:
 		return true
@@ -334,6 +339,7 @@ func (t *parquetFile) encode() ([]byte, error) {
 	fields := t.fields()
 	// A writer is never reused: Reset loses the paths of its columns.
 	w := parquet.NewWriter(out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0),
+		parquet.KeyValueMetadata(spelledKey, string(t.spelled)),
 		parquet.PageBufferSize(pageBytes), parquet.DataPageStatistics(false)) // the column index has each page's bounds
 	var g errgroup.Group
 	g.SetLimit(columnsAtOnce)

@@ -118,24 +118,24 @@ func (o *outlet) computesWithValues(ctx context.Context, e *pgconn.PgError) (boo
 
 // fails reports whether the server refuses to compute a text, or to store it as a type. A cast would cut one that is too long.
 func (o *outlet) fails(ctx context.Context, typ, text string, args ...any) (bool, error) {
-	refusal, err := o.attempt(ctx, func(b *pgx.Batch) {
+	refusal, err := attempt(ctx, o.tx, func(b *pgx.Batch) {
 		b.Queue("SELECT v IS NULL FROM json_to_record(json_build_object('v', "+text+")) AS r(v "+typ+")", args...)
 	})
 	return refusal != nil, err
 }
 
 // attempt runs statements in the transaction, all or none. After a suspicious error the transaction continues.
-func (o *outlet) attempt(ctx context.Context, queue func(*pgx.Batch)) (refusal *pgconn.PgError, err error) {
+func attempt(ctx context.Context, tx pgx.Tx, queue func(*pgx.Batch)) (refusal *pgconn.PgError, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var b pgx.Batch
 	b.Queue("SAVEPOINT rows")
 	queue(&b)
 	b.Queue("RELEASE rows")
-	if err = o.tx.SendBatch(ctx, &b).Close(); !errors.As(err, &refusal) || !mayBeRowError(refusal) {
+	if err = tx.SendBatch(ctx, &b).Close(); !errors.As(err, &refusal) || !mayBeRowError(refusal) {
 		return nil, err
 	}
-	if _, err := o.tx.Exec(ctx, "ROLLBACK TO rows; RELEASE rows"); err != nil {
+	if _, err := tx.Exec(ctx, "ROLLBACK TO rows; RELEASE rows"); err != nil {
 		return nil, fmt.Errorf("%w (after %w)", err, refusal)
 	}
 	return refusal, nil

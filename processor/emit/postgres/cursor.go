@@ -30,7 +30,7 @@ func (o *outlet) key(more ...any) []any {
 // fence fences all earlier outlets, and reads the cursor.
 func (o *outlet) fence(ctx context.Context, tx pgx.Tx) error {
 	cursors := o.table.siblingName(cursorsTable)
-	if err := o.checkFence(ctx, tx, ""); err != nil && !errors.Is(err, errToken) {
+	if err := o.checkFence(ctx, tx, ""); err != nil && !errors.Is(err, errToken) && !errors.Is(err, emit.ErrLost) {
 		return err // an old owner must not disturb the new one
 	}
 	// The transaction of a node that was stopped or cut off stays open, with its locks.
@@ -63,24 +63,45 @@ type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// checkFence fails unless this outlet has the right to write. With a locking clause it keeps that right until the transaction ends.
+// checkFence fails unless this outlet has the right to write, and the database has its last commit. With a locking clause it keeps that
+// right until the transaction ends.
 func (o *outlet) checkFence(ctx context.Context, q querier, locking string) error {
-	rows, _ := q.Query(ctx, `SELECT region, epoch, token FROM `+o.table.siblingName(cursorsTable)+`
-		WHERE outlet = $1 AND sink = $2 AND (region = $3 OR region = '' AND $4) ORDER BY region `+locking, o.key(o.shared())...)
+	rows, _ := q.Query(ctx, `SELECT region, epoch, token, cursor IS NOT DISTINCT FROM $5::text FROM `+o.table.siblingName(cursorsTable)+`
+		WHERE outlet = $1 AND sink = $2 AND (region = $3 OR region = '' AND $4) ORDER BY region `+locking, o.key(o.shared(), o.cursor)...)
 	var region, token string
 	var epoch uint64
-	mine := false
-	_, err := pgx.ForEachRow(rows, []any{&region, &epoch, &token}, func() error {
+	var expected bool
+	_, err := pgx.ForEachRow(rows, []any{&region, &epoch, &token, &expected}, func() error {
 		if region == "" && epoch > o.spec.Epoch {
 			return &emit.EpochError{Epoch: epoch}
 		}
-		mine = region != "" && token == o.token
 		return nil
 	})
-	if err == nil && !mine && !mutant.On("postgres-unfenced") {
+	switch { // the region's own row is the last
+	case err != nil:
+		return err
+	case region != "" && token != o.token && !mutant.On("postgres-unfenced"):
 		return errToken
+	case region == "" || !expected:
+		return fmt.Errorf("%w: the cursor in %s has gone back, as after a failover of the database", emit.ErrLost, cursorsTable)
 	}
-	return err
+	return nil
+}
+
+// OtherCursors implements emit.Neighbors.
+func (o *outlet) OtherCursors(ctx context.Context) (cursors []string, err error) {
+	if o.token == "" { // there is no table of cursors
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	err = o.pool.use(ctx, o.sink, func() error {
+		rows, _ := o.pool.Query(ctx, `SELECT cursor FROM `+o.table.siblingName(cursorsTable)+`
+			WHERE outlet = $1 AND sink = $2 AND region <> $3 AND cursor <> ''`, o.key()...)
+		cursors, err = pgx.CollectRows(rows, pgx.RowTo[string])
+		return err
+	})
+	return cursors, explain(err)
 }
 
 // store writes the cursor in the open transaction.

@@ -108,12 +108,15 @@ func (o *Opener) configure(sink job.PostgresSink) (dsn string, c *pgxpool.Config
 	return dsn, c, nil
 }
 
+// denied is the SQLSTATE of a missing right.
+const denied = "42501"
+
 // advice says what to do about the server's errors, by SQLSTATE.
 var advice = map[string]string{
 	readOnly: "name the primary in the DSN, or all hosts with target_session_attrs=read-write",
 	"28P01":  "correct the secret; the node reads it again at each try",
 	"3F000":  "create the schema",
-	"42501":  "the role needs SELECT, INSERT, UPDATE and DELETE on the tables, and CREATE on the schema while they are missing",
+	denied:   "the role needs SELECT, INSERT, UPDATE and DELETE on the tables, and CREATE on the schema while they are missing",
 	"53100":  "make room on the database's disk",
 	"53300":  "raise max_connections, or lower pool_max_conns in the DSN",
 }

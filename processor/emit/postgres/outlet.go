@@ -91,7 +91,7 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 	if err := o.checkFence(ctx, o.tx, "FOR UPDATE"); err != nil {
 		return err
 	}
-	reset, err := o.othersColumns(ctx)
+	reset, err := o.table.othersColumns(ctx, o.tx, o.spec.Others())
 	o.insert = o.table.insert(reset)
 	return err
 }
@@ -114,6 +114,9 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 
 // writeExact writes the rows that the table would not change, and rejects the others.
 func (o *outlet) writeExact(ctx context.Context, rows []*job.Row) error {
+	if err := o.prepareClaims(ctx, rows); err != nil {
+		return err
+	}
 	exact := rows[:0]
 	for i, reason := range o.table.narrowed(rows) {
 		if reason == nil {
@@ -122,15 +125,12 @@ func (o *outlet) writeExact(ctx context.Context, rows []*job.Row) error {
 			return err
 		}
 	}
-	if err := o.prepareClaims(ctx, exact); err != nil {
-		return err
-	}
 	return o.write(ctx, exact)
 }
 
 // write adds rows to the transaction. If the table refuses their values, it bisects them to find the offending rows.
 func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
-	refusal, err := o.attempt(ctx, func(b *pgx.Batch) {
+	refusal, err := attempt(ctx, o.tx, func(b *pgx.Batch) {
 		o.queueClaims(b, rows)
 		o.queue(b, rows)
 	})
@@ -162,6 +162,25 @@ func (o *outlet) reject(ctx context.Context, row *job.Row, refusal *pgconn.PgErr
 	o.rejected, o.reason = o.rejected+1, fmt.Sprintf("%.*s (SQLSTATE %s)", maxReason, refusal.Message, refusal.Code)
 	_, err := o.tx.Exec(ctx, `INSERT INTO `+o.table.siblingName(rejectedTable)+` (job, sink, reason, content) VALUES ($1, $2, $3, $4)`,
 		o.spec.Job.Name, o.sink.Target(), o.reason, string(o.spec.AppendRanked(nil, row)))
+	if err != nil {
+		return err
+	}
+	return o.withdraw(ctx, *row)
+}
+
+// withdraw deletes the version that a rejected row would have replaced, since readers would take it for the current one.
+func (o *outlet) withdraw(ctx context.Context, row job.Row) error {
+	row.Hidden = true
+	rows := []*job.Row{&row}
+	if o.table.appends || o.table.narrowed(rows)[0] != nil { // a rounded key would name another's row
+		return nil
+	}
+	_, err := attempt(ctx, o.tx, func(b *pgx.Batch) { // a key that is refused has no row
+		b.Queue("SAVEPOINT claim")
+		o.queueClaims(b, rows)
+		b.Queue("ROLLBACK TO claim") // it only checks that the place is no other key's
+		o.queue(b, rows)
+	})
 	return err
 }
 
@@ -210,11 +229,15 @@ func (o *outlet) failed(ctx context.Context, err error) error {
 
 func (o *outlet) rollback() {
 	if o.tx != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), briefly)
-		defer cancel()
-		_ = o.tx.Rollback(ctx) // if it fails, the connection is closed, which does the same
+		rollback(o.tx)
 		o.tx, o.rejected = nil, 0
 	}
+}
+
+func rollback(tx pgx.Tx) {
+	ctx, cancel := context.WithTimeout(context.Background(), briefly)
+	defer cancel()
+	_ = tx.Rollback(ctx) // if it fails, the connection is closed, which does the same
 }
 
 // release ends the lease, if there is one.

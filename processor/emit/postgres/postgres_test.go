@@ -112,7 +112,7 @@ func TestPostgresKeepsTheSinkContract(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			emittest.Run(t, "postgres", emittest.Sink{Shared: true, Current: mode == "upsert", Ranks: true, Unordered: true, New: func(t *testing.T) emittest.Target {
 				d := empty(t, s)
-				return emittest.Target{Sink: "{postgres: {target: db, table: out, mode: " + mode + "}}", Opener: d.opener,
+				return emittest.Target{Sink: "{postgres: {target: db, table: out, mode: " + mode + "}}", Opener: d.opener, Backup: d.backup,
 					Read: func() []emittest.Row { return d.read(mode) }, Misshape: func() { d.query("CREATE TABLE out (k text)") }}
 			}})
 		})
@@ -134,7 +134,8 @@ func TestTheSinkCopesWithOddRowsWrongTablesAndServerRefusals(t *testing.T) {
 		"names and values": namesAndValues, "null keys": nullKeys, "wrong shape": wrongShape, "rows that do not fit": misfits,
 		"errors that are not a row's": holds, "rights and passwords": rights, "TLS": encrypted, "a job applied again": appliedAgain,
 		"all shards at once": allAtOnce, "sessions": sessions, "read-only for a while": readOnlyForAWhile,
-		"many tables, and a locked one": manyTables,
+		"many tables, and a locked one": manyTables, "compared in the table's types": comparedInTheTablesTypes,
+		"a rejected version takes the old one away": rejectedVersions, "a role that may not read": withoutSelect,
 	} {
 		t.Run(name, func(t *testing.T) { test(empty(t, s)) })
 	}

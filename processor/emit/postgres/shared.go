@@ -132,19 +132,19 @@ func (t *table) extend(ctx context.Context, tx pgx.Tx) error {
 
 // othersColumns returns the table's columns for values that only the job's other generations have. A row that replaces one of theirs
 // resets them. Columns that a user has added stay as they are.
-func (o *outlet) othersColumns(ctx context.Context) (names []string, err error) {
+func (t *table) othersColumns(ctx context.Context, tx pgx.Tx, others []*job.Job) (names []string, err error) {
 	var theirs []string
-	for _, other := range o.spec.Others() {
+	for _, other := range others {
 		for _, c := range other.ValueColumns() {
-			if !slices.ContainsFunc(o.table.columns, column{name: c.Name}.sameName) {
+			if !slices.ContainsFunc(t.columns, column{name: c.Name}.sameName) {
 				theirs = append(theirs, c.Name)
 			}
 		}
 	}
-	if theirs == nil || o.table.appends || mutant.On("corrected-row-keeps-old-values") {
+	if theirs == nil || t.appends || mutant.On("corrected-row-keeps-old-values") {
 		return nil, nil
 	}
-	has, err := o.table.describe(ctx, o.tx)
+	has, err := t.describe(ctx, tx)
 	for _, f := range has {
 		if slices.Contains(theirs, f.Name) && !f.Computed {
 			names = append(names, f.Name)

@@ -61,6 +61,9 @@ func (o *Opener) find(sink job.Sink) (p place, err error) {
 	}
 	p.Token, p.CA, p.Cert, p.Key = log.Secret(t["token"]), log.Secret(t["ca"]), log.Secret(t["certificate"]), log.Secret(t["key"])
 	p.URL, err = log.Secret(t["url"]).Resolve()
+	if err == nil && t["admin_url"] != "" {
+		p.AdminURL, err = log.Secret(t["admin_url"]).Resolve()
+	}
 	if err == nil && p.CA != "" {
 		p.authorities, err = p.CA.Resolve()
 	}

@@ -48,8 +48,10 @@ func TestTheSinkKeepsTheContract(t *testing.T) {
 		namespace := b.Namespace(t)
 		b.Do(t, http.MethodPut, "persistent/"+namespace+"/rows/partitions", "2")
 		return emittest.Target{
-			Sink:   sink,
-			Opener: func() emit.Opener { return opener(t, sinks.Target{"url": secret(t, b.URL()+"/"+namespace)}) },
+			Sink: sink,
+			Opener: func() emit.Opener {
+				return opener(t, sinks.Target{"url": secret(t, b.URL()+"/"+namespace), "admin_url": secret(t, b.AdminURL())})
+			},
 			Read: func() (rows []emittest.Row) {
 				for _, m := range b.Messages(t, namespace+"/rows") {
 					var rank struct{ Epoch uint64 }

@@ -32,6 +32,7 @@ import (
 const (
 	headKeys    = sinks.OwnKeys + "@head:"
 	earlierKeys = sinks.OwnKeys + "@earlier:"
+	latestKeys  = sinks.OwnKeys + "@latest:"
 	sweptKeys   = sinks.OwnKeys + "@rows:"
 	aliasKeys   = sinks.OwnKeys + "@name:"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	_ "embed" // for the scripts
-	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/valkey-io/valkey-go"
@@ -32,7 +32,7 @@ const (
 )
 
 // errLost says that the server lacks writes that it had acknowledged.
-var errLost = errors.New("the server has lost writes: it was restarted or emptied, has evicted keys, or a replica has taken its place")
+var errLost = fmt.Errorf("%w: the server was restarted or emptied, has evicted keys, or a replica has taken its place", emit.ErrLost)
 
 // outlet writes the rows of one generation and shard.
 type outlet struct {
@@ -111,6 +111,22 @@ func (o *outlet) run(ctx context.Context, script *valkey.Lua, args []string) ([]
 
 // Cursors implements emit.Outlet. A server without a cursor may have lost it, so that is the same as one that was set back.
 func (o *outlet) Cursors(context.Context) ([]string, error) { return []string{o.cursor}, nil }
+
+// OtherCursors implements emit.Neighbors.
+func (o *outlet) OtherCursors(ctx context.Context) (cursors []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	head, err := o.conn.client.Do(ctx, o.conn.client.B().Hgetall().Key(o.head()).Build()).AsStrMap()
+	if err != nil {
+		return nil, o.conn.failed(err)
+	}
+	for field, cursor := range head {
+		if region, ok := strings.CutPrefix(field, "cursor "); ok && region != o.spec.Region {
+			cursors = append(cursors, cursor)
+		}
+	}
+	return cursors, nil
+}
 
 // Write implements emit.Outlet.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {

@@ -113,6 +113,11 @@ func TestValkeyKeepsTheSinkContract(t *testing.T) {
 				}
 				return rows
 			},
+			Backup: func() func() {
+				head := s.Do(t, "EVAL", "return redis.call('KEYS', ARGV[1])[1]", "0", headKeys+"*")
+				s.Do(t, "COPY", head, "backup")
+				return func() { s.Do(t, "RENAME", "backup", head) }
+			},
 			Misshape: func() { s.Do(t, "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru") },
 		}
 	}})

@@ -169,6 +169,14 @@ func (k *cluster) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error)
 	return k.outlets.Open(ctx, spec)
 }
 
+// Read implements emit.Readable.
+func (k *cluster) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
+	if _, err := k.asKafka(); err != nil {
+		return nil, err
+	}
+	return k.outlets.Read(ctx, spec)
+}
+
 // Fit implements emit.Fitter.
 func (k *cluster) Fit(ctx context.Context, spec emit.Spec) error {
 	if _, err := k.asKafka(); err != nil {

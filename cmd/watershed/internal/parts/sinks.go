@@ -40,6 +40,15 @@ func (o openers) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	return o[kind].Open(ctx, spec)
 }
 
+// Read implements emit.Readable.
+func (o openers) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
+	kind := spec.Sinks[0].Kind()
+	if r, ok := o[kind].(emit.Readable); ok {
+		return r.Read(ctx, spec)
+	}
+	return nil, fmt.Errorf("%w: it is a %s", emit.ErrUnreadable, kind)
+}
+
 // Check implements emit.Checker.
 func (o openers) Check(sink job.Sink) error {
 	if c, ok := o[sink.Kind()].(emit.Checker); ok {

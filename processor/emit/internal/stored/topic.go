@@ -1,0 +1,110 @@
+package stored
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/log"
+)
+
+const (
+	// fetchBytes is how much of a topic is read at once.
+	fetchBytes = 1 << 20
+	// fetchWithin bounds a fetch, with its wait for an open transaction.
+	fetchWithin = 90 * time.Second
+	// openPause is the pause between two looks at such a transaction.
+	openPause = 20 * time.Millisecond
+)
+
+// Topic is a topic that is read back.
+type Topic struct {
+	Cluster log.Cluster
+	Name    string
+
+	trimmed bool
+}
+
+// History implements emit.Target.
+func (*Topic) History() bool { return true }
+
+// Trimmed implements emit.Trimmed.
+func (t *Topic) Trimmed() bool { return t.trimmed }
+
+// Close implements emit.Target. The cluster is the opener's.
+func (*Topic) Close() {}
+
+// Records calls see with all that was committed before the call. It waits for open transactions, since they hide what other writers
+// have committed after them. A topic that does not exist is empty.
+func (t *Topic) Records(ctx context.Context, see func(*log.Record) error) error {
+	err := t.records(ctx, see)
+	if errors.Is(err, log.ErrDenied) {
+		return Unreadable(err, "allow the nodes to read topic "+t.Name)
+	}
+	return err
+}
+
+func (t *Topic) records(ctx context.Context, see func(*log.Record) error) error {
+	spans, err := t.Cluster.Spans(ctx, t.Name)
+	if errors.Is(err, log.ErrUnknownTopic) {
+		return t.confirmMissing(ctx, err)
+	}
+	if err != nil {
+		return err
+	}
+	ends, err := t.Cluster.Ends(ctx, slices.Collect(maps.Keys(spans))...)
+	if err != nil {
+		return err
+	}
+	for p, span := range spans {
+		end, ok := ends[p]
+		if !ok {
+			return fmt.Errorf("%s does not say where it ends", p)
+		}
+		t.trimmed = t.trimmed || span.Start > 0
+		for at := span.Start; at < max(end.Committed, end.Written); {
+			records, next, err := t.fetch(ctx, p, at)
+			for i := 0; i < len(records) && err == nil; i++ {
+				err = see(&records[i])
+			}
+			if err != nil {
+				return err
+			}
+			at = next
+		}
+	}
+	return nil
+}
+
+// confirmMissing returns nil if the topic does not exist. A broker that has just started may not know one of its partitions.
+func (t *Topic) confirmMissing(ctx context.Context, unknown error) error {
+	found, err := t.Cluster.Describe(ctx, t.Name)
+	if len(found) > 0 {
+		return unknown
+	}
+	return err
+}
+
+// fetch returns the records from an offset on, and a later offset. It steps over what retention has removed meanwhile.
+func (t *Topic) fetch(ctx context.Context, p log.Partition, at int64) ([]log.Record, int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
+	defer cancel()
+	for {
+		records, next, err := t.Cluster.Fetch(ctx, p, at, fetchBytes)
+		if errors.Is(err, log.ErrRecordsGone) {
+			t.trimmed = true
+			spans, err := t.Cluster.Spans(ctx, t.Name)
+			return nil, max(spans[p].Start, at+1), err
+		}
+		if err != nil || next > at {
+			return records, next, err
+		}
+		if !clock.Sleep(ctx, openPause) {
+			return nil, 0, fmt.Errorf("an open transaction holds back %s at offset %d: %w", p, at, ctx.Err())
+		}
+	}
+}

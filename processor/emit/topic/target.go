@@ -1,0 +1,121 @@
+package topic
+
+import (
+	"context"
+	"encoding/hex"
+	"strconv"
+
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/emit/internal/stored"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// maxCompacted bounds the keys of a compacted topic whose newest window is remembered. The others' earlier windows count as missing.
+const maxCompacted = 1 << 20
+
+// target reads a topic back. A row that retention has removed counts as missing, since nothing tells it from one that was never sent.
+type target struct {
+	stored.Topic
+	spec       emit.Spec
+	sink       job.KafkaSink
+	generation string   // as the header has it
+	keys       []string // the members of a record's key
+	json       *stored.JSON
+	binary     *binaryRows
+	// newest has the last window end by the hash of a record's key, if the topic is compacted. An earlier window that came again would
+	// take its place.
+	newest map[uint64]int64
+}
+
+// Read implements emit.Readable.
+func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
+	sink := spec.Sinks[0].(job.KafkaSink)
+	id, _ := spec.Named()
+	t := &target{Topic: stored.Topic{Cluster: k.cluster, Name: sink.Topic}, spec: spec, sink: sink,
+		generation: hex.EncodeToString(id[:]), keys: spec.Job.KeyNames, json: stored.NewJSON(spec)}
+	if spec.Selects() && len(t.keys) > 1 {
+		t.keys = t.keys[:len(t.keys)-1]
+	}
+	found, err := k.cluster.Describe(ctx, sink.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if found[sink.Topic].Compacted {
+		t.newest = map[uint64]int64{}
+	}
+	t.binary, err = newBinaryRows(spec, k.Registry, t.keys)
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// Trimmed implements emit.Trimmed.
+func (t *target) Trimmed() bool { return t.Topic.Trimmed() || t.newest != nil }
+
+// Scan implements emit.Target.
+func (t *target) Scan(ctx context.Context, after int64, see func(*emit.Held) error) error {
+	see = stored.After(after, see)
+	return t.Records(ctx, func(r *log.Record) (err error) {
+		epoch, ours := t.epochOf(r)
+		if !ours {
+			return nil
+		}
+		h := &t.json.Held
+		if format := formatOf(r); format != 0 {
+			ours, err = t.binary.read(ctx, format, r, h)
+		} else {
+			ours = t.json.Read(r.Value)
+		}
+		if !ours {
+			return err
+		}
+		h.Epoch = epoch
+		t.noteNewest(r.Key, h)
+		return see(h)
+	})
+}
+
+// epochOf returns a record's epoch, if its headers name the job and the generation.
+func (t *target) epochOf(r *log.Record) (epoch uint64, ours bool) {
+	var ofJob, ofGeneration bool
+	for _, h := range r.Headers {
+		switch h.Key {
+		case "job":
+			ofJob = string(h.Value) == t.spec.Job.Name
+		case "generation":
+			ofGeneration = string(h.Value) == t.generation
+		case "epoch":
+			n, err := strconv.ParseUint(string(h.Value), 10, 64)
+			epoch, ours = n, err == nil
+		}
+	}
+	return epoch, ours && ofJob && ofGeneration
+}
+
+func (t *target) noteNewest(key []byte, h *emit.Held) {
+	if t.newest == nil || h.Global() || h.Hidden {
+		return
+	}
+	hash := stored.Sum(key)
+	if end, known := t.newest[hash]; (known && h.End > end) || (!known && len(t.newest) < maxCompacted) {
+		t.newest[hash] = h.End
+	}
+}
+
+// Expect implements emit.Target.
+func (t *target) Expect(_ context.Context, rows []job.Row) (expected []emit.Expected, err error) {
+	if t.sink.HasSchema() {
+		expected, err = t.binary.expect(rows)
+	} else {
+		expected = stored.ExpectJSON(t.spec.Job, rows)
+	}
+	var key []byte
+	for i := 0; i < len(expected) && t.newest != nil; i++ {
+		key = t.spec.Job.AppendKey(key[:0], rows[i].KeyValues[:len(t.keys)])
+		end, known := t.newest[stored.Sum(key)]
+		expected[i].Kept = !known || rows[i].End >= end
+	}
+	return expected, err
+}

@@ -1,0 +1,44 @@
+package valkey
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/jepsen/valkey"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/emit/emittest"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+func TestAScanAllowsForKeepAndTTL(t *testing.T) {
+	s := valkey.Serve(t)
+	opener := openerOf(t, limitedURL(t, s, "p"))
+	var rows, ranked []job.Row
+	for window := range 20 {
+		rows = append(rows, row(window, "x", 1))
+		ranked = append(ranked, place(window, 1, 1))
+	}
+	for _, c := range []struct {
+		spec          emit.Spec
+		rows          []job.Row
+		sent, deleted emittest.Verdicts // after the rows were sent, and after the latest was deleted by hand
+	}{
+		{specOf(t, minutes, ""), rows, emittest.Verdicts{Equal: 1, Excused: 19}, emittest.Verdicts{Missing: 20}},
+		{specOf(t, minutes, "ttl: 1h"), rows, emittest.Verdicts{Excused: 20}, emittest.Verdicts{Excused: 20}},
+		{specOf(t, minutes+", having: n > 0", ""), rows, emittest.Verdicts{Equal: 16, Excused: 4}, emittest.Verdicts{Different: 16, Excused: 4}},
+		{pinnedSpec(t, format.Repair, places), ranked, emittest.Verdicts{Equal: 16, Excused: 4}, emittest.Verdicts{Different: 16, Excused: 4}},
+	} {
+		s.Do(t, "FLUSHALL")
+		s.Do(t, "MSET", "p:foreign", "1", "private", "1")
+		must(t, emittest.Send(t, opener, specOf(t, minutes, "keep: windows"), "1", row(0, "of the other sink", 1)))
+		must(t, emittest.Send(t, opener, c.spec, "1", c.rows...))
+		emittest.Compare(t, opener, c.spec, c.sent, c.rows...)
+		s.Do(t, "DEL", "p:x", "p:rome:1")
+		emittest.Compare(t, opener, c.spec, c.deleted, c.rows...)
+	}
+	s.Do(t, "ACL", "SETUSER", "watershed", "-scan")
+	if _, _, err := emittest.ReadBack(t, opener, specOf(t, minutes, ""), 0); !errors.Is(err, emit.ErrUnreadable) {
+		t.Errorf("without the right the scan returns %v, want ErrUnreadable", err)
+	}
+}
