@@ -354,15 +354,25 @@ func (k registered) printApplications(cmd *cobra.Command, f output.Format, done 
 }
 
 func newJobDelete() *cobra.Command {
-	return ofJobs.deletes(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "End a job and drop its state in every region",
 		Long: "End a job and drop its state in every region. Regions that can't be reached are listed, and follow later.\n" +
-			"The name of a generation, such as NAME-v2, deletes only that one, unless it serves the next windows.",
+			"The name of a generation, such as NAME-v2, deletes only that one, unless it serves the next windows, or sinks\n" +
+			"have yet to get some of its rows.",
 		Example:           "  watershed job delete surge --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
-	})
+	}
+	force := cmd.Flags().Bool("force", false, "delete a replaced generation although its unsent rows are then lost")
+	jobs := ofJobs
+	jobs.remove = func(c *client.Client, ctx context.Context, name string) (*watershedv1.DeleteJobResponse, error) {
+		if *force {
+			return c.ForceDeleteJob(ctx, name)
+		}
+		return c.DeleteJob(ctx, name)
+	}
+	return jobs.deletes(cmd)
 }
 
 // deletes makes cmd delete what its argument names.

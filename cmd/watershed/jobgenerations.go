@@ -76,6 +76,7 @@ func addLineage(p *output.Page, l jobview.Lineage) {
 	p.Gap()
 	p.Table(header, rows)
 	p.Text(lines...)
+	p.Text(lists.Map(l.Dropped, jobview.Dropped.String)...)
 	if l.Held {
 		p.Text("a switch is being decided: no window closes until then")
 	}

@@ -230,7 +230,8 @@ func (o *replaceOptions) takeOver(ctx context.Context, cmd *cobra.Command, c *cl
 	if f == output.Table {
 		warn(cmd, g.GetName(), r.Replay.Warnings)
 	}
-	follower := replays.Follower{Show: c.ShowJobBriefly, Tell: func(line string) { tell(cmd, line) }, GiveUpAfter: o.giveUpAfter}
+	follower := replays.Follower{Show: c.ShowJobBriefly, Tell: func(line string) { tell(cmd, line) }, GiveUpAfter: o.giveUpAfter,
+		Without: o.switchTo.GetWithout()}
 	if err := follower.Await(ctx, g); err != nil {
 		return fmt.Errorf("replace %s: %w", name, err)
 	}

@@ -22,6 +22,7 @@ type switchOptions struct {
 	at      string
 	keep    time.Duration
 	without []string
+	drop    []string
 	force   bool
 }
 
@@ -32,7 +33,9 @@ func switchFlags(cmd *cobra.Command) *switchOptions {
 		"a time in the past corrects the sinks")
 	cmd.Flags().DurationVar(&o.keep, "keep", time.Hour, "how long the replaced generation runs on at least")
 	cmd.Flags().StringSliceVar(&o.without, "without", nil, "do not ask this `REGION`, which is away; what it sends meanwhile is corrected when it is back")
-	cmd.Flags().BoolVar(&o.force, "force", false, "switch a fold that is stuck, although a stretch of time then has no rows")
+	cmd.Flags().BoolVar(&o.force, "force", false, "switch although rows around the boundary are then missed or repeated: of a fold that is stuck, or of a join")
+	cmd.Flags().StringSliceVar(&o.drop, "drop-history", nil, "give up the records of this `REGION` that the new generation lacks, "+
+		"since it is lost or removed or its log was sealed")
 	return o
 }
 
@@ -41,7 +44,7 @@ func (o *switchOptions) request(name, to string) (in *watershedv1.SwitchRequest,
 	if o.keep < 0 {
 		return nil, usagef("--keep %s: want 0s or more", o.keep)
 	}
-	in = &watershedv1.SwitchRequest{Name: name, To: to, KeepMs: new(o.keep.Milliseconds()), Without: o.without, Force: o.force}
+	in = &watershedv1.SwitchRequest{Name: name, To: to, KeepMs: new(o.keep.Milliseconds()), Without: o.without, Force: o.force, DropHistory: o.drop}
 	switch o.at {
 	case "next":
 	case "earliest":

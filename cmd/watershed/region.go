@@ -95,26 +95,32 @@ func newRegionCheck() *cobra.Command {
 		Args:    exactArgs(1),
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
-		lost, err := c.CheckRegion(ctx, args[0])
+		out, err := c.CheckRemoval(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("region check: %w", err)
 		}
-		if err := printLost(cmd.OutOrStdout(), f, args[0], lost); err != nil {
+		if err := printLost(cmd, f, args[0], out.GetLost(), out.GetUnreplayable()); err != nil {
 			return err
 		}
-		if len(lost) > 0 {
+		if len(out.GetLost()) > 0 {
 			return errors.New("region check: something would be lost")
 		}
 		return nil
 	})
 }
 
-func printLost(w io.Writer, f output.Format, region string, lost []string) error {
+func printLost(cmd *cobra.Command, f output.Format, region string, lost, unreplayable []string) error {
+	w := cmd.OutOrStdout()
 	if f != output.Table {
 		return output.Object(w, f, struct {
-			Region string   `json:"region"`
-			Lost   []string `json:"lost"`
-		}{region, append([]string{}, lost...)})
+			Region       string   `json:"region"`
+			Lost         []string `json:"lost"`
+			Unreplayable []string `json:"unreplayable,omitempty"`
+		}{region, append([]string{}, lost...), unreplayable})
+	}
+	if len(unreplayable) > 0 {
+		tell(cmd, fmt.Sprintf("these jobs keep records of %s: %s. Without that region, a change of a job's first stage keeps them only "+
+			"while a mirror's copy has them all", region, listed(unreplayable)))
 	}
 	return output.Text(w, lost...)
 }
@@ -139,6 +145,6 @@ func newRegionRemove() *cobra.Command {
 		if err := printMissing(cmd.ErrOrStderr(), out.GetMissing()); err != nil {
 			return err
 		}
-		return printLost(cmd.OutOrStdout(), f, args[0], out.GetLost())
+		return printLost(cmd, f, args[0], out.GetLost(), out.GetUnreplayable())
 	})
 }

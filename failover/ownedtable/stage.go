@@ -104,6 +104,12 @@ func (s staged) ready(entryID election.EntryID) bool {
 	return s.whole && s.entryID == entryID && s.head.Digest() == s.digest
 }
 
+// MayLoseWrites reports whether the state in force may hold a client's write that the staged one lacks. Without tables, and without
+// sessions that could have written to one, its rows are those of folds, which the owner makes again.
+func (l *Log) MayLoseWrites(tables bool) bool {
+	return l.head != Head{} && l.head.sum != l.local.staged.head.sum && (tables || l.head.Sessions > 0)
+}
+
 // Install restarts the log after the staged state; see Staged. Call Cut first, for what election.Result.Cut names. aside
 // keeps the state that is replaced, for the ledger; by is the epoch whose owner has sent the new one.
 func (l *Log) Install(entryID election.EntryID, aside bool, by election.Epoch) {

@@ -21,6 +21,9 @@ const intervalSlices, second = 16, 1000
 
 var joinTypes = []string{plan.Inner: "inner", plan.Left: "left", plan.Full: "full"}
 
+// Selection returns the body of a stage with a select or a join, and otherwise nil.
+func (j *Job) Selection() *plan.Select { return j.selects }
+
 // join returns the stage's join, or nil.
 func (j *Job) join() *plan.Join {
 	if j.selects == nil {

@@ -16,6 +16,17 @@ type Lineage struct {
 	Generations []Generation `json:"generations,omitempty"`
 	Timeline    []Segment    `json:"timeline,omitempty"`
 	Held        bool         `json:"held,omitempty"` // no window closes, since a switch is being decided
+	Dropped     []Dropped    `json:"dropped_history,omitempty"`
+}
+
+// Dropped says that the switch to a generation has given up records of a region.
+type Dropped struct {
+	Region     string `json:"region"`
+	Generation string `json:"generation"`
+}
+
+func (d Dropped) String() string {
+	return fmt.Sprintf("the switch to %s has dropped history of region %s", d.Generation, d.Region)
 }
 
 // Generation is one life of a job.
@@ -68,6 +79,9 @@ func newLineage(l *watershedv1.Lineage) (out Lineage) {
 		return Segment{output.TimeOrNull(s.GetAfterMs()), s.GetGeneration()}
 	})
 	out.Held = l.GetHeld()
+	for _, d := range l.GetDropped() {
+		out.Dropped = append(out.Dropped, Dropped{d.GetRegion(), d.GetGeneration()})
+	}
 	return out
 }
 

@@ -139,6 +139,19 @@ func KeepsCells(change string) bool {
 	return strings.HasPrefix(change, "derive.") || slices.Contains([]string{"the order of derive", "having", "show"}, change)
 }
 
+// SameCells reports whether two plans make the same cells of a log, if they pin the same versions: their first stages differ at most in
+// what they make of those.
+func (p *Plan) SameCells(other *Plan) bool {
+	describe := func(p *Plan) (d description) {
+		p.First().Body.describe(&d, p.First())
+		d.meaning("nulls", "%t", p.SQLNulls)
+		p.Start.describe(&d)
+		p.First().Start.describe(&d)
+		return slices.DeleteFunc(d, func(it item) bool { return it.inPlace || KeepsCells(it.name) })
+	}
+	return slices.Equal(describe(p), describe(other))
+}
+
 // Diff names what differs between two plans, in the order of the file: what changes the meaning and needs a new
 // generation, and what can change in place.
 func (p *Plan) Diff(other *Plan) (meaning, emission []string) {

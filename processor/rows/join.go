@@ -32,6 +32,8 @@ type JoinReader struct {
 	leading []int   // the lanes whose keys can have rows in the window
 	bundles [2]bool // by input
 	store   Store
+	seam    *plan.Seam // nil, unless the reader is for the windows after one
+	back    int64      // its Back
 
 	span Span
 	emit func(*Row) error
@@ -102,7 +104,7 @@ func passesOf(j *plan.Join) (passes []pass) {
 	if mutant.On("equal-times-pair-twice") {
 		before = 0
 	}
-	firstWaits, secondWaits := max(j.High, 0), max(-j.Low, 0)
+	firstWaits, secondWaits := j.Wait(0), j.Wait(1)
 	if mutant.On("alone-before-its-last-chance") {
 		firstWaits, secondWaits = 0, 0
 	}
@@ -153,7 +155,7 @@ func (r *JoinReader) nextWindow(key []byte) bool {
 	}
 	found := false
 	for _, lane := range r.leading {
-		ahead := int64(lane) * w.Every // of the window's end, the lane's slot time is
+		ahead := int64(lane)*w.Every - r.back // of the window's end, the lane's slot time is
 		s := r.seek(lane, next+ahead, key)
 		if s == nil || r.body.Join.Kind == plan.Lookup && s.least.at.Time == VersionsTime {
 			continue
@@ -170,7 +172,7 @@ func (r *JoinReader) nextWindow(key []byte) bool {
 		r.start = r.end - w.Every
 	}
 	for i := range r.lanes {
-		r.lanes[i].time, r.lanes[i].start = r.end+int64(i)*w.Every, max(r.start, -far)-int64(len(r.lanes)-1-i)*w.Every
+		r.lanes[i].time, r.lanes[i].start = r.end+int64(i)*w.Every-r.back, max(r.start, -far)-int64(len(r.lanes)-1-i)*w.Every
 	}
 	return true
 }
@@ -207,7 +209,7 @@ func (r *JoinReader) readKey() {
 
 // own returns the records that a pass takes.
 func (r *JoinReader) own(p *pass) scan {
-	from, to := max(r.start, -far)-p.ago, min(r.end, far)-1-p.ago
+	from, to := r.firstOwn(p), min(r.end, far)-1-p.ago
 	if p.input == 1 { // their partners of the same times lie before them, and a cursor is slow to go back
 		partners := r.scan(0, from+max(p.low, 0), to+min(p.high, 0))
 		partners.next()
@@ -259,7 +261,7 @@ func (r *JoinReader) pairUp(p *pass, run []kept) {
 			if p.input == 1 {
 				first, second = second, first
 			}
-			if r.meets() {
+			if !r.parted(p, &run[i], &partners[j]) && r.meets() {
 				r.matched[i] = true
 				r.row.Key = record.AppendOfPair(r.openKey(), first.name, second.name)
 				r.give(first.time)
@@ -276,7 +278,7 @@ func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 		copy(r.side(p.input), run[i].values)
 		for j := 0; j < len(partners) && !r.matched[i]; j++ {
 			copy(r.side(1-p.input), partners[j].values)
-			if fits, _ := r.fits(); fits { // an error is told where the pair belongs
+			if fits, _ := r.fits(); fits && !r.parted(p, &run[i], &partners[j]) { // an error is told where the pair belongs
 				r.matched[i] = true
 				left--
 			} else {

@@ -271,6 +271,7 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 		case !slices.Equal(g.Job.File, e.File):
 			todo = append(todo, &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
 		}
+		todo = append(todo, addBorrowed(reg, e, g, self)...)
 		if lacksSources(g, decided, self) {
 			todo = append(todo, addSources(e.Generation, self, decided))
 		}
@@ -305,6 +306,7 @@ func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
 	todo = append(todo, lineagesOf(tells)...)
 	for _, e := range reg.Jobs() {
 		todo = append(todo, addGeneration(e), &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
+		todo = append(todo, addBorrowed(reg, e, nil, self)...)
 		if decided := reg.Decided(e.Generation); len(decided) > 0 {
 			todo = append(todo, addSources(e.Generation, self, decided))
 		}

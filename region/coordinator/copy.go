@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -17,7 +18,11 @@ func (c *Coordinator) decideCopy(ctx context.Context, reg *registry.Registry, g 
 	if original == nil {
 		return missing, nil
 	}
-	copied := func(s crdt.Source) bool { return sealBefore(reg, original.ID, s) == nil }
+	sealedFor := g.ID // the copy brings the logs that were sealed before it began
+	if c.o.Shards.State(0).Format < format.Repair {
+		sealedFor = original.ID
+	}
+	copied := func(s crdt.Source) bool { return sealBefore(reg, sealedFor, s) == nil }
 	first := lists.Filter(reg.Decided(original.ID), func(d registry.Decided) bool { return copied(d.Source) && slices.Contains(missing, d.Source) })
 	if len(first) > 0 {
 		from, _ := reg.WholeFrom(original.ID)

@@ -183,6 +183,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 		}
 	}
 	missing = slices.DeleteFunc(missing, func(s crdt.Source) bool { return !whole && sealBefore(reg, id, s) == nil })
+	missing = c.decideBorrowed(ctx, reg, g, known, missing)
 	missing, err := c.decideCopy(ctx, reg, g, missing)
 	if len(missing) == 0 {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -27,7 +28,7 @@ func TestAReplayOfStagesIsWholeAsMuchLaterAsItsWindowsReach(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := throughStages(j.First(), 100_500); got != c.want {
+		if got := switching.ThroughStages(j.First(), 100_500); got != c.want {
 			t.Errorf("%s and %q: whole from %d, want %d", c.first, c.more, got, c.want)
 		}
 	}

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -104,66 +106,23 @@ func (c *Coordinator) lostUntil(ctx context.Context, g *shard.Generation, s crdt
 // returns crdt.MaxTime if none has come that far.
 func readUntil(state *shard.State, g *shard.Generation, s crdt.Source, offset int64) int64 {
 	until := int64(crdt.MaxTime)
-	for _, other := range siblings(state, g) {
+	for _, other := range state.Siblings(g) {
 		for _, at := range other.SourceStates(s.Region) {
 			if registry.LogOf(at.Source) == registry.LogOf(s) && at.Point.Offset >= offset {
-				until = min(until, afterEvents(other, at))
+				until = min(until, other.AfterEvents(&at))
 			}
 		}
 	}
 	return until
 }
 
-// siblings returns the other generations of a generation's job.
-func siblings(state *shard.State, g *shard.Generation) (list []*shard.Generation) {
-	if l := state.Lineage(g); l != nil {
-		for _, part := range l.Generations {
-			if other := state.Generation(part.ID); other != nil && other.ID != g.ID {
-				list = append(list, other)
-			}
-		}
-	}
-	return list
-}
-
-// afterEvents returns a time after every event that a generation has read of a source, crdt.MinTime if it has read none.
-func afterEvents(g *shard.Generation, at shard.SourceState) int64 {
-	if w := at.Point.Watermark; w == crdt.MinTime || w == crdt.MaxTime {
-		return w
-	}
-	return at.Point.Watermark + g.Job.Inputs[at.Source.Input].Bound + 1
-}
-
-// unreadUntil returns a time after every event that the job's other generations have from sealed logs and removed regions, and that g
-// will never read. It is a pure function.
+// unreadUntil returns what a region records of sealed logs and removed regions while an older build may decide a switch. This one
+// compares the generations when it decides, since a replay may yet inherit those records.
 func unreadUntil(state *shard.State, g *shard.Generation) int64 {
-	reg, until := state.Registry(), int64(crdt.MinTime)
-	for _, other := range siblings(state, g) {
-		for _, origin := range other.Origins() {
-			stage, _ := reg.Region(origin)
-			for _, at := range other.SourceStates(origin) {
-				seal := reg.Seal(registry.LogOf(at.Source))
-				if (seal != nil || stage == registry.Removed) && lacks(g, seal, at) {
-					until = max(until, afterEvents(other, at))
-				}
-			}
-		}
+	if state.Format >= format.Repair {
+		return crdt.MinTime
 	}
-	return until
-}
-
-// lacks reports whether a generation ends before another one's point in a log that nobody reads any more. seal is nil for a log of a
-// removed region.
-func lacks(g *shard.Generation, seal *registry.Seal, other shard.SourceState) bool {
-	return slices.ContainsFunc(g.Job.Inputs, func(in job.Input) bool {
-		s := other.Source
-		s.Input = uint16(in.Index)
-		end, _ := g.Point(s)
-		if seal != nil {
-			end, _ = seal.End(g.ID, s)
-		}
-		return in.Topic == s.Topic && end.Offset < other.Point.Offset
-	})
+	return switching.UnreadUntil(state, g)
 }
 
 // errUnrecorded says that shard 0 has not taken a WholeFrom.
@@ -187,7 +146,7 @@ func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, unti
 // has several generations.
 func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first []registry.Decided, spans map[log.Partition]log.Span) error {
 	state := c.o.Shards.State(0)
-	if len(siblings(state, g)) == 0 {
+	if len(state.Siblings(g)) == 0 {
 		return nil
 	}
 	until := unreadUntil(state, g)
@@ -208,29 +167,14 @@ func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first
 		}
 		until = max(until, lost)
 	}
-	return c.recordWhole(ctx, g, throughStages(g.Job, until))
+	return c.recordWhole(ctx, g, switching.ThroughStages(g.Job, until))
 }
 
 // siblingHas reports whether another generation of the job began to read a log before an offset.
 func siblingHas(state *shard.State, g *shard.Generation, s crdt.Source, offset int64) bool {
-	return slices.ContainsFunc(siblings(state, g), func(other *shard.Generation) bool {
+	return slices.ContainsFunc(state.Siblings(g), func(other *shard.Generation) bool {
 		return slices.ContainsFunc(other.SourceStates(s.Region), func(at shard.SourceState) bool {
 			return registry.LogOf(at.Source) == registry.LogOf(s) && (at.First == nil || at.First.Offset < offset)
 		})
 	})
-}
-
-// throughStages returns a time after every row that the last stage reads, and that may depend on events before a time.
-func throughStages(j *job.Job, until int64) int64 {
-	stages := j.Stages()
-	for i, next := range stages[1:] {
-		switch w := stages[i].Window; {
-		case until == crdt.MinTime || w.Kind == keyspace.Global || mutant.On("whole-like-the-first-stage"):
-		case w.Kind == keyspace.Session:
-			until += w.Size + j.MaxSession
-		case next.Window.Original() != w.Original(): // else it has the same windows, which are whole as soon
-			until = w.Original().EndOfLast(until - 1)
-		}
-	}
-	return until
 }

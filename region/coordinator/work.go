@@ -347,6 +347,7 @@ func (c *Coordinator) reassignLocked(reg *registry.Registry) {
 	state := c.o.Shards.State(0)
 	unfinished, regions := Unfinished(state), state.Members(&shard.Config{Regions: c.o.Members})
 	lost := takeoverCandidates(state, unfinished, c.o.Unreadable)
+	unfinished = append(unfinished, addBorrowedTasks(state, lost)...)
 	tasks := append(tasksOf(state), c.mu.takeover.tasks(time.Now(), regions, state.Unreachable, lost, unfinished...)...)
 	tasks = unpaused(reg, tasks)
 	if stage, _ := reg.Region(c.o.Region); stage > registry.Member || state.Removed() {

@@ -14,7 +14,8 @@ import (
 )
 
 // A generation that differs from another only in what it makes of its cells begins as a copy of that one: see shard.State.Original.
-// Each region copies its own origin by a state join with itself, and the others then take that state as they take any other.
+// Each region copies its own origin by a state join with itself, and the others then take that state as they take any other. It also
+// copies the origins of regions that are lost or removed.
 
 // copyEvery is how often a leader looks for generations that wait for their copy.
 const copyEvery = 200 * time.Millisecond
@@ -24,8 +25,8 @@ func (s *Shard) copyOriginals(ctx context.Context) {
 	for pause := clock.Next(copyEvery); clock.Sleep(ctx, pause); {
 		pause = clock.Next(copyEvery)
 		st := s.o.Replica.State()
-		for _, id := range st.AwaitingCopy(s.o.Self) {
-			if err := s.copyOriginal(ctx, id); err != nil && ctx.Err() == nil {
+		for id, origin := range st.AwaitingCopy(s.o.Self) {
+			if err := s.copyOriginal(ctx, id, origin); err != nil && ctx.Err() == nil {
 				s.logger.Warn("a generation's cells were not copied; trying again", "job", st.Generation(id).Name, "error", err)
 				pause = s.o.Timing.Again
 			}
@@ -33,7 +34,7 @@ func (s *Shard) copyOriginals(ctx context.Context) {
 	}
 }
 
-func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID) (err error) {
+func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID, origin crdt.RegionID) (err error) {
 	s.joining.Lock()
 	defer s.joining.Unlock()
 	snap, err := s.o.Replica.Snapshot()
@@ -41,21 +42,20 @@ func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID) (err err
 		return err
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
-	self := s.o.Self
-	original := snap.Original(snap.Generation(id), self)
+	original := snap.Original(snap.Generation(id), origin)
 	if original == nil {
 		return nil
 	}
-	c, err := staging.Begin(ctx, s.o.Replica.Propose, &shard.StageBegin{Generation: id, Origin: self})
+	c, err := staging.Begin(ctx, s.o.Replica.Propose, &shard.StageBegin{Generation: id, Origin: origin})
 	if err != nil {
 		return err
 	}
-	cells := &chunker{chunk: crdt.Advance{Generation: id, Origin: self}, send: func(x *crdt.Advance) error {
-		return s.addChunk(ctx, c, &shard.StageChunk{Generation: id, Origin: self, Copy: c.Number, Number: c.Chunks, Deltas: slices.Clone(x.Deltas)})
+	cells := &chunker{chunk: crdt.Advance{Generation: id, Origin: origin}, send: func(x *crdt.Advance) error {
+		return s.addChunk(ctx, c, &shard.StageChunk{Generation: id, Origin: origin, Copy: c.Number, Number: c.Chunks, Deltas: slices.Clone(x.Deltas)})
 	}}
-	if err := cells.all(snap, original, self); err != nil {
+	if err := cells.all(snap, original, origin); err != nil {
 		return fmt.Errorf("copy cells: %w", err) // the next Begin drops the copy
 	}
 	return c.Switch(ctx, &shard.Install{Chunks: c.Chunks,
-		Install: crdt.Install{Generation: id, Origin: self, Copy: c.Number, To: original.OriginPoints(self), Horizon: original.Horizon}})
+		Install: crdt.Install{Generation: id, Origin: origin, Copy: c.Number, To: original.OriginPoints(origin), Horizon: original.Horizon}})
 }

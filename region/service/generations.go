@@ -92,13 +92,17 @@ func stateOf(l registry.Lineage, g registry.Generation) string {
 }
 
 // deleteGeneration deletes a generation that does not serve the next windows.
-func (s jobService) deleteGeneration(ctx context.Context, name string) (*watershedv1.DeleteJobResponse, error) {
+func (s jobService) deleteGeneration(ctx context.Context, name string, force bool) (*watershedv1.DeleteJobResponse, error) {
 	l, err := s.Workflows.EditLineage(ctx, name, func(l *registry.Lineage, only *registry.Generation) error {
 		switch {
 		case only == nil:
 			return status.Errorf(codes.Aborted, "%s has become the name of a job meanwhile", name)
 		case only.ID == l.Serving().ID:
 			return status.Errorf(codes.FailedPrecondition, "%s serves job %s: switch to another generation first, or delete the job by its name", name, l.Job)
+		case !force:
+			if err := s.Workflows.CheckSent(ctx, *l, *only); err != nil {
+				return err
+			}
 		}
 		*l = l.Without(only.ID)
 		return nil

@@ -175,7 +175,7 @@ func (s jobService) Delete(ctx context.Context, in *watershedv1.DeleteJobRequest
 		return nil, err
 	}
 	if ref, _ := refTo(s.o.Router.State(0).Registry(), in.GetName()); ref.only && !ref.plain() {
-		return s.deleteGeneration(ctx, in.GetName())
+		return s.deleteGeneration(ctx, in.GetName(), in.GetForce())
 	}
 	existed, missing, err := s.Workflows.Delete(ctx, &registry.JobDelete{Name: in.GetName()}, registry.JobDeleted)
 	return &watershedv1.DeleteJobResponse{Existed: existed, Missing: missing}, err

@@ -29,5 +29,8 @@ func toLineage(l registry.Lineage) *watershedv1.Lineage {
 		g, _ := l.Generation(s.Generation)
 		out.Timeline = append(out.Timeline, &watershedv1.Segment{AfterMs: s.After, Generation: g.Label()})
 	}
+	for _, d := range l.Dropped {
+		out.Dropped = append(out.Dropped, &watershedv1.DroppedHistory{Region: string(d.Region), Generation: d.Label})
+	}
 	return out
 }

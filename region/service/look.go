@@ -123,6 +123,7 @@ func (r *Reporter) lookAtShard(here *replica.Replica, table *placement.Table, to
 func (r *Reporter) sightOfRegistry(first *shard.State) *history.Registry {
 	out := &history.Registry{
 		Jobs: map[string]history.Job{}, Tables: map[string]string{}, Nodes: map[string]string{}, Dead: map[string]bool{}, Apart: map[string]bool{},
+		Blank: first.Registry().Position() == 0, Copied: !first.Owns(),
 	}
 	for _, ref := range refsOf(first.Registry(), true) {
 		out.Jobs[ref.name()] = history.Job{

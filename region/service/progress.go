@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -36,7 +37,11 @@ func (s *Server) progress(ctx context.Context, l registry.Lineage, g registry.Ge
 	if serving := l.Serving(); g.ID != serving.ID {
 		out = s.watch(ctx, serving, g)
 	}
-	if from, decided := s.o.Router.State(0).Registry().WholeFrom(g.ID); decided {
+	st := s.o.Router.State(0)
+	if from, decided := st.Registry().WholeFrom(g.ID); decided {
+		if known := st.Generation(g.ID); known != nil {
+			from = max(from, switching.ThroughStages(known.Job, switching.UnreadUntil(st, known)))
+		}
 		out.WholeFromMs = new(max(from, g.Start))
 	}
 	return out
@@ -48,6 +53,7 @@ func (s *Server) watch(ctx context.Context, serving, g registry.Generation) *wat
 	goal, now, served := goalOf(first, lead), first, s.states()
 	for {
 		_, behind := now.lacks(goal, lead)
+		behind = withInherited(behind, g.ID, s.states())
 		if len(behind) == 0 && stagesFollow(g.ID, serving.ID, s.states(), served) {
 			return &watershedv1.Progress{CaughtUp: true}
 		}
@@ -58,6 +64,21 @@ func (s *Server) watch(ctx context.Context, serving, g registry.Generation) *wat
 		}
 		now = s.reading(ctx, g)
 	}
+}
+
+// withInherited adds the regions of sealed or removed logs whose records a generation is about to get in this node's replicas.
+func withInherited(regions []string, id crdt.GenerationID, states []*shard.State) []string {
+	for _, st := range states {
+		if st == nil || st.Generation(id) == nil {
+			continue
+		}
+		for _, l := range switching.Lacks(st, st.Generation(id)) {
+			if l.Gone() && l.Coming && st.Serves(st.Generation(l.Of)) && !slices.Contains(regions, string(l.Region)) {
+				regions = append(regions, string(l.Region))
+			}
+		}
+	}
+	return regions
 }
 
 // stagesFollow reports whether a generation's last stage, in this node's replicas, has closed the windows that the serving one had closed

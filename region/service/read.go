@@ -155,7 +155,7 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 		return err
 	}
 	for _, x := range q.segments {
-		if err := checkFed(x.in(snap.State)); err != nil {
+		if err := cmp.Or(checkFed(x.in(snap.State)), x.checkRetired(snap.State, q.view)); err != nil {
 			return err
 		}
 	}

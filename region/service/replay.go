@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -184,6 +185,7 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *job.Job, p
 	}); err != nil {
 		return nil, plan, status.Errorf(codes.Unavailable, "job %s has yet to begin in %s", l.Job, c.o.Region)
 	}
+	a.inherits = len(unreadable(c.o.Router.State(0), a.serving)) > 0 && c.Workflows.CommonFormat(ctx) >= format.Repair
 	e, _ := a.reg.Job(l.Serving().Name)
 	var problems []string
 	a.job, problems, c.out.Warnings = c.check(ctx, c.fileName(), c.file(e))
@@ -212,6 +214,9 @@ func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *job.Job, 
 		}
 	}
 	l.Generations = append(l.Generations, plan.replay)
+	if plan.replay.CopyOf == (crdt.GenerationID{}) {
+		l.Borrowed = append(l.Borrowed, c.borrow(ctx, j, l.Serving().ID)...)
+	}
 	warnings, err := c.shareSinks(ctx, l, j)
 	c.out.Warnings = append(c.out.Warnings, warnings...)
 	begin := &registry.JobBegin{Lineage: *l}

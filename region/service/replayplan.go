@@ -19,11 +19,12 @@ import (
 
 // replayAsk is all that decides a replay. Its methods are pure.
 type replayAsk struct {
-	in      *watershedv1.ReplayRequest
-	job     *job.Job          // the new file, with the newest versions
-	serving *shard.Generation // as shard 0 has it
-	reg     *registry.Registry
-	now     int64
+	in       *watershedv1.ReplayRequest
+	job      *job.Job          // the new file, with the newest versions
+	serving  *shard.Generation // as shard 0 has it
+	reg      *registry.Registry
+	now      int64
+	inherits bool // the job keeps records that only a copy can give a replay, and every region has the format for that
 }
 
 // replayPlan is what a request for a replay comes to.
@@ -61,7 +62,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 		return p, fmt.Errorf("job %s has a fold: a replay calls its function again for every event, side effects included; give --yes to allow that", l.Job)
 	}
 	p.replay = a.withRate(registry.Generation{Rate: registry.Unlimited, Start: a.start(l)})
-	if serving := l.Serving(); a.copies() {
+	if serving := l.Serving(); a.copies(serving.Start) {
 		p.replay.CopyOf, p.replay.Start = serving.ID, serving.Start
 	}
 	p.replay.Number, p.replay.Name, err = a.name(l, p.abandon)
@@ -69,18 +70,23 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 }
 
 // copies reports whether the replay can begin with the serving generation's cells, instead of reading the log again: the file changes
-// only what is made of cells. Verdicts, seals and removed regions are not copied, so they rule it out.
-func (a replayAsk) copies() bool {
+// only what is made of cells. If the log can't give all records any more, an unchanged first stage is enough. Verdicts are not copied, so
+// they rule it out.
+func (a replayAsk) copies(start int64) bool {
 	old := a.serving
 	changes, _ := old.Job.Diff(a.job)
-	if a.in.FromMs != nil || len(changes) == 0 || !lists.All(changes, plan.KeepsCells) && !mutant.On("any-change-copies-cells") {
+	same := lists.All(changes, plan.KeepsCells) || mutant.On("any-change-copies-cells")
+	if a.inherits && !a.job.Needs().Owner {
+		same = same || old.Job.From(start).Plan().SameCells(a.job.From(start).Plan())
+	}
+	if a.in.FromMs != nil || len(changes) == 0 || !same || len(a.reg.VerdictsOf(old.ID)) > 0 {
 		return false
 	}
 	// With the replay's versions, the old file must mean what it does now.
 	if anew, err := job.Parse(old.Name, old.Job.File); err != nil || !slices.Equal(anew.Builtins(), old.Job.Builtins()) {
 		return false
 	}
-	return len(a.reg.VerdictsOf(old.ID)) == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(old.Points())), func(s crdt.Source) bool {
+	return a.inherits || !slices.ContainsFunc(slices.Collect(maps.Keys(old.Points())), func(s crdt.Source) bool {
 		stage, _ := a.reg.Region(s.Region)
 		return stage > registry.Member || a.reg.Seal(registry.LogOf(s)) != nil
 	})

@@ -96,6 +96,12 @@ func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 	}
 	x.Horizon, x.Shown = max(last.Horizon, st.HorizonOf(g, last.Number())), g.Shown()
 	x.Final = last.Settled(last.Watermark, g.Points())
+	x.Lacks = switching.Lacks(st, g)
+	for _, box := range g.Feeders() {
+		if box.Fed == (shard.FeedCursor{}) && !st.Serves(g) { // cells were replaced, as by a copy, and the next stage has yet to get them
+			x.Watermark = crdt.MinTime
+		}
+	}
 	if st.Emits(g) {
 		x.Sent = g.Finished()
 	}

@@ -86,7 +86,7 @@ func (a *applier) advance(c *Advance) {
 		a.end(Refused, "the region is leaving the deployment")
 	}
 	if outcome == Applied && slices.ContainsFunc(c.Ranges, func(x crdt.Range) bool {
-		return a.st.seals.Bars(g.ID, x.Source, x.From.Offset, x.To)
+		return a.st.barred(g, x.Source, x.From.Offset, x.To)
 	}) {
 		outcome = Refused
 		a.end(Refused, "it goes beyond a seal")

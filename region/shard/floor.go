@@ -25,6 +25,7 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 		return 0, err
 	}
 	h := min(g.Job.Window.HorizonAt(min(base, unfolded), g.Job.Retention), g.neededByNext())
+	h = s.spareSeams(g, h)
 	// Within one cell's length of time, a higher horizon takes the head of no further session.
 	if g.Job.Window.Kind != keyspace.Session || g.Job.Window.LastEnd(h) <= g.Horizon {
 		return h, nil

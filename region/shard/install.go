@@ -132,7 +132,7 @@ func (a *applier) install(c *Install) {
 		return
 	}
 	for s, to := range c.To {
-		if st, _ := g.SourceState(s); a.st.seals.Bars(g.ID, s, st.Point.Offset, to) {
+		if st, _ := g.SourceState(s); a.st.barred(g, s, st.Point.Offset, to) {
 			a.end(Refused, "%v goes beyond a seal", s)
 			return
 		}

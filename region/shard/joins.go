@@ -2,10 +2,12 @@ package shard
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -17,7 +19,7 @@ func (s *Snapshot) joined(g *Generation, keys [][]byte, span job.Span, read func
 		span.LeftOut = func(key []byte, end int64, why error) { s.NoteLeftOut(g, key, end, why) }
 	}
 	var open []*keyspace.Iter
-	err := read(rows.NewJoinReader(g.Job.Stage(), func() (cursors []rows.Cursor, err error) {
+	err := rows.ReadJoin(g.Job.Stage(), s.seams(g), func() (cursors []rows.Cursor, err error) {
 		for _, region := range g.Origins() {
 			it, err := s.Iter(g, region, g.Horizon+1, crdt.MaxTime)
 			if err != nil {
@@ -27,11 +29,42 @@ func (s *Snapshot) joined(g *Generation, keys [][]byte, span job.Span, read func
 			open, cursors = append(open, it), append(cursors, it)
 		}
 		return cursors, nil
-	}), span)
+	}, span, read)
 	for _, it := range open {
 		if e := it.Close(); e != nil {
 			err = errors.Join(err, e)
 		}
 	}
 	return err
+}
+
+// seams lists where a stage's join has taken over from one with another interval.
+func (s *State) seams(g *Generation) []plan.Seam {
+	if !g.Job.Needs().Pairs {
+		return nil
+	}
+	return s.Lineage(g).SeamsOf(g.ID)
+}
+
+// followSeams has a join's rows fed again if a seam has come or gone among those that were fed.
+func (a *applier) followSeams(before *State) {
+	for _, g := range a.st.Generations() {
+		was, now := before.seams(g), a.st.seams(g)
+		changes := func(s plan.Seam) bool {
+			return slices.Contains(was, s) != slices.Contains(now, s) && s.At < max(g.feeder().Planned(), g.feeder().Shown)
+		}
+		if slices.ContainsFunc(slices.Concat(was, now), changes) {
+			a.rewind(a.edit(g.ID), 0)
+		}
+	}
+}
+
+// spareSeams lowers a horizon that would drop records which the windows after a seam still read.
+func (s *State) spareSeams(g *Generation, horizon int64) int64 {
+	for _, seam := range slices.Backward(s.seams(g)) {
+		if body := g.Job.Selection(); seam.Back(body) > 0 && horizon < seam.Until(body) {
+			horizon = min(horizon, seam.At-seam.Back(body))
+		}
+	}
+	return horizon
 }

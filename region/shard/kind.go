@@ -108,6 +108,7 @@ var rules = [Kinds]rule{
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
 	KindPinMarks:         ruleFor(format.PinnedMarks, "pin_marks", (*applier).pinMarks),
 	KindPinEras:          ruleFor(format.Eras, "pin_eras", (*applier).pinEras),
+	KindAdoptTime:        ruleFor(format.Repair, "adopt_time", (*applier).adoptTime),
 	KindTrim:             ruleFor(format.Stages, "trim", (*applier).trim),
 	KindFeed:             ruleFor(format.Stages, "feed", (*applier).feed),
 	KindFeedDone:         ruleFor(format.Stages, "feed_done", (*applier).feedDone),

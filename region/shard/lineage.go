@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -16,4 +17,42 @@ func (s *State) NameOf(g *Generation) string {
 		return l.NameOf(g.ID)
 	}
 	return g.Name
+}
+
+// Siblings lists the other generations of a generation's job.
+func (s *State) Siblings(g *Generation) (list []*Generation) {
+	if l := s.Lineage(g); l != nil {
+		for _, part := range l.Generations {
+			if other := s.Generation(part.ID); other != nil && other.ID != g.ID {
+				list = append(list, other)
+			}
+		}
+	}
+	return list
+}
+
+// Serves reports whether a generation serves its job's next windows.
+func (s *State) Serves(g *Generation) bool {
+	l := s.Lineage(g)
+	return l == nil || l.Timeline.Last().Generation == g.ID
+}
+
+// AfterEvents returns a time after every event that the generation has read of a source, crdt.MinTime if it has read none.
+func (g *Generation) AfterEvents(at *SourceState) int64 {
+	if w := at.Point.Watermark; w == crdt.MinTime || w == crdt.MaxTime {
+		return w
+	}
+	return at.Point.Watermark + g.Job.Inputs[at.Source.Input].Bound + 1
+}
+
+// Keeps reports whether records of a source may still count in the generation's rows. A table's never age, nor do a fold's.
+func (g *Generation) Keeps(at *SourceState) bool {
+	switch until, needs := g.AfterEvents(at), g.Job.Needs(); {
+	case until == crdt.MinTime || !needs.Shards:
+		return false
+	case g.Job.Inputs[at.Source.Input].Table || needs.Owner || g.Horizon == crdt.MinTime:
+		return true
+	default:
+		return until > g.Job.Window.Start(g.Horizon)
+	}
 }

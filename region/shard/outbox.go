@@ -17,7 +17,7 @@ func (g *Generation) Sends() bool { return len(g.Job.Emit.Sinks) > 0 && g.Job.Ne
 // outbox returns this command's Step on an outbox of a generation.
 func (a *applier) outbox(g *Generation, box *outbox.State) *outbox.Step {
 	g = g.Stage(g.readBy(box))
-	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Job: g.Job, Sources: g, Index: a.index, Horizon: g.Horizon,
+	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Job: g.Job, Seams: a.st.seams(g), Sources: g, Index: a.index, Horizon: g.Horizon,
 		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.Emits(g) && !box.Unused, Epoch: a.st.Epoch()}
 }
 

@@ -75,7 +75,8 @@ func readOwnership(cfg *Config, record []byte, known bool, index uint64) (o owne
 
 // ownedLog lets change apply a command to the region's part of the owned log.
 func (a *applier) ownedLog(change func(s *ownedlog.Step)) {
-	s := a.st.own.Step(a, ownedlog.Home{Region: a.cfg.Self, Witness: a.cfg.Witness, Removed: a.st.removed, Alone: len(a.st.Members(a.cfg)) <= 1})
+	s := a.st.own.Step(a, ownedlog.Home{Region: a.cfg.Self, Witness: a.cfg.Witness, Removed: a.st.removed, Alone: len(a.st.Members(a.cfg)) <= 1,
+		Tables: a.st.tables.Told.At() != [16]byte{}, Format: a.st.Format})
 	change(s)
 	a.res.Copy, a.res.Entries, a.change.Whole = s.Copy, s.Answers, a.change.Whole || s.Whole
 	if was := a.st.own.Incarnation; s.Incarnation != was && was != 0 {

@@ -34,7 +34,7 @@ func (a *applier) tellSeals(c *seals.Tell) {
 	for _, g := range a.st.Generations() {
 		for _, region := range g.Origins() {
 			beyond := func(st SourceState) bool {
-				return next.Sealed(registry.LogOf(st.Source)) && next.Bars(g.ID, st.Source, st.Point.Offset, st.Point)
+				return next.Sealed(registry.LogOf(st.Source)) && a.st.barred(g, st.Source, st.Point.Offset, st.Point)
 			}
 			if slices.ContainsFunc(g.SourceStates(region), beyond) {
 				a.discardOrigin(a.edit(g.ID), region)

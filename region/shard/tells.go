@@ -53,6 +53,7 @@ func (a *applier) tell(i int, c registry.Tell) {
 	a.st.tells[i] = c
 	if _, ok := c.(*registry.TellLineages); ok {
 		a.followTimelines()
+		a.followSeams(&before)
 	}
 	a.Set(tellKey(registry.Tells[i]), c.AppendBody([]byte{registry.RecordVersion}))
 	a.endHolds(&before)

@@ -70,6 +70,7 @@ func (d *Decider) Decide(s *Observation) []shard.Command {
 		list = append(list, reach)
 	}
 	list = append(list, d.horizon(s)...)
+	list = append(list, adoptTime(s)...)
 	list = append(list, d.abandoned(s)...)
 	list = append(list, d.tables(s)...)
 	list = append(list, d.followOwners(s)...)

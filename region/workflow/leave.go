@@ -38,7 +38,8 @@ func (w *Runner) CheckRegion(ctx context.Context, in *watershedv1.CheckRegionReq
 	if err != nil {
 		return nil, err
 	}
-	return &watershedv1.CheckRegionResponse{Lost: w.unreplicated(ctx, r, time.Now().Add(-levelWithin)).all()}, nil
+	lost := w.unreplicated(ctx, r, time.Now().Add(-levelWithin)).all()
+	return &watershedv1.CheckRegionResponse{Lost: lost, Unreplayable: w.unreplayable(r.Name)}, nil
 }
 
 // regionToRemove returns the region of that name, if this node may remove it.
@@ -93,7 +94,7 @@ func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionR
 			return nil, staysLeaving(r, nil, err)
 		}
 	}
-	out := &watershedv1.RemoveRegionResponse{Lost: left.all()}
+	out := &watershedv1.RemoveRegionResponse{Lost: left.all(), Unreplayable: w.unreplayable(r.Name)}
 	if heard && len(left.coming) == 0 && !r.Witness {
 		out.Lost = append(out.Lost, w.unread(ctx, r.Name)...) // what came in while it was left out
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -114,11 +115,23 @@ func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
 // EncodeExtent returns an Extent as nodes send it.
 func EncodeExtent(x switching.Extent) *peerv1.Extent {
 	return &peerv1.Extent{Closed: x.Closed, Watermark: x.Watermark, Final: x.Final, Horizon: x.Horizon, WholeFrom: x.WholeFrom, Folded: x.Folded,
-		Due: x.Due, Shown: x.Shown, Sent: x.Sent, Senders: x.Senders}
+		Due: x.Due, Shown: x.Shown, Sent: x.Sent, Senders: x.Senders, Lacks: lists.Map(x.Lacks, encodeLack)}
+}
+
+func encodeLack(l switching.Lack) *peerv1.Lack {
+	return &peerv1.Lack{Of: l.Of[:], Region: string(l.Region), Cause: uint32(l.Cause), Coming: l.Coming, Log: l.Log, Offset: l.Offset, Until: l.Until}
+}
+
+func decodeLack(m *peerv1.Lack) switching.Lack {
+	l := switching.Lack{Region: crdt.RegionID(m.GetRegion()), Cause: switching.Cause(m.GetCause()), Coming: m.GetComing(),
+		Log: m.GetLog(), Offset: m.GetOffset(), Until: m.GetUntil()}
+	copy(l.Of[:], m.GetOf())
+	return l
 }
 
 // DecodeExtent reverses EncodeExtent.
 func DecodeExtent(m *peerv1.Extent) switching.Extent {
 	return switching.Extent{Closed: m.GetClosed(), Watermark: m.GetWatermark(), Final: m.GetFinal(), Horizon: m.GetHorizon(),
-		Due: m.GetDue(), WholeFrom: m.GetWholeFrom(), Folded: m.GetFolded(), Shown: m.GetShown(), Sent: m.GetSent(), Senders: m.GetSenders()}
+		Due: m.GetDue(), WholeFrom: m.GetWholeFrom(), Folded: m.GetFolded(), Shown: m.GetShown(), Sent: m.GetSent(), Senders: m.GetSenders(),
+		Lacks: lists.Map(m.GetLacks(), decodeLack)}
 }

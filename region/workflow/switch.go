@@ -54,6 +54,9 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 			return Switched{}, err
 		}
 		h, err := w.holdFor(l, in)
+		if err == nil {
+			err = w.allowFor(ctx, &h, in)
+		}
 		if err != nil {
 			return Switched{}, err
 		}
@@ -183,17 +186,22 @@ func (w *Runner) check(ctx context.Context, l registry.Lineage, h registry.Hold,
 	if err != nil {
 		return d, err
 	}
-	if err := w.checkProgress(ctx, l, h); err != nil {
+	caughtUp, err := w.checkProgress(ctx, l, h)
+	if err != nil {
 		return d, err
 	}
 	if err := w.awaitStages(ctx, l, h, v); err != nil {
 		return d, err
 	}
-	if d, err = v.Decide(h, time.Now().UnixMilli()); err != nil {
-		return d, refuse("%v", err)
+	if d, err = w.foresee(ctx, h, v, caughtUp); err != nil || !d.Changed {
+		return d, err
 	}
-	if !d.Changed {
-		return d, nil
+	if d.Tear != "" {
+		tear := d.Tear + ": rows around the boundary can be repeated, or missed"
+		if !force && h.After != switching.Earliest && l.Undo != (registry.Segment{After: h.After, Generation: h.To}) {
+			return d, refuse("%s; --at earliest moves that to the oldest windows that the job holds, and --force switches all the same", tear)
+		}
+		d.Warnings = append(d.Warnings, tear)
 	}
 	began := v
 	for late := time.Now().Add(stepWithin); v.Stuck(h.To, began) != nil && time.Now().Before(late) && clock.Sleep(ctx, askEvery); {
@@ -233,8 +241,9 @@ func AskProgress(name string) *watershedv1.ShowJobRequest {
 }
 
 // checkProgress fails unless a generation has caught up with the serving one in every region: it has reached the offsets that the
-// serving one had when the region was asked.
-func (w *Runner) checkProgress(ctx context.Context, l registry.Lineage, h registry.Hold) error {
+// serving one had when the region was asked. In the logs of regions that are left out it may be behind, and all is false then: the
+// decision says whether that loses anything.
+func (w *Runner) checkProgress(ctx context.Context, l registry.Lineage, h registry.Hold) (all bool, err error) {
 	to, _ := l.Generation(h.To)
 	regions, answers, err := askRegions(ctx, w, h.Without, func(ctx context.Context, there grpc.ClientConnInterface) (*watershedv1.Progress, error) {
 		if there == nil {
@@ -243,16 +252,21 @@ func (w *Runner) checkProgress(ctx context.Context, l registry.Lineage, h regist
 		out, err := watershedv1.NewJobServiceClient(there).Show(ctx, AskProgress(to.Label()))
 		return out.GetJob().GetProgress(), err
 	})
+	all = true
 	for i, p := range answers {
 		if p != nil && p.GetRecordsLeft() == 0 && len(p.GetBehind()) == 0 {
 			continue // at most its later stages lag, which awaitStages waits for
 		}
-		leftOut := len(p.GetBehind()) > 0 && lists.All(p.GetBehind(), func(r string) bool { return slices.Contains(h.Without, crdt.RegionID(r)) })
-		if !p.GetCaughtUp() && !leftOut && !mutant.On("switch-to-a-generation-that-lags") {
-			return w.lags(ctx, l, h, fmt.Sprintf("%s is %d records behind %s in region %s", to.Label(), p.GetRecordsLeft(), l.Serving().Label(), regions[i].Name))
+		all = false
+		leftOut := func(r string) bool {
+			return slices.Contains(slices.Concat(h.Without, w.removedOf(h.Drop)), crdt.RegionID(r))
+		}
+		if (!lists.All(p.GetBehind(), leftOut) || len(p.GetBehind()) == 0) && !mutant.On("switch-to-a-generation-that-lags") {
+			how := fmt.Sprintf("%s is %d records behind %s in region %s", to.Label(), p.GetRecordsLeft(), l.Serving().Label(), regions[i].Name)
+			return false, w.lags(ctx, l, h, how)
 		}
 	}
-	return err
+	return all, err
 }
 
 // lags returns the refusal of a switch to a generation that is behind. It resumes one that was paused after it was replaced.

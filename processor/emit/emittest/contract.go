@@ -25,6 +25,7 @@ var tests = []test{
 	{"an earlier outlet is fenced", fencing},
 	{"an older epoch is fenced", epochs},
 	{"lost commits are noticed", lostCommits},
+	{"a trial passes, and disturbs no writer", trial},
 	{"shards and deployments do not meet", neighbours},
 	{"a large batch catches up", catchUp},
 	{"versions that come again", repeats},

@@ -230,6 +230,7 @@ func holds(d *database) {
 	d.refused(d.send(spec, count("x", 1)), "make room")
 	d.query("DROP TRIGGER fill ON out; ALTER DATABASE postgres SET default_transaction_read_only = on")
 	d.refused(d.send(spec, count("x", 1)), "read-only", "name the primary")
+	d.refused(d.try(spec), "takes no writes")
 	d.query("ALTER DATABASE postgres RESET default_transaction_read_only")
 	d.want("SELECT count(cursor), (SELECT count(*) FROM watershed_rejected) FROM watershed_cursors", "0|0")
 	d.must(d.send(spec, count("x", 1)))
@@ -254,15 +255,20 @@ func readOnlyForAWhile(d *database) {
 	d.must(emittest.Send(d.T, node, spec, "1", count("x", 1)))
 }
 
+func (d *database) try(spec emit.Spec) error { return d.opener().(emit.Trier).Try(d.Context(), spec) }
+
 func rights(d *database) {
 	spec := emittest.Spec(d, counts, out)
 	d.query("DROP ROLE IF EXISTS writer; CREATE ROLE writer LOGIN PASSWORD 'secret-1'; GRANT USAGE ON SCHEMA public TO writer")
 	d.connectAs(d.server.As("writer", "secret-1"))
 	d.refused(d.send(spec), "permission denied", "CREATE on the schema")
+	d.refused(d.try(spec), "lacks CREATE")
 	d.connectAs(d.server.DSN())
 	d.must(d.send(spec))
-	d.query("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO writer")
 	d.connectAs(d.server.As("writer", "secret-1"))
+	d.refused(d.try(spec), "lacks SELECT, INSERT, UPDATE on table")
+	d.query("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO writer")
+	d.must(d.try(spec))
 	node := d.opener()
 	idle, err := node.Open(d.Context(), spec) // of another shard, say, which keeps the old connections
 	d.must(err)

@@ -38,12 +38,9 @@ func (t *table) try(ctx context.Context, tx pgx.Tx, shared bool) error {
 		return errors.New("the server takes no writes: " + advice[readOnly])
 	}
 	upsert := []string{"SELECT", "INSERT", "UPDATE"}
-	rights := upsert
-	switch {
-	case t.appends:
+	rights := append(upsert, "DELETE") // a takeover may retract rows of any job
+	if t.appends {
 		rights = []string{"INSERT"}
-	case t.sessions || t.shard != "" || shared:
-		rights = append(rights, "DELETE")
 	}
 	if _, err := t.tryRights(ctx, tx, t.siblingName(cursorsTable), upsert); err != nil {
 		return err

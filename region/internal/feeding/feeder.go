@@ -26,6 +26,8 @@ const (
 	minLook = 5 * time.Millisecond
 	// Pauses between tries that fail.
 	firstPause, maxPause = 20 * time.Millisecond, 2 * time.Second
+	// hastyPoll takes the place of firstPoll while a generation that may be switched to has progress to tell.
+	hastyPoll = 2
 	// warnAfter is how long tries fail before that is logged, and how long it takes until it is logged again.
 	warnAfter = time.Minute
 	// An open view keeps old data in memory and on disk. The last one is exchanged for an equal one after renewView, and closed after dropView.
@@ -43,6 +45,7 @@ type feeder struct {
 	schedule schedule
 	targets  []target // by shard
 	known    bool     // the targets' cursors are
+	skipped  bool     // the last round has told some shards nothing
 	last     lastView
 
 	// What Due reads.
@@ -135,6 +138,10 @@ func (f *feeder) step(ctx context.Context, g *shard.Generation, now func() time.
 	if err := f.tendView(g, now()); err != nil || !ready(g) {
 		return dropView, err
 	}
+	untold := f.skipped || progressOf(g) != f.schedule.told
+	if untold && !f.c.Replica.State().Serves(g) { // a switch waits until every shard has heard
+		f.schedule.polls = min(f.schedule.polls, hastyPoll)
+	}
 	at, rows := f.schedule.next(g)
 	if wait = at.Sub(now()); wait > 0 {
 		return min(wait, dropView), nil
@@ -142,7 +149,7 @@ func (f *feeder) step(ctx context.Context, g *shard.Generation, now func() time.
 	if wait = f.schedule.held(g, now()); rows && wait > 0 {
 		return wait, nil
 	}
-	if !f.known || !rows && progressOf(g) == f.schedule.told {
+	if !f.known || (!rows && !untold) {
 		return 0, f.poll(ctx, g, now)
 	}
 	if rows {
@@ -246,6 +253,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.Generation, rows bool, now f
 		f.schedule.rest.Begin(taken, g.Stage(0).Watermark, now().Sub(taken))
 	}
 	f.rest.Store(int64((share - 1) * r.cost.time))
+	f.skipped = r.skipsEmpty
 	if r.skipsEmpty {
 		f.schedule.told.to, f.schedule.told.complete = told.to, told.complete
 	} else {

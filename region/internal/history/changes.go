@@ -29,6 +29,8 @@ type Registry struct {
 	Nodes  map[string]string // their states
 	Dead   map[string]bool   // nodes
 	Apart  map[string]bool   // regions that count as unreachable
+	Blank  bool              // it has no entry
+	Copied bool              // another region owns it
 }
 
 // Job is a job, a pipe, or a generation that does not serve.
@@ -46,6 +48,11 @@ func Changes(region, node string, was, is Sight) []Change {
 		return list
 	}
 	a, b := was.Registry, is.Registry
+	if a.Blank && b.Copied { // a region that came back empty catches up; of real news the owner tells
+		a = new(*a)
+		a.Jobs = b.Jobs
+		a.Tables = b.Tables
+	}
 	add := func(kind string, about *watershedv1.Subject, format string, args ...any) {
 		list = append(list, Change{Kind: kind, About: about, Text: fmt.Sprintf(format, args...)})
 	}

@@ -193,3 +193,12 @@ func TestRatesAreOfTheLastTwoReadings(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestARegionThatCatchesUpDoesNotSayThatJobsHaveStarted(t *testing.T) {
+	for copied, want := range map[bool]int{true: 0, false: 1} {
+		now := Sight{Registry: &Registry{Copied: copied, Jobs: map[string]Job{"fares": {State: "running"}}}}
+		if got := Changes("a", "a-1", Sight{Registry: &Registry{Blank: true}}, now); len(got) != want {
+			t.Errorf("another region owns the registry: %t; changes: %v", copied, got)
+		}
+	}
+}

@@ -24,6 +24,7 @@ type Decision struct {
 	Changed    bool             // the timeline is another one
 	Correction bool             // closed windows change hands
 	Warnings   []string
+	Tear       string // why rows around the boundary are lost or doubled; "" if none are
 }
 
 // Done reports whether a timeline already is as a hold asks. It is false if only a View can tell.
@@ -54,6 +55,10 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	rivals := v.rivals(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(rivals, (*Generation).global)
 	d.Warnings = v.warnings(to, h, after)
+	d.Tear = v.sew(&d.Lineage, to, h, after)
+	if err := v.keepHistory(&d, to, h, after); err != nil {
+		return d, err
+	}
 	if err := v.fits(to, d.Correction); err != nil {
 		return d, err
 	}
@@ -109,6 +114,10 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 		return 0, errors.New("a fold's rows can't be retracted: it switches only with --at next")
 	}
 	whole, kept := wholeAfter(to, rivals), v.keptAfter(to, rivals)
+	if !v.undoes(h) { // which takes a seam away
+		whole = withSeam(to, rivals, whole)
+		kept = withSeam(to, rivals, kept)
+	}
 	after, err := v.wanted(to, h, whole, kept)
 	switch {
 	case err != nil:
@@ -141,9 +150,9 @@ func (v View) wanted(to *Generation, h registry.Hold, whole, kept int64) (int64,
 		}
 		return max(closed, v.serving().Closed), nil
 	case h.After == Earliest, h.After == registry.NextWindow && closed == crdt.MinTime:
-		return v.commonFrom(to, max(whole, kept)), nil
+		return v.commonFrom(to, v.pastSeams(to, max(whole, kept, v.unspoiledAfter(to, h)))), nil
 	case h.After == registry.NextWindow:
-		return v.commonFrom(to, closed), nil
+		return v.commonFrom(to, v.nextWithSeam(to, closed, max(whole, kept))), nil
 	case v.undoes(h) && h.After < kept: // what has expired since the switch stays as it was sent
 		return v.commonFrom(to, kept), nil
 	}
@@ -249,6 +258,9 @@ func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []str
 	}
 	if old != to && after != crdt.MinTime && old.placesLateRecordsUnlike(to) {
 		list = append(list, "a select goes by its slices, and out_of_orderness has changed: late records around the boundary can be repeated, or missed")
+	}
+	if after != crdt.MinTime && pairsUnlike(old, to) {
+		list = append(list, "the join's key, on or where has changed: a record that waits for a partner at the boundary can be repeated, or missed")
 	}
 	switch {
 	case old == to || after == crdt.MinTime || to.folds():

@@ -19,6 +19,7 @@ type Extent struct {
 	Sent      int64 // the Senders have nothing left to send up to here
 	// Senders are the shards whose rows one of the copies sends, sorted. While a shard changes hands, none may.
 	Senders []uint32
+	Lacks   []Lack
 }
 
 // NotBegun is the WholeFrom of a generation that has yet to decide where it begins to read.
@@ -34,9 +35,13 @@ func Nowhere() Extent {
 func (a Extent) Merge(b Extent) Extent {
 	senders := slices.Concat(a.Senders, b.Senders)
 	slices.Sort(senders)
+	lacks := slices.Clone(a.Lacks)
+	for _, l := range b.Lacks {
+		lacks = addLack(lacks, l)
+	}
 	return Extent{
 		Closed: max(a.Closed, b.Closed), Watermark: min(a.Watermark, b.Watermark), Final: min(a.Final, b.Final),
 		Horizon: max(a.Horizon, b.Horizon), WholeFrom: max(a.WholeFrom, b.WholeFrom), Folded: min(a.Folded, b.Folded),
-		Due: min(a.Due, b.Due), Shown: max(a.Shown, b.Shown), Sent: min(a.Sent, b.Sent), Senders: slices.Compact(senders),
+		Due: min(a.Due, b.Due), Shown: max(a.Shown, b.Shown), Sent: min(a.Sent, b.Sent), Senders: slices.Compact(senders), Lacks: lacks,
 	}
 }

@@ -76,3 +76,25 @@ func (v View) sent(g *Generation, upTo int64) bool {
 	}
 	return upTo == crdt.MinTime || len(g.Senders) == v.Shards && g.Sent >= upTo
 }
+
+// Unsent says what sinks would never get if a replaced generation were deleted now, or returns "". Corrections need to have come only
+// as far as windows had closed in an earlier View.
+func (v View) Unsent(id crdt.GenerationID, began View) string {
+	g := v.generation(id)
+	if last := v.lastWindow(g); !v.sent(g, last) {
+		return "its rows of the windows that end up to " + timeText(last) + " are not all sent"
+	}
+	for _, rival := range v.rivals(g, crdt.MinTime) {
+		upTo := began.generation(id).Shown
+		if !rival.global() {
+			upTo = min(upTo, rival.floor(began.generation(rival.ID).Watermark))
+		}
+		if rival != v.serving() {
+			upTo = min(upTo, v.lastWindow(rival))
+		}
+		if !v.sent(rival, upTo) {
+			return rival.Label() + " may have yet to retract some of its rows"
+		}
+	}
+	return ""
+}

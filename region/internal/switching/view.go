@@ -17,6 +17,9 @@ type View struct {
 	Lineage     registry.Lineage
 	Generations []Generation // those of the Lineage
 	Shards      int
+	// Standing are the regions that are left out, and whose logs the new generation does not follow. Under load no two generations are
+	// at the same offsets, so that takes two Views to tell. Only the forecast has them.
+	Standing []crdt.RegionID
 }
 
 // Generation is all that decisions know of a generation.

@@ -52,6 +52,15 @@ func (k *cluster) CopyEnd(ctx context.Context, of crdt.Source, topicID string) (
 	return reach.Offset, err == nil, err
 }
 
+// CopySpan implements coordinator.Mirrored.
+func (k *cluster) CopySpan(ctx context.Context, of crdt.Source) (log.Span, error) {
+	client, err := k.now()
+	if err != nil {
+		return log.Span{}, err
+	}
+	return mirror.NewCopies(client, of.Region).Span(ctx, log.Partition{Topic: of.Topic, Index: of.Partition})
+}
+
 // MakeCopy implements coordinator.TopicMaker.
 func (k *cluster) MakeCopy(ctx context.Context, name, of string, partitions int32) error {
 	client, err := k.asKafka()

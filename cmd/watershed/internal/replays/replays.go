@@ -33,6 +33,7 @@ type Follower struct {
 	Show        Show
 	Tell        func(line string)
 	GiveUpAfter time.Duration // if the replay has gained nothing for so long
+	Without     []string      // regions whose logs it does not wait for: the switch says whether it needs them
 }
 
 // Await returns when a replay has caught up in the answering region, or serves. It changes nothing, so the replay goes on if it fails.
@@ -46,7 +47,9 @@ func (f Follower) Await(ctx context.Context, replay *watershedv1.Generation) err
 		for _, line := range lines {
 			f.Tell(line)
 		}
-		if done || err != nil {
+		behind := shown.GetJob().GetProgress().GetBehind()
+		leftOut := len(behind) > 0 && lists.All(behind, func(region string) bool { return slices.Contains(f.Without, region) })
+		if done || leftOut || err != nil {
 			return err
 		}
 		if !clock.Sleep(ctx, askEvery) {

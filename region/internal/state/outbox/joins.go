@@ -31,6 +31,7 @@ func (s *Step) touchJoin(deltas []crdt.Delta) {
 		if first > s.Planned() {
 			continue
 		}
+		last = s.acrossSeams(last)
 		key, _ := record.Cut(slot.Key)
 		if slot.Time == markedAt && string(key) == marked.key {
 			last = min(last, marked.end-1)
@@ -62,4 +63,17 @@ func (s *Step) markFrom(k window, last int64) {
 	for ; k.end <= min(last, s.Planned()); k.end = w.NextEnd(k.end) {
 		s.markDirty(k)
 	}
+}
+
+// acrossSeams returns the last window that reads a slot, given the one that would without seams.
+func (s *Step) acrossSeams(last int64) int64 {
+	for _, seam := range s.Seams {
+		if last >= seam.Until(s.Job.Selection()) {
+			continue
+		}
+		if further := last + seam.Back(s.Job.Selection()); further > seam.At {
+			last = further
+		}
+	}
+	return last
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Shard is what a command on an outbox needs of the machine that applies it. A command that is not ended otherwise was applied.
@@ -39,6 +40,7 @@ type Step struct {
 
 	Generation                  crdt.GenerationID
 	Job                         *job.Job
+	Seams                       []plan.Seam // of its join
 	Sources                     Sources
 	Index                       uint64 // of the command
 	Horizon                     int64

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
@@ -25,9 +26,11 @@ type Shard interface {
 // Home says what the shard knows of its region beside the log.
 type Home struct {
 	Region  crdt.RegionID
-	Witness bool // also before the log's members say so
-	Removed bool // the shard was told that the region is removed
-	Alone   bool // no other region holds data
+	Witness bool   // also before the log's members say so
+	Removed bool   // the shard was told that the region is removed
+	Alone   bool   // no other region holds data
+	Tables  bool   // the shard was ever told of a table
+	Format  uint32 // in force
 }
 
 // Step applies one command. Copy and Entries are a part of its result.
@@ -141,7 +144,8 @@ func (s *Step) applyEffects(l *ownedtable.Log, c *Change, base election.Position
 	case c.Command.Kind == election.Append:
 		s.take(l, c, out)
 	case c.Command.Kind == election.Install && !s.Record.Holds(c.Command.EntryID):
-		l.Install(c.Command.EntryID, out.Aside, by)
+		aside := out.Aside && (s.home.Format < format.Repair || l.MayLoseWrites(s.home.Tables))
+		l.Install(c.Command.EntryID, aside, by)
 		s.Whole = true
 	}
 	l.Drop(base)

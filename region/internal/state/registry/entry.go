@@ -27,8 +27,8 @@ type opRule struct {
 
 // CheckFormat fails if a shard may not store the entry's op, Lineage or Table while a format is in force.
 func (e Entry) CheckFormat(inForce uint32) error {
-	if e.Lineage != nil && inForce < format.Lineages {
-		return fmt.Errorf("a pause, start or replay of job %s, which format %d brings, in force is %d", e.Lineage.Job, format.Lineages, inForce)
+	if e.Lineage != nil && inForce < e.Lineage.Format() {
+		return fmt.Errorf("a pause, start or replay of job %s, which format %d brings, in force is %d", e.Lineage.Job, e.Lineage.Format(), inForce)
 	}
 	if e.Table.Parts > 0 && inForce < format.TableParts {
 		return fmt.Errorf("table %s has parts, which format %d brings, in force is %d", e.Name, format.TableParts, inForce)
@@ -79,7 +79,7 @@ var formatMarks = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
 // format returns the format that the entry's encoding names. Up to format 5 it says nothing of the op.
 func (e Entry) format() uint32 {
 	if e.Lineage != nil {
-		return max(format.Lineages, FormatOf(e.Pinned))
+		return max(e.Lineage.Format(), FormatOf(e.Pinned))
 	}
 	if f := ops[e.Op].format; f > uint32(len(formatMarks)) {
 		return max(f, FormatOf(e.Pinned))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
@@ -30,6 +31,9 @@ type Lineage struct {
 	Hold        *Hold   // nil, unless a switch is being decided
 	Undo        Segment // the switch that takes back the last one; zero before the first
 	Sinks       []Sink  // those that generations share: see TimelineOf
+	Borrowed    []Borrowed
+	Dropped     []Dropped // by region
+	Seams       []Seam    // in order; each is at the beginning of a segment
 }
 
 // Generation is a generation's part in its job's Lineage.
@@ -53,6 +57,8 @@ type Hold struct {
 	After   int64           // the boundary that was asked for, or NextWindow
 	Keep    int64           // for how many milliseconds the replaced generation runs on
 	Without []crdt.RegionID // regions that are not asked; sorted
+	Drop    []crdt.RegionID // regions whose history the switch may give up; sorted
+	Seams   bool            // every region has the format for a Seam
 }
 
 // NextWindow asks for a switch after the last window that any region has closed.
@@ -97,6 +103,9 @@ func (l Lineage) Replay() (Generation, bool) {
 // Clone returns a Lineage that may be changed.
 func (l Lineage) Clone() Lineage {
 	l.Generations, l.Timeline, l.Sinks = slices.Clone(l.Generations), slices.Clone(l.Timeline), slices.Clone(l.Sinks)
+	l.Borrowed = slices.Clone(l.Borrowed)
+	l.Dropped = slices.Clone(l.Dropped)
+	l.Seams = slices.Clone(l.Seams)
 	if l.Hold != nil {
 		hold := *l.Hold
 		l.Hold = &hold
@@ -109,6 +118,8 @@ func (l Lineage) Without(id crdt.GenerationID) Lineage {
 	l.Sinks = l.sinksWithout(id)
 	l.Generations = slices.DeleteFunc(slices.Clone(l.Generations), func(g Generation) bool { return g.ID == id })
 	l.Timeline = l.Timeline.without(id)
+	l.Borrowed = lists.Filter(l.Borrowed, func(b Borrowed) bool { return b.Generation != id })
+	l.Seams = lists.Filter(l.Seams, func(s Seam) bool { return s.Generation != id })
 	return l
 }
 
@@ -134,7 +145,14 @@ func (l Lineage) check() error {
 
 // AppendTo appends the encoding.
 func (l Lineage) AppendTo(b []byte) []byte {
-	b = append(wire.AppendBytes(append(b, RecordVersion), l.Job), l.At[:]...)
+	if l.Format() == format.Repair {
+		return l.appendHistory(l.appendFields(append(b, historyVersion)))
+	}
+	return l.appendFields(append(b, RecordVersion))
+}
+
+func (l Lineage) appendFields(b []byte) []byte {
+	b = append(wire.AppendBytes(b, l.Job), l.At[:]...)
 	b = wire.AppendList(b, l.Generations, func(g Generation, b []byte) []byte {
 		b = wire.AppendBytes(binary.AppendUvarint(append(b, g.ID[:]...), uint64(g.Number)), g.Name)
 		b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, g.Rate), g.Start), g.KeepUntil)
@@ -151,14 +169,24 @@ func (l Lineage) AppendTo(b []byte) []byte {
 
 // Lineage decodes what AppendTo wrote. It shares no bytes with the buffer.
 func (r *Reader) Lineage() (l Lineage) {
-	r.RecordVersion()
+	if len(r.B) == 0 || r.B[0] != historyVersion {
+		r.RecordVersion()
+		return r.lineageFields()
+	}
+	r.Byte()
+	l = r.lineageFields()
+	r.history(&l)
+	return l
+}
+
+func (r *Reader) lineageFields() (l Lineage) {
 	l.Job, l.At = r.Text(MaxName), r.Take16()
 	l.Generations = wire.List(&r.Reader, MaxGenerations+1, func() Generation { // check refuses the last one, and says why
 		return Generation{r.Take16(), r.Uint32(), r.Text(MaxName), r.Varint(), r.Varint(), r.Varint(), r.Bool(), r.Varint(), r.Take16()}
 	}, func(a, b Generation) int { return cmp.Compare(a.Number, b.Number) })
 	l.Timeline = r.Timeline()
 	if r.Bool() {
-		l.Hold = &Hold{r.Take16(), r.Varint(), r.Varint(), r.Regions()}
+		l.Hold = &Hold{To: r.Take16(), After: r.Varint(), Keep: r.Varint(), Without: r.Regions()}
 	}
 	l.Undo = Segment{r.Varint(), r.Take16()}
 	l.Sinks = wire.List(&r.Reader, maxSinks, r.sink, nil)

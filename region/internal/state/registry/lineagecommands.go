@@ -2,6 +2,7 @@ package registry
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -112,6 +113,9 @@ func (c *JobBegin) Entry(r *Registry, _ Deployment) (Entry, error) {
 		return Entry{}, errors.New("a replay deletes no generation")
 	}
 	next.At, next.Generations[kept].ID = e.Generation, e.Generation
+	for i, b := range next.Borrowed {
+		next.Borrowed[i].Generation = cmp.Or(b.Generation, e.Generation)
+	}
 	if !runs {
 		next.Timeline = Timeline{{crdt.MinTime, e.Generation}}
 	}

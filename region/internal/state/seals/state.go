@@ -100,3 +100,13 @@ func (s *State) HasRecordsLeft(id crdt.GenerationID, source crdt.Source, offset 
 	end, ok := seal.End(id, source)
 	return ok && offset < end.Offset
 }
+
+// Bequeaths reports whether a log was sealed without a generation's source, and another generation has it up to an offset.
+func (s *State) Bequeaths(id crdt.GenerationID, source crdt.Source, offset int64) bool {
+	seal := s.of[registry.LogOf(source)]
+	if seal == nil {
+		return false
+	}
+	_, named := seal.End(id, source)
+	return !named && offset <= seal.Top()
+}

@@ -1,0 +1,118 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// A replay that begins while a region is lost or removed borrows that region's logs from a mirror's copies: see registry.Borrowed.
+
+// Mirrored is what Logs offer that may hold copies of other regions' logs.
+type Mirrored interface {
+	// CopySpan returns the offsets of a log's first incarnation that the region's copy holds.
+	CopySpan(ctx context.Context, of crdt.Source) (log.Span, error)
+}
+
+// Borrow returns where a replay of a file would begin in the copies of an origin's logs. It fails unless they hold all that the serving
+// generation has read. Any node can answer.
+func (c *Coordinator) Borrow(ctx context.Context, j *job.Job, serving *shard.Generation, origin crdt.RegionID) (list []registry.Borrowed, err error) {
+	if j.Needs().Owner {
+		return nil, errors.New("a fold takes its events in order, and would not wait for a copy")
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*describeWithin)
+	defer cancel()
+	for _, in := range j.First().Inputs {
+		input := slices.IndexFunc(serving.Job.Inputs, func(old job.Input) bool { return old.Topic == in.Topic })
+		if input < 0 && !c.o.Shards.State(0).Regions().Removed(origin) { // its sources must be declared all at once
+			return nil, fmt.Errorf("only %s knows its partitions of topic %s", origin, in.Topic)
+		}
+		for has := range serving.Sources(origin) {
+			if int(has.Source.Input) != input {
+				continue
+			}
+			b := registry.Borrowed{Source: has.Source}
+			b.Source.Input = uint16(in.Index)
+			if b.First, err = c.copyStart(ctx, has); err != nil {
+				return nil, err
+			}
+			list = append(list, b)
+		}
+	}
+	return list, nil
+}
+
+// copyStart returns where the copy of a source's log begins, if it holds all that was read of the source.
+func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (int64, error) {
+	copies, mirrored := c.o.Logs.(Mirrored)
+	if !mirrored || has.Source.Incarnation > 0 {
+		return 0, fmt.Errorf("no copy of %s can be read", has.Source)
+	}
+	var first int64
+	if has.First != nil {
+		first = has.First.Offset
+	}
+	seal := c.registry().Seal(registry.LogOf(has.Source))
+	switch span, err := copies.CopySpan(ctx, has.Source); {
+	case err != nil:
+		return 0, err
+	case span.Start > first || span.End < has.Point.Offset:
+		return 0, fmt.Errorf("the copy of %s has the offsets %d to %d, and the job has read %d to %d", has.Source, span.Start, span.End, first, has.Point.Offset)
+	case seal != nil && (span.End > seal.Top() || !c.o.Shards.State(0).Regions().Removed(has.Source.Region)):
+		return 0, fmt.Errorf("the log %s may go on beyond its seal", has.Source)
+	default:
+		return span.Start, nil
+	}
+}
+
+// addBorrowed lists the commands that declare the sources which a generation borrows of other regions. g is nil if the shard may know none.
+func addBorrowed(reg *registry.Registry, e registry.Entry, g *shard.Generation, self crdt.RegionID) (todo []shard.Command) {
+	for origin, first := range reg.LineageOf(e).BorrowedBy(e.Generation) {
+		if origin != self && (g == nil || (!g.Declared(origin) && !g.Discarded(origin))) {
+			todo = append(todo, &shard.AddSources{Generation: e.Generation, Origin: origin, Sources: first})
+		}
+	}
+	return todo
+}
+
+// decideBorrowed takes the first points that others have chosen while this region was lost. It returns the remaining missing sources.
+func (c *Coordinator) decideBorrowed(ctx context.Context, reg *registry.Registry, g *shard.Generation, known map[string]log.Topic,
+	missing []crdt.Source,
+) []crdt.Source {
+	l, _ := reg.Lineage(g.Job.Name)
+	var first []registry.Decided
+	for _, sp := range l.BorrowedBy(g.ID)[c.o.Region] {
+		if slices.Contains(missing, sp.Source) {
+			first = append(first, registry.Decided{SourcePoint: sp, TopicID: topicID(known[sp.Source.Topic])})
+		}
+	}
+	if len(first) > 0 {
+		c.propose(ctx, 0, &shard.SourcesDecided{Generation: g.ID, Sources: first})
+	}
+	return slices.DeleteFunc(missing, func(s crdt.Source) bool { return isDecided(first, s) })
+}
+
+// addBorrowedTasks adds to a takeover's candidates the sources that generations borrow of removed regions, and returns their logs. Those
+// of a lost region are candidates anyway. A generation that serves has read them, or the switch would have been refused.
+func addBorrowedTasks(state *shard.State, candidates map[Task]int64) (logs []crdt.Source) {
+	for _, l := range shard.LastTell[*registry.TellLineages](state).Lineages {
+		for _, b := range l.Borrowed {
+			g := state.Generation(b.Generation)
+			if g == nil || l.Timeline.Serves(g.ID) || !state.Regions().Removed(b.Source.Region) {
+				continue
+			}
+			if at, declared := g.Point(b.Source); declared {
+				candidates[Task{g.ID, b.Source}] = at.Offset
+				logs = append(logs, registry.LogOf(b.Source))
+			}
+		}
+	}
+	return logs
+}

@@ -1,0 +1,136 @@
+package switching
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Cause says why a generation lacks records. The numbers travel between regions.
+type Cause uint8
+
+// The last two matter only if the log's region does not take part in the switch: otherwise it speaks for its logs itself.
+const (
+	Sealed Cause = iota + 1
+	Removed
+	Trimmed // the log had lost them when the generation began
+	Behind
+)
+
+// Lack says that a generation lacks records of a region that another one has. It names the log in which they are latest.
+type Lack struct {
+	Of     crdt.GenerationID // the one that has them
+	Region crdt.RegionID
+	Cause  Cause
+	Coming bool // they are being copied, or read from a mirror's copy
+	Log    string
+	Offset int64 // that the generation has reached there
+	Until  int64 // a time after their events; registry.NeverWhole for the rows of a table, which don't age
+}
+
+// Gone reports whether the log's region will never read the records.
+func (l Lack) Gone() bool { return l.Cause == Sealed || l.Cause == Removed }
+
+// addLack keeps one Lack of each kind in a list.
+func addLack(list []Lack, l Lack) []Lack {
+	for i, x := range list {
+		if x.Of == l.Of && x.Region == l.Region && x.Cause == l.Cause && x.Coming == l.Coming {
+			if l.Until > x.Until {
+				list[i] = l
+			}
+			return list
+		}
+	}
+	return append(list, l)
+}
+
+// Lacks compares a generation with the others of its job in a shard, source by source.
+func Lacks(st *shard.State, g *shard.Generation) (list []Lack) {
+	for _, other := range st.Siblings(g) {
+		for _, origin := range other.Origins() {
+			inherits := st.Inherits(g, origin)
+			for has := range other.Sources(origin) {
+				for i := range g.Job.Inputs {
+					if l, lacks := lackOf(st, g, &g.Job.Inputs[i], other, has); lacks {
+						l.Coming = inherits
+						list = addLack(list, l)
+					}
+				}
+			}
+		}
+	}
+	return list
+}
+
+// lackOf compares one input of a generation with a source of another.
+func lackOf(st *shard.State, g *shard.Generation, in *job.Input, other *shard.Generation, has *shard.SourceState) (_ Lack, lacks bool) {
+	source := has.Source
+	source.Input = uint16(in.Index)
+	// Only a compacted topic's own region can copy it anew.
+	recopied := cmp.Or(in.CopyOf, in.Topic) == cmp.Or(other.Job.Inputs[has.Source.Input].CopyOf, source.Topic) && !g.Declared(source.Region)
+	until := other.AfterEvents(has)
+	if (in.Topic != source.Topic && !recopied) || has.Unread() || until == crdt.MinTime {
+		return Lack{}, false
+	}
+	own, _ := g.SourceState(source)
+	behind := own.Point.Offset < has.Point.Offset
+	trimmed := own.First != nil && has.First != nil && own.First.Offset > has.First.Offset && (in.Table || !startsLater(st, g, other))
+	l := Lack{Of: other.ID, Region: source.Region, Offset: own.Point.Offset, Until: until}
+	switch {
+	case !behind && !trimmed:
+		return Lack{}, false
+	case st.Regions().Removed(source.Region):
+		l.Cause = Removed
+	case behind && st.Seals().Sealed(registry.LogOf(source)):
+		l.Cause = Sealed
+	case trimmed:
+		l.Cause = Trimmed
+	default:
+		l.Cause = Behind
+	}
+	if in.Table || until == crdt.MaxTime {
+		l.Until = registry.NeverWhole
+	}
+	l.Log = fmt.Sprintf("%s/%s/%d", source.Region, source.Topic, source.Partition)
+	return l, true
+}
+
+// startsLater reports whether a generation skips more of a log than another on purpose.
+func startsLater(st *shard.State, g, other *shard.Generation) bool {
+	mine, _ := st.Lineage(g).Generation(g.ID)
+	theirs, _ := st.Lineage(g).Generation(other.ID)
+	return mine.Start > theirs.Start
+}
+
+// UnreadUntil returns a time after every event that the job's other generations have from sealed logs and removed regions, and that g
+// will never get.
+func UnreadUntil(st *shard.State, g *shard.Generation) int64 {
+	until := int64(crdt.MinTime)
+	for _, l := range Lacks(st, g) {
+		if l.Gone() && !l.Coming {
+			until = max(until, l.Until)
+		}
+	}
+	return until
+}
+
+// ThroughStages returns a time after every row that the last stage reads, and that may depend on events before a time.
+func ThroughStages(j *job.Job, until int64) int64 {
+	stages := j.Stages()
+	for i, next := range stages[1:] {
+		switch w := stages[i].Window; {
+		case until == crdt.MinTime || until >= registry.NeverWhole || w.Kind == keyspace.Global || mutant.On("whole-like-the-first-stage"):
+		case w.Kind == keyspace.Session:
+			until += w.Size + j.MaxSession
+		case next.Window.Original() != w.Original(): // else it has the same windows, which are whole as soon
+			until = w.Original().EndOfLast(until - 1)
+		}
+	}
+	return until
+}

@@ -1,0 +1,32 @@
+package upkeep
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// adoptTime gives paused generations the watermarks of the regions whose records the shard has: see shard.AdoptTime.
+func adoptTime(s *Observation) (list []shard.Command) {
+	for _, g := range s.State.Generations() {
+		if s.State.Format < format.Repair || !s.State.Paused(g) || s.State.Held(g) || !g.Job.Needs().Queries {
+			continue
+		}
+		for i := range s.Peers {
+			if told := s.Peers[i].Told[g.ID]; told != nil && told.Watermark > g.Watermark && reaches(g, told.Frontier) {
+				list = append(list, &shard.AdoptTime{Generation: g.ID, Watermark: told.Watermark})
+			}
+		}
+	}
+	return list
+}
+
+// reaches reports whether a generation has all records up to some points.
+func reaches(g *shard.Generation, points crdt.Frontier) bool {
+	for source, p := range points {
+		if own, known := g.Point(source); !known || own.Offset < p.Offset {
+			return false
+		}
+	}
+	return true
+}

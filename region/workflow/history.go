@@ -1,0 +1,107 @@
+package workflow
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
+)
+
+// movesWithin is how long a generation that follows a mirror's copy may stand still.
+const movesWithin = time.Second
+
+// allowFor adds to a hold what needs format.Repair.
+func (w *Runner) allowFor(ctx context.Context, h *registry.Hold, in *watershedv1.SwitchRequest) error {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(in.GetDropHistory()))) {
+		_, listed := w.Member(name)
+		if _, entered := w.registry().Region(crdt.RegionID(name)); !listed && !entered {
+			return status.Errorf(codes.InvalidArgument, "there has never been a region %.64q, so it has no history to drop", name)
+		}
+		h.Drop = append(h.Drop, crdt.RegionID(name))
+	}
+	st := w.Router.State(0)
+	if g := st.Generation(h.To); len(h.Drop) == 0 && g != nil && !g.Job.Needs().Pairs {
+		return nil
+	}
+	h.Seams = st.Format >= format.Repair && w.CommonFormat(ctx) >= format.Repair
+	if len(h.Drop) > 0 && !h.Seams {
+		return refuse("--drop-history needs format %d, which is not in force in every region: run watershed upgrade", format.Repair)
+	}
+	return nil
+}
+
+// removedOf returns those of some regions that were removed.
+func (w *Runner) removedOf(regions []crdt.RegionID) []crdt.RegionID {
+	return lists.Filter(regions, w.Router.State(0).Regions().Removed)
+}
+
+// foresee decides a switch without a hold. caughtUp says that the generation has reached the serving one in the logs of the regions that
+// are left out too. If it is behind there all the same, it either follows a mirror's copy that grows, or some shard lacks records.
+func (w *Runner) foresee(ctx context.Context, h registry.Hold, v switching.View, caughtUp bool) (switching.Decision, error) {
+	v.Standing = h.Without
+	d, err := v.Decide(h, time.Now().UnixMilli())
+	if _, lacks := errors.AsType[*switching.LackError](err); lacks && caughtUp && len(h.Without) > 0 && clock.Sleep(ctx, movesWithin) {
+		later, failed := w.survey(ctx, v.Lineage, h.Without)
+		if failed != nil {
+			return d, failed
+		}
+		later.Standing = later.StandsIn(h.Without, h.To, v)
+		d, err = later.Decide(h, time.Now().UnixMilli())
+	}
+	if lack, lacks := errors.AsType[*switching.LackError](err); lacks && lack.Coming {
+		return d, w.lags(ctx, v.Lineage, h, err.Error())
+	} else if err != nil {
+		return d, refuse("%v", err)
+	}
+	return d, nil
+}
+
+// CheckSent refuses the deletion of a replaced generation while sinks lack rows of it, or retractions that are made from its cells. It
+// waits a moment for those that are on their way.
+func (w *Runner) CheckSent(ctx context.Context, l registry.Lineage, g registry.Generation) error {
+	replay, _ := l.Replay()
+	if known := w.Router.State(0).Generation(g.ID); g.ID == replay.ID || (known != nil && len(known.Job.Emit.Sinks) == 0) {
+		return nil
+	}
+	began, err := w.survey(ctx, l, nil)
+	late := time.Now().Add(stepWithin)
+	for v := began; err == nil; v, err = w.survey(ctx, l, nil) {
+		why := v.Unsent(g.ID, began)
+		if why == "" {
+			return nil
+		}
+		if time.Now().After(late) || !clock.Sleep(ctx, askEvery) {
+			return refuse("%s is still needed: %s; watershed job show %[1]s says why, and --force deletes it all the same", g.Label(), why)
+		}
+	}
+	if now, _ := w.registry().Lineage(l.Job); now.At != l.At {
+		return nil // the registry refuses the deletion, which then begins again
+	}
+	return refuse("not every region says whether the rows of %s are sent: delete it later, or with --force", g.Label())
+}
+
+// unreplayable lists the jobs that keep records of a region.
+func (w *Runner) unreplayable(region string) (jobs []string) {
+	st := w.Router.State(0)
+	for _, g := range st.Generations() {
+		for at := range g.Sources(crdt.RegionID(region)) {
+			if g.Keeps(at) {
+				jobs = append(jobs, g.Job.Name)
+				break
+			}
+		}
+	}
+	slices.Sort(jobs)
+	return slices.Compact(jobs)
+}
