@@ -240,9 +240,12 @@ func TestJobsThatReachTheEndFetchOnceFromThenOn(t *testing.T) {
 				before = w.cache.Stats().Fetched
 			}
 			w.write(p0, "a", 3000+i, 1)
-			synctest.Wait() // a run merges only into one that has come as far
 			for _, j := range jobs {
 				j.takes(1)
+				// Runs merge when a reader polls with nothing before it, as a worker does between records.
+				idle, cancel := context.WithTimeout(j.ctx, time.Millisecond)
+				_, _ = j.Poll(idle, 1)
+				cancel()
 			}
 		}
 		if got := w.cache.Stats().Fetched - before; got != 10*recordSize {
