@@ -2,6 +2,7 @@ package processor
 
 import (
 	"encoding/base64"
+	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -23,6 +24,9 @@ const (
 
 // unavailable is what Debezium writes for a large value that an update has left unchanged.
 const unavailable = "__debezium_unavailable_value"
+
+// unavailableForms are that text, and its bytes as JSON holds those of a binary column.
+var unavailableForms = [...]string{unavailable, base64.StdEncoding.EncodeToString([]byte(unavailable)), hex.EncodeToString([]byte(unavailable))}
 
 // oldRow finds what the job's fields were before an update. Nothing in it decides a record's outcome.
 type oldRow struct {
@@ -90,7 +94,7 @@ func (k *looker) doubtTexts() string {
 	for i := range k.input.Fields {
 		switch f, s := &k.input.Fields[i], k.row.Values[i].Text(); {
 		case s == "":
-		case s == unavailable:
+		case len(s) >= len(unavailable) && slices.Contains(unavailableForms[:], s):
 			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
 		case f.Number && f.Type == plan.Untyped && k.input.Format == recordformat.JSON && likeDecimalBytes(s):
 			return f.Name + " is compared as a text, and looks like a decimal in base64: declare it as decimal(s) under columns, with decimals: base64"

@@ -221,12 +221,19 @@ var errNoCondition = errors.New("where is neither true nor false")
 
 // where reports whether the looker's row passes the input's not_null and where. Null does not pass. An error makes the record invalid.
 func (k *looker) where() (passes bool, err error) {
-	for _, f := range k.input.NotNull {
-		if k.row.Values[f].IsNull() && !mutant.On("null-passes-not-null") {
-			return false, fmt.Errorf("%s is null or absent, and is declared not null", k.input.Fields[f].Name)
-		}
+	if err := k.checkNotNull(); err != nil {
+		return false, err
 	}
 	return k.holds(k.input.Where)
+}
+
+func (k *looker) checkNotNull() error {
+	for _, f := range k.input.NotNull {
+		if k.row.Values[f].IsNull() && !mutant.On("null-passes-not-null") {
+			return fmt.Errorf("%s is null or absent, and is declared not null", k.input.Fields[f].Name)
+		}
+	}
+	return nil
 }
 
 // holds reports whether a condition, or none, is true of the looker's row.

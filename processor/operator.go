@@ -33,6 +33,8 @@ type Decision struct {
 	// Expired marks a counted record that its shard drops, because this region's horizon has passed its windows. Points
 	// don't record that, since horizons differ between regions.
 	Expired bool
+	// Nulled marks a counted version of a table in which an expression has failed, and counts as null. Reason tells of it.
+	Nulled bool
 	// Reason says why the record is late, implausible or invalid. Of another record it is empty, or a doubt: why it may not count as
 	// the job means it to. At most 200 bytes.
 	Reason string

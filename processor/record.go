@@ -113,7 +113,10 @@ func (k *looker) keep(l *look) (reason string) {
 	for i, p := range k.keeper.kept {
 		v, err := k.value(p)
 		if err != nil {
-			return err.Error()
+			if !k.nulls(p, err, l) {
+				return err.Error()
+			}
+			v = crdt.Null()
 		}
 		l.args[i] = v
 	}
@@ -220,6 +223,9 @@ func (r Reader) keep(offset int64, first bool) (expired bool) {
 		return false
 	}
 	f.bytes += kept.into(f.batches[shard])
+	if s.op.override(&kept) {
+		f.bytes += kept.into(f.batches[shard])
+	}
 	if f.expiries[shard].admits(kept.slot.Time) {
 		return false
 	}

@@ -3,6 +3,8 @@ package processor
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/zeebo/xxh3"
@@ -12,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -22,9 +25,14 @@ import (
 type table struct {
 	join *plan.Join // nil for a single table
 	// Where the envelope's own fields lie in the looker's row, behind those of the input.
-	oldKey []oldField // of Debezium: the key's fields before an update
-	ranked int        // of another job's rows: the first of rowMembers
-	keys   *keyReader // nil if the record's key tells nothing
+	oldKey     []oldField // of Debezium: the key's fields before an update
+	ranked     int        // of another job's rows: the first of rowMembers
+	keys       *keyReader // nil if the record's key tells nothing
+	framedKeys *keyReader // of Debezium's tombstones whose keys name a schema; else nil
+
+	ownTimes bool   // see plan.HasOwnTimes
+	class    uint16 // of the source's slots
+	dated    int    // of Debezium, if the time is a column: the first of changeTimes; else 0
 
 	inKey    []oldField // see withKeyMembers
 	identity []byte     // of another job's row
@@ -34,6 +42,10 @@ type table struct {
 type version struct {
 	major, minor int64
 	deletes      bool
+	since        int64 // the time from which it holds
+	// logged says that since is when a delete was written, because its own time is missing or may be that of the row before it.
+	logged bool
+	nulled bool // see Decision.Nulled
 }
 
 // oldKeyRank is the rank of the delete that an update of the primary key makes beside its own version.
@@ -41,7 +53,10 @@ const oldKeyRank = -1
 
 // openTable makes the looker read the versions of a table.
 func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.Layout) (err error) {
-	t := &table{join: body.Join}
+	t := &table{join: body.Join, ownTimes: plan.HasOwnTimes(k.input)}
+	if t.ownTimes {
+		t.class = rows.VersionClass(&source)
+	}
 	read := *k.input
 	read.Fields, read.Envelope = slices.Clone(read.Fields), plan.NoEnvelope
 	switch k.input.Envelope {
@@ -53,6 +68,10 @@ func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.
 				t.oldKey, read.Fields = append(t.oldKey, oldField{i, len(read.Fields)}), append(read.Fields, f)
 			}
 		}
+		if t.ownTimes && !datesChanges(k.input) {
+			t.dated = len(read.Fields)
+			read.Fields = append(read.Fields, changeTimes[:]...)
+		}
 	case plan.Upsert:
 		for i := range read.Fields {
 			read.Fields[i].OfKey = false // the value tells where the key does not, as in a file
@@ -62,8 +81,7 @@ func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.
 		t.inKey, read.Fields = withKeyMembers(k.input, read.Fields)
 	}
 	k.table, k.row = t, decode.NewRow(len(read.Fields))
-	t.keys, err = newKeyReader(k.input, layout)
-	if err != nil {
+	if err := t.openKeys(k.input, layout); err != nil {
 		return err
 	}
 	k.view, err = newView(&read, source, layout)
@@ -80,15 +98,52 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 		l.states = k.row.States[:len(k.input.Fields)]
 	}
 	v := k.versionTime(r, deletes)
+	rejected := !deletes && k.table.ownTimes && k.rejects()
+	if rejected {
+		v = k.versionTime(r, true)
+	}
 	if v.Outcome != crdt.Counted {
 		return v
 	}
 	l.moves = v.Time != crdt.MinTime
+	l.version.nulled = false
+	k.dateVersion(r, &l.version, v.Time, deletes, rejected)
+	deletes = deletes || rejected
 	v.Reason = k.evaluateVersion(l, deletes)
 	if v.Reason != "" {
 		v.Outcome = crdt.Invalid
+		if k.input.Envelope == plan.Debezium && documentAsText.Match(r.Value) {
+			v.Reason = mongoReason
+		}
 	}
+	v.Nulled = l.version.nulled && v.Reason == ""
 	return v
+}
+
+// documentAsText matches a change whose row is a text.
+var documentAsText = regexp.MustCompile(`"after"\s*:\s*"`)
+
+const mongoReason = "after is a text, as Debezium writes it for MongoDB: flatten it with ExtractNewDocumentState, and read that with envelope: upsert"
+
+// rejects reports whether where is false of the looker's row. Such an update is a delete, which needs nothing but its key.
+func (k *looker) rejects() bool {
+	if k.input.Where == nil || mutant.On("rejected-update-stays") {
+		return false
+	}
+	v, err := k.input.Where.Eval(k.row.Values)
+	return err == nil && v.Kind() == crdt.KindBool && !v.Bool()
+}
+
+// nulls reports whether an expression that has failed counts as null, and then raises a doubt. So it is in a table's update, whose row
+// would otherwise keep its old values. A field that can't be read still makes its record invalid.
+func (k *looker) nulls(p *expr.Program, failure error, l *look) bool {
+	unreadable := func(f *expr.Node) bool { return k.row.Values[f.Slot].IsUnusable() }
+	if _, bare := p.Bare(); k.input.TableRules < 2 || bare || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
+		return false
+	}
+	k.row.Doubt("an expression fails, and is null in the table's row: " + failure.Error())
+	l.version.nulled = true
+	return true
 }
 
 var errTruncate = errors.New("the table is truncated, and its rows stay: delete them one by one, or replay the job from a new topic")
@@ -107,15 +162,13 @@ func (k *looker) seeVersion(r *log.Record, l *look) (deletes bool, err error) {
 	}
 	switch {
 	case in.Envelope == plan.Upsert:
-		return tombstone, keys.read(r.Key, k.row, l)
+		return tombstone || k.view.op == "d", keys.read(r.Key, k.row, l)
 	case !tombstone && in.Envelope == plan.JobRows:
 		return k.seeRank(r, l)
 	case !tombstone:
 		return k.view.op == "d", nil
-	case keys == nil || keys.read(r.Key, k.row, l) != nil || !keys.complete(k.row):
-		return false, errNoRow // the delete before it names the row
 	}
-	return true, nil // compaction may have removed that delete
+	return true, k.table.readTombstone(r.Key, k.row, l)
 }
 
 // blank fills a row for a record without a value.
@@ -158,8 +211,11 @@ func (k *looker) versionTime(r *log.Record, deletes bool) Decision {
 // evaluateVersion evaluates the key and the values of the looker's row. It returns why the record is invalid, or nothing.
 func (k *looker) evaluateVersion(l *look, deletes bool) (reason string) {
 	if !deletes {
-		passes, err := k.where()
-		if err != nil {
+		if err := k.checkNotNull(); err != nil {
+			return err.Error()
+		}
+		passes, err := k.holds(k.input.Where)
+		if err != nil && !k.nulls(k.input.Where, err, l) {
 			return err.Error()
 		}
 		deletes = !passes && !mutant.On("rejected-update-stays")
@@ -187,7 +243,20 @@ func (k *looker) primaryKey(l *look) (reason string) {
 	if reason = k.key(l); reason == "" && k.input.Envelope == plan.JobRows {
 		l.key = record.AppendHash(l.key, k.table.identity)
 	}
+	if reason == "" && k.table.ownTimes {
+		return k.nullInKey()
+	}
 	return reason
+}
+
+// nullInKey returns why a record is invalid if a member of its primary key is null, or nothing.
+func (k *looker) nullInKey() (reason string) {
+	for _, p := range k.input.Key {
+		if v, err := k.value(p); err == nil && v.IsNull() {
+			return fmt.Sprintf("the primary key %.*s is null or absent: it must be in the record's key or value, spelt as in the job", expr.MaxBytes, p)
+		}
+	}
+	return ""
 }
 
 // deleteOldKey makes an update that changes the primary key delete the row that had the old one.
@@ -212,17 +281,39 @@ func (k *looker) deleteOldKey(l *look) {
 	}
 }
 
-// placeVersion takes a counted version. before is the source's watermark before it. A version's time is the greatest of its source so
-// far, so none is late, and a clock that steps back undoes no update.
+// placeVersion takes a counted version. before is the source's watermark before it. Within its source a version is ranked by
+// the greatest time so far and its offset, so none is late, and a clock that steps back undoes no update.
 func (o *Operator) placeVersion(offset int64, l *look, before int64) {
 	o.slot, o.args, o.rank, o.version = crdt.Slot{Time: rows.VersionsTime, Key: l.key}, l.args, 0, l.version
 	if o.input.Envelope == plan.JobRows && !mutant.On("rows-by-arrival") {
 		return
 	}
 	o.version.major, o.version.minor = max(l.decision.Time, times.Min), offset
+	greatest := int64(times.Min)
 	if before != crdt.MinTime && !mutant.On("version-by-its-own-time") {
-		o.version.major = max(o.version.major, min(before, times.Max)+o.input.Bound)
+		greatest = min(before, times.Max) + o.input.Bound
 	}
+	// A delete's time that is later than all before it is not that of the row which it deletes.
+	fresh := before != crdt.MinTime && o.version.major > greatest && o.input.Envelope == plan.Upsert
+	o.version.major = max(o.version.major, greatest)
+	if fresh || !o.table.ownTimes {
+		o.version.since = o.version.major
+		o.version.logged = false
+	}
+}
+
+// looksUp reports whether the table keeps a version for each time.
+func (t *table) looksUp() bool { return t.join != nil && t.join.Kind == plan.Lookup }
+
+// override moves a kept version of a lookup to the greatest time of its source so far, and reports whether that is later than its own.
+// It is kept there too, lest an earlier version of its row with a later time hide it for good.
+func (o *Operator) override(r *keptRecord) bool {
+	if o.table == nil || !o.table.looksUp() || o.version.since >= o.version.major {
+		return false
+	}
+	r.slot.Key = rows.AppendVersionKey(r.slot.Key[:len(o.slot.Key)], o.version.major)
+	r.slot.Class |= rows.Override
+	return true
 }
 
 // nameVersion returns the slot of a version, and the hash that chooses its shard.
@@ -233,8 +324,12 @@ func (o *Operator) nameVersion() (slot crdt.Slot, hash uint64) {
 		key, id = key[:len(key)-record.HashSize], key[len(key)-record.HashSize:]
 	}
 	k.key = append(k.key[:0], key...)
-	if join != nil && join.Kind == plan.Lookup {
-		k.key = rows.AppendVersionKey(k.key, o.version.major)
+	class := o.table.class
+	if o.table.looksUp() {
+		k.key = rows.AppendVersionKey(k.key, o.version.since)
+		if o.version.logged {
+			class |= rows.Override
+		}
 	} else {
 		k.key = record.Open(k.key)
 		if join != nil {
@@ -248,7 +343,7 @@ func (o *Operator) nameVersion() (slot crdt.Slot, hash uint64) {
 	if len(key) == 0 {
 		key = k.keys.ShardKey(k.key)
 	}
-	return crdt.Slot{Time: rows.VersionsTime, Key: k.key}, xxh3.Hash(key)
+	return crdt.Slot{Time: rows.VersionsTime, Key: k.key, Class: class}, xxh3.Hash(key)
 }
 
 // versionCell returns the cell of a version.
@@ -259,6 +354,7 @@ func (o *Operator) versionCell() []byte {
 		k.values = crdt.AppendValues(k.values, o.args...)
 	}
 	c := rows.VersionCell(o.version.major, o.version.minor, deletes, k.values)
+	c.Since = o.version.since
 	k.cell = c.AppendTo(k.cell[:0], k.schema)
 	return k.cell
 }

@@ -1,12 +1,14 @@
 package processor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -22,11 +24,41 @@ type keyReader struct {
 	seen   look
 }
 
-// newKeyReader returns nil if there is nothing to read. Debezium's keys are read in JSON only, and only for tombstones.
-func newKeyReader(in *plan.Input, layout decode.Layout) (*keyReader, error) {
+// openKeys gives a table the readers of its records' keys. Debezium's may be in JSON whatever the format of its values is.
+func (t *table) openKeys(in *plan.Input, layout decode.Layout) (err error) {
+	encoding := in.KeyEncoding()
+	if in.Envelope == plan.Debezium && encoding != nil {
+		if t.framedKeys, err = newKeyReader(in, encoding, layout); err != nil {
+			return err
+		}
+		encoding = nil
+	}
+	t.keys, err = newKeyReader(in, encoding, layout)
+	return err
+}
+
+// readTombstone reads which row a tombstone of Debezium deletes: compaction may have removed the delete before it. If its key does not
+// tell, it fails with errNoRow.
+func (t *table) readTombstone(key []byte, to *decode.Row, l *look) error {
+	keys := t.keys
+	if _, framed := schema.IDOf(key); framed && t.framedKeys != nil {
+		keys = t.framedKeys
+	}
+	switch err := keys.read(key, to, l); {
+	case errors.Is(err, decode.ErrNotLookedUp):
+		return err
+	case err != nil || keys == nil || !keys.complete(to):
+		return errNoRow
+	}
+	return nil
+}
+
+// newKeyReader returns nil if there is nothing to read. Without an encoding it reads JSON.
+func newKeyReader(in *plan.Input, encoding *plan.Encoding, layout decode.Layout) (*keyReader, error) {
 	kr := new(keyReader)
-	key := &plan.Input{Format: in.KeyFormat, Decimals: in.Decimals, Connect: in.Connect, KeepsDecimals: in.KeepsDecimals, Encoding: in.KeyEncoding()}
-	ofDebezium := in.Envelope == plan.Debezium && in.Format == recordformat.JSON
+	key := &plan.Input{Format: cmp.Or(in.KeyFormat, in.Format), Decimals: in.Decimals, Connect: in.Connect, KeepsDecimals: in.KeepsDecimals,
+		Encoding: encoding}
+	ofDebezium := in.Envelope == plan.Debezium && (in.Format == recordformat.JSON || plan.HasOwnTimes(in))
 	for _, i := range in.FieldsOfKey() {
 		f := in.Fields[i]
 		if f.Own != 0 || !f.OfKey && !ofDebezium {

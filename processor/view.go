@@ -41,6 +41,7 @@ type side struct {
 	row     *decode.Row
 	slots   []int   // by field of the job: its slot in row, or -1
 	ops     [2]int  // slots of the envelope's op, outside and inside "payload"
+	wrapper [2]int  // slots of "schema" and "payload" themselves, if the input Unwraps
 	old     *oldRow // nil if the job does not care for the row before an update
 	// remark is the decoder's last one, and what it says in terms of the job's fields.
 	remark struct{ bySlot, byField *decode.Remark }
@@ -99,7 +100,7 @@ func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view,
 	layout.Noted = &v.notes.writer
 	for wrapped, prefix := range [][]string{nil, {payload}} {
 		for before, image := range []plan.Image{plan.After, plan.Before} {
-			if in.Envelope == plan.NoEnvelope && wrapped+before > 0 {
+			if in.Envelope == plan.NoEnvelope && (before > 0 || (wrapped > 0 && !in.Unwraps)) {
 				continue
 			}
 			v.sides[wrapped][before], err = newSide(in, layout, prefix, image)
@@ -134,6 +135,9 @@ func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.I
 	}
 	if in.Envelope != plan.NoEnvelope {
 		s.ops = [2]int{slot(plan.OpPath), slot(append([]string{payload}, plan.OpPath...))}
+	}
+	if in.Unwraps && prefix == nil {
+		s.wrapper = [2]int{slot([]string{"schema"}), slot([]string{payload})}
 	}
 	if in.CountsItems && !mutant.On("elements-not-counted") {
 		slot(slices.Concat(prefix, in.Path(in.Fields[0], image), []string{schema.Count}))
@@ -214,6 +218,9 @@ func (k *looker) see(r *log.Record, l *look) error {
 	if b, ok := first.decoder.(*decode.Binary); ok {
 		l.written = crdt.Hash(b.Written())
 	}
+	if err == nil && v.input.Unwraps {
+		err = v.takeWrapperOff(r.Value)
+	}
 	if err == nil && v.input.Envelope != plan.NoEnvelope {
 		if err = v.unwrap(r.Value); v.op == "t" && v.input.Undoes {
 			k.row.Doubt(truncated)
@@ -251,6 +258,28 @@ func (v *view) read(s *side, value []byte) error {
 	s.row.Items.Clear()
 	s.row.Remark = nil
 	return s.decoder.Decode(value, s.row)
+}
+
+// takeWrapperOff reads a value again from its payload, if it has schema and payload and none of the job's fields beside them. A null
+// payload is a delete.
+func (v *view) takeWrapperOff(value []byte) error {
+	outer := v.last
+	v.op = ""
+	for _, slot := range outer.wrapper {
+		state := outer.row.States[slot]
+		if objectOrNull := state == decode.Unusable || (state != decode.Absent && outer.row.Values[slot].IsNull()); !objectOrNull {
+			return nil
+		}
+	}
+	for slot, state := range outer.row.States {
+		if state != decode.Absent && !slices.Contains(outer.wrapper[:], slot) {
+			return nil
+		}
+	}
+	if outer.row.Values[outer.wrapper[1]].IsNull() {
+		v.op = "d"
+	}
+	return v.read(v.sides[1][0], value)
 }
 
 // unwrap makes the side read the record that its op asks for.

@@ -25,6 +25,8 @@ var corrections = []correction{
 	{builtinRow{"notes", 1, format.Repair}, "", notesMatter},
 	{builtinRow{"time_digits", 1, format.Repair}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, hasTimeInDigits) }},
 	{builtinRow{"plain_rows", 1, format.Repair}, "", readsRowsOfAJob},
+	{builtinRow{"table", 2, format.Repair}, "a table may date a change wrongly, miss a delete or an update, take null for a primary key, " +
+		"leave Kafka Connect's payload unread, and lose a key with over a million pairs", readsTable},
 	{builtinRow{"format.csv", 3, format.Repair}, "a whole number that CSV writes as 5.0 is invalid", readsCSVIntegers},
 }
 

@@ -40,6 +40,8 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 		return
 	}
 	in.IdleAfter = tableIdleAfter
+	in.TableRules = p.job.versions.of("table")
+	in.Unwraps = in.TableRules > 1 && in.Envelope == plan.Upsert && in.Format == JSON
 	p.without(m, "a table", "a source without table: true; a table has one row for each key", "explode", "process", "unique")
 	if c := m["copy"]; c.Given() {
 		in.CopyOf, in.Topic = in.Topic, p.topic(n, map[string]strict.Pair{"topic": c}, what+".copy")
@@ -91,4 +93,8 @@ func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *Input) 
 			return
 		}
 	}
+}
+
+func readsTable(j *Job) bool {
+	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Table })
 }

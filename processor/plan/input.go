@@ -40,6 +40,11 @@ type Input struct {
 	KeyFormat recordformat.Format // of the record's key, which Key reads in an Upsert envelope
 	CopyOf    string              // the topic that the file names, if Topic is its copy; else ""
 
+	// TableRules is the pinned version of how a table is read; 0 for other inputs.
+	TableRules uint16
+	// Unwraps says that a value which Kafka Connect has wrapped in schema and payload is read from its payload.
+	Unwraps bool
+
 	Encoding *Encoding // of Avro and Protobuf; else nil
 	Envelope Envelope
 	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones: in JSON, from version 2 of envelopes on.

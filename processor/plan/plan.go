@@ -101,6 +101,11 @@ func (s *Stage) Cells() Cells {
 	if HasUnique(s.Inputs) && !s.Body.Needs().Pairs {
 		c.Schema = record.Schema(c.Schema.Spans)
 	}
+	for i := range s.Inputs {
+		if HasOwnTimes(&s.Inputs[i]) {
+			c.Schema.Spans = true // for record.Cell.Since
+		}
+	}
 	return c
 }
 

@@ -24,6 +24,9 @@ func (in *Input) FieldsOfKey() (fields []int) {
 
 // ReadsKeySchemas reports whether the input reads keys that name their schemas.
 func (in *Input) ReadsKeySchemas() bool {
+	if in.Envelope == Debezium { // of tombstones
+		return HasOwnTimes(in) && in.Encoding != nil && in.Encoding.Confluent
+	}
 	return in.KeyFormat >= recordformat.Avro && slices.ContainsFunc(in.Fields, func(f Field) bool { return f.OfKey })
 }
 
@@ -32,8 +35,17 @@ func (in *Input) KeyEncoding() *Encoding {
 	switch {
 	case !in.ReadsKeySchemas():
 		return nil
+	case in.Envelope == Debezium:
+		return &Encoding{Format: in.Encoding.Format, Confluent: true}
 	case in.KeyFormat == recordformat.Avro:
 		return &Encoding{Format: schema.Avro, Confluent: true}
 	}
 	return &Encoding{Format: schema.Protobuf, Confluent: true}
 }
+
+// HasOwnTimes reports whether an input is a table whose versions hold from their own times. Under the first rules a version holds from
+// the greatest time of its partition so far.
+func HasOwnTimes(in *Input) bool { return in.TableRules > 1 && in.Envelope != JobRows }
+
+// TimedByLog reports whether the event time of an input is its log's timestamp.
+func TimedByLog(in *Input) bool { return in.Fields[in.Time.Field].Own == OwnTimestamp }

@@ -30,13 +30,22 @@ type Cell struct {
 	Source       []byte // as crdt.AppendSource writes it
 	// Members is what a bundle has in place of these. Only Read sets it.
 	Members []byte
+	// Since is the greatest own time of the versions in a table's slot. It is the end of the cell's span, if the schema has spans.
+	Since int64
 }
+
+// IsVersion reports whether the cell holds a version of a table's row. Their order is inverted, and no record's offset is negative.
+func (c *Cell) IsVersion() bool { return c.Offset < 0 }
 
 // AppendTo appends the bytes that a crdt.Cell of that content has.
 func (c *Cell) AppendTo(b []byte, s *crdt.Schema) []byte {
 	b = binary.AppendUvarint(append(b, cellVersion, byte(len(s.Ops))<<1|wire.Flag(s.Spans, withSpans)), c.Copies)
 	if s.Spans {
-		b = append(binary.AppendVarint(b, c.Time), 0)
+		span := c.Time
+		if c.IsVersion() {
+			span = c.Since
+		}
+		b = append(binary.AppendVarint(b, span), 0)
 	}
 	b = wire.AppendBytes(append(b, byte(crdt.OpFirst), byte(crdt.KindList)), c.Values)
 	b = append(binary.AppendVarint(binary.AppendVarint(b, c.Time), c.Offset), c.Source...)
@@ -51,9 +60,9 @@ func (c *Cell) Read(cell []byte) error {
 	r := wire.Reader{B: cell}
 	version, head := r.Byte(), r.Byte()
 	*c = Cell{Copies: r.Uvarint()}
-	if head&withSpans != 0 {
-		r.Varint()
-		r.Uvarint()
+	var last int64
+	if head&withSpans != 0 && c.Copies > 0 {
+		last = r.Varint() + int64(r.Uvarint())
 	}
 	switch columns, op, next := int(head>>1), r.Byte(), r.Byte(); {
 	case version == cellVersion && columns == 2 && op == byte(crdt.OpFirst)|emptyColumn && next == byte(crdt.OpDistinct) && len(r.B) > 0:
@@ -62,6 +71,9 @@ func (c *Cell) Read(cell []byte) error {
 		c.Values = r.Take(r.Size())
 		c.Time, c.Offset = r.Varint(), r.Varint()
 		c.Source = r.Take(max(len(r.B)-(columns-1), 0))
+		if c.IsVersion() {
+			c.Since = last
+		}
 	default:
 		r.Fail("it keeps no record")
 	}

@@ -3,6 +3,7 @@ package rows
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -11,7 +12,8 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// MaxPairs bounds the pairs of one key in one window of a join, before `on`. A key with more has no rows there.
+// MaxPairs bounds the pairs of one key in one window of a join, before `on`. A key with more has no rows there. A join with a table
+// has no such bound: a primary key gives each record one partner.
 const MaxPairs = 1_000_000
 
 // ErrCrowded is why such a key's rows are left out.
@@ -34,6 +36,7 @@ type JoinReader struct {
 	store   Store
 	seam    *plan.Seam // nil, unless the reader is for the windows after one
 	back    int64      // its Back
+	bounded bool // by MaxPairs
 
 	span Span
 	emit func(*Row) error
@@ -54,8 +57,9 @@ type JoinReader struct {
 	matched       []bool // by record of the run that meets its partners
 	sought, after []byte
 
-	pair []crdt.Value // what is kept of the first input, then of the second
-	row  Row
+	pair  []crdt.Value // what is kept of the first input, then of the second
+	row   Row
+	texts textBlocks
 }
 
 // pass is one walk over the records of one input, in which each meets its partners in the other.
@@ -74,6 +78,7 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	r.pair = make([]crdt.Value, len(body.Kept[0])+len(body.Kept[1]))
 	r.row = Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(body.Join.Values)), Revision: 1}
 	r.leading, r.bundles = []int{0}, [2]bool{stage.Bundles(0), stage.Bundles(1)}
+	r.bounded = stage.Inputs[0].TableRules < 2 && stage.Inputs[1].TableRules < 2
 	if w := body.Window; body.Join.Kind == plan.Interval {
 		r.lanes, r.leading = make([]lane, w.Size/w.Every), nil
 		for _, p := range r.passes {
@@ -184,7 +189,7 @@ func (r *JoinReader) join() {
 	switch {
 	case r.body.Join.Kind == plan.Lookup:
 		r.lookUp()
-	case r.crowded():
+	case r.bounded && r.crowded():
 		r.leaveOut(ErrCrowded)
 	case r.partnerless():
 	default:
@@ -241,7 +246,7 @@ func (r *JoinReader) run(p *pass) {
 		if p.pairs {
 			r.pairUp(p, run)
 		} else {
-			r.search(p, run, MaxPairs)
+			r.search(p, run, math.MaxInt)
 		}
 		for i := range run {
 			if p.alone && !r.matched[i] {
@@ -389,10 +394,10 @@ func (r *JoinReader) give(time int64) {
 			r.leaveOut(fmt.Errorf("select.%s: %w", r.body.Gives[i].Name, err))
 			return
 		}
-		row.Values[i] = v
+		row.Values[i] = r.texts.own(v)
 	}
 	plan.Fit(row.Values, r.body.Gives)
-	row.KeyValues[len(row.KeyValues)-1] = record.Text(row.Key[len(r.key)+1:])
+	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.texts.keep(row.Key[len(r.key)+1:]))
 	row.Key, row.Start, row.End, row.Time = record.Close(row.Key), r.start, r.end, time
 	if r.body.Join.Kind == plan.InWindow {
 		row.Time = r.end - 1

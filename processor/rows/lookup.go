@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
 )
 
 // lookUp makes the rows of a lookup for the present key and window. It takes the records of a page from the last to the first, since
@@ -23,7 +24,7 @@ func (r *JoinReader) lookUp() {
 			}
 			copy(r.side(1-table), run[i].values)
 			switch {
-			case r.version.Exists() && r.meetsVersion():
+			case r.meetsVersion():
 				r.row.Key = append(r.openKey(), run[i].name...) // a correction then replaces the row
 				r.give(run[i].time)
 			case r.body.Join.Type != plan.Inner:
@@ -33,7 +34,7 @@ func (r *JoinReader) lookUp() {
 	}
 }
 
-// versionAsOf sets r.version to the present key's newest version at or before a time, and returns its time; crdt.MinTime if there is none.
+// versionAsOf sets r.version to the present key's row as of a time, and returns the time of its newest slot; crdt.MinTime if there is none.
 func (r *JoinReader) versionAsOf(time int64) int64 {
 	r.version.Reset()
 	if r.null {
@@ -47,20 +48,29 @@ func (r *JoinReader) versionAsOf(time int64) int64 {
 	if s == nil || len(s.least.at.Key) != len(r.sought) || !bytes.HasPrefix(s.least.at.Key, r.key) {
 		return crdt.MinTime
 	}
-	for i := range s.origins {
-		if o := &s.origins[i]; o.live && bytes.Equal(o.at.Key, s.least.at.Key) {
-			r.fail(r.version.Merge(o.Cell()))
-		}
-	}
 	_, time, err := CutVersionKey(s.least.at.Key[len(r.key):])
 	r.fail(err)
+	// The walk ends with the first time that is a version's own. r.sought follows it.
+	slots, based := within{seeker: s, time: VersionsTime, prefix: r.sought[:len(r.key)+record.InputSize]}, false
+	for slots.Next() && (!based || bytes.Equal(slots.Slot().Key, r.sought)) {
+		slot := slots.Slot()
+		r.fail(r.version.Merge(slot.Class, slots.Cell()))
+		based = based || slot.Class&Override == 0
+		copy(r.sought, slot.Key)
+	}
+	s.passed(r.sought)
+	r.fail(slots.Err())
 	return time
 }
 
-// meetsVersion puts the version into the pair, and reports whether `on` is true of that.
+// meetsVersion puts the version into the pair, and reports whether the row exists and `on` is true of the pair.
 func (r *JoinReader) meetsVersion() bool {
+	version := r.version.Cell()
+	if version == nil || Deletes(version) {
+		return false
+	}
 	side := r.side(r.body.Join.Table)
-	values, err := r.version.AppendValues(side[:0:len(side)])
+	values, err := version.AppendValues(side[:0:len(side)])
 	r.fail(cmp.Or(err, checkKept(len(values), len(side))))
 	return r.meets()
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Records walks over slots that keep one record each, and gives a slot that several origins have once: with the record that comes first
-// in record order, and with the Copies of all. Slots that differ in their class stay apart.
+// in record order, and with the Copies of all. Slots that differ in their class stay apart, unless they hold a row of a table.
 type Records struct {
 	// Slot and Cell are the current record's. They are valid until Next.
 	Slot crdt.Slot
@@ -21,6 +21,7 @@ type Records struct {
 	begun   bool
 	bytes   []byte // of Cell
 	sources record.Sources
+	version Version
 	err     error
 }
 
@@ -38,6 +39,10 @@ func (r *Records) Next() bool {
 	slot := r.from.Slot()
 	r.Slot = crdt.Slot{Time: slot.Time, Class: slot.Class, Key: append(r.Slot.Key[:0], slot.Key...)}
 	r.err = r.take()
+	if r.err == nil && r.Cell.IsVersion() {
+		r.err = r.mergeVersions()
+		return r.err == nil
+	}
 	for r.ahead = r.from.Next(); r.ahead && r.err == nil; r.ahead = r.from.Next() {
 		slot = r.from.Slot()
 		if slot.Time != r.Slot.Time || slot.Class != r.Slot.Class || !bytes.Equal(slot.Key, r.Slot.Key) || mutant.On("unique-by-origin") {
@@ -46,6 +51,26 @@ func (r *Records) Next() bool {
 		r.err = r.repeat()
 	}
 	return r.err == nil
+}
+
+// mergeVersions passes all slots of a table's row, and makes the version that counts the current cell.
+func (r *Records) mergeVersions() error {
+	another := func() bool {
+		r.ahead = r.from.Next()
+		return r.ahead && r.from.Slot().Time == r.Slot.Time && bytes.Equal(r.from.Slot().Key, r.Slot.Key)
+	}
+	if !another() {
+		return nil
+	}
+	r.version.Reset()
+	err := r.version.Merge(r.Slot.Class, r.bytes)
+	for more := true; more && err == nil; more = another() {
+		err = r.version.Merge(r.from.Slot().Class, r.from.Cell())
+	}
+	if err == nil {
+		r.Cell = *r.version.Cell()
+	}
+	return err
 }
 
 // take makes the stream's cell the current one.

@@ -51,7 +51,8 @@ func OverflowWarning(rows uint64) string {
 // Everything is the Span of all rows that having lets through, with nothing expired.
 func Everything() Span { return Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: crdt.MinTime} }
 
-// Row is one result of a job. It belongs to its producer and is valid until the next one: Clone it to keep it.
+// Row is one result of a job. It belongs to its producer and is valid until the next one: Clone it to keep it. Only its slices
+// are borrowed: a crdt.Value in them never changes, and may be kept.
 type Row struct {
 	// Start and End bound the window in ms: [Start, End). For the global window they are crdt.MinTime and MaxTime.
 	Start, End int64

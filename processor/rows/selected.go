@@ -10,9 +10,6 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// textBlock bounds the blocks of memory that hold the texts of selected rows.
-const textBlock = 16 << 10
-
 // selection makes the rows of a select without a join: each slot is one.
 type selection struct {
 	*Maker
@@ -20,7 +17,7 @@ type selection struct {
 	row     Row
 	members []byte       // the key of the last row without its name, which record begins with
 	record  []crdt.Value // the members of the key, then the values
-	block   []byte       // values are immutable, so no byte of it is written twice
+	texts   textBlocks
 }
 
 // selected is Rows for a select without a join.
@@ -61,12 +58,12 @@ func (b *selection) make(r *Records) (err error) {
 		plan.Fit(b.record[:b.Keys-1], b.Columns)
 		b.members = append(b.members[:0], members...)
 	}
-	b.record[b.Keys-1] = record.Text(b.keep(name))
+	b.record[b.Keys-1] = record.Text(b.texts.keep(name))
 	if b.deleted(r) {
 		b.record = b.record[:len(b.Columns)]
 		clear(b.record[b.Keys:])
 	} else {
-		b.record, err = crdt.DecodeValues(b.record[:b.Keys], b.keep(r.Cell.Values))
+		b.record, err = crdt.DecodeValues(b.record[:b.Keys], b.texts.keep(r.Cell.Values))
 	}
 	if err != nil {
 		return err
@@ -87,14 +84,4 @@ func (b *selection) make(r *Records) (err error) {
 		b.row.Time = max(b.row.Time, start) // a late record was placed here, and the next stage may have closed its own time
 	}
 	return nil
-}
-
-// keep returns a copy of some bytes that stays as it is.
-func (b *selection) keep(part []byte) []byte {
-	if len(part) > cap(b.block)-len(b.block) {
-		b.block = make([]byte, 0, max(len(part), min(2*cap(b.block)+128, textBlock)))
-	}
-	start := len(b.block)
-	b.block = append(b.block, part...)
-	return b.block[start:]
 }

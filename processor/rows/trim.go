@@ -23,6 +23,7 @@ type History struct {
 	Cursor
 	oldest   int64
 	key      []byte // the last primary key whose row as of oldest was passed
+	since    int64  // the own time of that row's version
 	obsolete bool
 	err      error
 }
@@ -42,10 +43,11 @@ func (h *History) Next() bool { return h.Cursor.Next() && h.judge() }
 // SeekGE implements Cursor.
 func (h *History) SeekGE(s crdt.Slot) bool {
 	h.key = h.key[:0]
-	if key, time, err := CutVersionKey(s.Key); s.Time == VersionsTime && err == nil && time < h.oldest {
+	if key, time, err := CutVersionKey(s.Key); s.Time == VersionsTime && err == nil && time <= h.oldest {
 		s.Key = bytes.Clone(s.Key) // it may be the cursor's own
-		if h.Cursor.SeekGE(crdt.Slot{Time: s.Time, Key: AppendVersionKey(bytes.Clone(key), h.oldest)}) && crdt.CompareSlots(h.Slot(), s) < 0 {
-			h.key = append(h.key, s.Key[:len(key)]...)
+		more := h.Cursor.SeekGE(crdt.Slot{Time: s.Time, Key: AppendVersionKey(bytes.Clone(key), h.oldest)})
+		for more && len(h.key) == 0 && crdt.CompareSlots(h.Slot(), s) < 0 {
+			more = h.judge() && h.Cursor.Next()
 		}
 	}
 	return h.Cursor.SeekGE(s) && h.judge()
@@ -63,8 +65,11 @@ func (h *History) judge() bool {
 	if err != nil || time > h.oldest {
 		return err == nil
 	}
-	h.obsolete = bytes.Equal(key, h.key) || mutant.On("last-version-trimmed")
-	h.key = append(h.key[:0], key...)
+	if slot.Class&Override == 0 && !bytes.Equal(key, h.key) {
+		h.key = append(h.key[:0], key...)
+		h.since = time
+	}
+	h.obsolete = bytes.Equal(key, h.key) && (time < h.since || mutant.On("last-version-trimmed"))
 	return true
 }
 

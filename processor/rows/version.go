@@ -2,6 +2,9 @@ package rows
 
 import (
 	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/record"
@@ -10,11 +13,11 @@ import (
 // VersionsTime is the time of the slots of a table. No horizon reaches it.
 //
 // They are record slots. A lookup has one for each primary key and time: see AppendVersionKey. Any other stage has one for each
-// primary key, which is named by its hash.
+// primary key, which is named by its hash. Sources keep apart by their VersionClass.
 const VersionsTime = crdt.MaxTime
 
 // AppendVersionKey appends to a primary key what makes it the key of a lookup's slot for the version of a time. Newer versions come first,
-// so the first slot at or after this key is the row as of that time, if it has the primary key.
+// so the slots that tell the row as of that time begin at this key.
 func AppendVersionKey(key []byte, time int64) []byte {
 	return record.Close(record.AppendHead(record.Open(key), 0, ^time))
 }
@@ -44,35 +47,71 @@ func VersionCell(major, minor int64, deletes bool, values []byte) record.Cell {
 	return record.Cell{Copies: 1, Values: values, Time: ^major, Offset: ^minor, Source: anySource}
 }
 
-// Deletes reports whether a cell of a first stage holds the delete of a table's row. No record's offset is negative.
-func Deletes(c *record.Cell) bool { return c.Offset < 0 && ^c.Offset&1 != 0 }
+// Deletes reports whether a cell of a first stage holds the delete of a table's row.
+func Deletes(c *record.Cell) bool { return c.IsVersion() && ^c.Offset&1 != 0 }
 
-// Version is the newest of the versions that the origins hold in one slot of a table. The zero Version has none.
-type Version struct {
-	cell  record.Cell // without Copies, none
-	bytes []byte
+// Override is the bit in the class of a lookup's slot that says: this version is not here by its own time, so older slots may still
+// count. It only overrides the versions that its source has written before it.
+const Override = 1
+
+// VersionClass returns the class of the slots of a source, in a table that has own times. Two sources with one class are ordered as
+// under the first rules, which know only class 0.
+func VersionClass(s *crdt.Source) uint16 {
+	first := uint16(xxh3.HashStringSeed(string(s.Region), uint64(s.Incarnation)))
+	return (first + uint16(s.Partition)) << 1
 }
 
-// Reset empties v for another slot.
-func (v *Version) Reset() { v.cell.Copies = 0 }
+// Version finds the one that counts among some versions of a row. Within a source that is the last in the log. Between sources the
+// greatest own time wins. The zero Version has none.
+type Version struct {
+	sources []lastVersion
+	copies  uint64
+}
 
-// Merge takes one origin's cell of the slot, and does not keep its bytes. Of equal versions the first stays, so origins must come in order.
-func (v *Version) Merge(cell []byte) error {
+// lastVersion is that of one source.
+type lastVersion struct {
+	class uint16
+	cell  record.Cell // owns its Values
+}
+
+// Reset empties v for another row.
+func (v *Version) Reset() {
+	v.sources = v.sources[:0]
+	v.copies = 0
+}
+
+// Merge takes the cell of a slot, and does not keep its bytes. Of equal versions the first stays, so origins must come in order.
+func (v *Version) Merge(class uint16, cell []byte) error {
 	var c record.Cell
 	if err := c.Read(cell); err != nil {
 		return fmt.Errorf("read a version: %w", err)
 	}
-	if v.cell.Copies == 0 || c.Time < v.cell.Time || c.Time == v.cell.Time && c.Offset < v.cell.Offset {
-		v.bytes = append(v.bytes[:0], c.Values...)
-		v.cell = record.Cell{Copies: 1, Values: v.bytes, Time: c.Time, Offset: c.Offset}
+	v.copies += c.Copies
+	class &^= Override
+	i := slices.IndexFunc(v.sources, func(s lastVersion) bool { return s.class == class })
+	known := i >= 0
+	if !known {
+		i = len(v.sources)
+		v.sources = slices.Grow(v.sources, 1)[:i+1] // with the memory of an earlier row
+		v.sources[i].class = class
+		v.sources[i].cell.Since = c.Since
+	}
+	held := &v.sources[i].cell
+	held.Since = max(held.Since, c.Since)
+	if !known || c.Time < held.Time || (c.Time == held.Time && c.Offset < held.Offset) {
+		*held = record.Cell{Values: append(held.Values[:0], c.Values...), Time: c.Time, Offset: c.Offset, Source: anySource, Since: held.Since}
 	}
 	return nil
 }
 
-// Exists reports whether there is a version, and it is no delete.
-func (v *Version) Exists() bool { return v.cell.Copies > 0 && !Deletes(&v.cell) }
-
-// AppendValues appends what is kept of a row that exists. The values are valid until v changes.
-func (v *Version) AppendValues(values []crdt.Value) ([]crdt.Value, error) {
-	return v.cell.AppendValues(values)
+// Cell returns the version that counts, with the Copies of all, or nil if there is none. It is valid until v changes.
+func (v *Version) Cell() *record.Cell {
+	var best *record.Cell
+	for i := range v.sources {
+		if c := &v.sources[i].cell; best == nil || c.Since > best.Since || (c.Since == best.Since && c.Offset < best.Offset) {
+			best = c
+			best.Copies = v.copies
+		}
+	}
+	return best
 }

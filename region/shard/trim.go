@@ -74,7 +74,7 @@ func (a *applier) obsoleteVersions(of keyspace.Copy, keys [][]byte, oldest int64
 		current.Key = rows.AppendVersionKey(append(current.Key[:0], key...), oldest)
 		for ok := h.SeekGE(current); ok && len(list) < TrimSlots && bytes.HasPrefix(h.Slot().Key, key); ok = h.Next() {
 			if h.Obsolete() {
-				list = append(list, crdt.Delta{Slot: crdt.Slot{Time: rows.VersionsTime, Key: bytes.Clone(h.Slot().Key)}})
+				list = append(list, crdt.Delta{Slot: crdt.Slot{Time: rows.VersionsTime, Key: bytes.Clone(h.Slot().Key), Class: h.Slot().Class}})
 			}
 		}
 	}
