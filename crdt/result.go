@@ -41,6 +41,31 @@ func (c *Cell) Overflowed(col int) bool {
 	return ok && x.overflowed
 }
 
+// Cut reports whether a column's list has ended at its limit of bytes, while the cell has further records that may belong in it.
+func (c *Cell) Cut(col int) bool {
+	k, ok := c.cols[col].ext.(*ranking)
+	if !ok || k.bytes < maxRankingBytes {
+		return false
+	}
+	// Nothing is known of the entries that were dropped, so any of them may tie.
+	return c.Records > uint64(len(k.entries)) && (len(k.entries) < k.param.Length() || k.param.Ties())
+}
+
+// AppendPicked appends the places of the records that a column's result is taken from: one for each item of a ranking.
+func (c *Cell) AppendPicked(places []Order, col int) []Order {
+	switch x := c.cols[col].ext.(type) {
+	case *picked:
+		if !x.v.IsNull() {
+			places = append(places, x.at)
+		}
+	case *ranking:
+		for i := range x.entries {
+			places = append(places, x.entries[i].at)
+		}
+	}
+	return places
+}
+
 func uintValue(n uint64) Value { return int128{lo: n}.value() }
 
 // finite returns f, or null where it left the range of a float.

@@ -54,6 +54,7 @@ type looker struct {
 	composed  []composed
 	lists     []byte // of the lists among the arguments; who owns the looker empties it
 	rowNumber int    // which of its record's rows is evaluated
+	oversized bool   // a key or the kept values have passed their limit; who asks sets it back
 
 	textExtremes []*decode.Remark // by aggregate; nil behind a function
 	money        *moneyWatch      // of the Operator; nil unless a sum may turn out to be of money
@@ -330,6 +331,7 @@ func (k *looker) key(l *look) (reason string) {
 		return k.identify(l)
 	}
 	if len(key) > keyspace.MaxUserKey {
+		k.oversized = true
 		return fmt.Sprintf("the key takes more than %d bytes", keyspace.MaxUserKey)
 	}
 	return ""

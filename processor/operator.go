@@ -129,7 +129,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 		}
 		slot, class, ok := o.window.Place(o.place, before)
 		if o.keeper != nil {
-			slot, class, ok = o.keeper.applyLateRule(&o.window, before, slot, class, ok)
+			slot, class, ok = o.keeper.applyLateRule(&o.window, o.place, before, slot, class, ok)
 		}
 		if ok {
 			o.slot.Time, o.slot.Class, o.slot.Key, o.at, o.args = slot, class, l.key, v.Time, l.args

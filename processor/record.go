@@ -21,11 +21,13 @@ const maxKeptRows, valueBytes = 8 << 20, 10
 
 // keeper is a looker's extra state if the records of its input are kept whole.
 type keeper struct {
-	kept    []*expr.Program // what a select keeps; with aggregates, their arguments are kept
-	late    lateRule
-	keys    plan.Keys
-	schema  *crdt.Schema
-	bundles bool
+	kept     []*expr.Program // what a select keeps; with aggregates, their arguments are kept
+	late     lateRule
+	stage    *plan.Stage
+	lateness int64
+	keys     plan.Keys
+	schema   *crdt.Schema
+	bundles  bool
 
 	id           []byte // the value of unique, as a key
 	source       []byte // the operator's, encoded
@@ -49,11 +51,12 @@ func newKeeper(stage *plan.Stage, source crdt.Source, selects *plan.Select) *kee
 	if !keys.Named {
 		return nil
 	}
-	k := &keeper{keys: keys, schema: stage.Cells().Schema, bundles: stage.Bundles(int(source.Input)), source: crdt.AppendSource(nil, source)}
+	k := &keeper{stage: stage, keys: keys, schema: stage.Cells().Schema, bundles: stage.Bundles(int(source.Input)), source: crdt.AppendSource(nil, source)}
 	if selects == nil {
 		return k
 	}
 	k.kept = selects.Kept[source.Input]
+	k.lateness = selects.Lateness
 	switch {
 	case selects.Join != nil && selects.Join.Kind == plan.Interval:
 		k.late = lateBySlice
@@ -74,6 +77,7 @@ func (k *looker) idSize() int {
 // identify appends the hash of the record's `unique` to its key. It returns why the record is invalid, or nothing.
 func (k *looker) identify(l *look) (reason string) {
 	if len(l.key) > record.MaxUserKey {
+		k.oversized = true
 		return fmt.Sprintf("the key takes more than %d bytes", record.MaxUserKey)
 	}
 	if k.input.Unique == nil {
@@ -125,6 +129,7 @@ func (k *looker) keep(l *look) (reason string) {
 		size += len(v.Text())
 	}
 	if size > maxKeptBytes {
+		k.oversized = true
 		return fmt.Sprintf("the values that the job keeps of it take more than %d bytes", maxKeptBytes)
 	}
 	return ""
@@ -145,8 +150,15 @@ func (k *keeper) weigh(size *int, row *look) (reason string) {
 	return ""
 }
 
-// applyLateRule amends the place that w has given to a record at a watermark.
-func (k *keeper) applyLateRule(w *keyspace.Placer, watermark, slot int64, class uint16, ok bool) (int64, uint16, bool) {
+// applyLateRule amends the place that w has given to a record of a time, at a watermark.
+func (k *keeper) applyLateRule(w *keyspace.Placer, time, watermark, slot int64, class uint16, ok bool) (int64, uint16, bool) {
+	if k.stage.ClosedBy != nil && (!ok || class > 0) { // its slice has closed, and the window that counts it may be open
+		closed := k.stage.Closed(watermark - k.lateness)
+		if closed != crdt.MinTime {
+			closed += k.lateness
+		}
+		slot, class, ok = w.Place(time, closed)
+	}
 	switch {
 	case k.late == neverLate && !ok:
 		return w.Place(watermark, watermark)

@@ -1,6 +1,8 @@
 package processor
 
 import (
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"unsafe"
@@ -26,6 +28,8 @@ type Relay struct {
 	// LeftOut, if set, is told of each row, or item of an exploded list, that Add leaves out, as when an expression fails. It must not
 	// keep the row.
 	LeftOut func(row *rows.Row, why string)
+	// Cut, if set, is told of those of them that pass a limit.
+	Cut func(row *rows.Row)
 	// Wants, if set, chooses the slots that Add and Withdraw gather. It must not keep the slot's key.
 	Wants func(shard keyspace.ShardID, slot crdt.Slot) bool
 	// MaxSession is the job's, or 0. Longer sessions are left out: retention may cut them while the next stage has their window.
@@ -40,6 +44,7 @@ type Relay struct {
 	sums     []int // the aggregates whose forms have slots of their own
 	inverse  bool  // see Subtracts
 	ordered  bool  // an aggregate goes by the order of rows
+	byItem   bool  // the items of the exploded list have events of their own
 	named    bool  // a selected row takes the name of the row that it is made of
 
 	added, withdrawn batches
@@ -49,6 +54,7 @@ type Relay struct {
 	given      contribution // of the present row
 	start, end int64        // of the window whose bounds the fields hold
 	made       int          // bytes of the keys and texts that the items of the present row have given
+	event      rows.Event   // of the present row or item, if the input goes by it
 	forms      []byte
 	identity   []byte
 	sources    sourceSlab
@@ -76,6 +82,7 @@ const (
 	windowEnd
 	listItem
 	listRank
+	eventOrder
 )
 
 // NewRelay returns the Relay from a stage on one of that many shards to the stage after it.
@@ -92,6 +99,10 @@ func NewRelay(from, to *plan.Stage, fromShard keyspace.ShardID, shards int) *Rel
 	}
 	for _, f := range k.input.Fields {
 		r.fields = append(r.fields, relayFieldOf(from, f))
+	}
+	if body, ok := from.Body.(*plan.Windows); ok && from.TellsEvents {
+		list := body.Aggregates[0] // a list that is collected again keeps its order
+		r.byItem = list.Name == k.input.Explode && list.Op.Spec().Gives == aggregate.List && !slices.Contains(k.ops, crdt.OpCollect)
 	}
 	r.inverse = !slices.ContainsFunc(k.ops, func(op crdt.Op) bool { return !op.Spec().Subtracts })
 	for i, op := range k.ops {
@@ -121,6 +132,8 @@ func relayFieldOf(from *plan.Stage, f plan.Field) relayField {
 		return relayField{kind: windowEnd}
 	case member >= 0:
 		return relayField{keyMember, member}
+	case f.Name == plan.Order:
+		return relayField{kind: eventOrder}
 	}
 	return relayField{rowValue, slices.IndexFunc(from.Body.Columns(), func(c plan.RowColumn) bool { return c.Name == f.Name })}
 }
@@ -149,7 +162,7 @@ func (r *Relay) Drain(shard keyspace.ShardID) []crdt.Delta { return r.added.drai
 // relay evaluates a row, or each item of its list.
 func (r *Relay) relay(row *rows.Row, withdraw bool) {
 	if r.gap > 0 && r.MaxSession > 0 && row.End-row.Start-r.gap > r.MaxSession && !mutant.On("long-sessions-feed") {
-		r.leaveOut(row, withdraw, "the session is longer than max_session")
+		r.cut(row, withdraw, "the session is longer than max_session")
 		return
 	}
 	r.load(row)
@@ -167,7 +180,7 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 	r.made = 0
 	for item := range list.Items() {
 		if rank++; r.made > maxRelayed && !mutant.On("exploded-row-has-no-bound") {
-			r.leaveOut(row, withdraw, fmt.Sprintf("the items of %s from number %d on: the keys and texts of those before take more than %d bytes",
+			r.cut(row, withdraw, fmt.Sprintf("the items of %s from number %d on: the keys and texts of those before take more than %d bytes",
 				r.input.Explode, rank, maxRelayed))
 			return
 		}
@@ -187,6 +200,14 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 func (r *Relay) leaveOut(row *rows.Row, withdraw bool, why string) {
 	if !withdraw && r.LeftOut != nil {
 		r.LeftOut(row, why)
+	}
+}
+
+// cut is leaveOut for a row that passes a limit.
+func (r *Relay) cut(row *rows.Row, withdraw bool, why string) {
+	r.leaveOut(row, withdraw, why)
+	if !withdraw && r.Cut != nil {
+		r.Cut(row)
 	}
 }
 
@@ -218,15 +239,22 @@ func boundOf(ms int64) crdt.Value {
 // relayOne evaluates the fields. rank is that of their item, from 1, or 0 without explode.
 func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 	r.lists = r.lists[:0]
+	r.oversized = false
+	if r.input.ByEvent {
+		r.loadEvent(row, rank)
+	}
 	passes, why := r.element(&r.look)
 	if passes {
 		why = r.weigh()
-		passes = why == ""
 	}
-	if why != "" {
+	switch {
+	case why != "" && (passes || r.oversized):
+		r.cut(row, withdraw, why)
+		return
+	case why != "":
 		r.leaveOut(row, withdraw, why)
-	}
-	if !passes {
+		return
+	case !passes:
 		return
 	}
 	shard := r.place(row, rank)
@@ -239,6 +267,21 @@ func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 		r.old.add(shard, &r.given, r.identity)
 	case !r.old.cancel(shard, &r.given, r.identity):
 		r.gather(&r.added, shard, r.identity)
+	}
+}
+
+// loadEvent finds the event of a row or of one of its items. A row without one has its time.
+func (r *Relay) loadEvent(row *rows.Row, rank int) {
+	switch {
+	case len(row.Events) == 0:
+		r.event = rows.Event{row.Time}
+	case r.byItem:
+		r.event = row.Events[rank-1]
+	default:
+		r.event = row.Events[0]
+	}
+	if i := slices.Index(r.fields, relayField{kind: eventOrder}); i >= 0 {
+		r.row.Values[i] = crdt.Text(hex.EncodeToString(r.event.AppendTo(make([]byte, 0, rows.EventSize))))
 	}
 }
 
@@ -279,6 +322,9 @@ func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
 	if r.inherits && !mutant.On("inherited-by-own-time") {
 		at = row.End - 1
 	}
+	if r.input.ByStart {
+		at = row.Start
+	}
 	c := &r.given
 	c.slot.Time, c.slot.Class, _ = r.window.Place(at, crdt.MinTime)
 	c.slot.Key, c.values = r.look.key, r.look.args
@@ -307,17 +353,25 @@ var (
 	relayedEncoded = crdt.AppendSource(nil, relayed)
 )
 
-// order sets the place of a row among all others: its time, then its key, then the rank of its item. It sets no more than the next stage
+// order sets the place of a row among all others: its event or time, then its key, then the rank of its item. It sets no more than the next stage
 // looks at, so that more withdrawn rows find their equal.
 func (r *Relay) order(row *rows.Row, rank int) {
+	r.identity = r.identity[:0]
+	if r.input.ByEvent {
+		r.identity = r.event.AppendTo(r.identity)
+	}
 	switch {
 	case r.keeper != nil:
 		r.given.at.Time = row.Time
 	case r.ordered:
 		r.given.at.Time, r.given.at.Offset = row.Time, int64(rank)
+		if r.input.ByEvent {
+			r.given.at.Time = r.event[0]
+			r.identity = binary.BigEndian.AppendUint64(r.identity, uint64(row.End)^(1<<63)) // several windows may pick one event
+		}
 		// The key stands in the place of a source's topic, which is never empty, and has a limit.
-		const room = crdt.MaxTopic - record.HashSize
-		r.identity = append(r.identity[:0], row.Key[:min(len(row.Key), room)]...)
+		room := crdt.MaxTopic - record.HashSize - len(r.identity)
+		r.identity = append(r.identity, row.Key[:min(len(row.Key), room)]...)
 		switch {
 		case mutant.On("stage-ordered-by-shard"):
 			r.identity = keyspace.AppendPart(nil, r.from)
@@ -336,6 +390,9 @@ func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
 	if k := r.keeper; k != nil {
 		k.values = crdt.AppendValues(k.values[:0], c.values...)
 		cell := record.Cell{Copies: 1, Values: k.values, Time: c.at.Time, Source: relayedEncoded}
+		if r.input.ByEvent {
+			cell.Source = crdt.AppendSource(nil, *r.sources.make(identity))
+		}
 		k.cell = cell.AppendTo(k.cell[:0], k.schema)
 		b.keep(c.slot, k.cell)
 	} else {

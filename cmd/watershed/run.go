@@ -160,6 +160,9 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 	if i := slices.IndexFunc(left, func(l bounded.LeftOut) bool { return l.Stage != "" }); o.strict && i >= 0 {
 		return fmt.Errorf("--strict: %s has left out rows", left[i].Stage)
 	}
+	if why := r.Lacks(); o.strict && why != "" {
+		return fmt.Errorf("--strict: %s", why)
+	}
 	return nil
 }
 

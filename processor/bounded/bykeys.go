@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // keyGroups is into how many groups the keys are divided when their open windows don't fit into memory together.
@@ -147,9 +148,10 @@ func (g *oneGroup) Slot() crdt.Slot {
 	return slot
 }
 
-// appendRow appends what a row has besides its window and its encoded key: revision, time, the kinds of its values, and the values.
+// appendRow appends what a row has besides its window and its encoded key: revision, time, events, the kinds of its values, and the values.
 func appendRow(b []byte, row *job.Row) []byte {
 	b = binary.AppendVarint(binary.AppendUvarint(b, row.Revision), row.Time-row.End)
+	b = wire.AppendList(b, row.Events, rows.Event.AppendTo)
 	b = binary.AppendUvarint(b, uint64(len(row.KeyValues)+len(row.Values)))
 	kinds := len(b)
 	b = append(b, make([]byte, len(row.KeyValues)+len(row.Values))...)
@@ -171,6 +173,7 @@ func readRow(row *job.Row, members int, slot crdt.Slot, cell []byte) error {
 	r := wire.Reader{B: bytes.Clone(cell)} // values are immutable
 	row.End, row.Revision, row.Time = slot.Time, r.Uvarint(), slot.Time+r.Varint()
 	row.Start, row.Key = cutTimed(slot.Key)
+	row.Events = wire.List(&r, len(cell), func() rows.Event { return rows.ReadEvent(r.Take(rows.EventSize)) }, nil)
 	kinds := r.Bytes(len(cell))
 	values, err := crdt.DecodeValues(row.KeyValues[:0], r.Rest())
 	if len(values) != len(kinds) || len(values) < members {

@@ -62,6 +62,7 @@ type diagnostics struct {
 	behind int64 // how far the latest late event is behind the latest event before it
 	mixed  []string
 	doubts []doubtCount
+	nulled bool     // see processor.Decision
 	last   struct { // what was left out last, and the index of its reason in left: consecutive events often share one
 		outcome crdt.Outcome
 		reason  string
@@ -91,6 +92,7 @@ func (a *diagnostics) take(rec *log.Record, v processor.Decision, lines func() f
 	if v.Outcome == crdt.Counted || v.Outcome == crdt.Filtered {
 		if v.Reason != "" {
 			a.doubt(rec, v.Reason, lines)
+			a.nulled = a.nulled || v.Nulled
 		}
 		return
 	}

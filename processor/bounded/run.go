@@ -136,6 +136,7 @@ type Run struct {
 	budget     budget
 	events     atomic.Uint64
 	overflowed atomic.Uint64 // rows
+	caveats    [rows.CaveatKinds]atomic.Bool
 	mu         struct {
 		sync.Mutex
 		counts  crdt.Counts
@@ -260,7 +261,23 @@ func (r *Run) Warnings() []string {
 	if n := r.overflowed.Load(); n > 0 {
 		out = append(out, rows.OverflowWarning(n))
 	}
+	for _, c := range [...]rows.Caveat{rows.ListCut, rows.BeforeTable} { // the others are told with their counts
+		if r.caveats[c].Load() {
+			out = append(out, c.String())
+		}
+	}
 	return out
+}
+
+// Lacks says why the rows lack something besides what LeftOut has, or returns "". Warnings has the details. Call it after Rows.
+func (r *Run) Lacks() string {
+	switch {
+	case r.caveats[rows.ListCut].Load() || r.caveats[rows.TopKCut].Load():
+		return "a limit has cut the rows"
+	case slices.ContainsFunc(r.allDiagnostics(), func(a *diagnostics) bool { return a.nulled }):
+		return "an expression has failed for a row of a table"
+	}
+	return ""
 }
 
 // Rows builds the rows of everything that was read, with the watermark at its end, and calls emit for each row in order. Call

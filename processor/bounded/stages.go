@@ -19,6 +19,8 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 	}
 	span := job.Everything()
 	span.Horizon = stage.Stage().FirstHorizon()
+	span.EmptyKey = true
+	span.Caveat = func(c rows.Caveat, _ int64) { r.caveats[c].Store(true) }
 	span.Overflowed = func([]byte, int64, int64) { r.overflowed.Add(1) }
 	switch {
 	case stage.Needs().Pairs:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 )
@@ -114,6 +115,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"sink.filtered", 1, 5},
 	{"sink.global", 1, 5},
 	{"sink.session", 1, 5},
+	{"stage_time", 1, format.Repair},
 	{"stages", 1, 10},
 	{"start", 1, 9},
 	{"syntax.aliases", 1, 7},

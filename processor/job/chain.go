@@ -52,5 +52,6 @@ func (j *Job) Stage() *plan.Stage {
 	if body == nil {
 		body = j.windows()
 	}
-	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Start: j.stageStart(), Inherits: j.inherits}
+	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Start: j.stageStart(), Inherits: j.inherits,
+		TellsEvents: j.tellsEvents, ClosedBy: j.closedBy}
 }

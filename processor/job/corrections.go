@@ -25,6 +25,10 @@ var corrections = []correction{
 	{builtinRow{"notes", 1, format.Repair}, "", notesMatter},
 	{builtinRow{"time_digits", 1, format.Repair}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, hasTimeInDigits) }},
 	{builtinRow{"plain_rows", 1, format.Repair}, "", readsRowsOfAJob},
+	{builtinRow{"event_order", 1, format.Repair}, "first, last and collect in a later stage go by key, and not by event time", (*Job).ordersByEvent},
+	{builtinRow{"late_by_result", 1, format.Repair}, "a record may be late although the window that counts it is open",
+		func(j *Job) bool { return j.countingWindow() != nil }},
+	{builtinRow{"empty_total", 1, format.Repair}, "the total of an empty table has no row", (*Job).totalsTable},
 	{builtinRow{"table", 2, format.Repair}, "a table may date a change wrongly, miss a delete or an update, take null for a primary key, " +
 		"leave Kafka Connect's payload unread, and lose a key with over a million pairs", readsTable},
 	{builtinRow{"format.csv", 3, format.Repair}, "a whole number that CSV writes as 5.0 is invalid", readsCSVIntegers},

@@ -57,6 +57,10 @@ type Job struct {
 	stageName string
 	inherits  bool // as in plan.Stage
 	prompted  bool // Trigger is a default
+	// What settleChain finds.
+	tellsEvents bool             // as in plan.Stage
+	closedBy    *keyspace.Window // the same
+	total       bool             // as in rows.Maker
 
 	selects   *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
 	show      []int            // as in plan.Windows

@@ -38,7 +38,8 @@ func (j *Job) prepareRows() {
 
 // Maker returns what makes this stage's rows, for Watershed's own packages.
 func (j *Job) Maker() *rows.Maker {
-	return &rows.Maker{Windows: *j.windows(), Inputs: j.Inputs, Slots: j.keys, Keys: len(j.KeyNames), Columns: j.columns}
+	return &rows.Maker{Windows: *j.windows(), Inputs: j.Inputs, Slots: j.keys, Keys: len(j.KeyNames), Columns: j.columns,
+		TellsEvents: j.tellsEvents, Total: j.total}
 }
 
 // SlotTimes returns the least and greatest slot time that a walk for s must cover; from > to if there is nothing to see.

@@ -129,6 +129,9 @@ func (p *parser) share() {
 		}
 		s.prepareRows()
 	}
+	for _, s := range last.Stages() {
+		s.settleChain()
+	}
 }
 
 // reserved says why a name of the stage's rows is not free, or returns "". what is as for claim.
@@ -243,13 +246,19 @@ func (p *parser) stagedSource(n *yaml.Node, what string, index int) {
 		p.wrongSource(n, in)
 		return
 	}
-	m := p.Fields(n, what, "stage", "explode", "where", "key", "aggregates")
+	known := []string{"stage", "explode", "where", "key", "aggregates"}
+	if p.job.versions.has("stage_time") {
+		known = append(known, "time")
+	}
+	m := p.Fields(n, what, known...)
 	if name, ok := p.Need(n, m, what, "stage", "the name of the stage before"); !ok || !p.readsStageBefore(name, what, index) {
 		p.wrongSource(n, in)
 		return
 	}
 	s := &scope{what: "the stage " + p.stage.all[p.job.number-1], digits: p.job.First().readsDigits(), other: &rows}
 	rows.scope = s
+	rows.ordered = p.job.versions.has("event_order")
+	in.ByStart = p.stagedTime(m["time"], what+".time")
 	if e := m["explode"]; e.Given() {
 		in.Explode = p.explodeColumn(e.Value, what+".explode", &rows)
 	}
@@ -259,6 +268,18 @@ func (p *parser) stagedSource(n *yaml.Node, what string, index int) {
 	p.sourceKey(n, m, what, s, &in)
 	p.sourceValues(n, m, what, s, &in)
 	p.addInput(n, in, s, s)
+}
+
+// stagedTime reads whether the rows of the stage before count at the start of their windows.
+func (p *parser) stagedTime(m strict.Pair, what string) bool {
+	if p.choice(m, what, plan.WindowStart) == "" {
+		return false
+	}
+	before := p.job.chain[p.job.number-1].Window
+	if len(p.Errs) == 0 && (before.Original().Kind != keyspace.Tumbling || p.job.Window.Kind == 0) {
+		p.Fail(m.Key, "tumbling windows in the stage before, and a window in this one", "%s is only for windows of windows", what)
+	}
+	return true
 }
 
 func (p *parser) topicInLaterStage(index int) string {

@@ -18,6 +18,7 @@ const (
 	WindowStart = "window_start" // a RowTime; null in the global window
 	WindowEnd   = "window_end"   // the same
 	Rank        = "$rank"        // the number of the exploded list's item, from 1
+	Order       = "$order"       // a text that sorts rows as their events do
 )
 
 // Input is one of a job's sources, with the steps of its records in the order of the fields: decode, time, where, process, key.
@@ -30,9 +31,13 @@ type Input struct {
 	Decoder uint16 // the pinned version of the format
 
 	// Staged says that the input is no topic, but the rows of the stage before. It then has only Explode, Fields, Where, Key and aggregates.
-	// A field is named after a member of the key or a column, or is WindowStart, WindowEnd or Rank.
+	// A field is named after a member of the key or a column, or is WindowStart, WindowEnd, Rank or Order.
 	Staged bool
-	As     string // its name in a join; "" without
+	// ByEvent says that the rows of a Staged input are in the order of the events that they are made of, and not of their windows and keys.
+	ByEvent bool
+	// ByStart says that they count at the start of their windows, and not at the last millisecond.
+	ByStart bool
+	As      string // its name in a join; "" without
 	// Unique is nil, or gives the id of a record: those with equal id, key and event time count once. It reads what Key does.
 	Unique *expr.Program
 	// Table says that the topic holds changes of rows, and that Key is their primary key.
@@ -183,6 +188,9 @@ func (in *Input) describe(d *description, prefix string, keys []string) {
 	} else {
 		in.describeTopic(d, prefix)
 	}
+	if in.ByStart {
+		d.meaning(prefix+"time", "%s", WindowStart)
+	}
 	if in.Where != nil {
 		d.meaning(prefix+"where", "%s", canon(in.Where))
 	}
@@ -238,6 +246,7 @@ func (in *Input) pin(p *pins) {
 	p.functions(in.Key...)
 	if in.Staged {
 		p.use("stages")
+		p.useIf(in.ByStart, "stage_time")
 		return
 	}
 	p.useIf(in.Unique != nil, "unique")

@@ -46,6 +46,21 @@ type Stage struct {
 	// Inherits says that the stage has no window of its own. A row of the stage before then stays in its window: it is placed by that window's
 	// last millisecond, and not by its own time. Such a stage never has slices or sessions.
 	Inherits bool
+	// TellsEvents says that the stage's rows carry their events, since the next stage goes by them.
+	TellsEvents bool
+	// ClosedBy is nil, or the windows of a later stage that count the records of this first one. These then say which records are late.
+	ClosedBy *keyspace.Window
+}
+
+// Closed returns up to where the stage's windows take no more records, once a source's watermark has passed t by the allowed lateness.
+func (s *Stage) Closed(t int64) int64 {
+	switch {
+	case s.ClosedBy == nil || t == crdt.MinTime || t == crdt.MaxTime:
+		return t
+	case s.ClosedBy.Kind == keyspace.Global:
+		return crdt.MinTime
+	}
+	return s.ClosedBy.LastEnd(t)
 }
 
 // Forever is the Retention of a job that keeps everything.

@@ -44,7 +44,7 @@ func AppendMember(b []byte, at crdt.Order, values []byte) (crdt.Value, []byte) {
 
 // Bundle walks over the records of a bundle, by time and offset.
 type Bundle struct {
-	Time int64 // of the current record
+	Time, Offset int64 // of the current record
 
 	input         int
 	start, first  int64  // the time and the offset in the bundle's name
@@ -52,7 +52,6 @@ type Bundle struct {
 	set           wire.Reader
 	left          int
 	member, value []byte // the current one as a key, and the values in that
-	offset        int64
 }
 
 // Reset begins a walk over the Members of a cell. It keeps the memory of the last walk, and shares the bytes of its arguments.
@@ -85,13 +84,13 @@ func (b *Bundle) Next() bool {
 	}
 	time, rest := cutDigits(b.member[1:len(b.member)-len(textEnd)], memberDigits)
 	offset, rest := cutDigits(rest, memberDigits)
-	b.Time, b.offset, b.value = b.start+int64(time), b.first+int64(offset), rest
+	b.Time, b.Offset, b.value = b.start+int64(time), b.first+int64(offset), rest
 	return true
 }
 
 // AppendName appends the current record's name, which is what a slot of its own would have.
 func (b *Bundle) AppendName(name []byte) []byte {
-	return append(appendNumber(append(AppendHead(name, b.input, b.Time), b.log...), uint64(b.offset)), b.rank...)
+	return append(appendNumber(append(AppendHead(name, b.input, b.Time), b.log...), uint64(b.Offset)), b.rank...)
 }
 
 // AppendValues appends what is kept of the current record, as crdt.AppendValues writes it.

@@ -28,15 +28,17 @@ const far = 1 << 60
 // JoinReader makes the rows of a stage with a join. It keeps its cursors and its memory between calls, so reading keys in ascending order
 // costs little. It is not safe for concurrent use, and useless after an error.
 type JoinReader struct {
-	body    *plan.Select
-	columns []plan.RowColumn // of the key
-	passes  []pass
-	leading []int   // the lanes whose keys can have rows in the window
-	bundles [2]bool // by input
-	store   Store
-	seam    *plan.Seam // nil, unless the reader is for the windows after one
-	back    int64      // its Back
-	bounded bool // by MaxPairs
+	body     *plan.Select
+	columns  []plan.RowColumn // of the key
+	passes   []pass
+	leading  []int   // the lanes whose keys can have rows in the window
+	bundles  [2]bool // by input
+	tables   [2]bool // the same
+	logTimed bool    // the second input has the times of its log
+	store    Store
+	seam     *plan.Seam // nil, unless the reader is for the windows after one
+	back     int64      // its Back
+	bounded  bool       // by MaxPairs
 
 	span Span
 	emit func(*Row) error
@@ -79,6 +81,11 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	r.row = Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(body.Join.Values)), Revision: 1}
 	r.leading, r.bundles = []int{0}, [2]bool{stage.Bundles(0), stage.Bundles(1)}
 	r.bounded = stage.Inputs[0].TableRules < 2 && stage.Inputs[1].TableRules < 2
+	r.tables = [2]bool{stage.Inputs[0].Table, stage.Inputs[1].Table}
+	r.logTimed = plan.TimedByLog(&stage.Inputs[1])
+	if stage.TellsEvents {
+		r.row.Events = make([]Event, 1)
+	}
 	if w := body.Window; body.Join.Kind == plan.Interval {
 		r.lanes, r.leading = make([]lane, w.Size/w.Every), nil
 		for _, p := range r.passes {
@@ -191,6 +198,7 @@ func (r *JoinReader) join() {
 		r.lookUp()
 	case r.bounded && r.crowded():
 		r.leaveOut(ErrCrowded)
+		r.span.note(PairsCut, r.end)
 	case r.partnerless():
 	default:
 		for i := range r.passes {
@@ -269,7 +277,7 @@ func (r *JoinReader) pairUp(p *pass, run []kept) {
 			if !r.parted(p, &run[i], &partners[j]) && r.meets() {
 				r.matched[i] = true
 				r.row.Key = record.AppendOfPair(r.openKey(), first.name, second.name)
-				r.give(first.time)
+				r.give(first, second)
 			}
 		}
 		return r.err == nil
@@ -376,14 +384,14 @@ func (r *JoinReader) alone(input int, of *kept) {
 	copy(r.side(input), of.values)
 	clear(r.side(1 - input))
 	r.row.Key = append(r.openKey(), of.name...)
-	r.give(of.time)
+	r.give(of, nil)
 }
 
 // openKey returns the row's key up to its name.
 func (r *JoinReader) openKey() []byte { return record.Open(append(r.row.Key[:0], r.key...)) }
 
-// give completes the row of the pair, whose key ends with its name, and hands it on.
-func (r *JoinReader) give(time int64) {
+// give completes the row of the pair, whose key ends with its name, and hands it on. second is nil unless two records make it.
+func (r *JoinReader) give(first, second *kept) {
 	if r.err != nil {
 		return
 	}
@@ -398,7 +406,8 @@ func (r *JoinReader) give(time int64) {
 	}
 	plan.Fit(row.Values, r.body.Gives)
 	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.texts.keep(row.Key[len(r.key)+1:]))
-	row.Key, row.Start, row.End, row.Time = record.Close(row.Key), r.start, r.end, time
+	row.Key, row.Start, row.End, row.Time = record.Close(row.Key), r.start, r.end, first.time
+	r.tellEvent(first, second)
 	if r.body.Join.Kind == plan.InWindow {
 		row.Time = r.end - 1
 	}

@@ -20,7 +20,8 @@ const maxSeekers = 32
 
 // kept is a record that a join keeps.
 type kept struct {
-	time   int64
+	time   int64 // of its name: 0 for a row of a table
+	stamp  stamp
 	name   []byte
 	values []crdt.Value
 }
@@ -158,12 +159,12 @@ func (r *JoinReader) take(p *page, values int) error {
 		_, time := record.Head(name)
 		start := len(p.bytes)
 		p.bytes = append(append(p.bytes, name...), cell.Values...)
-		return p.add(time, start, start+len(name), values)
+		return p.add(time, stampOf(cell), start, start+len(name), values)
 	}
 	for b.Reset(name, cell.Members); b.Next(); {
 		start, named := len(p.bytes), b.AppendName(p.bytes)
 		p.bytes = b.AppendValues(named)
-		if err := p.add(b.Time, start, len(named), values); err != nil {
+		if err := p.add(b.Time, stamp{b.Time, b.Offset}, start, len(named), values); err != nil {
 			return err
 		}
 	}
@@ -171,13 +172,13 @@ func (r *JoinReader) take(p *page, values int) error {
 }
 
 // add notes the record at the end of the page's bytes: its name from start to end, and then that many values.
-func (p *page) add(time int64, start, end, values int) (err error) {
+func (p *page) add(time int64, at stamp, start, end, values int) (err error) {
 	first := len(p.values)
 	p.values, err = crdt.DecodeValues(p.values, p.bytes[end:])
 	if err != nil {
 		return err
 	}
-	p.records = append(p.records, kept{time, p.bytes[start:end], p.values[first:]})
+	p.records = append(p.records, kept{time, at, p.bytes[start:end], p.values[first:]})
 	return checkKept(len(p.values)-first, values)
 }
 

@@ -26,7 +26,7 @@ func (r *JoinReader) lookUp() {
 			switch {
 			case r.meetsVersion():
 				r.row.Key = append(r.openKey(), run[i].name...) // a correction then replaces the row
-				r.give(run[i].time)
+				r.give(&run[i], nil)
 			case r.body.Join.Type != plan.Inner:
 				r.alone(1-table, &run[i])
 			}
@@ -43,9 +43,11 @@ func (r *JoinReader) versionAsOf(time int64) int64 {
 	if mutant.On("lookup-before-its-time") {
 		time--
 	}
-	r.sought = AppendVersionKey(append(r.sought[:0], r.key...), time)
-	s := r.move(&r.versions, VersionsTime, r.sought)
-	if s == nil || len(s.least.at.Key) != len(r.sought) || !bytes.HasPrefix(s.least.at.Key, r.key) {
+	s := r.seekVersion(time)
+	if s == nil {
+		if r.logTimed && r.seekVersion(crdt.MaxTime) != nil {
+			r.span.note(BeforeTable, r.end)
+		}
 		return crdt.MinTime
 	}
 	_, time, err := CutVersionKey(s.least.at.Key[len(r.key):])
@@ -61,6 +63,16 @@ func (r *JoinReader) versionAsOf(time int64) int64 {
 	s.passed(r.sought)
 	r.fail(slots.Err())
 	return time
+}
+
+// seekVersion moves to the present key's newest slot at or before a time. It returns nil if there is none.
+func (r *JoinReader) seekVersion(time int64) *seeker {
+	r.sought = AppendVersionKey(append(r.sought[:0], r.key...), time)
+	s := r.move(&r.versions, VersionsTime, r.sought)
+	if s == nil || len(s.least.at.Key) != len(r.sought) || !bytes.HasPrefix(s.least.at.Key, r.key) {
+		return nil
+	}
+	return s
 }
 
 // meetsVersion puts the version into the pair, and reports whether the row exists and `on` is true of the pair.

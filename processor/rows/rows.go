@@ -36,6 +36,10 @@ type Span struct {
 	Hidden bool
 	// Lost, if set, is told of each session that is left out because it may have lost its first cells. It may keep the key.
 	Lost func(key []byte, end int64)
+	// Caveat, if set, is told of what the rows of a window lack.
+	Caveat func(c Caveat, end int64)
+	// EmptyKey says that the walk has all slots of the key without members. Only then is a Maker's Total made of none.
+	EmptyKey bool
 	// Overflowed, if set, is told of each row in which a topk has overflowed, also if having hides it. It must not keep the key.
 	Overflowed func(key []byte, start, end int64)
 	// LeftOut, if set, is told of the rows of a join that can't be made: of all those of a key and window with ErrCrowded, and of each
@@ -65,6 +69,8 @@ type Row struct {
 	Hidden   bool // having is not true of it
 	// Time is the event time that the next stage gives the row: that of its record, or else its window's last millisecond.
 	Time int64
+	// Events is set only if the next stage goes by the order of events. It has the row's, or one for each item of its ranking.
+	Events []Event
 	// Sweep is set only in a sweep, which a sink gets: the window end after which it voids rows, up to End.
 	Sweep int64
 }
@@ -76,6 +82,7 @@ func (r *Row) Global() bool { return r.End == crdt.MaxTime }
 func (r *Row) Clone() *Row {
 	c := *r
 	c.Key = bytes.Clone(r.Key)
+	c.Events = slices.Clone(r.Events)
 	c.KeyValues, c.Values = cloneValues(r.KeyValues), cloneValues(r.Values)
 	return &c
 }
@@ -95,6 +102,9 @@ type Maker struct {
 	Slots   plan.Keys
 	Keys    int              // the members of the key
 	Columns []plan.RowColumn // of these, and of all aggregates and derived values, or of what is selected
+
+	TellsEvents bool // as in plan.Stage
+	Total       bool // the stage is global and has no key, and its row exists also without any slot
 }
 
 // SlotTimes returns the least and greatest slot time that a walk for s over a window must cover; from > to if there is nothing to see.
@@ -141,6 +151,10 @@ func (m *Maker) Rows(span Span, s Stream, emit func(*Row) error) error {
 		b = &sessions{walk: k, older: map[string]*run{}, newer: map[string]*run{}}
 	default:
 		one := &single{walk: k, cell: crdt.NewCell(k.schema)}
+		if m.Total && span.EmptyKey && k.wanted(crdt.MaxTime) {
+			one.open = true
+			one.end = crdt.MaxTime
+		}
 		if from, ok := s.(Parted); ok && slices.Contains(k.schema.Ops, crdt.OpDistinct) {
 			parted := &partedSingle{single: one, Stream: s, from: from}
 			return build(parted, parted)
@@ -194,6 +208,8 @@ type walk struct {
 	record []crdt.Value // of the row: key members, aggregates, derived values
 	shown  []crdt.Value // the row's values, if the job has a Show
 	more   []crdt.Parts // of the sets of the next row
+	picked []crdt.Order
+	events []Event
 }
 
 func (m *Maker) newWalk(span Span, emit func(*Row) error) *walk {
@@ -233,6 +249,12 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	for i := range k.Aggregates {
 		k.record[keys+i] = cell.Result(i)
 		overflowed = overflowed || k.record[keys+i].IsNull() && cell.Overflowed(i)
+		if k.record[keys+i].Kind() == crdt.KindList && cell.Cut(i) {
+			k.span.note(ListCut, end)
+		}
+	}
+	if overflowed {
+		k.span.note(TopKCut, end)
 	}
 	if k.more != nil {
 		if err := k.countParts(cell, k.record[keys:keys+len(k.Aggregates)]); err != nil {
@@ -269,6 +291,9 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 		values = k.shown
 	}
 	k.row = Row{Start: start, End: end, Key: key, KeyValues: k.record[:keys:keys], Values: values, Revision: cell.Records, Hidden: hidden, Time: end - 1}
+	if k.TellsEvents {
+		k.row.Events = k.eventsOf(cell)
+	}
 	return k.emit(&k.row)
 }
 

@@ -15,6 +15,7 @@ type selection struct {
 	*Maker
 	table   bool // the slots hold the current versions of a table's rows
 	row     Row
+	event   [1]Event
 	members []byte       // the key of the last row without its name, which record begins with
 	record  []crdt.Value // the members of the key, then the values
 	texts   textBlocks
@@ -82,6 +83,9 @@ func (b *selection) make(r *Records) (err error) {
 		b.row.Hidden, b.row.Time = b.deleted(r), b.row.End-1
 	} else if !b.Slots.Parts && !mutant.On("late-row-keeps-its-time") {
 		b.row.Time = max(b.row.Time, start) // a late record was placed here, and the next stage may have closed its own time
+	}
+	if b.TellsEvents {
+		return b.tellEvent(&r.Cell)
 	}
 	return nil
 }

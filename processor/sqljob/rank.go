@@ -234,8 +234,19 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 		return either("topn", "bottomn", x, by, n)
 	case len(r.order) == 1 && s.in.isEventTime(r.order[0].Expr):
 		return either("last", "first", x)
+	case len(r.order) == 1 && s.version >= scalar.Corrected && s.in.before != nil && wasEventTime(r.order[0].Expr):
+		by = scalar.Row(by, scalar.Expr{Text: "$order"}) // equal times go by the order of the records, as in the first stage
 	}
 	return either("argmax", "argmin", by, x)
+}
+
+// wasEventTime reports whether an expression is the event time of a topic, which stages have handed on as it is.
+func wasEventTime(e sql.Expr) bool {
+	c := columnOf(e)
+	if c != nil && c.of != nil {
+		return wasEventTime(c.of)
+	}
+	return c != nil && c.source != nil && c.source.isEventTime(e)
 }
 
 // by returns the one value that rows are ranked by, and whether the greatest comes first. Null comes last, unless NULLS FIRST is written.

@@ -106,6 +106,7 @@ func (s *script) jobFile() (*node, error) {
 		w.add(text(s.view, "every", "1s"))
 	}
 	for _, s := range stages {
+		s.placeByStart()
 		s.node.order("name", "nulls", "stages", "sources", "join", "window", "select", "*", "derive", "having", "show", "emit", "side_outputs")
 	}
 	return root, nil

@@ -36,6 +36,8 @@ type windowing struct {
 	bounds []*column // with window_time, which is a window's last millisecond
 	// partition has the columns of a session's PARTITION BY.
 	partition []sql.Expr
+	// ofStarts has the windows whose window_start these go by, or is nil.
+	ofStarts *windowing
 }
 
 // newWindowing returns the windows of a call. Their bounds have no text, since no expression of their own stage can read them.
@@ -109,6 +111,22 @@ func (w *windowing) within(outer *windowing) bool {
 	})
 }
 
+// placeByStart has the stage go by its rows' window_start, if the view's options have moved its windows so that the inner ones may not lie
+// within them. Otherwise a row's last millisecond gives the same.
+func (s *stage) placeByStart() {
+	const zoneStep = 15 * 60 * 1000 // the offsets of zones are multiples of it
+	w := s.windows
+	if s.version < scalar.Corrected || w == nil || w.ofStarts == nil {
+		return
+	}
+	inner := w.ofStarts.call.Args[0].(*sql.Interval).Millis
+	zoned := w.node.part("zone") != nil && inner%day != 0 && zoneStep%inner != 0 // windows of days have the zone too
+	shifted := w.node.part("offset") != nil && len(w.call.Args) < len(windows[w.call.Kind].fields)
+	if zoned || shifted {
+		s.in.node.add(text(w.call, "time", windowStart))
+	}
+}
+
 // cut puts the rows of a stage into the windows of a call. r names its columns.
 func cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
 	w := newWindowing(call)
@@ -156,6 +174,9 @@ func (s *stage) requireTime(e sql.Expr, name sql.Name, w *windowing) error {
 		return sql.Errorf(w.call, sql.Unsupported, "GROUP BY the inner windows first", "windows of records that are in windows already are not supported")
 	case own != nil:
 		if bound := own.nameOf(e); bound == windowTime || bound == windowStart && (own.within(w) || mutant.On("window-start-is-a-time")) {
+			if bound == windowStart {
+				w.ofStarts = own
+			}
 			return nil
 		}
 		return sql.Errorf(name, sql.WrongValue, "window_time, the last millisecond of a row's window", "%s is not the time of these rows", name.Written)

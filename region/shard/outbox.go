@@ -56,6 +56,7 @@ func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
 		return min(sent, g.stages[g.number-1].sum.settled)
 	}
 	final := g.Job.Window.FinalAt(0, g.Job.Lateness) // so long after its end
+	stage := g.Job.Stage()
 	for _, origin := range g.origins {
 		for st := range origin.sources.all() {
 			p, ok := at[st.Source]
@@ -66,7 +67,7 @@ func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
 			case !ok || over || p.Watermark < crdt.MinTime+final:
 				return crdt.MinTime
 			}
-			sent = min(sent, p.Watermark-final)
+			sent = min(sent, stage.Closed(p.Watermark-final))
 		}
 	}
 	return sent

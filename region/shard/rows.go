@@ -48,6 +48,7 @@ func (s *Snapshot) RowsOfKeys(g *Generation, keys [][]byte, span job.Span, each 
 func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 	stream func(it *keyspace.Iter, from, to int64) job.Stream) (err error) {
 	span.Horizon, span.Overflowed = g.Horizon, s.noteOverflow(g)
+	span.EmptyKey = keyspace.ShardOf(nil, s.cfg.Shards) == s.cfg.Shard
 	from, to := g.Job.SlotTimes(span)
 	ends := g.Job.Window.Kind == keyspace.Session && span.From > span.Horizon // the cells before those are looked up as needed
 	if ends {

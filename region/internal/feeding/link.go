@@ -12,6 +12,7 @@ import (
 type link struct {
 	from, to keyspace.Window
 	lag      int64 // how far before its window's last millisecond a row may be placed
+	byStart  bool  // a row is placed at its window's start
 	sorted   int   // how many of the first members of a row's key begin the next key too, if a window's rows feed one slot time
 	stays    bool  // both keys are the same, so a shard's rows feed no other shard
 	// prefix is set if each dirty row of a global window feeds slots that no other does, and its key tells which. It returns what their keys
@@ -28,6 +29,7 @@ func newLink(from, to *job.Job) link {
 		}
 	}
 	in, members := &next.Inputs[0], len(reads.Inputs[0].Key)
+	l.byStart = in.ByStart
 	same := 0 // of the first members of both keys
 	for ; same < min(len(in.Key), members); same++ {
 		f, bare := in.Key[same].Bare()
@@ -58,8 +60,16 @@ func (l link) slotTime(placed int64) int64 {
 	return time
 }
 
+// firstFed returns the least slot time that the window which ends at end can feed.
+func (l link) firstFed(end int64) int64 {
+	if l.byStart {
+		return l.slotTime(l.from.Start(end))
+	}
+	return l.slotTime(end - 1 - l.lag)
+}
+
 // fedBy returns the parts that the window which ends at end can feed.
-func (l link) fedBy(end int64) span { return spanOfTimes(l.slotTime(end-1-l.lag), l.slotTime(end-1)) }
+func (l link) fedBy(end int64) span { return spanOfTimes(l.firstFed(end), l.slotTime(end-1)) }
 
 // before returns a window end at and below which no row feeds a slot time, or any later one.
 func (l link) before(slotTime int64) int64 {
@@ -71,7 +81,7 @@ func (l link) before(slotTime int64) int64 {
 
 // frontier returns a place before which neither a row nor any that is read after it feeds a slot.
 func (l link) frontier(row *job.Row) crdt.Slot {
-	place := crdt.Slot{Time: l.slotTime(row.End - 1 - l.lag)}
+	place := crdt.Slot{Time: l.firstFed(row.End)}
 	for _, member := range row.KeyValues[:l.sorted] {
 		place.Key = member.AppendKey(place.Key)
 	}

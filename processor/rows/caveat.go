@@ -1,0 +1,38 @@
+package rows
+
+// Caveat is a way in which a stage's rows lack something, although every record has counted.
+type Caveat uint8
+
+// The caveats. Their numbers are stored.
+const (
+	ListCut Caveat = iota
+	TopKCut
+	PairsCut
+	RowCut
+	BeforeTable
+
+	// CaveatKinds is how many there are.
+	CaveatKinds = iota
+)
+
+var caveatTexts = [CaveatKinds]string{
+	ListCut:  "a ranking or a collect is cut at 1 MiB, and may lack its last places: keep fewer places, or smaller values of each",
+	TopKCut:  "a topk is cut off, and is null, because it has more than 4 MiB of different values: count each value in a stage, and rank those",
+	PairsCut: "a join is cut, and has no rows for a key with more than a million pairs in a window: it needs " + CrowdedAdvice,
+	RowCut:   "rows are cut between two stages, because they pass max_session or a limit on their size",
+	BeforeTable: "events are older than the first version of their table's row, and find none: that table's rows hold from their $timestamp, " +
+		"unless it names a time of its own (WATERMARK in SQL); a join without a lookup reads its current rows",
+}
+
+// String says what is missing, and what to do.
+func (c Caveat) String() string { return caveatTexts[c] }
+
+// Cuts reports whether a limit is the cause.
+func (c Caveat) Cuts() bool { return c != BeforeTable }
+
+// note tells the span's Caveat, if it has one.
+func (s *Span) note(c Caveat, end int64) {
+	if s.Caveat != nil {
+		s.Caveat(c, end)
+	}
+}

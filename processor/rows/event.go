@@ -1,0 +1,84 @@
+package rows
+
+import (
+	"encoding/binary"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// Event is a row's place among events: the time and the offset of its record, and then those of that record's partner in a join.
+type Event [4]int64
+
+// EventSize is the length of an encoded Event.
+const EventSize = 8 * len(Event{})
+
+// AppendTo appends bytes that sort as events do.
+func (e Event) AppendTo(b []byte) []byte {
+	for _, n := range e {
+		b = binary.BigEndian.AppendUint64(b, uint64(n)^(1<<63))
+	}
+	return b
+}
+
+// ReadEvent returns the Event that some bytes begin with, or the zero one if they are too few.
+func ReadEvent(b []byte) (e Event) {
+	if len(b) >= EventSize {
+		for i := range e {
+			e[i] = int64(binary.BigEndian.Uint64(b[8*i:]) ^ (1 << 63))
+		}
+	}
+	return e
+}
+
+// eventAt returns the event that a place in one of the stage's cells stands for. In a later stage it begins the source's topic.
+func (m *Maker) eventAt(at crdt.Order) Event {
+	if m.Slots.Parts {
+		return ReadEvent([]byte(at.Source.Topic))
+	}
+	return Event{at.Time, at.Offset}
+}
+
+// stamp is the time and the offset of a record.
+type stamp struct{ time, offset int64 }
+
+// stampOf returns that of the record or version in a cell of a first stage.
+func stampOf(c *record.Cell) stamp {
+	if c.IsVersion() {
+		return stamp{c.Since, ^c.Offset >> 1}
+	}
+	return stamp{c.Time, c.Offset}
+}
+
+// eventsOf returns the events of the records that a cell's first aggregate has picked.
+func (k *walk) eventsOf(cell *crdt.Cell) []Event {
+	k.picked = cell.AppendPicked(k.picked[:0], 0)
+	k.events = k.events[:0]
+	for _, at := range k.picked {
+		k.events = append(k.events, k.eventAt(at))
+	}
+	return k.events
+}
+
+// tellEvent gives a selected row the event of its cell.
+func (b *selection) tellEvent(c *record.Cell) error {
+	own := stampOf(c)
+	source, err := crdt.DecodeSource(c.Source)
+	b.event[0] = b.eventAt(crdt.Order{Time: own.time, Offset: own.offset, Source: &source})
+	b.row.Events = b.event[:]
+	return err
+}
+
+// tellEvent gives the next row the event of its records, if the stage tells events. second may be nil. Beside an event, a table's row
+// does not count.
+func (r *JoinReader) tellEvent(first, second *kept) {
+	switch {
+	case r.row.Events == nil:
+	case second == nil || r.tables == [2]bool{false, true}:
+		r.row.Events[0] = Event{first.stamp.time, first.stamp.offset}
+	case r.tables == [2]bool{true, false}:
+		r.row.Events[0] = Event{second.stamp.time, second.stamp.offset}
+	default:
+		r.row.Events[0] = Event{first.stamp.time, first.stamp.offset, second.stamp.time, second.stamp.offset}
+	}
+}
