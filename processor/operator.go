@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
@@ -94,7 +95,7 @@ func (o *Operator) Judge(r *log.Record) (Decision, error) {
 
 // lookAlone looks at a record in the place of the one before.
 func (o *Operator) lookAlone(r *log.Record) {
-	o.lists = o.lists[:0]
+	o.lists = borrowed.Release(o.lists)
 	o.look(r, &o.own)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -238,7 +239,7 @@ func boundOf(ms int64) crdt.Value {
 
 // relayOne evaluates the fields. rank is that of their item, from 1, or 0 without explode.
 func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
-	r.lists = r.lists[:0]
+	r.lists = borrowed.Release(r.lists)
 	r.oversized = false
 	if r.input.ByEvent {
 		r.loadEvent(row, rank)

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/prefetch"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -122,7 +123,7 @@ func emptied(b []byte) []byte {
 	if cap(b) > keepBytes {
 		return nil
 	}
-	return b[:0]
+	return borrowed.Release(b)
 }
 
 // showsMore reports whether a record has a field that none before it had. Only such a record's states are news to a Sight.

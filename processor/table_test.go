@@ -245,7 +245,7 @@ func TestALookupKeepsAVersionForEachKeyAndTime(t *testing.T) {
 		values, _ := cell.AppendValues(nil)
 		got = append(got, fmt.Sprintf("%d@%d%s%t", id.Int(), time, crdt.ListOf(values...).AppendJSON(nil), rows.Deletes(&cell)))
 	}
-	if want := "1@30[]true 1@20[3]false 1@10[1]false 2@30[4]false"; strings.Join(got, " ") != want {
+	if want := "1@30[]true 1@20[2]false 1@20[3]false 1@15[3]false 1@10[1]false 2@30[4]false"; strings.Join(got, " ") != want {
 		t.Errorf("%q, want %s", got, want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -100,5 +101,5 @@ func (o *oldRows) reset() {
 		*o = oldRows{}
 	}
 	clear(o.count)
-	o.entries = o.entries[:0]
+	o.entries = borrowed.Release(o.entries)
 }

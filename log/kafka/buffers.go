@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/internal/borrowed"
 )
 
 // maxPooledBytes is the size of the largest decompression buffer that is kept for the next fetch.
@@ -30,6 +32,7 @@ func (p *bufferPool) GetDecompressBytes(compressed []byte, _ kgo.CompressionCode
 
 // PutDecompressBytes implements kgo.PoolDecompressBytes.
 func (p *bufferPool) PutDecompressBytes(b []byte) {
+	borrowed.Release(b)
 	if cap(b) <= maxPooledBytes {
 		p.bytes.Put(&b)
 	}

@@ -17,6 +17,7 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 	if own, ok := from.(*slots); ok {
 		defer own.store.Close()
 	}
+	emit = rows.Lend(emit)
 	span := job.Everything()
 	span.Horizon = stage.Stage().FirstHorizon()
 	span.EmptyKey = true

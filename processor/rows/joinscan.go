@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -116,7 +117,7 @@ func (s scan) count(limit int) (n int) {
 // fill reads a page, from the key r.sought on.
 func (r *JoinReader) fill(lane, input int, from int64) {
 	time, p := r.lanes[lane].time, &r.lanes[lane].pages[input]
-	*p = page{visit: r.visit, from: from, last: true, final: p.final, records: p.records[:0], values: p.values[:0], bytes: p.bytes[:0]}
+	*p = page{visit: r.visit, from: from, last: true, final: p.final, records: p.records[:0], values: p.values[:0], bytes: borrowed.Release(p.bytes)}
 	s := r.seek(lane, time, r.sought)
 	r.within = within{seeker: s, time: time, prefix: r.sought[:len(r.key)+record.InputSize]}
 	if s == nil || !r.within.more() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -75,7 +76,7 @@ func (r *Records) mergeVersions() error {
 
 // take makes the stream's cell the current one.
 func (r *Records) take() error {
-	r.bytes = append(r.bytes[:0], r.from.Cell()...)
+	r.bytes = append(borrowed.Release(r.bytes), r.from.Cell()...)
 	return r.Cell.Read(r.bytes)
 }
 

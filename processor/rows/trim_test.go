@@ -1,8 +1,6 @@
 package rows
 
 import (
-	"bytes"
-	"cmp"
 	"slices"
 	"testing"
 
@@ -15,21 +13,23 @@ import (
 
 func TestOnlyVersionsThatNoLookupCanReadAreHiddenWhereverAWalkBegins(t *testing.T) {
 	stage := &plan.Stage{Body: &plan.Select{Window: keyspace.Window{Kind: keyspace.Tumbling, Size: 4}, Join: &plan.Join{Kind: plan.Lookup}}}
-	type version struct{ key, time int64 }
+	type version struct{ key, time, class int64 }
 	slotOf := func(v version) crdt.Slot {
-		return crdt.Slot{Time: VersionsTime, Key: AppendVersionKey(crdt.Int(v.key).AppendKey(nil), v.time)}
+		return crdt.Slot{Time: VersionsTime, Key: AppendVersionKey(crdt.Int(v.key).AppendKey(nil), v.time), Class: uint16(v.class)}
 	}
 	some := rapid.Custom(func(t *rapid.T) version {
-		return version{rapid.Int64Range(0, 2).Draw(t, "key"), rapid.Int64Range(-6, 9).Draw(t, "time")}
+		return version{rapid.Int64Range(0, 2).Draw(t, "key"), rapid.Int64Range(-6, 9).Draw(t, "time"), rapid.Int64Range(0, 3).Draw(t, "class")}
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		all, horizon := rapid.SliceOfDistinct(some, rapid.ID).Draw(t, "versions"), rapid.Int64Range(-5, 9).Draw(t, "horizon")
-		slices.SortFunc(all, func(a, b version) int { return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(b.time, a.time)) })
+		slices.SortFunc(all, func(a, b version) int { return crdt.CompareSlots(slotOf(a), slotOf(b)) })
 		event := crdt.Slot{Time: 12, Key: []byte("an event")}
 		stored, needed := []crdt.Delta{{Slot: event}}, []crdt.Slot{event}
 		for _, v := range all {
 			stored = append(stored, crdt.Delta{Slot: slotOf(v)})
-			if !slices.ContainsFunc(all, func(o version) bool { return o.key == v.key && v.time < o.time && o.time <= horizon&^3 }) {
+			if !slices.ContainsFunc(all, func(o version) bool {
+				return o.key == v.key && o.class&Override == 0 && v.time < o.time && o.time <= horizon&^3
+			}) {
 				needed = append(needed, slotOf(v))
 			}
 		}
@@ -40,7 +40,7 @@ func TestOnlyVersionsThatNoLookupCanReadAreHiddenWhereverAWalkBegins(t *testing.
 				got = append(got, c.Slot())
 			}
 			i, _ := slices.BinarySearchFunc(needed, from, crdt.CompareSlots)
-			if !slices.EqualFunc(got, needed[i:], func(a, b crdt.Slot) bool { return bytes.Equal(a.Key, b.Key) }) || c.Err() != nil {
+			if !slices.EqualFunc(got, needed[i:], func(a, b crdt.Slot) bool { return crdt.CompareSlots(a, b) == 0 }) || c.Err() != nil {
 				t.Fatalf("%d slots, want %d: %v", len(got), len(needed[i:]), c.Err())
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -99,7 +100,7 @@ func (v *Version) Merge(class uint16, cell []byte) error {
 	held := &v.sources[i].cell
 	held.Since = max(held.Since, c.Since)
 	if !known || c.Time < held.Time || (c.Time == held.Time && c.Offset < held.Offset) {
-		*held = record.Cell{Values: append(held.Values[:0], c.Values...), Time: c.Time, Offset: c.Offset, Source: anySource, Since: held.Since}
+		*held = record.Cell{Values: append(borrowed.Release(held.Values), c.Values...), Time: c.Time, Offset: c.Offset, Source: anySource, Since: held.Since}
 	}
 	return nil
 }

@@ -12,7 +12,9 @@ func (p *parser) create(at Pos) Statement {
 	}
 	p.take("temporary")
 	switch t := p.next(); {
-	case p.take("source") || p.take("table"):
+	case p.take("table"):
+		return p.source(&CreateSource{Pos: at, Table: true, Name: name("the name of the source")})
+	case p.take("source"):
 		return p.source(&CreateSource{Pos: at, Name: name("the name of the source")})
 	case p.seesAny("materialized", "view"):
 		v := &CreateView{Pos: at, Materialized: p.take("materialized")}

@@ -76,6 +76,7 @@ type Window struct {
 type CreateSource struct {
 	Pos
 	Name      Name
+	Table     bool // it is written as CREATE TABLE
 	Columns   []ColumnDef
 	Watermark *Watermark // nil without
 	Key       []Name     // the columns of PRIMARY KEY

@@ -321,6 +321,9 @@ func (s *source) setKey(names []sql.Name) error {
 			"the table has no envelope that tells its changes")
 	case names == nil && envelope != nil && envelope.value == "upsert":
 		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that the records' keys have", "a table of upserts needs a primary key")
+	case names == nil && envelope != nil && envelope.value == "debezium" && s.create.Table && s.version >= scalar.Corrected:
+		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that name a row; or CREATE SOURCE, to count each change as an event",
+			"a table of Debezium's changes needs a primary key")
 	case names != nil || envelope != nil && envelope.value == "rows":
 		s.table = true
 		s.node.add(bare(envelope, "table", "true"))

@@ -84,6 +84,7 @@ func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, span job.Sp
 
 // markComplete marks each row as complete or not, and passes it on.
 func (g *Generation) markComplete(each func(*job.Row) error) func(*job.Row) error {
+	each = rows.Lend(each)
 	return func(r *job.Row) error {
 		r.Complete = r.End <= g.Watermark
 		return each(r)

@@ -41,7 +41,7 @@ func TestVersionsAreTrimmedOnceNoLookupCanReadThem(t *testing.T) {
 	add := func(id, time int64, deletes bool) {
 		cell := rows.VersionCell(time, 0, deletes, nil)
 		key := rows.AppendVersionKey(crdt.Int(id).AppendKey(nil), time)
-		c.Deltas = append(c.Deltas, crdt.Delta{Slot: crdt.Slot{Time: rows.VersionsTime, Key: key}, Cell: cell.AppendTo(nil, record.JoinSchema())})
+		c.Deltas = append(c.Deltas, crdt.Delta{Slot: crdt.Slot{Time: rows.VersionsTime, Key: key, Class: 2}, Cell: cell.AppendTo(nil, &crdt.Schema{Ops: record.JoinSchema().Ops, Spans: true})})
 	}
 	for _, time := range []int64{3000, 2001, 2000, 1999, 500} {
 		add(0, time, false)

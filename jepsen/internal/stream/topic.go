@@ -204,15 +204,3 @@ func Behind(have, want Offsets) error {
 	}
 	return fmt.Errorf("behind by %d records: %s", sum, first)
 }
-
-// VersionTimes returns when each record of a table takes effect: at the greatest time of its partition so far. A producer that writes
-// again after a broker's crash can leave them out of order.
-func VersionTimes(records []Record, own func(i int) int64) []int64 {
-	times, greatest := make([]int64, len(records)), map[oracle.Source]int64{}
-	for i, r := range records {
-		partition := oracle.Source{Region: r.Region, Partition: r.Partition}
-		times[i] = max(greatest[partition], own(i))
-		greatest[partition] = times[i]
-	}
-	return times
-}

@@ -3,6 +3,8 @@ package bypass
 import (
 	"math/bits"
 	"sync"
+
+	"github.com/watershed-db/watershed/internal/borrowed"
 )
 
 // Buffers are kept by size, four sizes to each doubling. So a small response never holds a large buffer.
@@ -31,6 +33,7 @@ func Buffer(n int) []byte {
 
 // Recycle keeps a buffer for a later call of Buffer.
 func Recycle(b []byte) {
+	borrowed.Release(b)
 	if cap(b) >= minBuffer && cap(b) <= maxBuffer {
 		_, number := class(cap(b))
 		buffers[number].Put(&b)

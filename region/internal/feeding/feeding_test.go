@@ -57,6 +57,9 @@ func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
 		fileOf("{"+joining+"join: {type: left}, window: {global: true}}", byKey),
 		fileOf(ranked, exploded),
 		fileOf(global, `sources: [{stage: in, key: [k, g], aggregates: {v: max(v)}}]`),
+		fileOf(table+", mid: {"+byKey+"}", `sources: [{stage: mid, key: [g], aggregates: {v: last(v)}}]`),
+		fileOf(table+`, mid: {sources: [{stage: in, where: "k == 1", aggregates: {n: count()}}]}`, `sources: [{stage: mid}], select: {n: n}`),
+		fileOf(tumbling, `sources: [{stage: in, time: window_start, key: [g], aggregates: {v: max(v)}}], window: {tumbling: 4s, offset: 1s}`),
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			for seed, l := range []limits{tiny, usualLimits} {

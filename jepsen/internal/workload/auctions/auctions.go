@@ -4,6 +4,7 @@ package auctions
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -141,12 +142,17 @@ func eventsOf(topic *stream.Topic) []nexmark.Event {
 	events := lists.Map(records, func(r stream.Record) nexmark.Event {
 		return nexmark.Event{Topic: topic.Name, Time: r.Time.UnixMilli(), Value: r.Value}
 	})
-	if topic.Name == nexmark.Label {
-		for i, at := range stream.VersionTimes(records, func(i int) int64 { return events[i].Time }) {
-			events[i].Time = at
-		}
+	if topic.Name != nexmark.Label {
+		return events
 	}
-	return events
+	effects := stream.Effects(records, func(i int) (int, int64) {
+		var change struct{ After struct{ ID int } }
+		_ = json.Unmarshal(events[i].Value, &change) // the workload has written it
+		return change.After.ID, events[i].Time
+	})
+	return lists.Map(effects, func(e stream.Effect) nexmark.Event {
+		return nexmark.Event{Topic: topic.Name, Time: e.Time, Value: events[e.Record].Value}
+	})
 }
 
 // reader returns what reads the current rows of a query from its topics.

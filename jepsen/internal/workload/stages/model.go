@@ -37,6 +37,13 @@ func deletion(id int, at int64) change {
 	return change{Op: "d", TS: at, Before: map[string]int{"id": id}}
 }
 
+func (c change) id() int {
+	if c.After != nil {
+		return c.After.ID
+	}
+	return c.Before["id"]
+}
+
 // model has each order once, and the changes in the order of their times.
 type model struct {
 	orders  map[int]order
@@ -59,17 +66,20 @@ func newModel(orders, changes []stream.Record) (*model, error) {
 			return nil, err
 		}
 	}
-	for i, at := range stream.VersionTimes(changes, func(i int) int64 { return m.changes[i].TS }) {
-		m.changes[i].TS = at
+	written := m.changes
+	m.changes = nil
+	for _, e := range stream.Effects(changes, func(i int) (int, int64) { return written[i].id(), written[i].TS }) {
+		c := written[e.Record]
+		c.TS = e.Time
+		m.changes = append(m.changes, c)
 	}
-	slices.SortStableFunc(m.changes, func(a, b change) int { return cmp.Compare(a.TS, b.TS) })
 	return m, nil
 }
 
 // asOf returns an account at a time, or nil.
 func (m *model) asOf(id int, at int64) (a *account) {
 	for _, c := range m.changes {
-		if c.TS <= at && (c.After != nil && c.After.ID == id || c.After == nil && c.Before["id"] == id) {
+		if c.TS <= at && c.id() == id {
 			a = c.After
 		}
 	}
