@@ -101,10 +101,7 @@ func NewRelay(from, to *plan.Stage, fromShard keyspace.ShardID, shards int) *Rel
 	for _, f := range k.input.Fields {
 		r.fields = append(r.fields, relayFieldOf(from, f))
 	}
-	if body, ok := from.Body.(*plan.Windows); ok && from.TellsEvents {
-		list := body.Aggregates[0] // a list that is collected again keeps its order
-		r.byItem = list.Name == k.input.Explode && list.Op.Spec().Gives == aggregate.List && !slices.Contains(k.ops, crdt.OpCollect)
-	}
+	r.byItem = from.TellsEventsOf(k.input.Explode) && !slices.Contains(k.ops, crdt.OpCollect) // a list that is collected again keeps its order
 	r.inverse = !slices.ContainsFunc(k.ops, func(op crdt.Op) bool { return !op.Spec().Subtracts })
 	for i, op := range k.ops {
 		spec := op.Spec()

@@ -28,7 +28,8 @@ type keyReader struct {
 func (t *table) openKeys(in *plan.Input, layout decode.Layout) (err error) {
 	encoding := in.KeyEncoding()
 	if in.Envelope == plan.Debezium && encoding != nil {
-		if t.framedKeys, err = newKeyReader(in, encoding, layout); err != nil {
+		t.framedKeys, err = newKeyReader(in, encoding, layout)
+		if err != nil {
 			return err
 		}
 		encoding = nil

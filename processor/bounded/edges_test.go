@@ -215,8 +215,8 @@ func TestARunSaysWhenALimitHasCutAList(t *testing.T) {
 
 func TestAJoinWithATableHasNoLimitOnPairs(t *testing.T) {
 	one := record(1, "", 1, 1)
-	j := inSQL(t, "", "SELECT count(*) AS c FROM e JOIN p ON e.k = p.k")
-	if got := valuesOf(t, over(t, j, "e", strings.Repeat(one, 1_000_001), "p", one)); got != "[][1000001]" {
+	j := inSQL(t, "", "SELECT count(*) AS c FROM e JOIN p ON e.k = p.k AND e.n > p.n")
+	if got := valuesOf(t, over(t, j, "e", strings.Repeat(one, 1_000_000)+record(1, "", 2, 1), "p", one)); got != "[][1]" {
 		t.Errorf("%.200s", got)
 	}
 }

@@ -7,6 +7,7 @@ package plan
 
 import (
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -50,6 +51,12 @@ type Stage struct {
 	TellsEvents bool
 	// ClosedBy is nil, or the windows of a later stage that count the records of this first one. These then say which records are late.
 	ClosedBy *keyspace.Window
+}
+
+// TellsEventsOf reports whether the stage's rows carry an event for each item of a column.
+func (s *Stage) TellsEventsOf(column string) bool {
+	body, ok := s.Body.(*Windows)
+	return ok && s.TellsEvents && body.Aggregates[0].Name == column && body.Aggregates[0].Op.Spec().Gives == aggregate.List
 }
 
 // Closed returns up to where the stage's windows take no more records, once a source's watermark has passed t by the allowed lateness.

@@ -60,7 +60,7 @@ func newJoinRig(tb testing.TB, m *Machine, members string) *joinRig {
 	j, err := job.Parse("j", file)
 	r := &joinRig{TB: tb, m: m, job: j, id: registry.GenerationOf(1, 1), fed: map[joinWindow][]string{}}
 	r.must(err)
-	r.apply(&Raise{format.Stages})
+	r.apply(&Raise{format.Repair})
 	r.apply(&AddGeneration{ID: r.id, Name: "j", File: file, Meaning: j.Meaning(), Pinned: j.Builtins()})
 	var sources []crdt.SourcePoint
 	for i := range r.feeds {

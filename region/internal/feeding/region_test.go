@@ -84,7 +84,7 @@ func newRegion(t testing.TB, shards int, file string, l limits) *region {
 	}
 	for _, id := range keyspace.Shards(shards) {
 		r.machines = append(r.machines, r.newMachine(id, shards))
-		r.apply(id, &shard.Raise{Format: format.Stages})
+		r.apply(id, &shard.Raise{Format: format.Repair})
 		r.apply(id, &shard.AddGeneration{ID: r.id, Name: "a", File: []byte(file), Meaning: r.job.Meaning(), Pinned: r.job.Builtins()})
 		r.apply(id, &shard.AddSources{Generation: r.id, Origin: "a", Sources: sources})
 		r.elect(id)
