@@ -42,6 +42,7 @@ type joinWindow struct {
 type joinRecord struct {
 	key, time, id, v int64
 	deleted          bool
+	latest           int64 // of a version: the greatest time of its log so far
 }
 
 func joinSource(log int) crdt.Source {
@@ -98,7 +99,7 @@ func (r *joinRig) write(i int, records ...joinRecord) {
 	for _, x := range records {
 		value := fmt.Appendf(nil, `{"k":%d,"ts":%d,"id":%d,"v":%d}`, x.key, x.time, x.id, x.v)
 		if table := r.job.First().Inputs[i%2].Table; table && x.deleted {
-			value = fmt.Appendf(nil, `{"op":"d","before":%s,"after":null}`, value)
+			value = fmt.Appendf(nil, `{"op":"d","before":%s,"after":null,"ts_ms":%d}`, value, x.time)
 		} else if table {
 			value = fmt.Appendf(nil, `{"op":"r","before":null,"after":%s}`, value)
 		}
@@ -174,7 +175,7 @@ func (r *joinRig) values(horizon int64) (list []string) {
 	return slices.Sorted(slices.Values(list))
 }
 
-// counted returns the records that count, by input: none is late or a repeat, and a version has the greatest time of its log so far.
+// counted returns the records that count, by input: none is late or a repeat.
 func counted(j *job.Job, logs [4][]joinRecord) (inputs [2][]joinRecord) {
 	seen := map[[4]int64]bool{}
 	for i, records := range logs {
@@ -184,7 +185,7 @@ func counted(j *job.Job, logs [4][]joinRecord) (inputs [2][]joinRecord) {
 			late := j.Window.Period() > 0 && j.Window.NextEnd(x.time)+j.Lateness <= latest
 			latest = max(latest, x.time)
 			if j.Inputs[i%2].Table {
-				x.time = latest
+				x.latest = latest
 			} else if late || seen[name] {
 				continue
 			}
@@ -192,6 +193,26 @@ func counted(j *job.Job, logs [4][]joinRecord) (inputs [2][]joinRecord) {
 		}
 	}
 	return inputs
+}
+
+// asOf returns the row that some versions of one log give at a time, which none of them is after.
+func asOf(versions []joinRecord, time int64) []joinRecord {
+	newest := 0
+	for i, v := range versions {
+		if !v.deleted && (versions[newest].deleted || v.time >= versions[newest].time) {
+			newest = i
+		}
+	}
+	last := versions[newest]
+	for _, v := range versions[newest:] {
+		if v.time >= versions[newest].time || v.latest <= time {
+			last = v
+		}
+	}
+	if last.deleted {
+		return nil
+	}
+	return []joinRecord{last}
 }
 
 // expectedJoin is joinRig.values for a left lookup or another join that is full, from the logs alone.
@@ -208,9 +229,8 @@ func expectedJoin(j *job.Job, logs [4][]joinRecord, horizon int64) (list []strin
 			return r.key != l.key || join.Kind == plan.InWindow && end(l.time) != end(r.time) || join.Kind == plan.Lookup && r.time > l.time ||
 				join.Kind == plan.Interval && (r.time < l.time+join.Low || r.time > l.time+join.High)
 		})
-		if n := len(partners); join.Kind == plan.Lookup && n > 0 {
-			slices.SortStableFunc(partners, func(a, b joinRecord) int { return int(a.time - b.time) })
-			partners = slices.DeleteFunc(partners[n-1:], func(r joinRecord) bool { return r.deleted })
+		if join.Kind == plan.Lookup && len(partners) > 0 {
+			partners = asOf(partners, l.time)
 		}
 		for _, r := range partners {
 			matched[r] = true
