@@ -13,6 +13,7 @@ import (
 func newEmbeddedKafka() *cobra.Command {
 	var port int
 	var data string
+	var noSync bool
 	cmd := &cobra.Command{
 		Use:     "embedded-kafka --port PORT --data DIR",
 		Short:   "Run an embedded Kafka",
@@ -24,10 +25,11 @@ func newEmbeddedKafka() *cobra.Command {
 				return usagef("embedded-kafka needs --port and --data")
 			}
 			logger := hclog.New(&hclog.LoggerOptions{Name: "kafka", Output: os.Stderr, Level: hclog.Warn})
-			return embedded.Run(cmd.Context(), embedded.Config{Ports: []int{port}, DataDir: data, Logger: logger}, nil)
+			return embedded.Run(cmd.Context(), embedded.Config{Ports: []int{port}, DataDir: data, NoSync: noSync, Logger: logger}, nil)
 		},
 	}
 	cmd.Flags().IntVar(&port, "port", 0, "the port of 127.0.0.1 to listen on")
 	cmd.Flags().StringVar(&data, "data", "", "the data folder")
+	cmd.Flags().BoolVar(&noSync, "no-sync", false, "acknowledge writes from the page cache")
 	return cmd
 }

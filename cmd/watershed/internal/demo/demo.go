@@ -69,6 +69,7 @@ type run struct {
 	traffic     *traffic
 	target      *player.Target
 	faults      faultState
+	outage      outage
 	planned     int // number of steps
 	played      []drill.Played
 	unmended    error    // what the drill could not repair
@@ -169,7 +170,7 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 	}
 	r.deployment, err = dev.Start(ctx, dev.Options{
 		Data: filepath.Join(dir, "data"), Regions: []string{"us-east", "eu-west"}, Witness: witness, Shards: shards, Partitions: partitions,
-		Jobs: []string{file}, Command: o.Command, StopWithin: 2 * time.Second, Logger: o.Logger,
+		Jobs: []string{file}, Command: o.Command, StopWithin: 2 * time.Second, Temporary: true, Logger: o.Logger,
 	})
 	if err != nil {
 		return err
@@ -222,15 +223,21 @@ func (r *run) close() {
 // flow lets traffic flow for the time flows, and until the drill is over. It returns the time up to which all windows are
 // closed.
 func (r *run) flow(ctx context.Context, flows time.Duration, logger hclog.Logger) (closed int64, err error) {
+	r.faults.mended = time.Now() // readers and connections are still starting
 	watching, stopWatching := context.WithCancel(ctx)
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
 	defer stopWatching()
 	for _, p := range r.probes {
 		for _, region := range r.regions {
-			watchers.Go(func() { p.watch(watching, region, r.clients[region]) })
+			watchers.Go(func() { p.ask(watching, region, r.clients[region].Get) })
 		}
 	}
+	watchers.Go(func() {
+		if err := r.outage.watch(watching, r.brokers[r.regions[0]]); err != nil {
+			r.screen.event("the time to the first new row can't be measured: " + err.Error())
+		}
+	})
 	watchers.Go(func() { r.screen.run(watching, r) })
 	flowing, stop := context.WithCancel(ctx)
 	defer stop()
@@ -254,7 +261,11 @@ func (r *run) play(ctx context.Context, flows time.Duration) {
 	}
 	d := plan(r.regions[0], r.regions[1], flows)
 	r.planned = len(d.Steps)
-	p := player.New(r.target, d, player.Options{Say: say, OnStep: r.faults.step, Forsaken: true})
+	onStep := func(s drill.Played, done bool) {
+		r.faults.step(s, done)
+		r.outage.step(ctx, s, done)
+	}
+	p := player.New(r.target, d, player.Options{Say: say, OnStep: onStep, Forsaken: true})
 	r.unmended = p.Play(ctx)
 	r.played = p.Steps()
 }

@@ -34,8 +34,8 @@ func plan(first, second string, flows time.Duration) *drill.Drill {
 		at(0, drill.Step{Verb: drill.Wait, For: time.Duration(cutFor * float64(flows)).Round(time.Second / 10)}), // even if the cut came late
 		at(0, drill.Step{Verb: drill.Heal, Target: first, Other: second}),
 		at(0, drill.Step{Verb: drill.Wait, Until: drill.Agreed}),
-		at(0, drill.Step{Verb: drill.Wait, Until: drill.Joined}), // it could not take over before
-		at(0.70, drill.Step{Verb: drill.Kill, Target: second}),
+		at(0.65, drill.Step{Verb: drill.Wait, Until: drill.Joined}), // it could not take over before
+		at(0, drill.Step{Verb: drill.Kill, Target: second}),
 		at(0, drill.Step{Verb: drill.Wait, Until: drill.Owned, By: first}),
 		at(0.80, drill.Step{Verb: drill.Restart, Target: second}),
 		at(0, drill.Step{Verb: drill.Wait, Until: drill.Joined}),
@@ -97,11 +97,11 @@ func newDrill(steps []drill.Played, planned int) (d Drill, failed []string) {
 func meaning(s drill.Step) string {
 	switch {
 	case s.Verb == drill.Flip:
-		return "it becomes the owner of all shards, which sends their rows to Kafka"
+		return "it becomes the owner of all shards, as before maintenance"
 	case s.Verb == drill.Kill && s.Leader:
 		return "other nodes of the region go on with its shards"
 	case s.Verb == drill.Kill:
-		return "all nodes of the region that owns the shards; the other one takes over"
+		return "all nodes of the region that owns the shards; the other one sends on, and takes over"
 	case s.Verb == drill.Cut:
 		return "neither reaches the other, and both go on counting"
 	case s.Verb == drill.Heal:

@@ -1,47 +1,33 @@
 package demo
 
 import (
+	"context"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-func TestTheProbeTimesEachMarkerOnceAndKeepsFaultsApart(t *testing.T) {
+func TestTheProbeKeepsMarkersApartThatAFaultHasMet(t *testing.T) {
 	calm := true
 	p := newProbe("c", []string{"a"}, func() bool { return calm })
-	a := p.paths["a"]
-	p.sent(5000)
-	p.sent(5000)
-	a.seen(5000, 1, time.Now(), true)
-	if quiet, _ := a.take(); len(quiet) != 1 {
-		t.Fatalf("%v", quiet)
+	stop := clock.Beside(t.Context(), func(ctx context.Context) {
+		p.ask(ctx, "a", func(_ context.Context, in *watershedv1.Selection) (*watershedv1.GetResponse, error) {
+			offset := in.GetSeen()[0].GetOffset()
+			calm = offset != 1 // a fault begins during the second query, and ends during the third
+			if offset == 3 {
+				return nil, context.DeadlineExceeded
+			}
+			return &watershedv1.GetResponse{Rows: []*watershedv1.Row{{}}}, nil
+		})
+	})
+	path := p.paths["a"]
+	for offset := range int64(4) {
+		path.markers <- marker{after: &watershedv1.SourcePoint{Offset: offset}, sent: time.Now()}
 	}
-	a.seen(5000, 1, time.Now(), true) // again
-	p.sent(5000)                      // the third
-	a.seen(5000, 2, time.Now(), true)
-	if quiet, _ := a.take(); len(quiet) != 2 {
-		t.Fatalf("%v", quiet)
-	}
-	a.seen(5000, 3, time.Now(), false) // a fault began on its way
-	p.sent(5000)
-	p.sent(10_000)
-	calm = false
-	p.sent(10_000)
-	a.seen(10_000, 2, time.Now(), true) // also proves that the marker of the window before has arrived
-	quiet, rough := a.take()
-	if len(quiet) != 4 || len(rough) != 2 || len(a.pending) > 2 {
-		t.Errorf("%d calm, %d not, %d pending", len(quiet), len(rough), len(a.pending))
-	}
-}
-
-func TestSummariseGivesTheMedianAndThe99thPercentile(t *testing.T) {
-	var sample []time.Duration
-	for i := range 101 {
-		sample = append(sample, time.Duration(100-i)*time.Millisecond)
-	}
-	if l := summarise(sample); l.P50 != 50 || l.P99 != 99 || l.Samples != 101 {
-		t.Errorf("%+v", l)
-	}
-	if l := summarise(nil); l != (Latency{}) {
-		t.Errorf("%+v", l)
+	stop()
+	if len(path.calm) != 1 || len(path.rough) != 2 {
+		t.Errorf("calm %v, rough %v", path.calm, path.rough)
 	}
 }

@@ -25,9 +25,11 @@ type Report struct {
 	Sink    SinkReport     `json:"sink"`
 
 	Drill Drill `json:"drill"`
-	// Query is the time from just before an event was sent to its region's log until a watcher of that region saw it counted,
-	// while nothing was broken. Faults is the same while something was broken. Across is the time until a watcher of another
-	// region saw it.
+	// FirstNewRow is the time from the death of a region until a consumer in the other one had a row of a new window; 0 if none came.
+	FirstNewRow float64 `json:"first_new_row_ms"`
+	// Query is the time from just before an event was sent to its region's log until a query of that region had it,
+	// while nothing was broken. Faults is the same while something was broken. Across is the time until a query of another
+	// region had it.
 	Query  Latency `json:"event_to_query"`
 	Faults Latency `json:"event_to_query_in_faults"`
 	Across Latency `json:"event_to_query_across_regions"`
@@ -76,7 +78,7 @@ func (v *Report) problem(format string, args ...any) {
 // verify waits until both regions have everything, and compares all results with what was sent.
 func (r *run) verify(ctx context.Context, closed int64) (*Report, error) {
 	r.screen.event("waiting for the last events")
-	v := &Report{}
+	v := &Report{FirstNewRow: workload.Millis(time.Duration(r.outage.first.Load()))}
 	v.Drill, v.Problems = newDrill(r.played, r.planned)
 	if r.unmended != nil {
 		v.problem("drill: %v", r.unmended)
@@ -188,15 +190,20 @@ func (v *Report) check(want rowSet, regions []string, got map[string]rowSet) {
 	}
 }
 
-// checkSink compares the result topics, written by the regions that owned the shards in turn, with the answer of a query.
+// checkSink compares each region's result topic with the answer of a query.
 func (r *run) checkSink(ctx context.Context, v *Report, want rowSet) error {
-	l, d, err := awaitSink(ctx, r.brokers, want)
-	if err != nil {
-		return err
-	}
-	v.Sink = SinkReport{Records: l.records, Rows: len(l.final()), Equal: d.none()}
-	if !d.none() {
-		v.problem("the topics %s differ from what a query shows: %s", sinkTopic, d)
+	v.Sink.Equal = true
+	for _, region := range r.regions {
+		l, d, err := awaitSink(ctx, r.brokers[region], want)
+		if err != nil {
+			return err
+		}
+		v.Sink.Records += l.records
+		v.Sink.Rows = len(l.final())
+		if !d.none() {
+			v.Sink.Equal = false
+			v.problem("the topic %s in %s differs from what a query shows: %s", sinkTopic, region, d)
+		}
 	}
 	return nil
 }
@@ -225,7 +232,7 @@ func (r *run) latencies(v *Report) {
 	var query, faults, across []time.Duration
 	for i, p := range r.probes {
 		for region, path := range p.paths {
-			calm, rough := path.take()
+			calm, rough := path.calm, path.rough
 			if region == r.regions[i] {
 				query, faults = append(query, calm...), append(faults, rough...)
 			} else {
@@ -235,7 +242,7 @@ func (r *run) latencies(v *Report) {
 	}
 	v.Query, v.Faults, v.Across = summarise(query), summarise(faults), summarise(across)
 	if v.Query.Samples+v.Faults.Samples == 0 {
-		v.problem("no event was seen by a watcher")
+		v.problem("no event was seen by a query")
 	}
 }
 
@@ -258,9 +265,12 @@ func (v *Report) Table() string {
 			r.Equal, v.Rows, r.Missing, r.Extra)))
 	}
 	line("regions alike", word(v.Alike, "byte for byte"))
-	line("Kafka sink", word(v.Sink.Equal, fmt.Sprintf("%d rows stand, of %d records", v.Sink.Rows, v.Sink.Records)))
+	line("Kafka sink", word(v.Sink.Equal, fmt.Sprintf("%d rows stand in each region, of %d records in all", v.Sink.Rows, v.Sink.Records)))
 	for _, step := range v.Drill.lines() {
 		line(step[0], step[1])
+	}
+	if v.FirstNewRow > 0 {
+		line("  first new row", fmt.Sprintf("%.0f ms after its death, in the other region's Kafka", v.FirstNewRow))
 	}
 	for _, l := range []struct {
 		name string

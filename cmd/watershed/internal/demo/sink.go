@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
-// sinkLog is the content of the result topics.
+// sinkLog is the content of a result topic.
 type sinkLog struct {
 	records int
 	highest versions.Highest
@@ -24,15 +24,19 @@ type sinkLog struct {
 
 func newSinkLog() *sinkLog { return &sinkLog{highest: versions.Highest{}} }
 
-// take adds a record of the topic.
-func (l *sinkLog) take(rec *kgo.Record) error {
-	l.records++
+func versionOf(rec *kgo.Record) (versions.Version, error) {
 	header, _ := lists.Find(rec.Headers, func(h kgo.RecordHeader) bool { return h.Key == "epoch" })
 	epoch, err := strconv.ParseUint(string(header.Value), 10, 64)
 	if err != nil {
-		return fmt.Errorf("epoch of row %s: %w", rec.Value, err)
+		return versions.Version{}, fmt.Errorf("epoch of row %s: %w", rec.Value, err)
 	}
-	v, err := versions.Parse(rec.Value, "", epoch)
+	return versions.Parse(rec.Value, "", epoch)
+}
+
+// take adds a record of the topic.
+func (l *sinkLog) take(rec *kgo.Record) error {
+	l.records++
+	v, err := versionOf(rec)
 	if err != nil {
 		return err
 	}
@@ -96,22 +100,16 @@ func readTopic(ctx context.Context, brokers []string, topic string, next map[int
 	return nil
 }
 
-// awaitSink reads the result topics from each region's brokers until the final rows are the wanted ones, or until that takes
-// too long.
-func awaitSink(ctx context.Context, brokers map[string][]string, want rowSet) (*sinkLog, difference, error) {
+// awaitSink reads a region's result topic until the final rows are the wanted ones, or until that takes too long.
+func awaitSink(ctx context.Context, brokers []string, want rowSet) (*sinkLog, difference, error) {
 	ctx, cancel := context.WithTimeout(ctx, sinkWithin)
 	defer cancel()
 	l := newSinkLog()
 	var d difference
-	next := map[string]map[int32]int64{} // how far each topic was read
+	next := map[int32]int64{} // how far each partition was read
 	err := workload.Await(ctx, "read the sink", func() (bool, error) {
-		for region, of := range brokers {
-			if next[region] == nil {
-				next[region] = map[int32]int64{}
-			}
-			if err := readTopic(ctx, of, sinkTopic, next[region], l.take); err != nil {
-				return false, err
-			}
+		if err := readTopic(ctx, brokers, sinkTopic, next, l.take); err != nil {
+			return false, err
 		}
 		d = compare(want, l.final())
 		return d.none(), nil

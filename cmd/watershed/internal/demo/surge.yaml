@@ -27,8 +27,8 @@ retention: 24h
 derive: {surge: "requests / max(drivers, 1)"}
 having: "requests > 0"
 emit:
-  from: owner
-  unreachable: {partial: 2s}
+  from: every-region
+  unreachable: {partial: 400ms}
   sinks:
     - kafka: {topic: surge}
 side_outputs: {late: {topic: surge-late}, implausible: {topic: surge-implausible}, invalid: {topic: surge-invalid}}

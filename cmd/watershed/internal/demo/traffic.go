@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 	"github.com/watershed-db/watershed/log"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 const (
@@ -149,10 +150,14 @@ func (t *traffic) feed(ctx, writing context.Context, s *source, p workload.Log, 
 // write writes a batch to a source's log at the time now, and adds it to what is expected.
 func (t *traffic) write(ctx context.Context, s *source, p workload.Log, now int64, batch []event) error {
 	events := s.judge(now, batch)
+	sent := time.Now()
 	if err := p.Produce(ctx, s.messages(now, batch)); err != nil {
 		return err
 	}
-	s.written.Add(int64(len(batch)))
+	next := s.written.Add(int64(len(batch)))
+	if slices.ContainsFunc(batch, func(e event) bool { return e.marker }) {
+		s.probe.sent(marker{sent: sent, after: &watershedv1.SourcePoint{Region: s.region, Topic: s.topic, Partition: s.partition, Offset: next}})
+	}
 	return t.expected.add(s, events)
 }
 
@@ -161,12 +166,8 @@ func (s *source) judge(now int64, batch []event) (events []*oracle.Event) {
 	for i, e := range batch {
 		judged, reason := s.reader.Read(oracle.Record{Offset: s.written.Load() + int64(i), Value: e.body, LogTime: now})
 		s.counts[outcomeOf[reason]]++
-		if judged == nil {
-			continue
-		}
-		events = append(events, judged)
-		if e.marker {
-			s.probe.sent(windowEnd(judged.Time()))
+		if judged != nil {
+			events = append(events, judged)
 		}
 	}
 	return events

@@ -46,8 +46,11 @@ func (d *Deployment) startKafka(ctx context.Context, r *regionLayout) error {
 
 func (d *Deployment) runKafka(ctx context.Context, r *regionLayout) error {
 	dir := filepath.Join(d.options.Data, r.Name, "kafka")
-	p, err := d.launch(kafkaName(r.Name), filepath.Join(dir, "kafka.log"), nil,
-		"embedded-kafka", "--port", fmt.Sprint(r.Kafka), "--data", filepath.Join(dir, "data"))
+	args := []string{"embedded-kafka", "--port", fmt.Sprint(r.Kafka), "--data", filepath.Join(dir, "data")}
+	if d.options.Temporary {
+		args = append(args, "--no-sync")
+	}
+	p, err := d.launch(kafkaName(r.Name), filepath.Join(dir, "kafka.log"), nil, args...)
 	if err != nil {
 		return err
 	}

@@ -67,6 +67,8 @@ type Options struct {
 	FlushInterval time.Duration
 	// Delay is the simulated round-trip time between regions. Half of it is added in each direction. Default: none.
 	Delay time.Duration
+	// Temporary says that the folder need not outlive the machine. Embedded brokers then acknowledge from the page cache, as Kafka does.
+	Temporary bool
 	// Command is the command line of child processes, before their own arguments. Default: this executable.
 	Command []string
 	// ReadyWithin bounds how long a process may take to be ready. Default: 60 s.
