@@ -27,6 +27,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"loss":       measureLoss,
 	"emit":       measureEmit,
 	"flip":       measureFlips,
+	"failover":   measureFailover,
 	"checkpoint": measureCheckpoint,
 	"soak":       measureSoak,
 	"watchers":   measureWatchers,

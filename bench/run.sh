@@ -2,7 +2,7 @@
 # Measures Watershed on this machine and prints Markdown tables: `watershed run` beside a hand-written scan of the same
 # files, then one region of three nodes fed from an embedded Kafka, and what the
 # loss of a node costs it. bench/RESULTS.md says what they mean.
-# Usage: bench/run.sh [run|region|loss|stop|shards|reads|replay|restart|checkpoint|soak|watchers|emit|flip|peers|many|sizing|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
+# Usage: bench/run.sh [run|region|loss|stop|shards|reads|replay|restart|checkpoint|soak|watchers|emit|flip|failover|peers|many|sizing|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
 # CHECKPOINT_EVENTS, CHECKPOINT_KEYS, CHECKPOINT_PAD and RESTART from the environment.
 # Exit status 75 says that a measurement was left out for want of its data.
 set -euo pipefail
@@ -83,6 +83,11 @@ flip() { # FLIP="--durability quorum" for writes that both regions hold
   done
 }
 
+failover() { # regions die, on real brokers; FAILOVER="--deaths 5 --rows 500 --from owner" for a part of it
+  # shellcheck disable=SC2086 # flags
+  "$dir/bench" failover --watershed "$dir/watershed" ${FAILOVER:-}
+}
+
 emit() { # the Kafka sink on a real broker, which needs Java and Maven; EMIT="--rows 0 --take 10m" for a longer look at its latency
   # shellcheck disable=SC2086 # flags
   "$dir/bench" emit --watershed "$dir/watershed" ${EMIT:-}
@@ -109,6 +114,7 @@ sizing) sizing ;;
 peers) peers ;;
 emit) emit ;;
 flip) flip ;;
+failover) failover ;;
 soak) soak ;;
 loss) loss ;;
 stop) stop ;;
@@ -121,6 +127,6 @@ run) run ;;
 region) region ;;
 checkpoint) checkpoint ;;
 all) run && region && loss && shards && reads && checkpoint && flip ;;
-*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|replay|restart|checkpoint|soak|watchers|emit|flip|peers|many|sizing|all]" >&2 && exit 2 ;;
+*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|replay|restart|checkpoint|soak|watchers|emit|flip|failover|peers|many|sizing|all]" >&2 && exit 2 ;;
 esac
 [ -z "$left_out" ] || { echo "LEFT OUT: $left_out" >&2 && exit 75; }

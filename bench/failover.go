@@ -1,0 +1,221 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/internal/clock"
+)
+
+const (
+	// failoverWindow is short, so that the wait for a window's end adds little to what is measured.
+	failoverWindow = 200 * time.Millisecond
+	// rowsPerSecond is what the traffic makes of such windows.
+	rowsPerSecond = cityCells * int(time.Second/failoverWindow)
+)
+
+// failover kills the regions of one deployment in turn.
+type failover struct {
+	*twoRegions
+	template string // of the job
+	deaths   int
+	from     []string
+	rest     time.Duration
+}
+
+// measureFailover measures how long sinks get no new row when the owner's region dies, and how soon a query shows an event.
+func measureFailover(ctx context.Context, args []string) error {
+	f, x := flags("failover"), &failover{twoRegions: &twoRegions{}}
+	watershed, jobs := pathFlags(f)
+	f.IntVar(&x.deaths, "deaths", 20, "how often a region dies, for each number of rows")
+	rows := f.String("rows", "500,500000", "how many rows a job holds")
+	from := f.String("from", "every-region,owner", "emit.from of the jobs, which run side by side")
+	queries := f.Duration("queries", 20*time.Second, "for how long the time from an event to a query is measured; 0 for not at all")
+	f.DurationVar(&x.rest, "rest", 0, "a further pause between a region's return and the next death")
+	f.DurationVar(&x.delay, "delay", 80*time.Millisecond, "the round trip between the regions")
+	f.IntVar(&x.nodes, "nodes", nodes, "nodes of each region")
+	f.IntVar(&x.shards, "shards", 4, "how many shards there are")
+	f.BoolVar(&x.embedded, "embedded", false, "use the broker of watershed dev, which needs no Java")
+	f.BoolVar(&x.killsKafka, "kill-kafka", false, "kill the region's Kafka too. The survivor never uses it, and its start takes long")
+	_ = f.Parse(args) // exits by itself
+	x.from = strings.Split(*from, ",")
+	var sizes []int
+	for text := range strings.SplitSeq(*rows, ",") {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < rowsPerSecond {
+			return fmt.Errorf("--rows %s: expected numbers from %d up", *rows, rowsPerSecond)
+		}
+		sizes = append(sizes, n)
+	}
+	if x.embedded && x.killsKafka {
+		return errors.New("--kill-kafka needs a real one")
+	}
+	template, err := os.ReadFile(filepath.Join(*jobs, "surge.yaml"))
+	if err != nil {
+		return err
+	}
+	x.template = string(template)
+	before := load()
+	defer x.stop()
+	if err := x.start(ctx, *watershed); err != nil {
+		return err
+	}
+	fmt.Printf("\n**The surge job in two regions of %d nodes and a witness, %v apart, with %d shards**; real Kafka: %t; load %s before\n",
+		x.nodes, x.delay, x.shards, !x.embedded, before)
+	if *queries > 0 {
+		if err := x.timeQueries(ctx, *queries); err != nil {
+			return err
+		}
+	}
+	if x.deaths < 1 {
+		return nil
+	}
+	fmt.Println("\n| from | rows held | deaths | first new row: median ms | worst | of every key: median | worst | rows | completed | corrected | repeats |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|")
+	for _, rows := range sizes {
+		if err := x.timeDeaths(ctx, rows); err != nil {
+			return fmt.Errorf("with %d rows: %w", rows, err)
+		}
+	}
+	return nil
+}
+
+// apply starts a surge job, with a topic of its name as its sink.
+func (x *failover) apply(ctx context.Context, name, topics, from string, window, retention time.Duration) error {
+	if err := x.makeTopics(ctx, name); err != nil {
+		return err
+	}
+	values := map[string]string{"name": name, "topics": topics, "from": from, "window": window.String(), "retention": retention.String()}
+	_, err := x.sides[0].client.ApplyJob(ctx, name+".yaml", []byte(os.Expand(x.template, func(v string) string { return values[v] })))
+	return err
+}
+
+// timeDeaths runs jobs that hold so many rows through all deaths, and prints a line for each.
+func (x *failover) timeDeaths(ctx context.Context, rows int) error {
+	topics := fmt.Sprint("surge-", rows)
+	if err := x.makeTopics(ctx, topics+"-requests", topics+"-pings"); err != nil {
+		return err
+	}
+	// Retention keeps a small state small. A large one is written beforehand.
+	retention := time.Duration(rows/rowsPerSecond) * time.Second
+	if retention > time.Minute {
+		retention = 24 * time.Hour
+		if err := x.sides[0].writePast(ctx, topics, rows); err != nil {
+			return err
+		}
+	}
+	var outputs []*surgeOutput
+	for _, from := range x.from {
+		o := newSurgeOutput(topics+"-"+from, from)
+		if err := x.apply(ctx, o.job, topics, from, failoverWindow, retention); err != nil {
+			return err
+		}
+		stop, err := o.follow(ctx, x.sides)
+		if err != nil {
+			return err
+		}
+		defer stop()
+		outputs = append(outputs, o)
+	}
+	defer x.drive(ctx, topics)()
+	owner, err := x.awaitHealth(ctx, outputs)
+	for n := 0; n < x.deaths && err == nil; n++ {
+		clock.Sleep(ctx, x.rest+failoverWindow*time.Duration(n)/time.Duration(x.deaths)) // deaths fall on all parts of a window
+		if err = x.timeDeath(ctx, owner, outputs); err == nil {
+			owner, err = x.awaitHealth(ctx, outputs)
+		}
+	}
+	for _, o := range outputs {
+		o.print(rows)
+		if err == nil {
+			_, err = x.sides[0].client.DeleteJob(ctx, o.job)
+		}
+	}
+	return err
+}
+
+// timeDeath kills a region, waits for new rows and for the takeover, and starts the region again.
+func (x *failover) timeDeath(ctx context.Context, victim int, outputs []*surgeOutput) error {
+	survivor := 1 - victim
+	died, err := x.kill(victim)
+	if err != nil {
+		return err
+	}
+	for _, o := range outputs {
+		first, all, err := o.awaitNew(ctx, survivor, died)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(os.Stderr, "%s %s: first new row after %.0f ms, of every key after %.0f ms\n", died.Format(time.TimeOnly), o.job, first, all)
+	}
+	if err := x.awaitTakeover(ctx, survivor); err != nil {
+		return err
+	}
+	return x.revive(ctx, victim)
+}
+
+// awaitHealth waits until sinks get complete rows, no source is left out, and one region owns all shards. It returns that region.
+func (x *failover) awaitHealth(ctx context.Context, outputs []*surgeOutput) (owner int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*startWithin)
+	defer cancel()
+	err = workload.Await(ctx, "wait until both regions are healthy", func() (bool, error) {
+		for _, o := range outputs {
+			if !o.current() {
+				return false, fmt.Errorf("%s gets no complete rows of the last second", o.job)
+			}
+			for _, s := range x.sides {
+				if shown, err := s.client.ShowJobBriefly(ctx, o.job); err != nil || shown.GetJob().GetOutage() != nil {
+					return false, cmp.Or(err, fmt.Errorf("%s leaves out sources in %s", o.job, s.region))
+				}
+			}
+		}
+		var err error
+		owner, err = x.soleOwner(ctx)
+		return err == nil, err
+	})
+	return owner, err
+}
+
+// timeQueries measures the time from before an event is produced until a linearizable read has it, in each region.
+func (x *failover) timeQueries(ctx context.Context, take time.Duration) error {
+	const name, warmUp = "surge", 5 * time.Second // the brokers compile their code meanwhile
+	if err := x.makeTopics(ctx, name+"-requests", name+"-pings"); err != nil {
+		return err
+	}
+	if err := x.apply(ctx, name, name, "every-region", 30*time.Second, time.Hour); err != nil {
+		return err
+	}
+	defer x.drive(ctx, name)()
+	var took [2][]float64
+	began := time.Now()
+	for n := 0; time.Since(began) < warmUp+take; n++ {
+		clock.Sleep(ctx, rand.N(probeEvery)) // else all would meet the workers' flushes at the same phase
+		asked := 0
+		if n%10 == 0 {
+			asked = 1
+		}
+		start := time.Now()
+		err := x.sides[0].writeAndRead(ctx, name, x.sides[asked].client)
+		if start.Sub(began) < warmUp {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		took[asked] = append(took[asked], workload.Millis(time.Since(start)))
+	}
+	fmt.Println("\n| ms | p50 | p90 | p99 | max | samples |\n|---|---|---|---|---|---|")
+	printQuantiles("event to query, in its own region", took[0])
+	printQuantiles("in the other region", took[1])
+	_, err := x.sides[0].client.DeleteJob(ctx, name)
+	return err
+}
