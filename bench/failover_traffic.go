@@ -31,10 +31,10 @@ func (t *twoRegions) drive(ctx context.Context, topics string) (stop func()) {
 	return clock.Beside(ctx, func(ctx context.Context) {
 		for n := range clock.Rounds(ctx, driveEvery) {
 			now := time.Now()
-			for _, s := range t.sides {
+			for i, s := range t.sides {
 				for cell := 0; cell < cityCells && !s.dead.Load(); cell++ {
 					for _, topic := range []string{topics + "-requests", topics + "-pings"} {
-						r := &kgo.Record{Topic: topic, Partition: int32(cell % surgePartitions), Value: surgeEvent(now, cell, n%400)}
+						r := &kgo.Record{Topic: topic, Partition: int32(cell % surgePartitions), Value: surgeEvent(now, cell, (2*n+i)%400)}
 						s.producer.Produce(context.WithoutCancel(ctx), r, nil) // if it fails, rows stay away, and that fails
 					}
 				}
