@@ -91,6 +91,23 @@ func TestALogAboutToBeSealedIsReadFromItsCopyAtOnce(t *testing.T) {
 	}
 }
 
+func TestADeadLogOfALivingRegionIsReadFromItsCopy(t *testing.T) {
+	f := newFixture(t, "b")
+	id := f.apply("")
+	f.propose(&shard.AddGeneration{ID: id, Name: "toy", File: jobFile("")})
+	dead, other := crdt.Source{Region: "b", Topic: "events"}, crdt.Source{Region: "b", Topic: "events", Partition: 1}
+	f.propose(&shard.AddSources{Generation: id, Origin: "b", Sources: []crdt.SourcePoint{
+		{Source: dead, Point: crdt.FirstPoint(dead, 0)}, {Source: other, Point: crdt.FirstPoint(other, 0)}}})
+	at := takeoverCandidates(f.shards.State(0), nil, func(s crdt.Source) bool { return s == dead })
+	h, members := newTakeover("a", time.Minute), []crdt.RegionID{"a", "b"}
+	if got := h.tasks(time.Unix(0, 0), members, nil, at); len(got) > 0 {
+		t.Errorf("works %v at once", got)
+	}
+	if got := h.tasks(time.Unix(60, 0), members, nil, at); len(got) != 1 || got[0].Source != dead {
+		t.Errorf("works %v after a minute", got)
+	}
+}
+
 // Of a log that the shards take no more of nothing is worked in its region's place, though that can't be reached: what is refused
 // there would hold up the region's other sources.
 func TestALogHeldForASealIsNotTakenOver(t *testing.T) {

@@ -57,6 +57,8 @@ func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
 	for _, r := range s.regions {
 		switch patience := s.patience(g, r.Region); {
 		case s.state.Paused(g): // nobody reads, so no source could come back
+		case !choice.Partial && s.relayed(g, r):
+			next.Sources = append(next.Sources, s.standing(g, r.Region)...)
 		case s.lost(g, r, patience):
 			next.Regions = append(next.Regions, r.Region)
 		default:
@@ -94,6 +96,22 @@ func (s *sight) lost(g *shard.Generation, r region, patience time.Duration) bool
 	default:
 		return !declared && r.logs.Downtime(s.now) >= max(patience, logwatch.Noticed)
 	}
+}
+
+// relayed reports whether the records of a silent region still come, from a mirror's copy or through a third region. A job that
+// waits then counts the sources that move. Otherwise a global stage would hold partial windows all the time, and send nothing.
+func (s *sight) relayed(g *shard.Generation, r region) bool {
+	return s.now.Sub(r.Heard) >= logwatch.Noticed && !slices.Contains(s.away, r.Region) && s.anyMoved(g, r.Region)
+}
+
+// standing returns the sources of a region that do not move.
+func (s *sight) standing(g *shard.Generation, id crdt.RegionID) (list []crdt.Source) {
+	for st := range g.Sources(id) {
+		if !g.Superseded(st.Source) && !s.moved(g, st) {
+			list = append(list, st.Source)
+		}
+	}
+	return list
 }
 
 func (s *sight) reaches(r region) bool {
@@ -146,6 +164,15 @@ func (s *sight) moved(g *shard.Generation, st *shard.SourceState) bool {
 	}
 	was, ok := earlier.Point(st.Source)
 	return ok && st.Point.Offset > was.Offset
+}
+
+func (s *sight) anyMoved(g *shard.Generation, id crdt.RegionID) bool {
+	for st := range g.Sources(id) {
+		if s.moved(g, st) {
+			return true
+		}
+	}
+	return false
 }
 
 // due returns how long it takes until silence alone may leave a region out, but no more than limit.

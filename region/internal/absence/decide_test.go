@@ -1,6 +1,7 @@
 package absence
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
@@ -231,6 +233,35 @@ func TestSinksOfAWaitingJobGoOnOnlyWithoutRegionsThatAreAway(t *testing.T) {
 	r.expectOut("back", c0)
 	if away := r.stillAway(); len(away) > 0 {
 		t.Errorf("%v stays away", away)
+	}
+}
+
+func TestAWaitingJobCountsTheSourcesThatAreReadFromACopy(t *testing.T) {
+	r := newRig(t, unchosen)
+	r.pass(time.Minute, r.b)
+	r.expectOut("lost", b0, b1)
+	r.read(11, b0)
+	r.expectOut("one is copied", b1)
+	r.pass(movedWithin, r.b)
+	r.expectOut("at the copy's end", b0, b1)
+}
+
+func TestAFoldGoesOnOnlyByItsOwnFile(t *testing.T) {
+	const fold = `{name: f, sources: [{topic: events, format: json, time: {field: ts, unit: ms}, key: [k], takes: {v: int}}],
+		fold: {call: p.f, version: 1, gives: {n: int}}, emit: {%s sinks: [{kafka: {topic: out}}]}}`
+	for choice, out := range map[string][]crdt.Source{"": nil, "unreachable: {partial: 400ms},": {b0, b1}} {
+		r := newRig(t, "")
+		r.job = peertest.NewJob(t, 2, fmt.Appendf(nil, fold, choice))
+		j, err := job.Parse("f", r.job.Add.File)
+		r.must(err)
+		r.job.Add.Pinned = j.Builtins()
+		r.apply(r.job.Add)
+		r.defaults = registry.Defaults{Partial: true}
+		r.away = []crdt.RegionID{"b"}
+		r.pass(time.Second, r.b)
+		r.expectOut("after a second")
+		r.pass(r.unreachableAfter, r.b)
+		r.expectOut("unreachable", out...)
 	}
 }
 

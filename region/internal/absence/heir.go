@@ -19,7 +19,9 @@ func (s *sight) heirs() (list []crdt.RegionID) {
 	if !s.state.Owns() || own.logs.Downtime(s.now) < logwatch.Noticed {
 		return nil
 	}
-	if all := s.state.Generations(); !slices.ContainsFunc(all, ownerWritesToLog) || slices.ContainsFunc(all, s.readsOwnLog) {
+	// While records still come, the cluster is slow, or has lost only some brokers.
+	reads := func(g *shard.Generation) bool { return s.anyMoved(g, s.self) }
+	if all := s.state.Generations(); !slices.ContainsFunc(all, ownerWritesToLog) || slices.ContainsFunc(all, reads) {
 		return nil
 	}
 	for _, r := range s.regions {
@@ -34,14 +36,4 @@ func (s *sight) heirs() (list []crdt.RegionID) {
 func ownerWritesToLog(g *shard.Generation) bool {
 	withoutTarget := func(sink job.Sink) bool { return len(sinks.Named(sink.Kind()).Settings) == 0 }
 	return !g.Job.Emit.EveryRegion && g.Job.Needs().Shards && slices.ContainsFunc(g.Job.Emit.Sinks, withoutTarget)
-}
-
-// readsOwnLog reports whether records still come from this region's cluster. Then it is slow, or has lost only some brokers.
-func (s *sight) readsOwnLog(g *shard.Generation) bool {
-	for st := range g.Sources(s.self) {
-		if s.moved(g, st) {
-			return true
-		}
-	}
-	return false
 }
