@@ -12,6 +12,7 @@ import (
 // fieldTimes are the fields of an input that are plan.OwnTime. They tell expressions what only a field's state or the source's
 // `time` knows: its unit, layout and zone.
 type fieldTimes struct {
+	in     *plan.Input
 	event  int // the one that holds the event time, or -1
 	others []fieldTime
 }
@@ -19,7 +20,7 @@ type fieldTimes struct {
 type fieldTime struct{ slot, of int }
 
 func newFieldTimes(in *plan.Input) fieldTimes {
-	t := fieldTimes{event: -1}
+	t := fieldTimes{in: in, event: -1}
 	for slot, f := range in.Fields {
 		if f.Own != plan.OwnTime {
 			continue
@@ -48,7 +49,36 @@ func (t *fieldTimes) fill(row *decode.Row) {
 		}
 		row.Values[f.slot] = crdt.Null()
 		if known {
-			row.Values[f.slot] = crdt.Int(ms)
+			row.Values[f.slot] = t.value(row, f.of, ms)
 		}
+	}
+}
+
+// setEvent gives the field of the event time its value, if there is one.
+func (t *fieldTimes) setEvent(row *decode.Row, ms int64) {
+	if t.event >= 0 {
+		row.Values[t.event] = t.value(row, t.in.Time.Field, ms)
+	}
+}
+
+// value returns the milliseconds of a field's time. They are a decimal if the field has microseconds that the job keeps.
+func (t *fieldTimes) value(row *decode.Row, field int, ms int64) crdt.Value {
+	if t.in.KeepsMicros {
+		if us := row.Micros(field, t.in.Time.Unit); us != 0 {
+			return crdt.DecimalOf(1000*ms+us, 3)
+		}
+	}
+	return crdt.Int(ms)
+}
+
+// copyMicros gives a row the microseconds of the instants that were decoded last. Those of an array's elements are not kept.
+func (v *view) copyMicros(to *decode.Row) {
+	from := v.last.row
+	for i, slot := range v.last.slots {
+		var us int64
+		if slot >= 0 && from.States[slot] == decode.Instant && !v.input.Fields[i].Item {
+			us = from.Micros(slot, "")
+		}
+		to.SetMicros(i, us)
 	}
 }

@@ -58,9 +58,14 @@ func newCSV(in *plan.Input, layout decode.Layout, names []string) (decode.Decode
 	if in.Decoder < 2 {
 		return decode.NewCSV(layout.Columns, names)
 	}
-	return decode.NewDelimited(layout, names, lists.Map(names, func(name string) bool {
+	d, err := decode.NewDelimited(layout, names, lists.Map(names, func(name string) bool {
 		return slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Name == name && (f.Number || f.Type == plan.Decimal) })
 	}))
+	if err != nil {
+		return nil, err
+	}
+	d.WholeFractions = in.Decoder > 2
+	return d, nil
 }
 
 func newJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {

@@ -170,8 +170,8 @@ func (k *looker) judgeBytes(r *log.Record, l *look) (v Decision) {
 		return v
 	}
 	v.Time = et
-	if k.view != nil && k.view.times.event >= 0 {
-		k.row.Values[k.view.times.event] = crdt.Int(et)
+	if k.view != nil {
+		k.view.times.setEvent(k.row, et)
 	}
 	v.Reason = k.implausible(et, r.Timestamp)
 	if v.Reason != "" {

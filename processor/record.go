@@ -87,6 +87,8 @@ func (k *looker) identify(l *look) (reason string) {
 	switch {
 	case err != nil:
 		return err.Error()
+	case id.IsNull() && expr.Tree(k.input.Unique).Op == expr.Row:
+		return fmt.Sprintf("a part of its id for unique, %.*s, is null or absent; coalesce gives it a value", expr.MaxBytes, k.input.Unique)
 	case id.IsNull() && !mutant.On("null-id-counts"):
 		return fmt.Sprintf("its id for unique, %.*s, is null or absent", expr.MaxBytes, k.input.Unique)
 	}

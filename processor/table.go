@@ -202,9 +202,7 @@ func (k *looker) versionTime(r *log.Record, deletes bool) Decision {
 	case why != "":
 		return Decision{Outcome: crdt.Implausible, Time: et, Reason: why}
 	}
-	if k.view.times.event >= 0 {
-		k.row.Values[k.view.times.event] = crdt.Int(et)
-	}
+	k.view.times.setEvent(k.row, et)
 	return Decision{Outcome: crdt.Counted, Time: et}
 }
 

@@ -238,6 +238,9 @@ func (k *looker) see(r *log.Record, l *look) error {
 			k.row.Values[i], k.row.States[i] = v.own(f, r)
 		}
 	}
+	if v.input.KeepsMicros {
+		v.copyMicros(k.row)
+	}
 	v.times.fill(k.row)
 	v.ofRecord.apply(k.row)
 	k.row.Remark = v.last.remarked()

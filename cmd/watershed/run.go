@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
@@ -148,6 +149,7 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(o.file.Reword(w)))
 	}
 	for i := range left {
+		left[i].Reason = o.file.Locate(left[i].Reason)
 		left[i].Advice = o.file.Reword(left[i].Advice)
 		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(describeLeftOut(&left[i], stats.Events)))
 	}
@@ -157,11 +159,15 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 	if n := stats.Late + stats.Implausible + stats.Invalid; o.strict && n > 0 {
 		return fmt.Errorf("--strict: %d of %d events are not in the rows", n, stats.Events)
 	}
-	if i := slices.IndexFunc(left, func(l bounded.LeftOut) bool { return l.Stage != "" }); o.strict && i >= 0 {
+	if i := slices.IndexFunc(left, func(l bounded.LeftOut) bool { return l.Stage != "" && l.Outcome != bounded.Failed }); o.strict && i >= 0 {
 		return fmt.Errorf("--strict: %s has left out rows", left[i].Stage)
 	}
 	if why := r.Lacks(); o.strict && why != "" {
 		return fmt.Errorf("--strict: %s", why)
+	}
+	// In YAML that null is what derive promises, and scripts rely on it.
+	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Outcome == bounded.Failed }); o.strict && ok && sqljob.IsSQL(o.job) {
+		return fmt.Errorf("--strict: an expression fails in %s", l.Stage)
 	}
 	return nil
 }
@@ -173,7 +179,9 @@ func describeLeftOut(l *bounded.LeftOut, events uint64) string {
 		are, them = "is", "it"
 	}
 	s := fmt.Sprintf("%d of %d events %s %s and not in the rows: %s: %s", l.Events, events, are, l.Outcome, l.Place(), l.Reason)
-	if l.Stage != "" {
+	if l.Outcome == bounded.Failed {
+		s = fmt.Sprintf("warning: an expression fails for %s of %s: %s: %s", describeRows(l), l.Stage, l.Place(), l.Reason)
+	} else if l.Stage != "" {
 		s = fmt.Sprintf("%s leaves out %s: %s: %s", l.Stage, describeRows(l), l.Place(), l.Reason)
 	}
 	if l.Advice != "" {

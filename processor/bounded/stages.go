@@ -12,6 +12,9 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
+// Failed is the Outcome of rows for which derive or having fails.
+const Failed = "failed"
+
 // rowsOf calls emit for each row that a stage makes of its slots.
 func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit func(*job.Row) error) error {
 	if own, ok := from.(*slots); ok {
@@ -23,6 +26,11 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 	span.EmptyKey = true
 	span.Caveat = func(c rows.Caveat, _ int64) { r.caveats[c].Store(true) }
 	span.Overflowed = func([]byte, int64, int64) { r.overflowed.Add(1) }
+	span.Derived = func(key []byte, end int64, failure error) {
+		if failure != nil {
+			r.leaveOut(LeftOut{Outcome: Failed, Reason: failure.Error()}, stage, stage, key, end)
+		}
+	}
 	switch {
 	case stage.Needs().Pairs:
 		return r.pairsOf(ctx, stage, span, from, emit)

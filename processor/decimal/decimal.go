@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/big"
 	"math/bits"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
@@ -86,6 +87,33 @@ func Quotient(a, b crdt.Value) (crdt.Value, bool) {
 		return q, false
 	}
 	return Trim(q), true
+}
+
+// SQLQuotient is Divide to the scale that PostgreSQL chooses: enough for 16 digits, and no less than that of a or b.
+func SQLQuotient(a, b crdt.Value) (crdt.Value, bool) {
+	weightA, firstA := leadingGroup(a)
+	weightB, firstB := leadingGroup(b)
+	weight := weightA - weightB
+	if firstA <= firstB {
+		weight--
+	}
+	scale := max(quotientDigits-4*weight, a.Scale(), b.Scale())
+	return Divide(a, b, min(scale, crdt.MaxDecimalDigits))
+}
+
+// leadingGroup returns the first digit of a number in base 10,000, and the power that it counts. Both are 0 for zero.
+func leadingGroup(v crdt.Value) (weight, digit int) {
+	var room [32]byte
+	digits := bytes.TrimLeft(v.AppendJSON(room[:0]), "-0.")
+	digits = slices.DeleteFunc(digits, func(c byte) bool { return c == '.' })
+	if len(digits) == 0 {
+		return 0, 0
+	}
+	exponent := len(digits) - v.Scale() - 1
+	for _, c := range append(digits, "000"...)[:exponent&3+1] {
+		digit = 10*digit + int(c-'0')
+	}
+	return exponent >> 2, digit
 }
 
 // wholeDigits returns the number of digits before the point, or minus that of the zeros behind it.

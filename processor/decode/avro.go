@@ -213,6 +213,9 @@ func (s *scan) whole(p *avroPlan, slot int, v int64) {
 		s.setScratchText(slot, time.Unix(v*86_400, 0).UTC().AppendFormat(s.scratch, time.DateOnly))
 	default:
 		s.row.Values[slot], s.row.States[slot] = p.units.convert(v)
+		if p.units.state == Instant {
+			s.row.SetMicros(slot, p.units.micros(v))
+		}
 	}
 }
 

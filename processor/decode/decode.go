@@ -85,6 +85,8 @@ type Row struct {
 	States []State
 	Items  Items
 	Remark *Remark // decoders only set it; whoever takes it clears it
+
+	micros []int64 // by field; nil until one has microseconds
 }
 
 // NewRow returns a row for n wanted fields.
@@ -96,6 +98,7 @@ func NewRow(n int) *Row {
 func (r *Row) Reset() {
 	clear(r.Values)
 	clear(r.States)
+	clear(r.micros)
 }
 
 func (r *Row) set(i int, v crdt.Value) {

@@ -14,6 +14,9 @@ import (
 // Delimited decodes CSV records in a Dialect: version 2 of the format. A record has a field for each column; extra empty
 // fields at its end are ignored. Spaces may surround a quoted field or a number.
 type Delimited struct {
+	// WholeFractions lets a column of integers take 5.0, as version 3 does.
+	WholeFractions bool
+
 	dialect Dialect
 	columns []Column
 	slots   []int  // by column: index among the wanted fields, -1 if not wanted
@@ -150,7 +153,7 @@ func (d *Delimited) take(column, slot int, text []byte, row *Row) {
 	if v, ok := d.value(d.columns[column].Type, text); ok {
 		row.set(slot, v)
 	} else {
-		row.spoil(slot, mistyped)
+		row.spoil(slot, fmt.Sprintf("%.40q, %s (%s)", text, mistyped, typeNames[d.columns[column].Type]))
 	}
 }
 
@@ -165,14 +168,31 @@ func (d *Delimited) value(t ColumnType, text []byte) (crdt.Value, bool) {
 	case TextColumn:
 		return crdt.Text(borrow(text)), true
 	case IntColumn:
-		v, ok := crdt.RawIn(borrow(text), d.dialect.Notation).Spelled()
-		return v, ok && v.Kind() != crdt.KindFloat
+		return d.integer(text)
 	case FloatColumn:
 		return d.float(text)
 	case BoolColumn:
 		return boolean(text)
 	}
 	return crdt.RawIn(borrow(text), d.dialect.Notation), true
+}
+
+var typeNames = [...]string{IntColumn: "int", FloatColumn: "float", BoolColumn: "bool"}
+
+func (d *Delimited) integer(text []byte) (crdt.Value, bool) {
+	raw := crdt.RawIn(borrow(text), d.dialect.Notation)
+	v, ok := raw.Spelled()
+	if !ok || v.Kind() != crdt.KindFloat {
+		return v, ok
+	}
+	// 1.23457E+11 is what a spreadsheet has left of a long id, and 1.000 may be a thousand.
+	fraction := len(text) - 1 - bytes.LastIndexAny(text, ".,")
+	if !d.WholeFractions || bytes.ContainsAny(text, "eE") || (fraction == 3 && d.dialect.separator() != ',') {
+		return v, false
+	}
+	v, ok = raw.AsDecimal()
+	v = v.Canonical()
+	return v, ok && v.Kind() == crdt.KindInt
 }
 
 func (d *Delimited) float(text []byte) (crdt.Value, bool) {

@@ -50,6 +50,7 @@ func (s *scan) messageValue(slot int, t *schema.Type, p *parts) {
 	case schema.Timestamp:
 		if within(1, times.Min/1000, times.Max/1000) && within(2, 0, 1e9-1) {
 			s.instant(slot, n[1]*1000+n[2]/1e6)
+			s.row.SetMicros(slot, n[2]/1000%1000)
 		}
 	case schema.Span:
 		if within(1, -maxSpan, maxSpan) && within(2, 1-1e9, 1e9-1) {

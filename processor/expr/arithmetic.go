@@ -54,6 +54,7 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 		op = joinTexts
 	}
 	exact := c.decimalOperator(n, op)
+	grows := c.isTotal(n)
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		x, err := l(rec)
 		if err != nil {
@@ -71,6 +72,9 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 			op = exact
 		}
 		v, err := op(x, y, f)
+		if grows && err == f.overflow {
+			return exact(x, y, f)
+		}
 		if err == f.types {
 			err = f.types.of(x, y)
 		}

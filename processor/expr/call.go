@@ -44,7 +44,7 @@ func (c *check) call(at int, n *ast.CallNode) *Node {
 	case given < len(f.takes)-f.optional || given > len(f.takes) && !f.folds:
 		return c.fail(at, f.usage, "%s with %d arguments", name, given)
 	}
-	if name == "decimal" {
+	if name == decimalName || name == numericName {
 		c.exact = append(c.exact, exactParts(n.Arguments[0])...)
 	}
 	return c.apply(at, name, lists.Map(n.Arguments, c.node)...)

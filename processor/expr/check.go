@@ -26,7 +26,7 @@ type Scope struct {
 	// Exact is Field for a name under decimal(x, s), which must not have gone through a float. It may be nil.
 	Exact func(path []string) (b Binding, problem string)
 	// TimeOf returns a slot that holds the milliseconds of a field's time where its source knows them, as it does of its event time and of
-	// a schema's timestamps, and null elsewhere. It may be nil.
+	// a schema's timestamps, and null elsewhere. Microseconds make them a decimal. It may be nil.
 	TimeOf func(path []string) (slot int, ok bool)
 }
 
@@ -62,6 +62,10 @@ type Checker struct {
 	IsAggregate func(name string) bool // for a hint where one is called as a function
 	// SQLNulls makes ==, != and in give null for a null operand, and lets null pass wherever a Use says NullFails.
 	SQLNulls bool
+	// SQLNumbers keeps the types of integers and floats through arithmetic and choices, and the digits of sums beyond 64 bits.
+	SQLNumbers bool
+	// WideDecimals lets decimal(x, s) give more than 64 bits, except of a record's field without a type.
+	WideDecimals bool
 	// LongLists is set once an expression is within its limits only because lists don't count.
 	LongLists bool
 	// Interrupt, if set, is called during long searches, which fail if it does. Only one goroutine may then use the programs.
@@ -90,12 +94,12 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	if c.problems != nil {
 		return nil, c.problems
 	}
-	g := compiler{Use: use, version: k.Version, sqlNulls: k.SQLNulls}
+	g := compiler{Use: use, version: k.Version, sqlNulls: k.SQLNulls, sqlNumbers: k.SQLNumbers, wideDecimals: k.WideDecimals}
 	prog := &Program{source: p.source, tree: tree, bare: -1}
 	switch path, named := pathOf(p.root); {
 	case named && tree.Op == Literal && k.HasFunction(nullWord):
 		return prog.converted(nullWord, constant(crdt.Null())), nil
-	case named && (!use.Aggregated || use.Scope.Record || tree.Texts == nil):
+	case named && !g.isTotal(tree) && (!use.Aggregated || use.Scope.Record || tree.Texts == nil):
 		b, _ := use.Scope.Field(path)
 		prog.bare, prog.eval = b.Slot, use.Scope.loosen(use.Scope.bareField(b.Slot, path))
 	case tree.Op == Row:
@@ -163,6 +167,9 @@ func (c *check) passesNull(n *Node) *Node {
 
 func (c *check) node(n ast.Node) *Node {
 	out := scaled(c.unscaled(n))
+	if c.job.SQLNumbers {
+		out.Numbers = out.narrowest()
+	}
 	out.Time = out.Time || allTimes(out.choices()...)
 	return out
 }

@@ -25,9 +25,11 @@ import (
 // compiler turns the tree of one expression into closures.
 type compiler struct {
 	Use
-	version   uint16 // of expressions
-	sqlNulls  bool
-	unwritten map[*Node]evalFn // the milliseconds of the calls that give times
+	version      uint16 // of expressions
+	sqlNulls     bool
+	sqlNumbers   bool
+	wideDecimals bool
+	unwritten    map[*Node]evalFn // the microseconds of the calls that give times
 }
 
 // fault makes the error of an evaluation that fails at n.
@@ -97,10 +99,13 @@ func (c *compiler) binary(n *Node, l, r evalFn) evalFn {
 		}
 		return equality(l, r, c.equal(), op == "!=")
 	case "<", "<=", ">", ">=":
-		if x, y := c.unwritten[n.Args[0]], c.unwritten[n.Args[1]]; x != nil && y != nil { // times sort as their milliseconds do
+		order := c.order()
+		if x, y := c.unwritten[n.Args[0]], c.unwritten[n.Args[1]]; x != nil && y != nil { // times sort as their microseconds do
 			l, r = x, y
+		} else if allTimes(n.Args...) {
+			order = orderTimes
 		}
-		return ordering(l, r, c.order(), op, c.fault(n, "%s of values that have no order", op))
+		return ordering(l, r, order, op, c.fault(n, "%s of values that have no order", op))
 	case "contains", "startsWith", "endsWith":
 		test := map[string]func(string, string) bool{"contains": strings.Contains, "startsWith": strings.HasPrefix, "endsWith": strings.HasSuffix}[op]
 		return textual(l, r, test, c.fault(n, "%s of what is no text", op))
@@ -122,6 +127,10 @@ func (c *compiler) field(n *Node) evalFn {
 			return v, nil
 		case v.IsUnusable():
 			return crdt.Value{}, tooBig.unusable(name, v)
+		case c.isTotal(n):
+			if d, ok := crdt.ParseDecimal(v.Text()); ok {
+				return d, nil
+			}
 		}
 		return bigToFloat(v, tooBig)
 	}

@@ -11,6 +11,7 @@ import (
 
 const (
 	decimalName  = "decimal"
+	numericName  = "numeric"
 	decimalUsage = "decimal(x, places 0 to 38)"
 	roundUsage   = "round(x) or round(x, places), halves away from zero"
 )
@@ -40,6 +41,10 @@ func checkDecimal(c *check, call *Node) evaluator {
 func (c *compiler) decimal(n *Node, x evalFn) evalFn {
 	scale := n.Scale
 	wrong, over := c.fault(n, "decimal of what is no number"), c.fault(n, "decimal with %d places %s", scale, overflows)
+	wide := c.wideDecimals && (c.sqlNulls || !c.Scope.Record || n.Args[0].Numbers != 0)
+	if wide {
+		over = c.fault(n, "decimal with %d places %s", scale, tooLong)
+	}
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := x(rec)
 		if err != nil || v.IsNull() {
@@ -50,7 +55,7 @@ func (c *compiler) decimal(n *Node, x evalFn) evalFn {
 			d, ok = decimal.Round(v, scale)
 		}
 		switch _, fits := d.Units(); {
-		case ok && (fits || mutant.On("decimal-of-any-size")):
+		case ok && (fits || wide || mutant.On("decimal-of-any-size")):
 			return d, nil
 		case ok || isNumber(v):
 			return crdt.Value{}, over.of(v)
@@ -160,6 +165,27 @@ func fnDiv(x, y, _ crdt.Value) (crdt.Value, string) {
 		}
 	}
 	return x, overflows
+}
+
+// fnNumeric gives a number or a text as a decimal with the places that it has.
+func fnNumeric(x, _, _ crdt.Value) (crdt.Value, string) {
+	d, ok := x.AsDecimal()
+	if !ok && !isNumber(x) {
+		return x, noNumber
+	}
+	return decimalResult(d, ok)
+}
+
+func fnQuotient(x, y, _ crdt.Value) (crdt.Value, string) {
+	a, ok := x.AsDecimal()
+	b, ok2 := y.AsDecimal()
+	switch {
+	case !ok || !ok2:
+		return x, tooLong
+	case decimal.Sign(b) == 0:
+		return x, byZero
+	}
+	return decimalResult(decimal.SQLQuotient(a, b))
 }
 
 // checkRound prepares round(x, places).

@@ -26,6 +26,7 @@ type function struct {
 	gives   Type
 	numbers Numbers
 	time    bool // it gives a time
+	micros  bool // it reads the microseconds of a text or a number
 
 	evaluate evaluator
 	// prepare looks at a call whose arguments are checked. It reads those that must be literals, and may narrow the call's type. If it
@@ -58,6 +59,8 @@ var functions = map[string]function{
 	"string": {usage: "string(x)", takes: []Type{Bool | Number | Text}, gives: Text, evaluate: fnString},
 
 	decimalName: {usage: decimalUsage, takes: []Type{Number | Text, Number}, gives: Number, numbers: Decimals, prepare: checkDecimal},
+	numericName: {usage: "numeric(x)", takes: []Type{Null | Number | Text}, gives: Number, evaluate: fnNumeric},
+	"quotient":  {usage: "quotient(x, y)", takes: []Type{Number, Number}, gives: Number, evaluate: fnQuotient},
 
 	"geohash": {usage: geohashUsage, takes: []Type{Number, Number, Number}, gives: Text, evaluate: fnGeohash, prepare: checkGeohash},
 
@@ -89,10 +92,10 @@ var functions = map[string]function{
 	"same":     {usage: "same(x, y)", takes: []Type{anything, anything}, nulls: true, gives: Bool, evaluate: fnSame},
 	"index_of": {usage: "index_of(list, x)", takes: []Type{Null | List, anything}, gives: Number, numbers: Integers, evaluate: fnIndexOf},
 	"nullif":   {usage: "nullif(x, y)", takes: []Type{anything, anything}, nulls: true, evaluate: fnNullIf, prepare: givesOne},
-	"least":    {usage: "least(x, y, ...)", takes: []Type{Null | Number | Text}, folds: true, nulls: true, evaluate: extreme(-1), prepare: givesOne},
-	"greatest": {usage: "greatest(x, y, ...)", takes: []Type{Null | Number | Text}, folds: true, nulls: true, evaluate: extreme(1), prepare: givesOne},
+	"least":    {usage: "least(x, y, ...)", takes: []Type{Null | Number | Text}, folds: true, nulls: true, prepare: prepareExtreme(-1)},
+	"greatest": {usage: "greatest(x, y, ...)", takes: []Type{Null | Number | Text}, folds: true, nulls: true, prepare: prepareExtreme(1)},
 
-	"timestamp":     {usage: `timestamp(x) or timestamp(x, "ms")`, takes: []Type{moment, Text}, optional: 1, gives: Text, time: true, evaluate: fnMillis, prepare: checkUnit},
+	"timestamp":     {usage: `timestamp(x) or timestamp(x, "ms")`, takes: []Type{moment, Text}, optional: 1, gives: Text, time: true, evaluate: fnTimestamp, prepare: checkUnit},
 	"millis":        {usage: "millis(time)", takes: []Type{moment}, gives: Number, numbers: Integers, evaluate: fnMillis},
 	"truncate_time": {usage: `truncate_time(time, "day", "zone")`, takes: []Type{moment, Text, Text}, optional: 1, gives: Text, time: true, prepare: prepareTruncate},
 	"bin_time":      {usage: "bin_time(time, milliseconds, origin)", takes: []Type{moment, Number, moment}, optional: 1, gives: Text, time: true, evaluate: fnBinTime},
@@ -101,6 +104,10 @@ var functions = map[string]function{
 	"from_zone":     {usage: `from_zone(time, "zone")`, takes: []Type{moment, Text}, gives: Text, time: true, prepare: shifting(times.FromLocal)},
 	"format_time":   {usage: `format_time(time, "2006-01-02", "zone")`, takes: []Type{moment, Text, Text}, optional: 1, gives: Text, prepare: prepareFormat},
 	"parse_time":    {usage: `parse_time(text, "2006-01-02", "zone")`, takes: []Type{Text, Text, Text}, optional: 1, gives: Text, time: true, prepare: prepareParse},
+
+	"timestamp_us":  {usage: `timestamp_us(x) or timestamp_us(x, "us")`, takes: []Type{moment, Text}, optional: 1, gives: Text, time: true, micros: true, evaluate: fnMicros, prepare: checkUnit},
+	"micros":        {usage: "micros(time)", takes: []Type{moment}, gives: Number, numbers: Integers, micros: true, evaluate: fnMicros},
+	"parse_time_us": {usage: `parse_time_us(text, "2006-01-02", "zone")`, takes: []Type{Text, Text, Text}, optional: 1, gives: Text, time: true, prepare: prepareParse},
 
 	"year":    timePart("year", time.Time.Year),
 	"quarter": timePart("quarter", quarter),

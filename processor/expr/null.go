@@ -48,8 +48,19 @@ func fnNullIf(x, y, _ crdt.Value) (crdt.Value, string) {
 	return x, ""
 }
 
+// prepareExtreme prepares least or greatest.
+func prepareExtreme(sign int) func(*check, *Node) evaluator {
+	return func(c *check, call *Node) evaluator {
+		givesOne(c, call)
+		if allTimes(call.Args...) {
+			return extreme(sign, orderTimes)
+		}
+		return extreme(sign, orderSpelled)
+	}
+}
+
 // extreme returns x unless y compares as sign to it. It skips null.
-func extreme(sign int) evaluator {
+func extreme(sign int, order func(x, y crdt.Value) (int, bool)) evaluator {
 	return func(x, y, _ crdt.Value) (crdt.Value, string) {
 		if x.IsNull() {
 			return y, ""
@@ -57,7 +68,7 @@ func extreme(sign int) evaluator {
 		if y.IsNull() {
 			return x, ""
 		}
-		switch c, ok := orderSpelled(y, x); {
+		switch c, ok := order(y, x); {
 		case !ok:
 			return x, noOrder
 		case c == sign:

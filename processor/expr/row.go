@@ -147,6 +147,7 @@ func (l *listIndex) find(list, x crdt.Value) (int64, bool) {
 type rowMaker struct {
 	items    []Program
 	tooLarge *EvalError
+	whole    bool // a null item makes the row null
 }
 
 func (c *compiler) row(n *Node) *rowMaker {
@@ -166,6 +167,15 @@ func (c *compiler) row(n *Node) *rowMaker {
 	return m
 }
 
+// NullIfAnyIs returns a call of row that gives null if any of its items is null. It returns other programs as they are.
+func NullIfAnyIs(p *Program) *Program {
+	if p.row == nil {
+		return p
+	}
+	m := &rowMaker{items: p.row.items, tooLarge: p.row.tooLarge, whole: true}
+	return &Program{source: p.source, tree: p.tree, eval: m.eval, row: m, bare: -1}
+}
+
 func (m *rowMaker) eval(rec []crdt.Value) (crdt.Value, error) {
 	v, _, err := m.evalInto(nil, rec)
 	return v, err
@@ -180,6 +190,9 @@ func (m *rowMaker) evalInto(b []byte, rec []crdt.Value) (v crdt.Value, _ []byte,
 		}
 		if size += len(v.Text()); size > maxRowBytes || v.Kind() == crdt.KindList && DepthOf(v) >= maxRowDepth {
 			return crdt.Value{}, b, m.tooLarge
+		}
+		if m.whole && Item(v).IsNull() {
+			return crdt.Null(), b, nil
 		}
 		items = append(items, Item(v))
 	}

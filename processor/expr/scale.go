@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/decimal"
 )
 
@@ -95,3 +96,33 @@ func CommonNumbers(parts ...*Node) (numbers Numbers, scale int) {
 	}
 	return numbers, scale
 }
+
+// narrowest returns Integers or Floats for a part that SQL gives one of these types, and else the part's Numbers. So of integers only
+// sums stay Counted, and those that are rounded.
+func (n *Node) narrowest() Numbers {
+	if n.Type&^Null != Number || (n.Numbers != 0 && n.Numbers != Counted) {
+		return n.Numbers
+	}
+	rounds := n.Op == Call && slices.Contains([]string{"ceil", "floor", "round"}, n.Name)
+	operands := n.choices()
+	if n.Op == Binary || n.Op == Unary || (n.Op == Call && n.Name == "abs") || rounds {
+		operands = n.Args
+	}
+	all := func(of ...Numbers) bool {
+		return operands != nil && lists.All(operands, func(x *Node) bool { return x.Type == Null || slices.Contains(of, x.Numbers) })
+	}
+	switch {
+	case n.Numbers == Counted && (n.Op == Literal || (n.Op == Call && n.Name == "len") || (all(Integers) && !rounds)):
+		return Integers
+	case n.Numbers == Counted:
+		return Counted
+	case n.Op == Literal, all(Floats, Written):
+		return Floats
+	case n.Op == Binary && (n.Args[0].Numbers == Floats || n.Args[1].Numbers == Floats || (n.Name == "/" && all(Integers, Written))):
+		return Floats
+	}
+	return 0
+}
+
+// isTotal reports whether a part is a sum of integers, or is computed from one. Beyond 64 bits it is a decimal.
+func (c *compiler) isTotal(n *Node) bool { return c.sqlNumbers && n.Numbers == Counted }

@@ -12,11 +12,12 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
+	"github.com/watershed-db/watershed/processor/decimal"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
-// A time is a text of the form 2026-03-05T09:00:00.000Z, which sorts as time does. The evaluators of functions take and give its
-// milliseconds since 1970, and a time is written only where something else gets it.
+// A time is a text of the form 2026-03-05T09:00:00.000Z, with six places if it has microseconds. The evaluators of functions take and give its
+// microseconds since 1970, and a time is written only where something else gets it.
 
 // moment is what a function takes as a time: a text of ISO 8601, or a field whose time its source knows.
 const moment = Number | Text | 1<<7
@@ -28,12 +29,8 @@ func allTimes(parts ...*Node) bool {
 }
 
 // Zoned reports whether the expression names a time zone.
-func (n *Node) Zoned() (zoned bool) {
-	n.walk(func(part *Node) bool {
-		zoned = zoned || part.zoned
-		return true
-	})
-	return zoned
+func (n *Node) Zoned() bool {
+	return n.Has(func(part *Node) bool { return part.zoned })
 }
 
 // takesTime checks an argument that is a time.
@@ -48,7 +45,7 @@ func (c *check) takesTime(call, arg *Node) {
 
 // unitOf returns the unit of the numbers that a call takes as times, or "".
 func unitOf(call *Node) string {
-	if call.Name == "timestamp" && len(call.Args) > 1 {
+	if (call.Name == "timestamp" || call.Name == "timestamp_us") && len(call.Args) > 1 {
 		return call.Args[1].Value.Text()
 	}
 	return ""
@@ -59,7 +56,7 @@ func (c *compiler) call(n *Node, args []evalFn) evalFn {
 	f := functions[n.Name]
 	for i, arg := range n.Args {
 		if f.typeOf(i) == moment {
-			args[i] = c.millis(n, arg, args[i])
+			args[i] = c.micros(n, arg, args[i])
 		}
 	}
 	eval := once(n, call(n, args, c.Where))
@@ -75,12 +72,13 @@ func (c *compiler) call(n *Node, args []evalFn) evalFn {
 		if err != nil || v.IsNull() {
 			return v, err
 		}
-		return crdt.Text(times.Text(v.Int())), nil
+		return crdt.Text(times.MicroText(v.Int())), nil
 	})
 }
 
-// millis evaluates an argument of a call as the milliseconds of a time.
-func (c *compiler) millis(call, arg *Node, eval evalFn) evalFn {
+// micros evaluates an argument of a call as the microseconds of a time. What is no time yet is cut to milliseconds, unless the function
+// is one that reads microseconds.
+func (c *compiler) micros(call, arg *Node, eval evalFn) evalFn {
 	if unwritten := c.unwritten[arg]; unwritten != nil {
 		return unwritten
 	}
@@ -89,9 +87,14 @@ func (c *compiler) millis(call, arg *Node, eval evalFn) evalFn {
 	numbers, _ := times.NewClock(unit, "", time.UTC)
 	unitless := c.fault(call, `%s of a number without a unit, as timestamp(x, "ms") has,`, call.Name)
 	timed := arg.timed && !mutant.On("time-of-a-field-ignored")
+	fine := arg.Time || functions[call.Name].micros
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		if timed && !rec[arg.timeSlot].IsNull() {
-			return rec[arg.timeSlot], nil
+			us := slotMicros(rec[arg.timeSlot])
+			if !fine {
+				us -= remainder(us, 1000)
+			}
+			return crdt.Int(us), nil
 		}
 		v, err := eval(rec)
 		if err != nil || v.IsNull() {
@@ -104,8 +107,11 @@ func (c *compiler) millis(call, arg *Node, eval evalFn) evalFn {
 			}
 			ms, err = numbers.Parse(v)
 		}
+		if err == nil && fine {
+			return crdt.Int(1000*ms + times.CutOff(v, unit)), nil
+		}
 		if err == nil {
-			return crdt.Int(ms), nil
+			return crdt.Int(1000 * ms), nil
 		}
 		if _, isNumber := number(v); isNumber && unit == "" {
 			return v, unitless
@@ -114,15 +120,31 @@ func (c *compiler) millis(call, arg *Node, eval evalFn) evalFn {
 	}
 }
 
-// instant returns the result of a function that gives a time.
-func instant(ms int64) (crdt.Value, string) {
+// slotMicros returns the microseconds of what a slot of Scope.TimeOf holds.
+func slotMicros(v crdt.Value) int64 {
+	if v.Kind() == crdt.KindInt {
+		return 1000 * v.Int()
+	}
+	ms, _ := decimal.Round(v, 3)
+	us, _ := ms.Units()
+	return us
+}
+
+// instant returns the result of a function that gives a time: some milliseconds, and the microseconds beyond them.
+func instant(ms, us int64) (crdt.Value, string) {
 	if !times.InRange(ms) {
 		return crdt.Value{}, outOfYears
 	}
-	return crdt.Int(ms), ""
+	return crdt.Int(1000*ms + us), ""
 }
 
-func fnMillis(t, _, _ crdt.Value) (crdt.Value, string) { return t, "" }
+func millisOf(t crdt.Value) int64 { return times.FloorDiv(t.Int(), 1000) }
+
+func fnMicros(t, _, _ crdt.Value) (crdt.Value, string)    { return t, "" }
+func fnMillis(t, _, _ crdt.Value) (crdt.Value, string)    { return crdt.Int(millisOf(t)), "" }
+func fnTimestamp(t, _, _ crdt.Value) (crdt.Value, string) { return crdt.Int(1000 * millisOf(t)), "" }
+
+func orderTimes(x, y crdt.Value) (int, bool) { return times.Compare(x.Text(), y.Text()), true }
 
 // choice returns an argument of a call that must be one of some words.
 func (c *check) choice(call *Node, argument int, words ...string) string {
@@ -161,7 +183,7 @@ func timePart(name string, part func(time.Time) int) function {
 		prepare: func(c *check, call *Node) evaluator {
 			z := c.zone(call, 1)
 			return func(t, _, _ crdt.Value) (crdt.Value, string) {
-				return crdt.Int(int64(part(time.UnixMilli(t.Int()).In(z)))), ""
+				return crdt.Int(int64(part(time.UnixMicro(t.Int()).In(z)))), ""
 			}
 		}}
 }
@@ -193,11 +215,11 @@ func prepareTruncate(c *check, call *Node) evaluator {
 	z, size, firstDay := c.zone(call, 2), clockUnits[unit], firstDays[unit]
 	return func(t, _, _ crdt.Value) (crdt.Value, string) {
 		if firstDay == nil { // an hour that the clocks show twice stays two hours
-			return instant(t.Int() - remainder(times.ToLocal(t.Int(), z), size))
+			return instant(millisOf(t)-remainder(times.ToLocal(millisOf(t), z), size), 0)
 		}
-		local := time.UnixMilli(t.Int()).In(z)
+		local := time.UnixMicro(t.Int()).In(z)
 		m, d := firstDay(local)
-		return instant(times.FromLocal(time.Date(local.Year(), time.Month(m), d, 0, 0, 0, 0, time.UTC).UnixMilli(), z))
+		return instant(times.FromLocal(time.Date(local.Year(), time.Month(m), d, 0, 0, 0, 0, time.UTC).UnixMilli(), z), 0)
 	}
 }
 
@@ -215,7 +237,8 @@ func fnBinTime(t, y, origin crdt.Value) (crdt.Value, string) {
 	if !ok || size <= 0 {
 		return t, noStride
 	}
-	return instant(t.Int() - remainder(t.Int()-origin.Int(), size))
+	since := times.FloorDiv(t.Int()-origin.Int(), 1000)
+	return instant(millisOf(origin)+since-remainder(since, size), remainder(origin.Int(), 1000))
 }
 
 // fnAddMonths ends at the last day of a month that lacks the time's day.
@@ -227,19 +250,21 @@ func fnAddMonths(t, y, _ crdt.Value) (crdt.Value, string) {
 	if magnitude(months) > 12*9999 {
 		return t, outOfYears
 	}
-	from := time.UnixMilli(t.Int()).UTC()
+	from := time.UnixMicro(t.Int()).UTC()
 	to := from.AddDate(0, int(months), 0)
 	if to.Day() != from.Day() {
 		to = to.AddDate(0, 0, -to.Day())
 	}
-	return instant(to.UnixMilli())
+	return instant(to.UnixMilli(), remainder(t.Int(), 1000))
 }
 
 // shifting prepares a function that moves a time by the offset of a zone.
 func shifting(shift func(ms int64, z *time.Location) int64) func(*check, *Node) evaluator {
 	return func(c *check, call *Node) evaluator {
 		z := c.zone(call, 1)
-		return func(t, _, _ crdt.Value) (crdt.Value, string) { return instant(shift(t.Int(), z)) }
+		return func(t, _, _ crdt.Value) (crdt.Value, string) {
+			return instant(shift(millisOf(t), z), remainder(t.Int(), 1000))
+		}
 	}
 }
 
@@ -260,8 +285,8 @@ func (c *check) layout(call *Node, reads bool) string {
 // prepareFormat keeps the last text, since most records have the second of the one before.
 func prepareFormat(c *check, call *Node) evaluator {
 	layout, z := c.layout(call, false), c.zone(call, 2)
-	format := func(ms int64) crdt.Value { return crdt.Text(time.UnixMilli(ms).In(z).Format(layout)) }
-	if format(0) != format(999) { // it shows fractions
+	format := func(us int64) crdt.Value { return crdt.Text(time.UnixMicro(us).In(z).Format(layout)) }
+	if format(0) != format(999_999) { // it shows fractions
 		return func(t, _, _ crdt.Value) (crdt.Value, string) { return format(t.Int()), "" }
 	}
 	type formatted struct {
@@ -270,7 +295,7 @@ func prepareFormat(c *check, call *Node) evaluator {
 	}
 	var last atomic.Pointer[formatted] // a program is shared
 	return func(t, _, _ crdt.Value) (crdt.Value, string) {
-		second, f := t.Int()-remainder(t.Int(), 1000), last.Load()
+		second, f := t.Int()-remainder(t.Int(), 1e6), last.Load()
 		if f == nil || f.second != second {
 			f = &formatted{second, format(second)}
 			last.Store(f)
@@ -281,12 +306,16 @@ func prepareFormat(c *check, call *Node) evaluator {
 
 func prepareParse(c *check, call *Node) evaluator {
 	clock, _ := times.NewClock("", c.layout(call, true), c.zone(call, 2))
+	fine := call.Name == "parse_time_us"
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		own := *clock // a clock has a cache, and a program is shared
 		ms, err := own.Parse(x)
 		if err != nil {
 			return x, otherLayout
 		}
-		return crdt.Int(ms), ""
+		if fine {
+			return instant(ms, times.CutOff(x, ""))
+		}
+		return instant(ms, 0)
 	}
 }

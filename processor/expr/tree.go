@@ -123,6 +123,15 @@ func (n *Node) walk(visit func(*Node) bool) {
 	}
 }
 
+// Has reports whether the expression, or any part of it, matches.
+func (n *Node) Has(matches func(*Node) bool) (found bool) {
+	n.walk(func(part *Node) bool {
+		found = found || matches(part)
+		return !found
+	})
+	return found
+}
+
 // Functions returns the names under which the expression's calls of built-in functions are pinned.
 func (n *Node) Functions() (names []string) {
 	n.walk(func(part *Node) bool {

@@ -16,11 +16,11 @@ type correction struct {
 	builtinRow
 	// wrong says what a job without the version does. It is empty if the job says so when it meets such a record.
 	wrong string
-	// concerns is asked of each stage. It must hold wherever the version changes a result, and with or without the version alike.
+	// concerns is asked of each stage. Unless the plan pins the name anyway, it must hold wherever the version changes a result.
 	concerns func(stage *Job) bool
 }
 
-// corrections are rows of builtins too.
+// corrections are rows of builtins too. Those of one version stand together.
 var corrections = []correction{
 	{builtinRow{"notes", 1, format.Repair}, "", notesMatter},
 	{builtinRow{"time_digits", 1, format.Repair}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, hasTimeInDigits) }},
@@ -32,10 +32,21 @@ var corrections = []correction{
 	{builtinRow{"table", 2, format.Repair}, "a table may date a change wrongly, miss a delete or an update, take null for a primary key, " +
 		"leave Kafka Connect's payload unread, and lose a key with over a million pairs", readsTable},
 	{builtinRow{"format.csv", 3, format.Repair}, "a whole number that CSV writes as 5.0 is invalid", readsCSVIntegers},
+	{builtinRow{"function.decimal", 2, format.Repair}, "a decimal beyond 64 bits fails in a cast, a CASE or a ranking", castsLargeDecimals},
+	{builtinRow{"aggregate.quantile", 2, format.Repair}, "a quantile can lie outside min and max", func(j *Job) bool { return plan.Clamps(j.Aggregates) != nil }},
+	{builtinRow{"unique", 2, format.Repair}, "records whose id for unique has a null part count as one", hasCompositeID},
+	{sqlCorrected, "a computed number loses its type, and a sum beyond 64 bits its digits", computesNumbers},
+	{sqlCorrected, "a quotient loses places", cutsQuotient},
+	{sqlCorrected, "a text that is cast to numeric becomes a float", inSQL(readsTextAsFloat)},
+	{sqlCorrected, "times lose their microseconds", cutsMicros},
+	{sqlCorrected, "to_timestamp takes minutes for the month", inSQL(readsMonthTwice)},
+	{sqlCorrected, "a date as a text has a time of day", inSQL(writesMidnight)},
+	{sqlCorrected, "WHERE over a view of SESSION splits sessions", filtersSessions},
+	{sqlCorrected, "the side that an outer join lacks has window bounds", readsBoundsOfOuterJoin},
 }
 
 func correctionVersions() []builtinRow {
-	return lists.Map(corrections, func(c correction) builtinRow { return c.builtinRow })
+	return slices.Compact(lists.Map(corrections, func(c correction) builtinRow { return c.builtinRow }))
 }
 
 // corrections returns those that concern the job, by whether it has their versions.
@@ -60,11 +71,11 @@ func (j *Job) correctionWarnings() []string {
 	}
 	how := "a replay corrects that: watershed job replay " + j.Name + " --job FILE, and then watershed job switch " + j.Name
 	if j.Pipe != nil {
-		how = "a pipe under a new name does not"
+		how = "a pipe under a new name gets the corrections"
 	}
 	wrong := strings.Join(lists.Map(lacks, func(c correction) string { return c.wrong }), "; ")
 	needs := slices.Max(lists.Map(lacks, func(c correction) uint32 { return c.format }))
-	return []string{fmt.Sprintf("the %s keeps the faults of the versions that it began with: %s. With format %d in force, %s", j.Kind(), wrong, needs, how)}
+	return []string{fmt.Sprintf("the %s keeps the versions that it began with, whose faults may affect it: %s. With format %d in force, %s", j.Kind(), wrong, needs, how)}
 }
 
 func notesMatter(j *Job) bool {

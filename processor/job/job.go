@@ -64,6 +64,7 @@ type Job struct {
 
 	selects   *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
 	show      []int            // as in plan.Windows
+	clamps    []plan.Clamp     // the same
 	sourcesAt map[int]position // in the file, by input
 	foldAt    position
 	unfit     strict.ErrorList // for RequireNames

@@ -68,6 +68,7 @@ func (p *parser) call(n *yaml.Node, m map[string]strict.Pair, what, expected str
 func (p *parser) nullRules(m strict.Pair) {
 	p.job.sqlNulls = p.choice(m, "nulls", "sql") == "sql"
 	p.expressions.SQLNulls = p.job.sqlNulls
+	p.expressions.SQLNumbers = p.job.sqlNumbers()
 }
 
 // flag reads a member that is true, or not given. With false the job would not pin what reads the member.

@@ -155,11 +155,16 @@ func (p *parser) rowScope() *scope {
 	for i, name := range p.job.KeyNames {
 		s.add(name, expr.Any, p.untypedKey(i))
 		s.know(p.keyNumbers(i))
+		if in := p.job.Inputs; len(in) == 1 && i < len(in[0].Key) && in[0].Key[i] != nil {
+			p.keepType(s, plan.ColumnOf(name, in[0].Key[i]))
+		}
 		s.knowTime(p.keyIsTime(i))
 	}
-	for _, a := range p.job.Aggregates {
+	results := (&plan.Windows{Aggregates: p.job.Aggregates, SQLNumbers: p.expressions.SQLNumbers}).AllColumns()
+	for i, a := range p.job.Aggregates {
 		s.add(a.Name, resultType(a), p.untypedResult(a))
 		s.know(plan.ResultNumbers(a))
+		p.keepType(s, results[i])
 		s.knowTime(plan.GivesTime(a))
 	}
 	for _, name := range p.wrong {
@@ -171,8 +176,21 @@ func (p *parser) rowScope() *scope {
 	return s
 }
 
+// keepType narrows the member that was added last to the type of its column, where numbers are SQL's.
+func (p *parser) keepType(s *scope, c RowColumn) {
+	if !p.expressions.SQLNumbers || c.Type == RowAny || (c.Type == RowText && s.digits) { // such a text may count as a number
+		return
+	}
+	slot := len(s.names) - 1
+	s.exact[slot] = typed(s.exact[slot], c)
+	s.types[c.Name] = s.exact[slot].Type
+}
+
 // derive reads derive and having, over the key's members, the aggregates, and the derived values before.
 func (p *parser) derive(m map[string]strict.Pair) {
+	if p.job.versions.of("aggregate.quantile") > 1 {
+		p.job.clamps = plan.Clamps(p.job.Aggregates)
+	}
 	s := p.rowScope()
 	if d := m["derive"]; d.Given() {
 		for i, member := range p.Pairs(d.Value, "derive", `a mapping such as {ratio: "a / b"}`) {
@@ -190,6 +208,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 				} else {
 					s.add(name, expr.Tree(prog).Type|expr.Null, expr.Tree(prog).Texts)
 					s.know(expr.CommonNumbers(expr.Tree(prog)))
+					p.keepType(s, plan.ColumnOf(name, prog))
 					s.knowTime(expr.Tree(prog).Time)
 				}
 			}

@@ -39,7 +39,7 @@ func (j *Job) otherBody() plan.Body {
 
 func (j *Job) windows() *plan.Windows {
 	return &plan.Windows{Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Aggregates: j.Aggregates, Derived: j.Derived, Having: j.Having,
-		Show: j.show}
+		Show: j.show, Clamps: j.clamps, SQLNumbers: j.sqlNumbers()}
 }
 
 func (j *Job) outputs() (list []plan.Output) {

@@ -87,6 +87,9 @@ func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *Input) 
 	if in.Unique == nil {
 		return
 	}
+	if p.job.versions.of("unique") > 1 {
+		in.Unique = expr.NullIfAnyIs(in.Unique)
+	}
 	for _, f := range expr.Tree(in.Unique).Fields() {
 		if field := after.fields[f.Slot]; field.Item {
 			p.Fail(m.Value, "fields outside the array", "%s: %s is of an element, and a record has one id for all its elements", what, field.Name)

@@ -40,7 +40,7 @@ func TestAJobPinsOnlyWhatItsExpressionsUse(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if slices.Contains(j.Builtins(), Pinned{c.pin, 1}) != (rest == c.with) {
+			if slices.Contains(j.Builtins(), Pinned{c.pin, newestVersions.of(c.pin)}) != (rest == c.with) {
 				t.Errorf("%q pins %v", rest, j.Builtins())
 			}
 			meanings = append(meanings, j.Meaning())

@@ -21,7 +21,7 @@ const (
 	RowText                   // crdt.KindText
 	RowDecimal                // crdt.KindDecimal, of the column's Scale
 	RowList                   // crdt.KindList
-	RowTime                   // crdt.KindText, always of the form 2026-03-05T09:00:00.000Z, which sorts as time does
+	RowTime                   // crdt.KindText, of the form 2026-03-05T09:00:00.000Z, with six places if it has microseconds
 )
 
 // String returns the type's name for messages.

@@ -66,6 +66,7 @@ type Input struct {
 	Typed        bool // columns are declared for a format other than CSV, or one is a decimal
 	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
 	KeepsDecimals bool
+	KeepsMicros   bool // a field that is OwnTime has microseconds too
 
 	Decimals DecimalTexts
 

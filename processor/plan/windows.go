@@ -21,6 +21,8 @@ type Windows struct {
 	Derived    []Derived     // in order; each may use the key's members, the aggregates, and those before it
 	Having     *expr.Program // nil without; over the key's members, the aggregates and the derived values
 	Show       []int         // the values of a row, as indexes into the aggregates and then the derived values; nil for all of them
+	Clamps     []Clamp
+	SQLNumbers bool // a sum of floats is a column of floats
 }
 
 // Aggregate is one aggregate of a job: what a column of its cells holds.
@@ -80,6 +82,9 @@ func (w *Windows) Columns() []RowColumn { return Shown(w.Show, w.AllColumns()) }
 // AllColumns is Columns without Show.
 func (w *Windows) AllColumns() []RowColumn {
 	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn {
+		if w.SQLNumbers && a.Op == crdt.OpSum && rowTypeOf(a.Arg) == RowFloat {
+			return RowColumn{Name: a.Name, Type: RowFloat}
+		}
 		numbers, scale := ResultNumbers(a)
 		return column(a.Name, a.rowType(), numbers, scale)
 	})

@@ -34,6 +34,8 @@ type Span struct {
 	Horizon int64
 	// Hidden asks for the rows that having hides too, with Row.Hidden set.
 	Hidden bool
+	// Derived, if set, is told of each row that has derive or having. failure is nil, or a Failure. It must not keep the key.
+	Derived func(key []byte, end int64, failure error)
 	// Lost, if set, is told of each session that is left out because it may have lost its first cells. It may keep the key.
 	Lost func(key []byte, end int64)
 	// Caveat, if set, is told of what the rows of a window lack.
@@ -264,24 +266,12 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	if overflowed && k.span.Overflowed != nil {
 		k.span.Overflowed(key, start, end)
 	}
-	plan.Fit(k.record[:keys+len(k.Aggregates)], k.Columns)
-	for i, d := range k.Derived {
-		v, err := d.Program.Eval(k.record)
-		if err != nil {
-			v = crdt.Null()
-		}
-		k.record[keys+len(k.Aggregates)+i] = v
+	hidden, failure := k.derive()
+	if k.span.Derived != nil && (k.Derived != nil || k.Having != nil) {
+		k.span.Derived(key, end, failure)
 	}
-	if len(k.Derived) > 0 {
-		plan.Fit(k.record, k.Columns)
-	}
-	hidden := false
-	if k.Having != nil {
-		v, err := k.Having.Eval(k.record)
-		hidden = err != nil || v.Kind() != crdt.KindBool || !v.Bool()
-		if hidden && !k.span.Hidden {
-			return nil
-		}
+	if hidden && !k.span.Hidden {
+		return nil
 	}
 	values := k.record[keys:]
 	if k.Show != nil {

@@ -85,3 +85,16 @@ func intervalOf(at Pos, written string) *Interval {
 	}
 	return &Interval{at, months.Num().Int64(), millis.Num().Int64()}
 }
+
+// AsInterval returns the interval that an expression is, or that a text in quotes spells.
+func AsInterval(e Expr) (*Interval, bool) {
+	if l, ok := e.(*Literal); ok && l.Kind == String && !strings.Contains(l.Text, "'") {
+		spelled, _ := ParseExpr("INTERVAL '" + l.Text + "'")
+		if i, ok := spelled.(*Interval); ok {
+			i.Pos = l.Pos
+			return i, true
+		}
+	}
+	i, ok := e.(*Interval)
+	return i, ok
+}

@@ -209,6 +209,8 @@ func (p *parser) statement() Statement {
 		return &Control{Pos: t.Pos, Verb: strings.ToUpper(t.text)}
 	case p.take("show"):
 		return &Show{t.Pos, p.setting()}
+	case p.sees("execute", "statement", "set"), p.sees("begin", "statement", "set"), p.sees("execute", "insert"):
+		refuse(t, "a set of statements", "a file for each INSERT, with CREATE MATERIALIZED VIEW for its query and CREATE SINK for its target")
 	case t.kind == word && verbs[t.text] != "":
 		return p.control()
 	}

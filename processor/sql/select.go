@@ -1,5 +1,7 @@
 package sql
 
+import "strings"
+
 func (p *parser) query() *Select {
 	s := &Select{With: p.with()}
 	s.Pos = p.next().Pos
@@ -62,7 +64,7 @@ func (p *parser) group() Expr {
 	case p.sees("grouping", "sets") || p.sees("rollup", "(") || p.sees("cube", "("):
 		refuse(t, "grouping by several sets", "one list of columns after GROUP BY")
 	case windows[t.text] && p.peek(1).is("("):
-		refuse(t, "a window in GROUP BY", "FROM TUMBLE(source, ts, INTERVAL '1' MINUTE) GROUP BY window_start, window_end")
+		refuse(t, "a window in GROUP BY", "FROM "+strings.ToUpper(t.text)+"(source, ts, the same intervals) GROUP BY window_start, window_end")
 	}
 	return p.expr()
 }

@@ -22,7 +22,8 @@ type File struct {
 	Name     string
 	Text     []byte   // YAML
 	Warnings []string // why OpenAt has chosen an earlier translation
-	places   []place  // nil if it was written in YAML
+	root     *node    // nil if it was written in YAML
+	places   []place  // the same
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -43,6 +44,7 @@ func open(v scalar.Version, name string, written []byte, beside func(name string
 		} else if err != nil {
 			return nil, err
 		}
+		f.root = root
 		f.Text, f.places = write(root)
 	}
 	f.Text = job.Bundle(f.Text, beside)

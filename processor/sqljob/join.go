@@ -93,7 +93,12 @@ func (j *join) newSide(s *stage, f *sql.From) (_ *side, err error) {
 }
 
 // always returns a column that has a value in each record.
-func (s *source) always() *column { return s.find(sql.Name{Written: s.time}) }
+func (s *source) always() *column {
+	if s.version >= scalar.Corrected && (s.table || s.time == recordTime) { // a file has no timestamps, and a table's row may lack its time
+		return s.find(sql.Name{Written: "$partition"})
+	}
+	return s.find(sql.Name{Written: s.time})
+}
 
 func (j *join) swap() {
 	j.sides[0], j.sides[1] = j.sides[1], j.sides[0]

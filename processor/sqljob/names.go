@@ -28,7 +28,7 @@ type relation struct {
 func (r *relation) find(path []sql.Name) []sql.Item {
 	item := func(c *column) []sql.Item { return []sql.Item{{Expr: c.at(path[0]), As: sql.Name{Text: c.name}}} }
 	if r.source != nil {
-		if c := r.source.find(path...); c != nil {
+		if c := r.source.find(path...); c != nil && (r.windows == nil || !isBound(c.name)) { // the bounds of new windows hide the source's
 			return item(c)
 		}
 	}
@@ -54,10 +54,15 @@ func (r *relation) mention(item sql.Item, at sql.Pos) sql.Item {
 	}
 	// A join makes the fields of a missing side null. What is computed from them must be null too.
 	if computed := c == nil || c.source != nil && c.field == ""; r.present != nil && computed && !mutant.On("missing-side-is-computed") {
-		there := &sql.Unary{Pos: at, Op: "NOT", X: &sql.Unary{Pos: at, Op: "IS NULL", X: r.present.at(at)}}
-		item.Expr = &sql.Case{Pos: at, When: []sql.Expr{there}, Then: []sql.Expr{item.Expr}}
+		item.Expr = r.ifPresent(item.Expr, at)
 	}
 	return item
+}
+
+// ifPresent returns an expression that is null in a row which lacks the relation.
+func (r *relation) ifPresent(e sql.Expr, at sql.Pos) sql.Expr {
+	there := &sql.Unary{Pos: at, Op: "NOT", X: &sql.Unary{Pos: at, Op: "IS NULL", X: r.present.at(at)}}
+	return &sql.Case{Pos: at, When: []sql.Expr{there}, Then: []sql.Expr{e}}
 }
 
 // namespace has the relations of a FROM. After USING, the first has the columns that stand for those of both sides.

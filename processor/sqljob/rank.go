@@ -18,9 +18,10 @@ type ranking struct {
 	call      *sql.Call
 	partition []sql.Expr
 	order     []sql.Order
-	n         int       // the last place that is kept; 0 until the next query's WHERE has told it
-	place     *column   // what the call gives
-	kept      []*column // of each row
+	n         int         // the last place that is kept; 0 until the next query's WHERE has told it
+	place     *column     // what the call gives
+	kept      []*column   // of each row
+	where     scalar.Expr // its stage's counts, once it is written
 }
 
 // rankingOf returns the first item of a SELECT that is a ranking, or nil.
@@ -174,6 +175,11 @@ func (r *ranking) addTo(row *row) error {
 	if err != nil {
 		return err
 	}
+	if row.counts != nil {
+		if r.where, err = row.version.Translate(row.counts, scalar.Type{Kind: scalar.Bool}, row.in.scope); err != nil {
+			return err
+		}
+	}
 	used := lists.Filter(r.kept, func(c *column) bool { return c.used })
 	values := lists.Map(used, func(c *column) scalar.Expr { return scalar.Pack(columnOf(c.of).Expr) })
 	for _, c := range used {
@@ -211,7 +217,11 @@ func (r *ranking) addTo(row *row) error {
 // add adds an aggregate to a row, and returns its name.
 func (r *ranking) add(row *row, stem string, a scalar.Aggregate) string {
 	name := row.freeName(stem)
-	row.aggregates = append(row.aggregates, member{node: text(r.call, name, a.String()), of: r.call})
+	n := text(r.call, name, a.String())
+	if r.where.Text != "" {
+		n = mapping(r.call, name, text(r.call, "of", a.String()), text(row.counts, "where", r.where.Text))
+	}
+	row.aggregates = append(row.aggregates, member{node: n, of: r.call})
 	if r.explodes() {
 		row.names = append(row.names, name)
 	}
@@ -232,6 +242,8 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 		return either("topn", "bottomn", x, by, n, scalar.Expr{Text: `"ties"`})
 	case r.n > 1:
 		return either("topn", "bottomn", x, by, n)
+	case len(r.order) == 1 && s.in.isEventTime(r.order[0].Expr) && hasMicros(r.order[0].Expr): // first and last go by milliseconds
+		by = scalar.Row(by, s.in.find(sql.Name{Written: "$offset"}).Expr)
 	case len(r.order) == 1 && s.in.isEventTime(r.order[0].Expr):
 		return either("last", "first", x)
 	case len(r.order) == 1 && s.version >= scalar.Corrected && s.in.before != nil && wasEventTime(r.order[0].Expr):
@@ -253,7 +265,7 @@ func wasEventTime(e sql.Expr) bool {
 func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	order := r.order
 	// Of equal rows an aggregate keeps the earliest anyway.
-	if last := order[len(order)-1]; len(order) > 1 && !r.ties() && !last.Descending && s.in.isEventTime(last.Expr) {
+	if last := order[len(order)-1]; len(order) > 1 && !r.ties() && !last.Descending && s.in.isEventTime(last.Expr) && !hasMicros(last.Expr) {
 		order = order[:len(order)-1]
 	}
 	terms := make([]scalar.Expr, len(order))

@@ -25,11 +25,34 @@ func (f *File) Reword(message string) string {
 		p := f.origin(line, column)
 		return fmt.Sprintf("%s:%d:%d:", f.Name, p.Line, p.Column)
 	})
+	// The file's name and what stands in quotes are the user's own text, and no rewording begins within them.
+	own := regexp.QuoteMeta(f.Name) + `|"(?:[^"\\\n]|\\.)*"`
 	for _, r := range rewordings {
-		pattern := regexp.MustCompile(r.pattern)
-		message = pattern.ReplaceAllStringFunc(message, func(found string) string { return r.as(pattern.FindStringSubmatch(found)) })
+		pattern := regexp.MustCompile(own + "|(" + r.pattern + ")")
+		message = pattern.ReplaceAllStringFunc(message, func(found string) string {
+			if m := pattern.FindStringSubmatch(found); m[1] != "" {
+				return r.as(m[1:])
+			}
+			return found
+		})
 	}
 	return message
+}
+
+// evalError matches the text of a job.EvalError: its place in the job file, and its reason.
+var evalError = regexp.MustCompile(`^(\S+): (.*?),? at character \d+`)
+
+// Locate returns why an expression has failed, with its place in the SQL instead of that in the job file. Other reasons stay as they are.
+func (f *File) Locate(reason string) string {
+	m := evalError.FindStringSubmatch(reason)
+	if m == nil || f.root == nil {
+		return reason
+	}
+	n := f.root.at("." + m[1])
+	if n == nil {
+		return reason
+	}
+	return fmt.Sprintf("%s:%d:%d: %s%s", f.Name, n.Line, n.Column, m[2], reason[len(m[0]):])
 }
 
 // RewordError is Reword for an error, which may be nil.

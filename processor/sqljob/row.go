@@ -19,6 +19,7 @@ type row struct {
 	*stage
 	names                     []string // of the items
 	keys, aggregates, derived []member
+	extremes                  []*sql.Call // that bound its quantiles
 }
 
 // member is a key member, an aggregate or a derived value.
@@ -62,6 +63,10 @@ func (s *stage) writeGroups(items []sql.Item) error {
 			return err
 		}
 	}
+	if s.counts != nil { // a session in which no record counts has no row
+		none := &sql.Literal{Pos: s.Pos, Kind: sql.Number, Text: "0"}
+		s.having = both(&sql.Binary{Pos: s.Pos, Op: ">", X: &sql.Call{Pos: s.Pos, Name: "count"}, Y: none}, s.having)
+	}
 	if err := s.addCondition(s.node, "having", "HAVING", s.having, r.scope); err != nil {
 		return err
 	}
@@ -95,13 +100,20 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	if len(r.aggregates) == job.MaxAggregates {
 		return sql.Errorf(call, sql.TooComplex, "", "more than %d aggregates", job.MaxAggregates)
 	}
-	a, err := r.version.TranslateAggregate(call, r.in.scope)
+	filtered := *call
+	filtered.Filter = both(r.counts, call.Filter)
+	a, err := r.version.TranslateAggregate(&filtered, r.in.scope)
 	if err != nil {
 		return err
 	}
 	n := text(call, as.Text, a.String())
 	if a.Where != "" && !mutant.On("filter-forgotten") {
 		n = mapping(call, as.Text, text(call, "of", a.String()), text(cmp.Or[sql.Expr](call.Filter, call), "where", a.Where))
+	}
+	// Extremes can't be subtracted, so a later stage does without them.
+	if a.Name == "quantile" && r.in.before == nil && r.version >= scalar.Corrected {
+		least, most := scalar.Extremes(call)
+		r.extremes = append(r.extremes, least, most)
 	}
 	if as.Text == "" {
 		stem := a.Name
@@ -165,6 +177,14 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 
 // write adds the members to the stage and its source.
 func (r *row) write() error {
+	for _, call := range r.extremes {
+		if len(r.aggregates) == job.MaxAggregates {
+			break
+		}
+		if _, _, err := r.scope(call, scalar.Type{}); err != nil {
+			return err
+		}
+	}
 	if r.aggregates == nil { // a stage needs one
 		if err := r.addAggregate(&sql.Call{Pos: r.Pos, Name: "count"}, sql.Name{}); err != nil {
 			return err

@@ -40,6 +40,10 @@ func (p *planner) query(q *sql.Select, sees []*definition, outermost bool) (*sta
 	if b.err != nil {
 		return nil, b.err
 	}
+	if q.From.Window == nil && s.cutsSessions() && p.version >= scalar.Corrected {
+		s.counts = both(s.counts, where)
+		where = nil
+	}
 	if s, err = s.filter(where); err == nil && aggregates && s.grouped {
 		s, err = s.close()
 	}
@@ -90,14 +94,20 @@ type binder struct {
 	err   error
 }
 
-func (b *binder) bind(e sql.Expr) sql.Expr {
-	e = sql.Rewrite(e, func(e sql.Expr) sql.Expr {
+func (b *binder) bind(whole sql.Expr) sql.Expr {
+	if b.err != nil {
+		return whole
+	}
+	e := sql.Rewrite(whole, func(e sql.Expr) sql.Expr {
 		if b.err != nil {
 			return e
 		}
 		switch e := e.(type) {
 		case *sql.Column:
-			return b.column(e)
+			if e == whole {
+				return b.column(e)
+			}
+			return b.value(e)
 		case *sql.Call:
 			if e.Over != nil {
 				b.err = sql.Errorf(e, sql.Unsupported, "one ranking, as an item of its own in a subquery's SELECT", "a ranking can't be used here")
@@ -106,7 +116,9 @@ func (b *binder) bind(e sql.Expr) sql.Expr {
 		}
 		return nil
 	})
-	if b.err == nil && e != nil {
+	if b.err != nil { // what an unknown function takes may be no column, as in timestampdiff(DAY, a, b)
+		b.err = cmp.Or(refuseUnknownCall(whole), b.err)
+	} else if e != nil {
 		b.err = b.count(e)
 	}
 	return e
@@ -127,6 +139,27 @@ func (b *binder) column(name *sql.Column) sql.Expr {
 		return name
 	}
 	return item.Expr
+}
+
+// value is column where a window's bound is a value, and not the row's window. It is then null if the row lacks its side of a join.
+func (b *binder) value(name *sql.Column) sql.Expr {
+	e := b.column(name)
+	having := lists.Filter(b.names, func(r *relation) bool { return r.find(name.Path) != nil })
+	if len(having) == 1 && having[0].present != nil && having[0].windows.nameOf(e) != "" && b.version >= scalar.Corrected {
+		return having[0].ifPresent(e, name.Pos)
+	}
+	return e
+}
+
+// refuseUnknownCall refuses the first call with arguments whose function does not exist.
+func refuseUnknownCall(e sql.Expr) (err error) {
+	sql.Walk(e, func(e sql.Expr) bool {
+		if call, ok := e.(*sql.Call); ok && call.Args != nil && call.Over == nil && err == nil {
+			err = scalar.RefuseUnknown(call)
+		}
+		return err == nil
+	})
+	return err
 }
 
 // sameBounds returns the one bound that coalesce(a.window_start, b.window_start) is in a join, and nil for other calls.
@@ -209,7 +242,10 @@ func (b *binder) items(q *sql.Select, aggregates bool, ranking *sql.Call) (items
 		if item.As.Text == "" {
 			item.As = sql.Name{Pos: item.Expr.Place(), Text: b.names.defaultName(item.Expr)}
 		}
-		if call, _ := item.Expr.(*sql.Call); call == nil || call != ranking {
+		if name, ok := item.Expr.(*sql.Column); ok && b.err == nil && !aggregates && item.As.Text != b.names.defaultName(name) {
+			item.Expr = b.value(name)
+			b.err = cmp.Or(b.err, b.count(item.Expr))
+		} else if call, _ := item.Expr.(*sql.Call); call == nil || call != ranking {
 			item.Expr = b.bind(item.Expr)
 			if aggregates {
 				b.aliases = append(b.aliases, item)

@@ -29,8 +29,12 @@ func (s *stage) settle() error {
 	if s.windows != nil && windowed == nil {
 		return sql.Errorf(j, sql.Unsupported, "a.window_start = b.window_start among its conditions", "a join across windows is not supported")
 	}
-	if e, ok := lists.Find(slices.Concat(on, after), s.needsBounds); ok {
-		return sql.Errorf(e, sql.Unsupported, "a condition on another column: a row has its window's bounds also if it lacks a side",
+	boundless := on
+	if s.version < scalar.Corrected { // its missing sides have bounds
+		boundless = slices.Concat(on, after)
+	}
+	if e, ok := lists.Find(boundless, s.needsBounds); ok {
+		return sql.Errorf(e, sql.Unsupported, "a condition on the event time",
 			"a join can only ask that the bounds of its windows are equal")
 	}
 	if s.windows == nil && !j.lookup && !j.sides[0].in.table && !j.sides[1].in.table {
@@ -155,8 +159,10 @@ func (j *join) takeInterval(on []sql.Expr) []sql.Expr {
 		if !ok {
 			return false
 		}
-		var open int64 // times are whole milliseconds
-		if (op == "<" || op == ">") && !mutant.On("open-bound-included") {
+		// The interval goes by whole milliseconds. With finer times it takes all that may match, and the condition stays.
+		fine := first(e, hasMicros) != nil
+		var open int64
+		if (op == "<" || op == ">") && !fine && !mutant.On("open-bound-included") {
 			open = 1
 		}
 		if op[0] != '<' {
@@ -165,7 +171,7 @@ func (j *join) takeInterval(on []sql.Expr) []sql.Expr {
 		if op[0] != '>' {
 			high = min(high, ms-open)
 		}
-		return true
+		return !fine
 	})
 	if low == math.MinInt64 || high == math.MaxInt64 {
 		return on

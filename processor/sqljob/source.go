@@ -121,7 +121,7 @@ func (s *source) declareGiven() {
 
 func (s *source) declare(def sql.ColumnDef) (err error) {
 	name := def.Name.Text
-	if slices.ContainsFunc(s.columns, func(c *column) bool { return c.name == name }) || isBound(name) {
+	if slices.ContainsFunc(s.columns, func(c *column) bool { return c.name == name }) {
 		return sql.Errorf(def.Name, sql.WrongValue, "another name", "the name %q is taken", name)
 	}
 	var c *column
@@ -159,8 +159,8 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 		s.appendTo(list(def.Name, "not_null"), text(def.Name, "", field))
 	}
 	if c := s.newMetadata(field); c != nil {
-		if c.Type != t {
-			return nil, sql.Errorf(def.Type, sql.WrongType, "TIMESTAMP for $timestamp, BIGINT for $partition and $offset, else TEXT", "%s has another type", field)
+		if c.Type.Kind != t.Kind {
+			return nil, sql.Errorf(def.Type, sql.WrongType, "TIMESTAMP for $timestamp and a window's bounds, BIGINT for $partition and $offset, else TEXT", "%s has another type", field)
 		}
 		return c, nil
 	}
@@ -169,9 +169,9 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 	case t.Kind == scalar.Decimal && len(def.Type.Args) > 0:
 		name = fmt.Sprintf("decimal(%d,%d)", def.Type.Args[0], t.Scale)
 	case t.Kind == scalar.Time && s.format != "csv": // a text, a number or a logical type
-		return s.timeColumn(def.Name, field), nil
+		return s.timeColumn(def, field), nil
 	case t.Kind == scalar.Time:
-		name, c = "text", s.timeColumn(def.Name, field)
+		name, c = "text", s.timeColumn(def, field)
 	case name == "":
 		return nil, sql.Errorf(def.Type, sql.WrongType, "BOOLEAN, BIGINT, DOUBLE, TEXT, TIMESTAMP, or DECIMAL with its digits and places: DECIMAL(12,2)",
 			"a column of the type %s", strings.ToUpper(def.Type.Name))
@@ -201,14 +201,14 @@ func (s *source) reference(field string) string {
 func (s *source) path(names ...string) string { return scalar.Field(slices.Concat(s.prefix, names)...) }
 
 // timeColumn returns the column of a field that holds times, which are written as the options say.
-func (s *source) timeColumn(name sql.Name, field string) *column {
+func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 	c := &column{Expr: scalar.Expr{Type: scalar.Type{Kind: scalar.Time}}, field: field}
 	function, arguments := "timestamp", []string{s.reference(field)}
 	unit, layout, zone := s.clock.part("unit"), s.clock.part("layout"), s.clock.part("zone")
 	switch {
 	case unit != nil:
 		arguments = append(arguments, strconv.Quote(unit.value))
-	case name.Text == s.watermarked: // timestamp() reads the event time as the source does
+	case def.Name.Text == s.watermarked: // timestamp() reads the event time as the source does
 	case layout != nil:
 		function, arguments = "parse_time", append(arguments, strconv.Quote(layout.value))
 		if zone != nil {
@@ -217,9 +217,31 @@ func (s *source) timeColumn(name sql.Name, field string) *column {
 	case zone != nil && zone.value != "UTC" && !mutant.On("local-time-read-as-utc"):
 		c.needsLayout = true
 	}
+	if s.keepsMicros(def) {
+		c.Type.Micros = true
+		function += "_us"
+	}
 	c.Text = function + "(" + strings.Join(arguments, ", ") + ")"
 	return c
 }
+
+// keepsMicros reports whether a column of times has microseconds. Without a precision it does, unless it is the event time, a window's
+// bound, or of a coarser unit or layout.
+func (s *source) keepsMicros(def sql.ColumnDef) bool {
+	switch unit, layout := s.clock.part("unit"), s.clock.part("layout"); {
+	case s.version < scalar.Corrected:
+		return false
+	case len(def.Type.Args) > 0:
+		return def.Type.Args[0] > 3
+	case unit != nil && (unit.value == "s" || unit.value == "ms"), layout != nil && !strings.Contains(layout.value, "05"):
+		return false
+	}
+	w := s.create.Watermark
+	return (w == nil || w.Column.Text != def.Name.Text) && !isBound(def.Name.Text)
+}
+
+// hasMicros reports whether an expression is a column of times with microseconds.
+func hasMicros(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).Type.Micros }
 
 // newMetadata returns the column of what a record has besides its value, or nil.
 func (s *source) newMetadata(name string) *column {
@@ -227,7 +249,9 @@ func (s *source) newMetadata(name string) *column {
 		field := s.path(strings.SplitN(name, ".", 2)...)
 		return &column{Expr: scalar.Expr{Text: fmt.Sprintf(format, field), Type: scalar.Type{Kind: kind}}, name: name, source: s, field: name}
 	}
-	switch {
+	switch envelope := s.node.part("envelope"); {
+	case isBound(name) && envelope != nil && envelope.value == "rows":
+		return read("timestamp(%s)", scalar.Time)
 	case name == recordTime:
 		return read(`timestamp(%s, "ms")`, scalar.Time)
 	case name == "$partition" || name == "$offset":

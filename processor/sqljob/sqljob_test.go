@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 const root = "../../"
@@ -55,6 +56,19 @@ func read(t testing.TB, name string) string {
 	return string(text)
 }
 
+// translations returns the first translation of a file, and the corrected one if that differs.
+func translations(t *testing.T, text string) string {
+	corrected, _ := mustParse(t, "x.sql", text)
+	first, err := open(scalar.First, "x.sql", []byte(text), beside)
+	switch {
+	case err != nil:
+		return "# only corrected:\n" + string(corrected.Text)
+	case string(first.Text) == string(corrected.Text):
+		return string(first.Text)
+	}
+	return string(first.Text) + "# corrected:\n" + string(corrected.Text)
+}
+
 // A running job is applied again with a later build. If that translated it otherwise, it would be refused for another meaning.
 func TestFilesKeepTheirTranslations(t *testing.T) {
 	datadriven.RunTest(t, "testdata/translations", func(t *testing.T, d *datadriven.TestData) string {
@@ -62,7 +76,7 @@ func TestFilesKeepTheirTranslations(t *testing.T) {
 		if _, err := job.ParsePinned("x.sql", f.Text, j.Builtins()); err != nil {
 			t.Errorf("a node can't read it with its pins: %v", err)
 		}
-		return strings.ReplaceAll(string(f.Text), "\n\n", "\n")
+		return strings.ReplaceAll(translations(t, d.Input), "\n\n", "\n")
 	})
 }
 

@@ -21,6 +21,8 @@ type stage struct {
 	join    *join
 	where   sql.Expr
 	windows *windowing // nil if the rows are in none
+	// counts is a condition on records that are in their sessions already. The others prolong a session, and add nothing to it.
+	counts sql.Expr
 
 	grouped bool
 	plain   bool       // as in binder
@@ -51,6 +53,11 @@ func (s *stage) filter(where sql.Expr) (_ *stage, err error) {
 		s.where = both(s.where, where)
 	}
 	return s, nil
+}
+
+// cutsSessions reports whether the stage's rows are still records, each in its session.
+func (s *stage) cutsSessions() bool {
+	return !s.grouped && s.windows != nil && s.windows.node != nil && s.windows.call.Kind == "session"
 }
 
 // needsBounds reports whether an expression has a bound of the stage's windows outside its aggregates and its key.
@@ -171,7 +178,8 @@ func (s *stage) finish() (stages []*stage, err error) {
 		return nil, s.ranking.unbounded()
 	}
 	if s.join != nil {
-		if err = s.settle(); err == nil && s.where != nil {
+		computes := func(item sql.Item) bool { return s.windows.nameOf(item.Expr) == "" && s.needsBounds(item.Expr) }
+		if err = s.settle(); err == nil && (s.where != nil || (s.version >= scalar.Corrected && slices.ContainsFunc(s.items, computes))) {
 			s, err = s.close()
 		}
 	}
@@ -265,7 +273,7 @@ func (s *stage) results() (items []sql.Item, _ error) {
 		case name == "":
 			return nil, sql.Errorf(item.Expr, sql.Syntax, "AS and a name after it", "this column has no name")
 		case isBound(name) && !unknown:
-			return nil, sql.Errorf(item.As, sql.Syntax, "another name", "every row has a %s of its own", name)
+			return nil, sql.Errorf(item.As, sql.Syntax, "AS and another name", "every row has a %s of its own", name)
 		case slices.ContainsFunc(items, func(other sql.Item) bool { return other.As.Text == name }):
 			return nil, sql.Errorf(item.As, sql.Syntax, "AS and a name of its own", "two columns are named %q", name)
 		case len(items) == most:

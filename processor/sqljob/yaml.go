@@ -66,6 +66,25 @@ func (n *node) part(name string) *node {
 	return nil
 }
 
+// at returns the part at a path such as .sources[0].where, or nil.
+func (n *node) at(path string) *node {
+	if path == "" {
+		return n
+	}
+	for i, p := range n.parts {
+		step := "." + p.name
+		if n.kind == listKind {
+			step = "[" + strconv.Itoa(i) + "]"
+		}
+		if rest, ok := strings.CutPrefix(path, step); ok {
+			if found := p.at(rest); found != nil {
+				return found
+			}
+		}
+	}
+	return nil
+}
+
 // order sorts the parts by a list of names, in which * stands for all others.
 func (n *node) order(names ...string) {
 	rank := func(p *node) int {

@@ -199,6 +199,9 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *job.Job, p
 		return nil, plan, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	c.out.Generation, c.out.Begun = plan.replay.Name, plan.begins()
+	if old := a.serving.Job.Plan(); len(c.in.GetFile()) == 0 && old.SQLNulls && old.Versions["nulls"] < a.job.Plan().Versions["nulls"] {
+		c.out.Warnings = append(c.out.Warnings, "if the job is written in SQL, this replay keeps its earlier translation: --job FILE.sql --abandon gives it the corrected one")
+	}
 	c.out.Changes, c.out.Updates = a.serving.Job.Diff(a.job)
 	return a.job, plan, nil
 }

@@ -125,6 +125,9 @@ func leftOutWarnings(g *shard.Generation, region string, all []*regionv1.LeftOut
 			continue
 		}
 		what := "rows of the stage " + stageLabel(stage.Job) + " that are left out because an expression fails"
+		if stage.Job.Derived != nil || stage.Job.Having != nil {
+			what = "rows of the stage " + stageLabel(stage.Job) + " that lack a value or are left out because an expression fails"
+		}
 		if first.GetCrowded() {
 			what = fmt.Sprintf("keys that give no rows in a window, because they have more than %d pairs there", rows.MaxPairs)
 		}

@@ -37,6 +37,7 @@ type leftOutKind struct {
 	generation crdt.GenerationID
 	stage      int
 	crowded    bool
+	derived    bool // derive or having has failed
 }
 
 type leftOutRow struct {
@@ -47,7 +48,8 @@ type leftOutRow struct {
 
 // NoteLeftOut remembers that a row of the stage that g shows is left out, for `job show`. It does not keep the key.
 func (s *Snapshot) NoteLeftOut(g *Generation, key []byte, end int64, why error) {
-	kind := leftOutKind{g.ID, g.number, errors.Is(why, rows.ErrCrowded)}
+	_, derived := errors.AsType[rows.Failure](why)
+	kind := leftOutKind{g.ID, g.number, errors.Is(why, rows.ErrCrowded), derived}
 	row, l := leftOutRow{kind, xxh3.Hash(key), end}, s.leftOut
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -58,6 +60,28 @@ func (s *Snapshot) NoteLeftOut(g *Generation, key []byte, end int64, why error) 
 		return
 	}
 	l.rows[row], l.kinds[kind] = struct{}{}, fmt.Sprintf("%s: %v", rows.Describe(g.Job.KeyNames, key, end), why)
+}
+
+// noteFailures returns the rows.Span.Derived of one read. A row whose expressions fail no more is forgotten: a divisor is often zero only
+// until the next record comes.
+func (s *Snapshot) noteFailures(g *Generation) func(key []byte, end int64, failure error) {
+	if g.Job.Derived == nil && g.Job.Having == nil {
+		return nil
+	}
+	kind := leftOutKind{generation: g.ID, stage: g.number, derived: true}
+	l := s.leftOut
+	l.mu.Lock()
+	_, failedBefore := l.kinds[kind]
+	l.mu.Unlock()
+	return func(key []byte, end int64, failure error) {
+		if failure != nil {
+			s.NoteLeftOut(g, key, end, failure)
+		} else if failedBefore {
+			l.mu.Lock()
+			delete(l.rows, leftOutRow{kind, xxh3.Hash(key), end})
+			l.mu.Unlock()
+		}
+	}
 }
 
 // LeftOut returns which rows of a generation this replica has left out, by stage. Rows that have expired don't count.

@@ -29,6 +29,21 @@ func (g *grouping) aggregate(c *sql.Call) (scalar.Expr, error) {
 	if err != nil {
 		return scalar.Expr{}, err
 	}
+	x, err := g.add(c, call)
+	if err != nil || call.Name != "quantile" {
+		return x, err
+	}
+	minimum, maximum := scalar.Extremes(c)
+	least, err := g.aggregate(minimum)
+	if err != nil {
+		return x, err
+	}
+	most, err := g.aggregate(maximum)
+	return scalar.Clamp(x, least, most), err
+}
+
+// add adds an aggregate unless the query has it already, and returns its field.
+func (g *grouping) add(c *sql.Call, call scalar.Aggregate) (_ scalar.Expr, err error) {
 	if call.Name == "sum" && call.Type.Kind == scalar.Int { // as in PostgreSQL, so that it can't overflow
 		call.Type = scalar.Type{Kind: scalar.Decimal}
 	}

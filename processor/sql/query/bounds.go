@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // Bounds only spare the scan some rows. WHERE is still checked on each row that it gives, so a bound may be wider than its condition, and
@@ -119,6 +120,16 @@ func (p *planner) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Boun
 	for j, e := range with {
 		if values[j], ok = p.bounding(e, t, epoch); !ok {
 			return nil
+		}
+		// Bounds compare texts, and those with microseconds don't sort among the others. So the bound widens to whole milliseconds.
+		if ms, ok := Millis(values[j]); ok && t.Kind == scalar.Time && !equal(values[j], Time(ms)) {
+			if op == "=" || ms == times.Max {
+				return nil
+			}
+			if op[0] == '<' {
+				ms++
+			}
+			values[j] = Time(ms)
 		}
 	}
 	switch v := values[0]; {

@@ -127,6 +127,9 @@ func (p *planner) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
 	if t.Kind == scalar.Decimal {
 		t.Scale = -1
 	}
+	if t.Kind == scalar.Time {
+		return scalar.Expr{Text: "null", Type: scalar.Type{Kind: scalar.Time, Micros: true}}, nil
+	}
 	p.texts[e.Pos] = t.Kind == scalar.Text
 	if tries := standIns[t.Kind]; tries != nil {
 		return scalar.Expr{Text: tries[p.refused[e.Pos]], Type: *t}, nil
@@ -141,7 +144,11 @@ func constant(at sql.Node, v crdt.Value, t scalar.Type) (scalar.Expr, error) {
 	case crdt.KindNull:
 		return scalar.Expr{Text: "null", Type: t}, nil
 	case crdt.KindText:
-		return scalar.Expr{Text: strconv.Quote(v.Text()), Type: t}, nil
+		if t.Kind != scalar.Time {
+			return scalar.Expr{Text: strconv.Quote(v.Text()), Type: t}, nil
+		}
+		t.Micros = true
+		return scalar.Expr{Text: "timestamp_us(" + strconv.Quote(v.Text()) + ")", Type: t}, nil
 	case crdt.KindList:
 		return scalar.Expr{}, sql.Errorf(at, sql.Unsupported, "a parameter for each item", "a list is not supported as a parameter")
 	case crdt.KindBool:

@@ -81,7 +81,7 @@ func (p *planner) plan() (_ *plan, err error) {
 		if err != nil {
 			return nil, err
 		}
-		out.order = append(out.order, sortKey{i, o.Descending, o.NullsFirst})
+		out.order = append(out.order, sortKey{i, o.Descending, o.NullsFirst, out.values[i].Type.Micros})
 	}
 	out.offset, err = p.count(s.Offset, "OFFSET", negativeOffset, 0)
 	if err != nil {

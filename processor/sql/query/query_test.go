@@ -37,7 +37,7 @@ func TestAQueryGivesItsRows(t *testing.T) {
 		`SELECT count(*) FROM best_countries WHERE country = NULL`:                                 "0",
 		`SELECT country FROM best_countries WHERE shopId > 9 GROUP BY country`:                     "",
 		`SELECT count(DISTINCT country), count(*) FILTER (WHERE complete) FROM best_countries`:     "2,4",
-		`SELECT sum(shopId) / count(*), sum(shopId * 0 + 9223372036854775807) FROM best_countries`: "2.200000,46116860184273879035",
+		`SELECT sum(shopId) / count(*), sum(shopId * 0 + 9223372036854775807) FROM best_countries`: "2.2000000000000000,46116860184273879035",
 		`SELECT max_by(country, total), first(shopId), last(shopId) FROM best_countries`:           "CH,1,4",
 		`SELECT topn(shopId, total, 2), collect(country, 2), topk(country, 1) FROM best_countries`: `[1,4],["CH","DE"],[["CH",2]]`,
 		`SELECT round(quantile(shopId, 0.5)), approx_distinct(country) FROM best_countries`:        "2,2",

@@ -7,16 +7,21 @@ import (
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // sortKey is one entry of ORDER BY.
 type sortKey struct {
 	value                  int // its index in the row
 	descending, nullsFirst bool
+	micros                 bool // it is a time that may have them
 }
 
 func (k sortKey) compare(a, b crdt.Value) int {
 	c := crdt.Compare(a, b) // null is least
+	if k.micros {
+		c = times.Compare(a.Text(), b.Text())
+	}
 	if null := a.IsNull() || b.IsNull(); null && !k.nullsFirst || !null && k.descending {
 		return -c
 	}

@@ -31,7 +31,7 @@ const (
 
 // field returns the expression that reads value i of a row.
 func (p *planner) field(of string, i int, t scalar.Type) scalar.Expr {
-	b := expr.Binding{Slot: i, Type: expr.Number | expr.Null}
+	b := expr.Binding{Slot: i, Type: expr.Number | expr.Null, Time: t.Kind == scalar.Time}
 	switch {
 	case t.Kind == scalar.Int:
 		b.Numbers = expr.Integers
@@ -73,7 +73,8 @@ func (p *planner) typed(e sql.Expr, want scalar.Type, s scalar.Scope, what strin
 }
 
 func newChecker() expr.Checker {
-	return expr.Checker{Version: 2, SQLNulls: true, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
+	return expr.Checker{Version: 2, SQLNulls: true, WideDecimals: true,
+		HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
 }
 
 func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {

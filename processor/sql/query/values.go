@@ -13,12 +13,12 @@ const timeLayout = "2006-01-02T15:04:05.000Z"
 // Time returns the value of a time in Unix milliseconds.
 func Time(ms int64) crdt.Value { return crdt.Text(time.UnixMilli(ms).UTC().Format(timeLayout)) }
 
-// Millis undoes Time. It reports whether v is a time.
+// Millis undoes Time, and cuts microseconds off. It reports whether v is a time.
 func Millis(v crdt.Value) (int64, bool) {
 	if v.Kind() != crdt.KindText {
 		return 0, false
 	}
-	t, err := time.Parse(timeLayout, v.Text())
+	t, err := time.Parse(time.RFC3339, v.Text())
 	return t.UnixMilli(), err == nil
 }
 

@@ -36,7 +36,7 @@ func typeOf(t *watershedv1.ColumnType, key bool) scalar.Type {
 	case watershedv1.ColumnType_KIND_TEXT:
 		return textType
 	case watershedv1.ColumnType_KIND_TIME:
-		return timeType
+		return scalar.Type{Kind: scalar.Time, Micros: true}
 	case watershedv1.ColumnType_KIND_LIST:
 		return scalar.Type{Kind: scalar.List}
 	}

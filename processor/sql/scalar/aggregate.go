@@ -57,7 +57,7 @@ var aggregates = map[string]signature{
 const (
 	nearQuantile = "quantile(x, 0.5), whose error is below 0.4%"
 	byFirst      = "max_by(x, by) or min_by(x, by): systems disagree on the order of its arguments"
-	ofSample     = "stddev(x), which is that of a sample"
+	ofAll        = "CASE count(x) WHEN 1 THEN 0 ELSE stddev(x) * stddev(x) * (count(x) - 1) / count(x) END"
 )
 
 // lackingAggregates has what to write for aggregates of other systems.
@@ -65,7 +65,7 @@ var lackingAggregates = map[string]string{
 	"percentile_cont": nearQuantile, "percentile_disc": nearQuantile, "percentile": nearQuantile, "median": nearQuantile, "mode": "topk(x, 1)",
 	"array_agg": "collect(x, 100)", "string_agg": "collect(x, 100)", "listagg": "collect(x, 100)", "json_agg": "collect(x, 100)",
 	"argmax": byFirst, "argmin": byFirst, "arg_max": byFirst, "arg_min": byFirst,
-	"stddev_pop": ofSample, "var_pop": ofSample, "var_samp": "stddev(x) * stddev(x)", "variance": "stddev(x) * stddev(x)",
+	"stddev_pop": "sqrt(" + ofAll + ")", "var_pop": ofAll, "var_samp": "stddev(x) * stddev(x)", "variance": "stddev(x) * stddev(x)",
 	"count_if": "count(*) FILTER (WHERE condition)",
 }
 
@@ -114,7 +114,16 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	if spec.gives == Unknown {
 		a.Type = of
 	}
+	if ranks := len(spec.takes) > 1 && spec.takes[1] == Any; ranks && a.Args[1].Type.Micros {
+		a.Args[1] = Pack(a.Args[1])
+	}
 	switch {
+	case a.Name == "sum" && of.Kind == Int:
+		a.Type.narrow = false
+		a.Type.total = !of.narrow && !of.fraction && t.corrected()
+	case (a.Name == "min" || a.Name == "max") && of.Micros: // texts of three and of six places don't sort as their times
+		a.Name = "arg" + a.Name
+		a.Args = []Expr{Pack(a.Args[0]), a.Args[0]}
 	case a.Name == "count" && c.Distinct:
 		a.Name = "distinct"
 	case a.Name == "avg" && of.Kind == Decimal:
@@ -127,6 +136,19 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 		a.Args[0], a.Args[1] = a.Args[1], a.Args[0]
 	}
 	return a
+}
+
+// Extremes returns min and max of the values that a call of quantile takes. They bound its result, which is rounded.
+func Extremes(quantile *sql.Call) (least, most *sql.Call) {
+	of := func(name string) *sql.Call {
+		return &sql.Call{Pos: quantile.Pos, Name: name, Args: quantile.Args[:1], Filter: quantile.Filter}
+	}
+	return of("min"), of("max")
+}
+
+// Clamp returns a float, or the nearest one between two numbers.
+func Clamp(x, least, most Expr) Expr {
+	return apply("min", x.Type, apply("max", x.Type, x, convert(least, x.Type)), convert(most, x.Type))
 }
 
 func isStar(e sql.Expr) bool {

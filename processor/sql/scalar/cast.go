@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 func (t *translator) literal(e *sql.Literal, want Type) Expr {
@@ -18,12 +20,12 @@ func (t *translator) literal(e *sql.Literal, want Type) Expr {
 	case sql.Bool:
 		return Expr{e.Text, boolean}
 	case sql.Number:
-		if x, ok := number(e.Text); ok {
+		if x, ok := t.number(e.Text); ok {
 			return x
 		}
 		return t.fail(e, sql.WrongValue, "", "the number %s is out of range", strict.Shorten(e.Text))
 	}
-	x, ok := read(e.Text, want.Kind)
+	x, ok := t.read(e.Text, want.Kind)
 	if !ok {
 		return t.fail(e, sql.WrongValue, map[Kind]string{Time: "a time such as '2026-03-05 09:00:00+00'"}[want.Kind], "'%s' is no %s", strict.Shorten(e.Text), want)
 	}
@@ -34,13 +36,13 @@ var truths = map[string]string{"true": "true", "t": "true", "yes": "true", "y": 
 	"false": "false", "f": "false", "no": "false", "n": "false", "off": "false", "0": "false"}
 
 // read returns the constant that a text in quotes stands for where a kind is wanted.
-func read(s string, kind Kind) (Expr, bool) {
+func (t *translator) read(s string, kind Kind) (Expr, bool) {
 	switch bare := strings.TrimSpace(s); kind {
 	case Bool:
 		truth, ok := truths[strings.ToLower(bare)]
 		return Expr{truth, boolean}, ok
 	case Int, Float, Decimal:
-		x, ok := number(bare)
+		x, ok := t.number(bare)
 		if kind == Decimal && x.Type.Kind == Int {
 			x = convert(x, Type{Kind: Decimal})
 		} else if kind == Float {
@@ -49,6 +51,9 @@ func read(s string, kind Kind) (Expr, bool) {
 		return x, ok && (kind != Int || x.Type.Kind == Int)
 	case Time:
 		at, ok := instant(bare)
+		if us := at.UnixMicro(); us%1000 != 0 && t.corrected() {
+			return apply("timestamp_us", Type{Kind: Time, Micros: true}, quoted(times.MicroText(us))), ok
+		}
 		return apply("timestamp", Type{Kind: Time}, quoted(at.UTC().Format("2006-01-02T15:04:05.000Z"))), ok
 	case Unknown:
 		return Expr{Text: quoted(s).Text}, true
@@ -76,7 +81,7 @@ var numeral = regexp.MustCompile(`^([+-]?)([0-9]*)(?:\.([0-9]*))?([eE][+-]?[0-9]
 
 // number returns a constant: an integer, or a decimal if it has a point or is beyond 64 bits. It is a float if it has an exponent, or
 // more places than a decimal can have.
-func number(s string) (Expr, bool) {
+func (t *translator) number(s string) (Expr, bool) {
 	if n, err := strconv.ParseInt(s, 10, 64); err == nil {
 		return whole(n), true
 	}
@@ -86,7 +91,7 @@ func number(s string) (Expr, bool) {
 		return null, false
 	}
 	digits, places := strings.TrimLeft(m[2], "0"), m[3]
-	if m[4] != "" || places != "" && len(digits)+len(places) > maxDigits {
+	if m[4] != "" || (places != "" && len(digits)+len(places) > t.mostDigits()) {
 		return float(f), true
 	}
 	if digits == "" {
@@ -94,6 +99,14 @@ func number(s string) (Expr, bool) {
 	}
 	digits = strings.TrimPrefix(m[1], "+") + strings.TrimSuffix(digits+"."+places, ".")
 	return decimal(quoted(digits), len(places)), true
+}
+
+// mostDigits bounds the digits of a decimal that is written, or cast to.
+func (t *translator) mostDigits() int {
+	if t.corrected() {
+		return expr.MaxPlaces
+	}
+	return maxDigits
 }
 
 func float(f float64) Expr {
@@ -105,6 +118,9 @@ func float(f float64) Expr {
 }
 
 func decimal(x Expr, scale int) Expr {
+	if inner, ok := strings.CutPrefix(x.Text, "numeric("); ok && levelOf(x.Text) == levelAtom { // decimal reads it as well
+		x.Text = strings.TrimSuffix(inner, ")")
+	}
 	return apply("decimal", Type{Kind: Decimal, Scale: scale}, x, whole(int64(scale)))
 }
 
@@ -137,16 +153,16 @@ func convert(x Expr, to Type) Expr {
 	case to.Kind == Decimal && from.Kind == Int:
 		x = decimal(x, 0)
 	case to.Kind == Time && from.Kind != Time:
-		return apply("timestamp", to, x)
+		return timestamp(to, x)
 	}
 	return Expr{x.Text, to}
 }
 
 func (t *translator) cast(e *sql.Cast) Expr {
 	if e.To.Name == "date" { // there is no type of dates: one is its first instant
-		return apply("truncate_time", Type{Kind: Time, local: true}, t.castTo(e, Type{Kind: Time}), quoted("day"))
+		return apply("truncate_time", Type{Kind: Time, local: true, date: t.corrected()}, t.castTo(e, Type{Kind: Time}), quoted("day"))
 	}
-	to, err := TypeOf(e.To)
+	to, err := typeOf(e.To, t.mostDigits())
 	if err != nil {
 		t.err = err
 		return null
@@ -155,6 +171,7 @@ func (t *translator) cast(e *sql.Cast) Expr {
 		return t.fail(e.To, sql.Unsupported, "date_trunc('second', t), or the type without a precision", "a cast to a time of less than three places is not supported")
 	}
 	to.local = e.To.Name == "timestamp" || e.To.Name == "timestamp without time zone"
+	to.Micros = to.Kind == Time && t.corrected() && (len(e.To.Args) == 0 || e.To.Args[0] > 3)
 	x := t.castTo(e, to)
 	if to.Kind == Text && len(e.To.Args) > 0 {
 		return apply("left", to, x, whole(int64(e.To.Args[0])))
@@ -166,7 +183,14 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 	x := t.expr(e.X, to)
 	from := x.Type.Kind
 	readable := from.numeric() || from == Text || from == Any
+	if from == Time {
+		to.Micros = to.Micros && x.Type.Micros
+	}
 	switch {
+	case x.Type.Micros && to.Kind == Time && !to.Micros:
+		return timestamp(to, x)
+	case x.Type.total && to.Kind == Int:
+		return apply("int", to, x)
 	case x.Text == null.Text, from == to.Kind && from != Decimal, from == Any && to.Kind == Bool:
 		return Expr{x.Text, to}
 	case to.Kind == Text && from != List:
@@ -178,7 +202,7 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 	case to.Kind == Time && (from == Text || from == Any):
 		return convert(x, to)
 	case to.Kind.numeric() && readable:
-		return asNumber(x, to)
+		return t.asNumber(x, to)
 	}
 	expected := map[Kind]string{Time: "to_timestamp(seconds)", Bool: "a comparison"}[to.Kind]
 	if from == Time {
@@ -188,7 +212,7 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 }
 
 // asNumber casts a number or a text to a type of numbers.
-func asNumber(x Expr, to Type) Expr {
+func (t *translator) asNumber(x Expr, to Type) Expr {
 	from := x.Type.Kind
 	if from == Text {
 		x = apply("trim", x.Type, x)
@@ -204,6 +228,8 @@ func asNumber(x Expr, to Type) Expr {
 		return convert(x, to)
 	case from == Int:
 		return decimal(x, 0)
+	case from != Decimal && t.corrected():
+		return apply("numeric", to, x)
 	case from == Text:
 		return apply("float", Type{Kind: Float}, x)
 	}
@@ -217,9 +243,22 @@ func asText(x Expr) Expr {
 		return Expr{x.Text, typ}
 	case x.Type.Kind != Time:
 		return apply("string", typ, x)
-	case x.Type.local:
-		return apply("format_time", typ, x, quoted("2006-01-02 15:04:05.999"))
 	default:
-		return apply("format_time", typ, x, quoted("2006-01-02 15:04:05.999-07"))
+		return apply("format_time", typ, x, quoted(x.Type.layout()))
 	}
+}
+
+// layout returns how PostgreSQL writes a type of times.
+func (t Type) layout() string {
+	if t.date {
+		return time.DateOnly
+	}
+	layout := time.DateTime + ".999"
+	if t.Micros {
+		layout += "999"
+	}
+	if !t.local {
+		layout += "-07"
+	}
+	return layout
 }

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -23,7 +25,9 @@ type writer func(t *translator, c *sql.Call, args []Expr) Expr
 
 // as writes a call of a job file's function with the same arguments.
 func as(name string, gives Kind) writer {
-	return func(_ *translator, _ *sql.Call, args []Expr) Expr { return apply(name, Type{Kind: gives}, args...) }
+	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
+		return apply(name, Type{Kind: gives, narrow: gives == Int}, args...)
+	}
 }
 
 var functions map[string]function
@@ -55,6 +59,7 @@ func init() {
 const (
 	noClock  = "the time of a record or a window: results depend on the log alone"
 	inexact  = "+ - * / and sqrt, which give the same digits on every machine"
+	noHashes = "a function of your own, in the source's options process.*"
 	asFields = "a column, or a.b for a member of a nested object"
 )
 
@@ -64,9 +69,12 @@ var lacking = map[string]string{
 	"localtime": noClock, "proctime": noClock, "clock_timestamp": noClock,
 	"random": "a function of the record: results depend on the log alone",
 	"power":  inexact, "pow": inexact, "exp": inexact, "ln": inexact, "log": inexact, "log10": inexact, "sin": inexact, "cos": inexact,
-	"trunc": "floor(x), ceil(x) or div(x, 1)", "if": "CASE WHEN c THEN x ELSE y END", "ifnull": "coalesce(x, y)", "nvl": "coalesce(x, y)",
-	"concat_ws": "a || ',' || b", "regexp_match": "substring(s FROM 'pattern')", "regexp_matches": "substring(s FROM 'pattern')",
-	"date_format": "to_char(t, 'YYYY-MM-DD')", "age": "extract(epoch FROM a - b)", "timestampdiff": "extract(epoch FROM a - b)",
+	"trunc": "div(x, 1), or div(x, 0.01) * 0.01 for two places", "if": "CASE WHEN c THEN x ELSE y END", "ifnull": "coalesce(x, y)", "nvl": "coalesce(x, y)",
+	"regexp_match": "substring(s FROM 'pattern')", "regexp_matches": "substring(s FROM 'pattern')",
+	"date_format": "to_char(t, pattern) and a pattern such as " + patternExample, "age": "extract(epoch FROM a - b)",
+	"timestampdiff": "div(extract(epoch FROM later - earlier), 86400) for whole days, or 3600 for hours",
+	"timestampadd":  "t + INTERVAL '1' DAY", "dateadd": "t + INTERVAL '1' DAY",
+	"md5": noHashes, "sha1": noHashes, "sha2": noHashes, "sha256": noHashes,
 	"time_bucket": "date_bin(INTERVAL '5' MINUTE, t, '2000-01-03')", "json_value": asFields, "json_extract_path_text": asFields,
 }
 
@@ -75,12 +83,9 @@ func (t *translator) call(c *sql.Call) Expr {
 	switch given := len(c.Args); {
 	case IsAggregate(c):
 		return t.fail(c, sql.WrongGrouping, "aggregates in the select list and in HAVING, and not inside each other", "aggregate %s can't stand here", c.Name)
-	case lacking[c.Name] != "":
-		return t.fail(c, sql.Unsupported, lacking[c.Name], "function %s is not supported", c.Name)
 	case !ok:
-		names := slices.AppendSeq(slices.Collect(maps.Keys(functions)), maps.Keys(aggregates))
-		slices.Sort(names)
-		return t.fail(c, sql.UnknownFunction, "", "unknown function %q%s", strict.Shorten(c.Name), strict.DidYouMean(c.Name, names))
+		t.err = RefuseUnknown(c)
+		return null
 	case c.Distinct || c.Filter != nil || c.OrderBy != nil:
 		return t.fail(c, sql.Syntax, f.usage, "DISTINCT, ORDER BY and FILTER are for aggregates, and %s is none", c.Name)
 	case given > expr.MaxArguments:
@@ -95,6 +100,22 @@ func (t *translator) call(c *sql.Call) Expr {
 		args[i] = t.argument(c, i, f.takes[i])
 	}
 	return f.write(t, c, args)
+}
+
+// RefuseUnknown returns the error for a call of what is neither a function nor an aggregate, and nil for other calls.
+func RefuseUnknown(c *sql.Call) error {
+	if _, ok := functions[c.Name]; ok || IsAggregate(c) {
+		return nil
+	}
+	if instead := lacking[c.Name]; instead != "" {
+		return sql.Errorf(c, sql.Unsupported, instead, "function %s is not supported", c.Name)
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(functions)), maps.Keys(aggregates))
+	slices.Sort(names)
+	names = lists.Filter(names, func(name string) bool { // two foreign letters make another word, and no slip
+		return len(lists.Filter([]rune(strict.Shorten(c.Name)), func(r rune) bool { return !strings.ContainsRune(name, r) })) < 2
+	})
+	return sql.Errorf(c, sql.UnknownFunction, "", "unknown function %q%s", strict.Shorten(c.Name), strict.DidYouMean(c.Name, names))
 }
 
 func (t *translator) misuse(c *sql.Call) Expr {

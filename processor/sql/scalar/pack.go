@@ -6,10 +6,10 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// Pack returns x in the form that is cheapest to keep and to compare: a time is its milliseconds, and all else stays as it is.
+// Pack returns x in the form that is cheapest to keep and to compare: a time is its milliseconds or microseconds, and all else stays as it is.
 func Pack(x Expr) Expr {
 	if x.Type.Kind == Time {
-		return millis(x)
+		return ticks(x, x.Type)
 	}
 	return x
 }
@@ -18,7 +18,7 @@ func Pack(x Expr) Expr {
 func Unpack(field string, typ Type) Expr {
 	x := Expr{field, typ}
 	if typ.Kind == Time {
-		return apply("timestamp", typ, x, quoted("ms"))
+		return ofTicks(x, typ)
 	}
 	return x
 }
@@ -41,6 +41,8 @@ func Item(row string, i, n int, typ Type) Expr { return Unpack(row+indexes(i, n)
 // Typed returns an Item so that a job file knows its type. In derive, the items of a list have none.
 func Typed(x Expr) Expr {
 	switch name := map[Kind]string{Int: "int", Float: "float", Text: "string"}[x.Type.Kind]; {
+	case x.Type.total:
+		return apply("numeric", x.Type, x)
 	case name != "":
 		return apply(name, x.Type, x)
 	case x.Type.Kind == Bool:

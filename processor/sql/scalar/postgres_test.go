@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -27,24 +28,26 @@ var (
 var grammar = map[byte][]string{
 	'I': {"{I} {+|-|*|/|%} {I}", "{i} {+|-|*|/|%} {i} {+|-|*|/|%} {i}", "-{I}", "abs({I})", "mod({I}, {I})", "{F}::bigint", "CAST({D} AS bigint)", "{B}::int::bigint",
 		"length({S})::bigint", "position({S} IN {S})::bigint", "{i}::text::bigint", "sign({D})::bigint", "div({D}, {D})::bigint",
-		"extract({year|quarter|month|week|day|doy|dow|isodow|hour|minute|milliseconds} FROM {T})::bigint", "extract(hour FROM {T} AT TIME ZONE {z})::bigint"},
+		"extract({year|quarter|month|week|day|doy|dow|isodow|hour|minute} FROM {T})::bigint", "extract(hour FROM {T} AT TIME ZONE {z})::bigint"},
 	'F': {"{F} {+|-|*|/} {F}", "{F} {+|-|*|/} {I}", "{D} {+|-|*|/} {F}", "-{F}", "{abs|ceil|floor|round|sqrt}({F})", "{I}::float8", "{D}::float8", "floor({j}) / 4",
-		"extract({epoch|second} FROM {T})::float8", "extract(epoch FROM {T} - {T})::float8", "date_part('minute', {T}) / 60", "coalesce({F}, {D}, {I})",
+		"extract({epoch|second|milliseconds} FROM {T})::float8", "extract(epoch FROM {T} - {T})::float8", "date_part('minute', {T}) / 60", "coalesce({F}, {D}, {I})",
 		"(floor(extract(epoch FROM {T}) / 60) * 60)::float8"},
 	'D': {"{D} {+|-|*|%} {D}", "{D} {+|-|*|%} {I}", "-{D}", "{abs|ceil|floor|round}({D})", "round({D}, {0|1|4|-1})", "round({d} / {d}, 1)", "round({j} / {d}, 1)",
-		"{d}::numeric(18,1)", "{j}::numeric", "{f}::numeric(18,2)", "round({f}::numeric, 1)", "{d}::text::numeric(18,1)", "CASE WHEN {B} THEN {D} ELSE {j} END"},
+		"{d}::numeric(18,1)", "{j}::numeric", "{f}::numeric(18,2)", "round({f}::numeric, 1)", "{d}::text::numeric(18,1)", "CASE WHEN {B} THEN {D} ELSE {j} END",
+		"{d} / {d}", "{i} / {d}", "{d} / {i}", "{i}::numeric / {i}", "{d}::text::numeric", "{f}::numeric", "{i}::numeric(38,10)", "coalesce({D}, {I})"},
 	'S': {"{S} || {S}", "{S} || {i}", "{d} || {S}", "concat({S}, {I}, {B}, {d}, {T})", "{lower|upper}(u)", "{btrim|ltrim|rtrim}({S}{|, 'a%é'})", "trim(LEADING 'a' FROM {S})",
 		"{left|right}({S}, {n})", "{lpad|rpad}({S}, {n}{|, s})", "substring({S} FROM {n}{| FOR 2})", "substr({S}, {n}, {n})", "replace({S}, {S}, {S})",
 		"split_part({S}, {S}, {1|2|3|-1|-2})", "substring({S} FROM {r})", `regexp_replace({S}, '(a)(.)', '\2$\1\&'{|, 'g'|, 'gi'})`, "regexp_replace({S}, {r}, ''{|, 'g'})",
+		"{T}::date::text", "concat_ws({S}, {S}, {I}, {B}, {T})",
 		"{B}::text", "{T}::text", "{S}::varchar(2)::text", "({T} AT TIME ZONE {z})::text",
-		`to_char({T}, '{YYYY-MM-DD"T"HH24:MI:SS.MS|Dy, DD Mon YY|FMDay FMMonth DDD|hh12:mi AM TZH:TZM|YYYYMMDD}')`},
+		`to_char({T}, '{YYYY-MM-DD"T"HH24:MI:SS.MS|SS.US|Dy, DD Mon YY|FMDay FMMonth DDD|hh12:mi AM TZH:TZM|YYYYMMDD}')`},
 	'B': {"{I} {c} {I}", "{F} {c} {F}", "{D} {c} {D}", "{D} {c} {I}", "{F} {c} {D}", "{F} {c} {j}", `{S} {c} {S}`, "{T} {c} {T}", "{B} {=|<>} {B}", "{T} {c} '2026-03-29 03:00+02'",
 		"{I} {c} '2'", "{D} {c} '0.1'", "{B} {AND|OR} {B}", "{b} OR NOT {b} AND {B}", "NOT {B}", "{I} IS {|NOT} NULL", "{S} IS NULL", "{B} IS {|NOT} {TRUE|FALSE}", "{j}::int::bool",
 		"{I} IS {|NOT} DISTINCT FROM {I}", "{T} IS DISTINCT FROM {T}", "{I} {|NOT} IN ({I}, {i}{|, NULL})", "{S} {|NOT} IN ('a', '', {S})", "{D} IN (0.1, 2, {d})",
 		"{I} {|NOT} IN (0, 1, 2, 3, 4, 5, 6, 7, -1)", "{D} {|NOT} BETWEEN {D} AND {I}", "{T} BETWEEN '2024-01-01' AND {T}", "{I} = NULL",
 		"{S} {|NOT} LIKE {S}", `{S} LIKE '{a%|%b_|\%%|%a%a%|_}'`, "u ILIKE '{a%|%B%}'", "{S} {~|!~} {r}", "u ~* {r}", "starts_with({S}, {S})"},
 	'T': {"{T} {+|-} INTERVAL '{1 hour|90 seconds|1 month|13 months 2 days|1 year}'", "date_trunc('{second|minute|hour|day|week|month|quarter|year}', {T}{|, {z}})",
-		"date_bin(INTERVAL '{7 minutes|1 day}', {T}, {T})", "{T}::date::timestamptz", "to_timestamp({j})", "({T} AT TIME ZONE {z})::timestamptz", "{T}::text::timestamptz",
+		"date_bin({INTERVAL|} '{7 minutes|1 day}', {T}, {T})", "{T}::date::timestamptz", "to_timestamp({j})", "({T} AT TIME ZONE {z})::timestamptz", "{T}::text::timestamptz",
 		"date_trunc('day', {T} AT TIME ZONE {z}) AT TIME ZONE {z}", "to_timestamp(to_char({T}, 'DD.MM.YYYY HH24'), 'DD.MM.YYYY HH24')"},
 }
 
@@ -53,7 +56,7 @@ var choices = []string{"CASE WHEN {B} THEN {*} WHEN {B} THEN {*} END", "CASE {I}
 
 var leaves = map[byte][]string{
 	'i': {"i", "i", "j", "j", "2::bigint", "(-3)::bigint", "0::bigint"}, 'j': {"j"}, 'f': {"f", "g", "0.5::float8"}, 'd': {"d", "e", "0.10", "2.5", "(-0.005)"},
-	's': {"s", "s", "u", "'a'::text", "''::text"}, 'b': {"b", "b", "true", "false"}, 't': {"t", "w", "TIMESTAMPTZ '2026-01-31 23:59:59.999+00'"},
+	's': {"s", "s", "u", "'a'::text", "''::text"}, 'b': {"b", "b", "true", "false"}, 't': {"t", "w", "m", "m", "TIMESTAMPTZ '2026-03-29 01:00:00.0005+00'", "TIMESTAMPTZ '2026-01-31 23:59:59.999+00'"},
 	'n': {"j::int", "0", "1", "2", "5", "-1"}, 'c': {"=", "<>", "<", "<=", ">", ">="}, 'r': {"'a.'", "'^(a+)b'", "'[0-9%]+'", "'(x)?b$'"},
 	'z': {"'Europe/Zurich'", "'america/new_york'", "'Asia/Kolkata'", "'UTC'"},
 }
@@ -65,6 +68,7 @@ var values = map[string][]string{
 	"d": {"0.00", "0.10", "0.25", "-0.50", "2.50", "-7.05", "9999999999.99"}, "e": {"0.000", "0.100", "2.000", "-1.005", "0.049"},
 	"s": {"", "a", "aab", " a b ", "é€a", "%", "a_b", "a\nb", "12", "abab"}, "u": {"", "A", "ab", "Ab,aB,", "b", "%a"}, "b": {"true", "false"},
 	"t": {"2026-03-29T01:00:00.000Z", "2026-10-25T01:30:45.678Z", "2024-02-29T23:59:59.999Z", "1969-12-31T23:59:59.500Z", "2027-01-01T00:00:00.000Z"},
+	"m": {"2026-03-29T01:00:00.000Z", "2026-03-29T01:00:00.000100Z", "2026-03-29T01:00:00.000999Z", "1969-12-31T23:59:59.999999Z"},
 	"w": {"2026-03-29T00:59:59.999Z", "2026-11-01T05:30:00.010Z", "2025-08-31T12:00:00.000Z", "1970-01-01T00:00:00.000Z"},
 }
 
@@ -169,7 +173,7 @@ func TestExpressionsGiveWhatPostgreSQLGives(t *testing.T) {
 	compare(t, g.all, rows, inserted, theirs)
 }
 
-// compare excuses an expression on a row where one of its parts fails, or where a decimal is beyond 64 bits, unless both sides have a value.
+// compare excuses an expression on a row where one of its parts fails, unless both sides have a value.
 func compare(t *testing.T, all []part, rows [][]crdt.Value, inserted []string, theirs [][]any) {
 	type place struct{ part, row int }
 	failed, counts := make(map[place]bool), make(map[string]int)
@@ -179,6 +183,9 @@ func compare(t *testing.T, all []part, rows [][]crdt.Value, inserted []string, t
 		if err != nil || err2 != nil {
 			t.Errorf("%s\n  as %s: %v, %v", p.text, x.Text, err, err2)
 			continue
+		}
+		if numbers := expr.Tree(program).Numbers; x.Type.Kind == Int && !x.Type.fraction && numbers != expr.Integers {
+			t.Errorf("%s\n  as %s is no column of integers", p.text, x.Text)
 		}
 		for r, row := range rows {
 			v, err := program.Eval(row)
@@ -190,7 +197,7 @@ func compare(t *testing.T, all []part, rows [][]crdt.Value, inserted []string, t
 				counts[map[bool]string{false: "equal", true: "both null"}[v.IsNull()]]++
 			case err != nil && !has:
 				counts["both fail"]++
-			case (err != nil || !has) && inPart, err != nil && strings.Contains(err.Error(), "places is beyond 64 bits"):
+			case (err != nil || !has) && inPart:
 				counts["excused"]++
 			case counts["different"] < 20:
 				t.Errorf("%s\n  as %s\n  of %q\n  gives %s, %v; PostgreSQL %q", p.text, x.Text, inserted[r], v.AppendJSON(nil), err, theirs[i][r])
@@ -212,7 +219,7 @@ func equal(v crdt.Value, typ Type, want any) bool {
 		return typ.Kind == Bool && v == crdt.Bool(want)
 	case string:
 		if at, ok := instant(want); typ.Kind == Time {
-			return ok && v == crdt.Text(times.Text(at.UnixMilli()))
+			return ok && v == crdt.Text(times.MicroText(at.UnixMicro()))
 		}
 		return typ.Kind == Text && v == crdt.Text(want)
 	case json.Number:
@@ -221,7 +228,7 @@ func equal(v crdt.Value, typ Type, want any) bool {
 		}
 		exact, _ := new(big.Rat).SetString(string(want))
 		got, ok := new(big.Rat).SetString(string(v.AppendJSON(nil)))
-		return ok && got.Cmp(exact) == 0 && (typ.Kind == Int && v.Kind() == crdt.KindInt || typ.Kind == Decimal && v.Kind() == crdt.KindDecimal && v.Scale() == typ.Scale)
+		return ok && got.Cmp(exact) == 0 && (typ.Kind == Int && v.Kind() == crdt.KindInt || typ.Kind == Decimal && v.Kind() == crdt.KindDecimal && (typ.Scale < 0 || v.Scale() == typ.Scale))
 	}
 	return v.IsNull()
 }

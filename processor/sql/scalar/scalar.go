@@ -53,6 +53,8 @@ type translator struct {
 	listed  int // bytes of the constants in lists
 }
 
+func (t *translator) corrected() bool { return t.version >= Corrected }
+
 var null = Expr{Text: "null"}
 
 func (t *translator) fail(at sql.Node, code sql.Code, expected, format string, args ...any) Expr {
@@ -143,6 +145,7 @@ func (t *translator) alike(list []sql.Expr, want Type, what string) ([]Expr, Typ
 			out[i] = t.expr(e, want)
 			if adapts && out[i].Type.Kind == Time {
 				out[i].Type.local = want.local
+				out[i].Type.date = want.date
 			}
 			both, ok := common(all, out[i].Type)
 			if !ok {

@@ -23,7 +23,7 @@ var columns = []column{
 	{"i", Type{Kind: Int}, "bigint"}, {"j", Type{Kind: Int}, "bigint"}, {"f", Type{Kind: Float}, "float8"}, {"g", Type{Kind: Float}, "float8"},
 	{"d", Type{Kind: Decimal, Scale: 2}, "numeric(12,2)"}, {"e", Type{Kind: Decimal, Scale: 3}, "numeric(9,3)"},
 	{"s", Type{Kind: Text}, `text COLLATE "C"`}, {"u", Type{Kind: Text}, `text COLLATE "C"`}, {"b", Type{Kind: Bool}, "bool"},
-	{"t", Type{Kind: Time}, "timestamptz"}, {"w", Type{Kind: Time}, "timestamptz"},
+	{"t", Type{Kind: Time}, "timestamptz"}, {"w", Type{Kind: Time}, "timestamptz"}, {"m", Type{Kind: Time, Micros: true}, "timestamptz"},
 	{"x", Type{Kind: Any}, ""}, {"l", Type{Kind: List}, ""},
 }
 
@@ -61,7 +61,8 @@ func compile(text string) (*expr.Program, error) {
 		c := columns[i]
 		return expr.Binding{Slot: i, Type: types[c.Kind] | expr.Null, Numbers: numbers[c.Kind], Scale: c.Scale, Time: c.Kind == Time}, ""
 	}}
-	k := expr.Checker{Version: 2, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }, SQLNulls: true}
+	k := expr.Checker{Version: 2, HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false },
+		SQLNulls: true, SQLNumbers: true, WideDecimals: true}
 	parsed, problem := k.Parse(text, "it")
 	if problem != nil {
 		return nil, errors.New(problem.What)
@@ -85,29 +86,39 @@ func TestTranslationsStayAsTheyAre(t *testing.T) {
 	datadriven.RunTest(t, "testdata/translations", func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
 		for line := range strings.SplitSeq(d.Input, "\n") {
-			x, err := translate(line)
-			texts := []string{x.Text}
-			if e, _ := sql.ParseExpr(line); d.Cmd == "aggregates" {
-				var a Aggregate
-				a, err = TranslateAggregate(e.(*sql.Call), scope)
-				x, texts = Expr{strings.TrimSuffix(a.String()+" where "+a.Where, " where "), a.Type}, nil
-				for _, arg := range a.Args {
-					texts = append(texts, arg.Text)
-				}
-			}
-			if err != nil {
-				fmt.Fprintf(&out, "%s\n  %v\n", line, err)
-				continue
-			}
-			fmt.Fprintf(&out, "%s\n  %s  -- %s\n", line, x.Text, describe(x.Type))
-			for _, text := range texts {
-				if _, err := compile(text); err != nil {
-					t.Errorf("%s: a job refuses %s: %v", line, text, err)
-				}
+			first := translation(t, First, line, d.Cmd == "aggregates")
+			fmt.Fprintf(&out, "%s\n  %s\n", line, first)
+			if corrected := translation(t, Corrected, line, d.Cmd == "aggregates"); corrected != first {
+				fmt.Fprintf(&out, "  corrected: %s\n", corrected)
 			}
 		}
 		return out.String()
 	})
+}
+
+// translation returns what a version writes for an expression or an aggregate, with its type; or why it refuses it.
+func translation(t *testing.T, v Version, text string, aggregate bool) string {
+	e, err := sql.ParseExpr(text)
+	if err != nil {
+		return err.Error()
+	}
+	x, err := v.Translate(e, Type{}, scope)
+	parts := []Expr{x}
+	if aggregate {
+		var a Aggregate
+		a, err = v.TranslateAggregate(e.(*sql.Call), scope)
+		x = Expr{strings.TrimSuffix(a.String()+" where "+a.Where, " where "), a.Type}
+		parts = a.Args
+	}
+	if err != nil {
+		return err.Error()
+	}
+	for _, part := range parts {
+		if _, err := compile(part.Text); err != nil {
+			t.Errorf("%s: a job refuses %s: %v", text, part.Text, err)
+		}
+	}
+	return x.Text + "  -- " + describe(x.Type)
 }
 
 func TestAnExpressionThatRepeatsItsOperandsIsRefusedBeforeItGrows(t *testing.T) {

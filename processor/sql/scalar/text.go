@@ -25,6 +25,7 @@ var textFunctions = map[string]function{
 	"right":            {"right(s, count)", []Kind{Text, Int}, 0, as("right", Text)},
 	"replace":          {"replace(s, old, new)", []Kind{Text, Text, Text}, 0, as("replace", Text)},
 	"concat":           {"concat(x, y, ...)", nil, 0, concat},
+	"concat_ws":        {"concat_ws(separator, x, y, ...)", nil, 0, concatWith},
 	"strpos":           {"position(part IN s)", []Kind{Text, Text}, 0, strpos},
 	"starts_with":      {"starts_with(s, prefix)", []Kind{Text, Text}, 0, startsWith},
 	"split_part":       {"split_part(s, separator, n)", []Kind{Text, Text, Int}, 0, splitPart},
@@ -44,8 +45,27 @@ func trimming(name string) writer {
 }
 
 func concat(t *translator, c *sql.Call, _ []Expr) Expr {
-	args := make([]Expr, len(c.Args))
-	for i, arg := range c.Args {
+	return apply("concat", Type{Kind: Text}, t.printed(c.Args)...)
+}
+
+// concatWith puts the separator before each part that is not null, and takes the first one off again.
+func concatWith(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) < 2 {
+		return t.misuse(c)
+	}
+	typ := Type{Kind: Text}
+	separator := t.argument(c, 0, Text)
+	parts := t.printed(c.Args[1:])
+	for i, x := range parts {
+		parts[i] = infix(separator, "+", asText(x), typ)
+	}
+	return apply("substring", typ, apply("concat", typ, parts...), apply("len", Type{Kind: Int}, separator))
+}
+
+// printed translates values that are joined as PostgreSQL prints them.
+func (t *translator) printed(list []sql.Expr) []Expr {
+	args := make([]Expr, len(list))
+	for i, arg := range list {
 		switch args[i] = t.expr(arg, Type{Kind: Text}); args[i].Type.Kind {
 		case Time:
 			args[i] = asText(args[i])
@@ -53,11 +73,11 @@ func concat(t *translator, c *sql.Call, _ []Expr) Expr {
 			args[i] = apply("left", Type{Kind: Text}, asText(args[i]), whole(1))
 		}
 	}
-	return apply("concat", Type{Kind: Text}, args...)
+	return args
 }
 
 func strpos(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return infix(apply("position", Type{Kind: Int}, args...), "+", whole(1), Type{Kind: Int})
+	return infix(apply("position", Type{Kind: Int}, args...), "+", whole(1), Type{Kind: Int, narrow: true})
 }
 
 func startsWith(_ *translator, _ *sql.Call, args []Expr) Expr {

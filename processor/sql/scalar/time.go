@@ -29,7 +29,39 @@ var timeFunctions = map[string]function{
 	"to_timestamp": {"to_timestamp(seconds) or to_timestamp(s, 'YYYY-MM-DD')", nil, 0, toTimestamp},
 }
 
-func millis(x Expr) Expr { return apply("millis", Type{Kind: Int}, x) }
+// timestamp reads a time of a type.
+func timestamp(typ Type, args ...Expr) Expr {
+	if typ.Micros {
+		return apply("timestamp_us", typ, args...)
+	}
+	return apply("timestamp", typ, args...)
+}
+
+// tick returns the unit that a type of times is counted in: its function, its name, and how many make a millisecond.
+func (t Type) tick() (function, unit string, perMilli int64) {
+	if t.Micros {
+		return "micros", "us", 1000
+	}
+	return "millis", "ms", 1
+}
+
+// ticks counts a time since 1970, in the unit of a type.
+func ticks(x Expr, typ Type) Expr {
+	function, _, _ := typ.tick()
+	return apply(function, Type{Kind: Int}, x)
+}
+
+// ofTicks undoes ticks.
+func ofTicks(x Expr, typ Type) Expr {
+	_, unit, _ := typ.tick()
+	return timestamp(typ, x, quoted(unit))
+}
+
+// inTicks returns some milliseconds in the unit of a type.
+func inTicks(ms int64, typ Type) Expr {
+	_, _, perMilli := typ.tick()
+	return whole(ms * perMilli)
+}
 
 // zone translates the name of a time zone, in any letter case.
 func (t *translator) zone(e sql.Expr) Expr {
@@ -47,7 +79,7 @@ func (t *translator) atTimeZone(at, in sql.Expr) Expr {
 	if x.Type.local {
 		name = "from_zone"
 	}
-	return apply(name, Type{Kind: Time, local: !x.Type.local}, x, t.zone(in))
+	return apply(name, Type{Kind: Time, Micros: x.Type.Micros, local: !x.Type.local}, x, t.zone(in))
 }
 
 func timezone(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -60,16 +92,16 @@ func timezone(t *translator, c *sql.Call, _ []Expr) Expr {
 // shift translates a time plus or minus an interval. It reports whether e is that.
 func (t *translator) shift(e *sql.Binary) (Expr, bool) {
 	from := e.X
-	by, ok := e.Y.(*sql.Interval)
+	by, ok := sql.AsInterval(e.Y)
 	if !ok && e.Op == "+" {
 		from = e.Y
-		by, ok = e.X.(*sql.Interval)
+		by, ok = sql.AsInterval(e.X)
 	}
 	if !ok || e.Op != "+" && e.Op != "-" {
 		return null, false
 	}
 	x, months := t.typed(from, Time, "what an interval is added to"), by.Months
-	typ := Type{Kind: Time, local: x.Type.local}
+	typ := Type{Kind: Time, Micros: x.Type.Micros, local: x.Type.local}
 	if e.Op == "-" {
 		months = -months
 	}
@@ -77,7 +109,7 @@ func (t *translator) shift(e *sql.Binary) (Expr, bool) {
 		x = apply("add_months", typ, x, whole(months))
 	}
 	if by.Millis != 0 {
-		x = apply("timestamp", typ, infix(millis(x), e.Op, whole(by.Millis), Type{Kind: Int}), quoted("ms"))
+		x = ofTicks(infix(ticks(x, typ), e.Op, inTicks(by.Millis, typ), Type{Kind: Int}), typ)
 	}
 	return x, true
 }
@@ -93,19 +125,23 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	field := strings.TrimSuffix(strings.ToLower(t.constant(c.Args[0], "a field")), "s")
 	count, seconds := Type{Kind: Int, fraction: true}, Type{Kind: Float}
 	if between, ok := c.Args[1].(*sql.Binary); ok && between.Op == "-" && field == "epoch" {
-		if _, shifted := between.Y.(*sql.Interval); !shifted {
+		if _, shifted := sql.AsInterval(between.Y); !shifted {
 			end, start := t.typed(between.X, Time, "the left of -"), t.typed(between.Y, Time, "the right of -")
-			return infix(infix(millis(end), "-", millis(start), count), "/", whole(1000), seconds)
+			both, _ := common(end.Type, start.Type)
+			return infix(infix(ticks(end, both), "-", ticks(start, both), count), "/", inTicks(1000, both), seconds)
 		}
 	}
 	x := t.argument(c, 1, Time)
-	ofMinute := infix(millis(x), "-", millis(apply("truncate_time", x.Type, x, quoted("minute"))), count)
+	ofMinute := infix(ticks(x, x.Type), "-", ticks(apply("truncate_time", x.Type, x, quoted("minute")), x.Type), count)
 	switch field {
 	case "epoch":
-		return infix(millis(x), "/", whole(1000), seconds)
+		return infix(ticks(x, x.Type), "/", inTicks(1000, x.Type), seconds)
 	case "second":
-		return infix(ofMinute, "/", whole(1000), seconds)
+		return infix(ofMinute, "/", inTicks(1000, x.Type), seconds)
 	case "millisecond":
+		if x.Type.Micros {
+			return infix(ofMinute, "/", whole(1000), seconds)
+		}
 		return ofMinute
 	case "dow":
 		return infix(apply("weekday", count, x), "%", whole(7), count)
@@ -145,19 +181,19 @@ func dateBin(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) != 3 {
 		return t.misuse(c)
 	}
-	stride, ok := c.Args[0].(*sql.Interval)
+	stride, ok := sql.AsInterval(c.Args[0])
 	if !ok || stride.Months != 0 || stride.Millis <= 0 {
 		return t.fail(c.Args[0], sql.WrongValue, "a positive interval without months, such as INTERVAL '5' MINUTE", "date_bin can't have this stride")
 	}
 	x, origin := t.argument(c, 1, Time), t.argument(c, 2, Time)
-	return apply("bin_time", Type{Kind: Time, local: x.Type.local}, x, whole(stride.Millis), origin)
+	return apply("bin_time", Type{Kind: Time, Micros: origin.Type.Micros, local: x.Type.local}, x, whole(stride.Millis), origin)
 }
 
 func toChar(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) != 2 {
 		return t.misuse(c)
 	}
-	return apply("format_time", Type{Kind: Text}, t.argument(c, 0, Time), t.layout(c.Args[1]))
+	return apply("format_time", Type{Kind: Text}, t.argument(c, 0, Time), t.layout(c.Args[1], false))
 }
 
 func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -165,9 +201,12 @@ func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
 	case 1:
 		return apply("timestamp", typ, t.argument(c, 0, Float), quoted("s"))
 	case 2:
-		x, layout := t.argument(c, 0, Text), t.layout(c.Args[1])
+		x, layout := t.argument(c, 0, Text), t.layout(c.Args[1], true)
 		if s, _ := text(layout); !times.KeepsDate(s) {
 			return t.fail(c.Args[1], sql.Unsupported, "a year, a month and a day", "a pattern without a date is not supported")
+		}
+		if strings.Contains(layout.Text, ".000000") && t.corrected() {
+			return apply("parse_time_us", Type{Kind: Time, Micros: true}, x, layout)
 		}
 		return apply("parse_time", typ, x, layout)
 	}
@@ -182,16 +221,32 @@ var layouts = [][2]string{
 	{"TZH:TZM", "-07:00"}, {"TZH", "-07"}, {"OF", "-07"},
 }
 
+// partNames says which part of a time each part of a layout sets when it is read.
+var partNames = map[string]string{
+	"2006": "year", "06": "year", "01": "month", "1": "month", "Jan": "month", "January": "month", "02": "day", "2": "day",
+	"15": "hour", "03": "hour", "3": "hour", "04": "minute", "05": "second",
+}
+
+const patternExample = "'YYYY-MM-DD HH24:MI:SS', with HH24 for hours and MI for minutes: mm is the month, as MM is"
+
 // layout translates a pattern of to_char. A layout has no quotes, so a pattern is refused if its text would be read as a part of the time.
-func (t *translator) layout(e sql.Expr) Expr {
+// One that reads must not have a part twice, since the second would overwrite the first.
+func (t *translator) layout(e sql.Expr, reads bool) Expr {
 	pattern := t.constant(e, "a pattern")
 	probe := time.Date(1987, 11, 28, 9, 47, 58, 987e6, time.FixedZone("", 3*3600))
 	var layout, wanted strings.Builder
+	seen := map[string]bool{}
 	for rest := pattern; rest != ""; {
 		part, size := cutPattern(rest)
 		if size == 0 || strings.HasPrefix(rest, "Month") || strings.HasPrefix(rest, "SSSS") {
 			return t.fail(e, sql.Unsupported, `YYYY, MM, DD, HH24, HH12, MI, SS, .MS, AM, Mon, FMMonth, Dy, FMDay, DDD, TZH:TZM, and "text"`,
 				"the pattern at '%s' is not supported", strict.Shorten(rest))
+		}
+		if name := partNames[part]; name != "" && reads && t.corrected() {
+			if seen[name] {
+				return t.fail(e, sql.WrongValue, patternExample, "the pattern '%s' has the %s twice", strict.Shorten(pattern), name)
+			}
+			seen[name] = true
 		}
 		if part != "" {
 			wanted.WriteString(probe.Format(part))

@@ -10,7 +10,7 @@ import (
 // Kind is a type without its parameters.
 type Kind uint8
 
-// The kinds. Int has 64 bits, and Time is an instant in milliseconds.
+// The kinds. Int has 64 bits, and Time is an instant.
 const (
 	Unknown Kind = iota // an untyped literal, NULL or parameter
 	Bool
@@ -27,16 +27,20 @@ func (k Kind) numeric() bool { return k == Int || k == Float || k == Decimal }
 
 // Type is the type of an expression. Compare types by their Kind and Scale.
 type Type struct {
-	Kind  Kind
-	Scale int // of a Decimal; -1 if it is not known
+	Kind   Kind
+	Scale  int  // of a Decimal; -1 if it is not known
+	Micros bool // a Time that may have microseconds
 
 	local    bool // a Time that PostgreSQL has without a zone, which AT TIME ZONE reads as a local one
 	fraction bool // an Int that is no integer to PostgreSQL, as what extract gives: / keeps the fraction
+	date     bool // a Time that is a date to PostgreSQL
+	narrow   bool // an Int of at most 32 bits to PostgreSQL, whose sum is a bigint
+	total    bool // an Int that is a numeric to PostgreSQL, as a sum of bigints is: it may pass 64 bits, and / keeps the fraction
 }
 
 var boolean = Type{Kind: Bool}
 
-// maxDigits bounds the digits of a decimal that is declared or written.
+// maxDigits bounds the digits of a column of decimals.
 const maxDigits = 18
 
 // String returns the type's name in SQL.
@@ -54,14 +58,16 @@ var kinds = map[string]Kind{
 	"timestamp_ltz": Time, "timestamp with local time zone": Time,
 }
 
-// TypeOf returns the type that a name stands for.
-func TypeOf(t sql.Type) (Type, error) {
+// TypeOf returns the type that a name stands for in a column's declaration.
+func TypeOf(t sql.Type) (Type, error) { return typeOf(t, maxDigits) }
+
+func typeOf(t sql.Type, maxDigits int) (Type, error) {
 	kind, ok := kinds[t.Name]
 	switch {
 	case !ok:
 		return Type{}, sql.Errorf(t, sql.Unsupported, "BOOLEAN, INT, BIGINT, DOUBLE, DECIMAL(p,s), TEXT, VARCHAR or TIMESTAMP", "type %s is not supported", t.Name)
 	case kind != Decimal:
-		return Type{Kind: kind}, nil
+		return Type{Kind: kind, narrow: kind == Int && t.Name != "bigint" && t.Name != "int8"}, nil
 	case len(t.Args) == 0:
 		return Type{Kind: Decimal, Scale: -1}, nil
 	}
@@ -93,6 +99,10 @@ func common(a, b Type) (Type, bool) {
 		return Type{Kind: Decimal, Scale: -1}, true
 	}
 	both := Type{Kind: b.Kind, Scale: b.Scale, local: a.local && b.local, fraction: b.Kind == Int && (a.fraction || b.fraction)}
+	both.Micros = a.Micros || b.Micros
+	both.date = a.date && b.date
+	both.narrow = a.narrow && b.narrow
+	both.total = b.Kind == Int && (a.total || b.total)
 	if a.Kind == Decimal {
 		both.Scale = max(a.Scale, b.Scale)
 	}

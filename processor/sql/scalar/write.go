@@ -93,7 +93,7 @@ func whole(n int64) Expr {
 	if n == math.MinInt64 { // its digits are no integer without the sign
 		return Expr{"-9223372036854775807 - 1", Type{Kind: Int}}
 	}
-	return Expr{strconv.FormatInt(n, 10), Type{Kind: Int}}
+	return Expr{strconv.FormatInt(n, 10), Type{Kind: Int, narrow: n == int64(int32(n))}}
 }
 
 // integer returns the value of an integer constant.

@@ -57,8 +57,6 @@ func TypeOf(t scalar.Type) Type {
 }
 
 const (
-	// timeLayout is the form of a time as a value.
-	timeLayout = "2006-01-02T15:04:05.000Z"
 	// epoch is the start of the year 2000 in Unix microseconds. Binary times count from it.
 	epoch = 946_684_800_000_000
 	// jsonbVersion begins a binary jsonb.
@@ -134,5 +132,5 @@ func appendTime(b []byte, value string, inBinary bool) ([]byte, error) {
 	case mutant.On("sql-time-ends-in-z"):
 		return t.AppendFormat(b, "2006-01-02 15:04:05.999Z07"), nil
 	}
-	return t.AppendFormat(b, "2006-01-02 15:04:05.999-07"), nil // with a Z, JDBC fails and psycopg2 reads another time
+	return t.AppendFormat(b, "2006-01-02 15:04:05.999999-07"), nil // with a Z, JDBC fails and psycopg2 reads another time
 }

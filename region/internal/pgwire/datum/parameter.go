@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // Parameter reads the values that a client sends with one type. Its functions report whether the value is valid.
@@ -160,10 +161,10 @@ func decodeTime(b []byte) (crdt.Value, bool) {
 	return v, ok && len(b) == 8 && inRange
 }
 
-// timeValue drops what is finer than a millisecond.
+// timeValue drops what is finer than a microsecond.
 func timeValue(t time.Time) (crdt.Value, bool) {
 	t = t.UTC()
-	return crdt.Text(t.Format(timeLayout)), t.Year() >= 1 && t.Year() <= 9999
+	return crdt.Text(times.MicroText(t.UnixMicro())), t.Year() >= 1 && t.Year() <= 9999
 }
 
 // parseJSON reads what is compared with a column of any kind. What is no JSON is a text, since drivers send texts without a type.

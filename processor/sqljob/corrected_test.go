@@ -1,0 +1,138 @@
+package sqljob
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// asPinned returns the job that replicas run for a file which was applied at a format.
+func asPinned(file []byte, inForce uint32) (*job.Job, error) {
+	j, err := job.ParsePinned("x.sql", file, job.BuiltinsAt(inForce))
+	if err != nil {
+		return nil, err
+	}
+	return job.ParsePinned("x.sql", file, j.Builtins())
+}
+
+// A case is a file, and after each line `== TOPIC` that topic's records. It shows the right rows, and those that a job of format 12 must
+// keep giving, with what its owner is told.
+func TestNewJobsAreCorrectedAndRunningOnesAreTold(t *testing.T) {
+	datadriven.RunTest(t, "testdata/corrected", func(t *testing.T, d *datadriven.TestData) string {
+		parts := strings.Split(d.Input, "\n== ")
+		var inputs []bounded.Input
+		for _, part := range parts[1:] {
+			topic, records, _ := strings.Cut(part, "\n")
+			file := filepath.Join(t.TempDir(), topic)
+			if err := os.WriteFile(file, []byte(records), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			inputs = append(inputs, bounded.Input{Region: bounded.DefaultRegion, Topic: topic, File: file})
+		}
+		return results(t, scalar.Corrected, format.Repair, parts[0], inputs) + "format 12:\n" + results(t, scalar.First, format.Repair-1, parts[0], inputs)
+	})
+}
+
+func results(t *testing.T, v scalar.Version, inForce uint32, text string, inputs []bounded.Input) string {
+	f, err := open(v, "x.sql", []byte(text), beside)
+	if err != nil {
+		return err.Error() + "\n"
+	}
+	j, err := asPinned(f.Text, inForce)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := bounded.New(bounded.Config{Job: j, RecordTime: log.NoTimestamp, Inputs: inputs})
+	if err == nil {
+		_, err = r.Read(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var lines []string
+	columns := slices.Concat(j.KeyColumns(), j.ValueColumns())
+	if err := r.Rows(func(row *job.Row) error {
+		line := " "
+		for i, value := range slices.Concat(row.KeyValues, row.Values) {
+			if c := columns[i]; c.Name != "row" {
+				line += fmt.Sprintf(" %s:%s=%s", c.Name, c.Type, value.AppendJSON(nil))
+			}
+		}
+		lines = append(lines, line+"\n")
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(lines)
+	for _, l := range r.LeftOut() {
+		lines = append(lines, fmt.Sprintf("  %d %s: %s\n", l.Events, l.Outcome, f.Locate(l.Reason)))
+	}
+	if strings.Contains(strings.Join(j.Warnings(), ""), "watershed job replay v") {
+		lines = append(lines, "  a replay is advised\n")
+	}
+	return strings.Join(lines, "")
+}
+
+func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
+	file := func(item string) []byte {
+		return []byte("CREATE SOURCE s (d DECIMAL(9,2), t TEXT) WITH (format = 'json'); CREATE MATERIALIZED VIEW v AS SELECT " + item + " AS x FROM s")
+	}
+	first := func(item string) []byte {
+		f, err := open(scalar.First, "x.sql", file(item), beside)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return f.Text
+	}
+	const twice = "to_timestamp(t, 'yyyy-MM-dd HH:mm')"
+	for _, c := range []struct {
+		item    string
+		running []byte
+		inForce uint32
+		want    []string
+	}{
+		{"d / 3", nil, 13, []string{"quotient(d, 3)"}},
+		{"d / 3", first("d / 3"), 13, []string{"d / 3", "job replay v --job x.sql"}},
+		{"d / 3", append(first("d / 3"), "retention: 9h\n"...), 13, []string{"d / 3"}},
+		{"d / 4", first("d / 3"), 13, []string{"quotient(d, 4)"}},
+		{"d / 3", nil, 12, []string{"d / 3", "needs format 13"}},
+		{twice, first(twice), 13, []string{"parse_time", "would be refused"}},
+		{twice, nil, 12, []string{"refused: ", "month twice"}},
+	} {
+		f, err := OpenAt(Deployment{
+			Running: func(*job.Job) ([]byte, error) { return c.running, nil },
+			Accepts: func(j *job.Job) (bool, error) {
+				_, err := asPinned(j.File, c.inForce)
+				return err == nil, nil
+			},
+		}, "x.sql", file(c.item), beside)
+		got := fmt.Sprint("refused: ", err)
+		if err == nil {
+			got = fmt.Sprint(string(f.Text), f.Warnings)
+		}
+		for _, want := range c.want {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s at format %d gives\n%s\nwant %q", c.item, c.inForce, got, want)
+			}
+		}
+	}
+}
+
+func TestRewordingLeavesTheUsersTextAlone(t *testing.T) {
+	_, _, err := parse("stages.v2.sql", fileOf("SELECT count(*) FROM a; CREATE SINK FROM v WITH (kafka.topic = 'stages.eu.sources[0] x')"))
+	if got := fmt.Sprint(err); !strings.HasPrefix(got, "stages.v2.sql:2:") || !strings.Contains(got, `"stages.eu.sources[0] x"`) {
+		t.Error(got)
+	}
+}
