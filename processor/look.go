@@ -324,6 +324,9 @@ func (k *looker) key(l *look) (reason string) {
 		if err != nil {
 			return err.Error()
 		}
+		if v.Kind() == crdt.KindBig { // an earlier stage's sum, which has far fewer digits than a decimal may
+			v, _ = crdt.ParseDecimal(v.Text())
+		}
 		key = v.AppendKey(key)
 	}
 	l.key = key

@@ -44,7 +44,9 @@ var (
 	}
 )
 
-const lastStep = "SELECT id, k, n, big, d, s, due, {d / nullif(n, 0)|big / 7|n / 2|n / nullif(d, 0)|d::text::numeric + 0.1|due::date::text} AS x FROM $in"
+// lastStep fixes the places of d before it divides: in PostgreSQL each result of a CASE has its own, and they decide those of a quotient.
+const lastStep = `SELECT id, k, n, big, d, s, due,
+	{round(d, 16) / nullif(n, 0)|big / 7|n / 2|n / nullif(round(d, 8), 0)|d::text::numeric + 0.1|due::date::text} AS x FROM $in`
 
 var (
 	choice      = regexp.MustCompile(`\{[^{}]*\}`)

@@ -162,7 +162,11 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 	}
 	_, constant := e.(*sql.Literal) // its type comes from its context, even if it is grouped by
 	if i := slices.IndexFunc(members, is); i >= 0 && !constant {
-		return scalar.Expr{Text: scalar.Field(members[i].name), Type: members[i].typ}, true, nil
+		x := scalar.Expr{Text: scalar.Field(members[i].name), Type: members[i].typ}
+		if slices.ContainsFunc(r.keys, is) {
+			x = r.version.OfKey(x)
+		}
+		return x, true, nil
 	}
 	if bound := r.windows.nameOf(e); bound != "" {
 		return scalar.Expr{}, false, misplacedBound(e, bound)

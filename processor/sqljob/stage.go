@@ -137,6 +137,9 @@ func (s *stage) newColumn(to *[]*column, e sql.Expr, stem string) (*column, erro
 	name := freeName(stem, lists.Map(*to, func(c *column) string { return c.name }))
 	typ, err := s.typeOf(e)
 	c := &column{Expr: scalar.Expr{Text: name, Type: typ}, name: name, of: e, notNull: s.neverNull(e)}
+	if indexOf(s.groups, e) >= 0 {
+		c.Expr = s.version.OfKey(c.Expr)
+	}
 	if *to = append(*to, c); len(*to) > job.MaxFields {
 		err = sql.Errorf(e, sql.TooComplex, "", "more than %d columns", job.MaxFields)
 	}

@@ -53,6 +53,14 @@ func Typed(x Expr) Expr {
 	return x
 }
 
+// OfKey returns a member of a key in its type. A decimal without fixed places comes back from a key as the float that prints the same.
+func (v Version) OfKey(x Expr) Expr {
+	if v >= Corrected && (x.Type.total || (x.Type.Kind == Decimal && x.Type.Scale < 0)) {
+		return apply("numeric", x.Type, x)
+	}
+	return x
+}
+
 func indexes(i, n int) string {
 	const most = expr.MaxArguments
 	last := "[" + whole(int64(i%most)).Text + "]"
