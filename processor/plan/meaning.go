@@ -147,6 +147,9 @@ func (p *Plan) SameCells(other *Plan) bool {
 		d.meaning("nulls", "%t", p.SQLNulls)
 		p.Start.describe(&d)
 		p.First().Start.describe(&d)
+		if w := p.First().ClosedBy; w != nil {
+			d.slots(nil, &Windows{Window: *w})
+		}
 		return slices.DeleteFunc(d, func(it item) bool { return it.inPlace || KeepsCells(it.name) })
 	}
 	return slices.Equal(describe(p), describe(other))

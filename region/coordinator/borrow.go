@@ -40,7 +40,8 @@ func (c *Coordinator) Borrow(ctx context.Context, j *job.Job, serving *shard.Gen
 			}
 			b := registry.Borrowed{Source: has.Source}
 			b.Source.Input = uint16(in.Index)
-			if b.First, err = c.copyStart(ctx, has); err != nil {
+			b.First, err = c.copyStart(ctx, has)
+			if err != nil {
 				return nil, err
 			}
 			list = append(list, b)

@@ -101,7 +101,8 @@ func (r *Reporter) report(ctx context.Context, in *reportv1.ReportRequest) (*rep
 	out := &reportv1.NodeReport{Node: r.name()}
 	if in.GetStatus() {
 		var err error
-		if out.Trial, err = r.trial(ctx, in.GetFreshTrial()); err != nil {
+		out.Trial, err = r.trial(ctx, in.GetFreshTrial())
+		if err != nil {
 			return nil, err
 		}
 	}

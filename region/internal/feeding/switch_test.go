@@ -8,21 +8,17 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 // tell gives all shards a Lineage of the job.
 func (r *region) tell(position uint64, edit func(*registry.Lineage)) {
 	l := registry.PlainLineage("a", r.id)
 	edit(&l)
-	for id, m := range r.machines {
-		_, err := m.Propose(r.t.Context(), &shard.Raise{Format: format.Repair})
-		r.must(err)
+	for id := range r.machines {
 		r.apply(keyspace.ShardID(id), &registry.TellLineages{At: registry.GenerationOf(1, position), Lineages: []registry.Lineage{l}})
 	}
 }

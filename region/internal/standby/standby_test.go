@@ -31,7 +31,7 @@ func TestTrialsFollowATargetThatBreaksAndIsMended(t *testing.T) {
 		defer clock.Beside(t.Context(), trials.Run)()
 		expect := func(after time.Duration, text string, counted float64) {
 			t.Helper()
-			time.Sleep(after)
+			clock.Sleep(t.Context(), after) // the bubble's time
 			synctest.Wait()
 			families, _ := metrics.Gather()
 			sum := 0.0

@@ -101,3 +101,19 @@ func TestAJoinWithAnotherIntervalGetsASeamOrSaysThatItTears(t *testing.T) {
 		}
 	}
 }
+
+func TestCellsCanBeCopiedOnlyIfEachRecordHasTheSameOutcome(t *testing.T) {
+	const file = `stages: {a: {sources: [{topic: in, format: json, time: ts}], select: {k: k}}},
+		sources: [{stage: a, key: [k], aggregates: {n: count()}}], window: {tumbling: 10s}`
+	for edit, want := range map[[2]string]bool{
+		{"count()", "max(k)"}:    true,
+		{"{k: k}", "{k: v}"}:     false,
+		{"time: ts", "time: at"}: false,
+		{"10s", "20s"}:           false, // other records are late
+	} {
+		changed := parseFile(t, strings.Replace(file, edit[0], edit[1], 1))
+		if got := parseFile(t, file).Plan().SameCells(changed.Plan()); got != want {
+			t.Errorf("%q: %t", edit, got)
+		}
+	}
+}
