@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -18,6 +19,7 @@ import (
 func newQuery() *cobra.Command {
 	var o connection
 	var q rowquery.Query
+	var strict bool
 	cmd := &cobra.Command{
 		Use:   "query JOB",
 		Short: "Print the rows of a job",
@@ -47,6 +49,7 @@ func newQuery() *cobra.Command {
 				if !cmd.Flags().Changed("rank") {
 					q.Rank = q.Top > 0 && (f == output.CSV || f == output.Table && output.IsTerminal(cmd.OutOrStdout()))
 				}
+				q.ToTheEnd = strict
 				printed, err := q.Print(ctx, c, request, f, cmd.OutOrStdout())
 				if err != nil {
 					return fmt.Errorf("query %s: %w", args[0], err)
@@ -54,14 +57,27 @@ func newQuery() *cobra.Command {
 				if f == output.Table {
 					footer(cmd.ErrOrStderr(), printed)
 				}
-				return nil
+				return warnOfCuts(cmd.ErrOrStderr(), printed, strict)
 			})
 		},
 	}
 	q.Flags(cmd.Flags())
+	cmd.Flags().BoolVar(&strict, "strict", false, "exit with status 1 if a limit has cut the rows")
 	o.csv = true
 	o.flags(cmd, 10*time.Second, "how long to wait for the answer to begin")
 	return cmd
+}
+
+// warnOfCuts tells which limits have cut an answer, and fails if strict forbids that.
+func warnOfCuts(stderr io.Writer, printed rowquery.Printed, strict bool) error {
+	cuts := output.Cuts(printed.Shards)
+	for _, cut := range cuts {
+		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(cut))
+	}
+	if strict && len(cuts) > 0 {
+		return errors.New("--strict: a limit has cut the rows")
+	}
+	return nil
 }
 
 // footer says what a table reflects, unless that is obvious.

@@ -63,6 +63,8 @@ type Query struct {
 	Filter
 	Top  uint32
 	Rank bool
+	// ToTheEnd has Print read on after the limit, for what the rows reflect.
+	ToTheEnd bool
 
 	from, to    string
 	closed      bool

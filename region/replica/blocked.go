@@ -62,6 +62,9 @@ func (r *Replica) Overflowed(id crdt.GenerationID) uint64 {
 	return r.instance.Load().machine.Overflowed(id)
 }
 
+// Caveats returns a bit for each rows.Caveat of a generation that this replica knows.
+func (r *Replica) Caveats(id crdt.GenerationID) uint32 { return r.instance.Load().machine.Caveats(id) }
+
 // LeftOut returns which rows of a generation this replica has left out.
 func (r *Replica) LeftOut(id crdt.GenerationID) []shard.LeftOut {
 	return r.instance.Load().machine.LeftOut(id)

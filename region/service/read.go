@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
@@ -62,7 +63,8 @@ func toSortedRow(r *watershedv1.Row, key []byte) sortedRow {
 	return e
 }
 
-// part is a piece of one shard's answer. The first part says what the answer reflects, the others hold rows in order.
+// part is a piece of one shard's answer. The first part says what the answer reflects, the others hold rows in order. If a limit has
+// cut these, a last one has the state again.
 type part struct {
 	state *watershedv1.ShardState
 	rows  []sortedRow
@@ -162,10 +164,19 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 	state := q.reflects(snap.State, func(g *shard.Generation) *watershedv1.ShardState {
 		return toAnswerState(r, s.o.Region, snap.State, g, q.sel.omitPoints)
 	})
+	state.Cut = q.cuts(snap)
 	if err := out(part{state: state}); err != nil {
 		return err
 	}
-	return s.passRows(ctx, r.Shard(), snap, q, out)
+	if err := s.passRows(ctx, r.Shard(), snap, q, out); err != nil {
+		return err
+	}
+	if cut := q.cuts(snap); len(cut) > len(state.Cut) {
+		state = proto.CloneOf(state)
+		state.Cut = cut
+		return out(part{state: state})
+	}
+	return nil
 }
 
 // passRows passes on a snapshot's selected rows in batches, within the readers' share of the cores.

@@ -53,6 +53,7 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 		Waits:      strings.ToValidUTF8(r.Blocked()[id], "?"),
 		Stalls:     s.o.Stalls.Of(uint32(r.Shard()), id),
 		Overflowed: r.Overflowed(id),
+		Caveats:    r.Caveats(id),
 		LeftOut:    lists.Map(r.LeftOut(id), toLeftOutRows),
 	}
 	if g := st.Generation(id); g != nil {

@@ -90,7 +90,9 @@ func stageLabel(j *job.Job) string { return plan.StageLabel(j.Stage().Name, j.La
 
 // toAnswerState is toShardState for rows of the stage that g shows. Those of a later stage reflect no points.
 func toAnswerState(r *replica.Replica, region string, st *shard.State, g *shard.Generation, omitPoints bool) *watershedv1.ShardState {
-	return toShardState(r, region, st, g, omitPoints || g.Number() > 0)
+	state := toShardState(r, region, st, g, omitPoints || g.Number() > 0)
+	state.Cut = appendCuts(nil, g.Inherited().After(g.Horizon))
+	return state
 }
 
 // toShownState is toShardState for a whole generation: with the times of its rows, and with its stages.

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -84,6 +85,7 @@ func (s *Server) stalls(ctx context.Context, id crdt.GenerationID) (stalls []*wa
 	if silent != nil {
 		warnings = []string{fmt.Sprintf("work may stall unseen in %s: no leader answers for shards %s", s.o.Region, strings.Join(silent, ", "))}
 	}
+	warnings = append(warnings, caveatWarnings(slices.Collect(maps.Values(answers)))...)
 	if overflowed > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s, as read or sent in %s", rows.OverflowWarning(overflowed), s.o.Region))
 	}

@@ -57,6 +57,8 @@ type Feed struct {
 	Narrow bool
 	// Partial says that sources were left out of some of the rows up to Cursor. It is not set before format.Repair.
 	Partial bool
+	// Caveats are those of the rows that were read for the Feed. The stage adds them to its own. There are none before format.Repair.
+	Caveats Caveats
 }
 
 // The lowest bits of a cursor's Chunk.
@@ -160,6 +162,7 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 	default:
 		p.progress = l.after(c, p.horizon)
 	}
+	p.caveats = p.caveats.With(c.Caveats)
 	a.setPart(g, c.Stage, c.From, p)
 	if len(replaced) > 0 {
 		a.Replaces = append(a.Replaces, Replace{g.ID, fedOrigin, uint32(c.Stage), replaced})

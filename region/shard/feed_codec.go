@@ -82,13 +82,17 @@ func readStage(r *registry.Reader) int {
 const (
 	feedNarrow = 1 << iota
 	feedPartial
+	feedCaveats
 )
 
 func (c *Feed) AppendBody(b []byte) []byte {
 	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Stage)), uint64(c.From))
 	b = wire.AppendBool(wire.AppendBool(c.Cursor.AppendTo(c.After.AppendTo(b)), c.More), c.Back)
 	b = appendVarint(appendVarint(appendVarint(b, c.Watermark), c.Settled), c.Horizon)
-	b = append(b, wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial))
+	b = append(b, wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial)|wire.Flag(c.Caveats != Caveats{}, feedCaveats))
+	if c.Caveats != (Caveats{}) {
+		b = c.Caveats.appendTo(b)
+	}
 	b = wire.AppendList(b, c.Replace, func(x SlotRange, b []byte) []byte {
 		return wire.AppendBytes(appendVarint(wire.AppendBytes(appendVarint(b, x.From), x.FromKey), x.To), x.ToKey)
 	})
@@ -99,9 +103,12 @@ func (c *Feed) ReadBody(r *registry.Reader) {
 	c.Generation, c.Stage, c.From = r.Take16(), readStage(r), keyspace.ShardID(r.Uint32())
 	c.After, c.Cursor, c.More, c.Back = outbox.ReadCursor(r), outbox.ReadCursor(r), r.Bool(), r.Bool()
 	c.Watermark, c.Settled, c.Horizon = r.Varint(), r.Varint(), r.Varint()
-	flags := r.UvarintTo(feedNarrow | feedPartial)
+	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats)
 	c.Narrow = flags&feedNarrow != 0
 	c.Partial = flags&feedPartial != 0
+	if flags&feedCaveats != 0 {
+		c.Caveats = readCaveats(r)
+	}
 	key := func() []byte { return append([]byte(nil), r.Bytes(keyspace.MaxUserKey)...) }
 	c.Replace = wire.List(&r.Reader, MaxSlotRanges, func() SlotRange { return SlotRange{r.Varint(), key(), r.Varint(), key()} }, nil)
 	unpack(r)

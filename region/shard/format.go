@@ -27,7 +27,7 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
 		return format.TableParts
 	}
-	if x, ok := c.(*Feed); ok && x.Partial {
+	if x, ok := c.(*Feed); ok && (x.Partial || x.Caveats != Caveats{}) {
 		return format.Repair
 	}
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {

@@ -14,7 +14,7 @@ import (
 // joined calls read with a reader of a generation whose first stage is a join, and with the span as the shard sees it. If there are keys,
 // it reads no others.
 func (s *Snapshot) joined(g *Generation, keys [][]byte, span job.Span, read func(*rows.JoinReader, job.Span) error) error {
-	span.Horizon = g.Horizon
+	span = s.shardSpan(g, span)
 	if span.LeftOut == nil {
 		span.LeftOut = func(key []byte, end int64, why error) { s.NoteLeftOut(g, key, end, why) }
 	}

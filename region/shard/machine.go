@@ -42,6 +42,7 @@ type Machine struct {
 
 	reading   sync.WaitGroup // snapshots
 	overflows overflows
+	everFound foundCaveats
 	leftOut   leftOut
 	endings   *endings // replaced under mu, with a state that commands have not led to
 
@@ -217,7 +218,7 @@ func (m *Machine) Snapshot() (*Snapshot, error) {
 	}
 	m.reading.Add(1)
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, leftOut: &m.leftOut, chainAt: m.ChainAt,
-		endings: m.endings, memory: m.o.Memory, closed: sync.OnceFunc(m.reading.Done)}, nil
+		everFound: &m.everFound, endings: m.endings, memory: m.o.Memory, closed: sync.OnceFunc(m.reading.Done)}, nil
 }
 
 // ChainAt returns the hash chain at an index, if it was applied recently.

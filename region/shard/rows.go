@@ -47,9 +47,8 @@ func (s *Snapshot) RowsOfKeys(g *Generation, keys [][]byte, span job.Span, each 
 
 func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 	stream func(it *keyspace.Iter, from, to int64) job.Stream) (err error) {
-	span.Horizon, span.Overflowed = g.Horizon, s.noteOverflow(g)
+	span = s.shardSpan(g, span)
 	span.EmptyKey = keyspace.ShardOf(nil, s.cfg.Shards) == s.cfg.Shard
-	span.Derived = s.noteFailures(g)
 	from, to := g.Job.SlotTimes(span)
 	ends := g.Job.Window.Kind == keyspace.Session && span.From > span.Horizon // the cells before those are looked up as needed
 	if ends {
@@ -77,8 +76,7 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 
 // SessionOver calls each with the row that now contains the key's session that once ended at end; see job.Job.SessionOver.
 func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, span job.Span, each func(*job.Row) error) (err error) {
-	span.Horizon, span.Overflowed = g.Horizon, s.noteOverflow(g)
-	span.Derived = s.noteFailures(g)
+	span = s.shardSpan(g, span)
 	cells := g.finder(s.view)
 	defer func() { err = errors.Join(err, cells.close()) }()
 	return g.Job.SessionOver(key, end, span, cells.lookup, g.markComplete(each))

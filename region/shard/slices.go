@@ -21,8 +21,7 @@ const sliceStep = 256 << 10
 
 // slicedRows is Rows for hopping and cumulative windows. A query reads all shards at once, so each may take only its part of the memory.
 func (s *Snapshot) slicedRows(g *Generation, span job.Span, each func(*job.Row) error) (err error) {
-	span.Horizon, span.Overflowed = g.Horizon, s.noteOverflow(g)
-	span.Derived = s.noteFailures(g)
+	span = s.shardSpan(g, span)
 	from, to := g.Job.SlotTimes(span)
 	var origins []rows.Cursor
 	for _, c := range g.copies() {

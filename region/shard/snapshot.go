@@ -21,6 +21,8 @@ type Snapshot struct {
 	closed func() // tells the machine
 
 	overflows *overflows
+	found     foundCaveats
+	everFound *foundCaveats // the machine's
 	leftOut   *leftOut
 	endings   *endings
 	memory    Memory // may be nil

@@ -18,10 +18,11 @@ const fedOrigin crdt.RegionID = "_"
 
 // stage is a later stage of a generation. It is replaced, never changed.
 type stage struct {
-	job   *job.Job
-	link  link
-	parts []part   // by feeding shard
-	sum   progress // the least of the parts
+	job     *job.Job
+	link    link
+	parts   []part   // by feeding shard
+	sum     progress // the least of the parts
+	caveats Caveats  // of all parts
 	// stale says that the stage was fed before the region was restored. Only reads look at it, until a Rejoin drops the stage.
 	stale bool
 }
@@ -30,6 +31,7 @@ type stage struct {
 type part struct {
 	cursor FeedCursor
 	progress
+	caveats Caveats // in the windows of the feeding stage
 }
 
 // progress is how far a stage was fed, in its own times.
@@ -52,8 +54,10 @@ func (p progress) least(o progress) progress {
 // addUp sets the stage's sum.
 func (s *stage) addUp() {
 	s.sum = s.parts[0].progress
+	s.caveats = s.parts[0].caveats
 	for _, p := range s.parts[1:] {
 		s.sum = s.sum.least(p.progress)
+		s.caveats = s.caveats.With(p.caveats)
 		if mutant.On("fastest-feeder") {
 			s.sum.watermark, s.sum.partial = max(s.sum.watermark, p.watermark), max(s.sum.partial, p.partial)
 		}
@@ -222,6 +226,9 @@ func partKey(id crdt.GenerationID, stage int, from keyspace.ShardID) []byte {
 func (p *part) append(b []byte) []byte {
 	b = wire.AppendBool(p.cursor.AppendTo(append(b, registry.RecordVersion)), p.fed)
 	b = appendVarint(appendVarint(appendVarint(appendVarint(b, p.watermark), p.partial), p.settled), p.horizon)
+	if p.caveats != (Caveats{}) {
+		return p.caveats.appendTo(wire.AppendBool(b, p.incomplete))
+	}
 	if p.incomplete {
 		b = wire.AppendBool(b, true)
 	}
@@ -236,10 +243,13 @@ func (l *loader) part(name, value *registry.Reader) {
 	}
 	value.RecordVersion()
 	s := &g.stages[number-1]
-	s.parts[from] = part{outbox.ReadCursor(value), progress{
+	s.parts[from] = part{cursor: outbox.ReadCursor(value), progress: progress{
 		fed: value.Bool(), watermark: value.Varint(), partial: value.Varint(), settled: value.Varint(), horizon: value.Varint(),
 	}}
 	s.parts[from].incomplete = len(value.B) > 0 && value.Bool()
+	if len(value.B) > 0 {
+		s.parts[from].caveats = readCaveats(value)
+	}
 	s.stale = l.st.restored && l.st.own.Incarnation != 0 && !mutant.On("restore-keeps-stages")
 	s.addUp()
 }

@@ -59,6 +59,7 @@ type target struct {
 	at    shard.FeedCursor // as the shard has it
 	holds shard.FeedCursor // at, or a later one whose Feed was empty and not sent
 	floor int64
+	told  shard.Caveats // by this feeder
 }
 
 // lastView has the rows that the last round's cursor stands for.
@@ -285,6 +286,7 @@ func (f *feeder) send(ctx context.Context, to keyspace.ShardID, c *shard.Feed) e
 		return fmt.Errorf("shard %d does not take its Feed: %w", to, err)
 	}
 	f.targets[to].at, f.targets[to].floor = res.Cursor, res.Floor
+	f.targets[to].told = f.targets[to].told.With(c.Caveats)
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -141,6 +142,7 @@ func (r *round) newRelay() *processor.Relay {
 	relay := processor.NewRelay(r.g.Job.Stage(), r.g.Stage(r.stage).Job.Stage(), r.feed.From, len(r.targets))
 	relay.MaxSession = r.g.Job.MaxSession
 	relay.LeftOut = func(row *job.Row, why string) { r.snap.NoteLeftOut(r.g, row.Key, row.End, errors.New(why)) }
+	relay.Cut = func(row *job.Row) { r.snap.NoteCaveat(r.g, rows.RowCut, row.End) }
 	return relay
 }
 
@@ -238,7 +240,7 @@ func (r *round) send(changes []change) error {
 func (r *round) finish(changes []change, skipsEmpty bool) error {
 	return r.start(func(id keyspace.ShardID) error {
 		t := &r.targets[id]
-		if !skipsEmpty || !changes[id].empty() || t.at.Chunk != 0 {
+		if !skipsEmpty || !changes[id].empty() || t.at.Chunk != 0 || t.told.With(r.feed.Caveats) != t.told {
 			if err := r.deliver(id, changes[id], true); err != nil {
 				return err
 			}
@@ -252,6 +254,7 @@ func (r *round) start(each func(keyspace.ShardID) error) error {
 	if err := r.await(); err != nil {
 		return err
 	}
+	r.feed.Caveats = r.snap.FeedCaveats(r.g)
 	for _, id := range r.group {
 		r.sending.Go(func() { r.errs[id] = each(id) })
 	}

@@ -353,6 +353,7 @@ class ShardState(_message.Message):
     TIMELINE_FIELD_NUMBER: _builtins.int
     SEGMENTS_FIELD_NUMBER: _builtins.int
     STAGES_FIELD_NUMBER: _builtins.int
+    CUT_FIELD_NUMBER: _builtins.int
     FOLD_FIELD_NUMBER: _builtins.int
     shard: _builtins.int
     region: _builtins.str
@@ -381,6 +382,10 @@ class ShardState(_message.Message):
         """in Show, if the job has several: all of them, in order. The times above are the last one's"""
 
     @_builtins.property
+    def cut(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """in answers with rows: a sentence for each limit that has cut them, or the rows that they are made of"""
+
+    @_builtins.property
     def fold(self) -> Global___FoldState:
         """unset for a job without a fold"""
 
@@ -400,11 +405,12 @@ class ShardState(_message.Message):
         timeline: _builtins.bytes = ...,
         segments: _abc.Iterable[Global___SegmentState] | None = ...,
         stages: _abc.Iterable[Global___StageState] | None = ...,
+        cut: _abc.Iterable[_builtins.str] | None = ...,
         fold: Global___FoldState | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["fold", b"fold"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["applied_index", b"applied_index", "expired", b"expired", "fold", b"fold", "generation", b"generation", "horizon_ms", b"horizon_ms", "missing", b"missing", "points", b"points", "region", b"region", "segments", b"segments", "shard", b"shard", "stages", b"stages", "staleness_ms", b"staleness_ms", "timeline", b"timeline", "watermark_ms", b"watermark_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["applied_index", b"applied_index", "cut", b"cut", "expired", b"expired", "fold", b"fold", "generation", b"generation", "horizon_ms", b"horizon_ms", "missing", b"missing", "points", b"points", "region", b"region", "segments", b"segments", "shard", b"shard", "stages", b"stages", "staleness_ms", b"staleness_ms", "timeline", b"timeline", "watermark_ms", b"watermark_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -1559,6 +1559,7 @@ type StandResponse struct {
 	Lineage       []byte                 `protobuf:"bytes,7,opt,name=lineage,proto3" json:"lineage,omitempty"`        // the id of the job's stored lineage, as the shard was told
 	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`          // under that lineage; without whole_from
 	LeftOut       []*LeftOutRows         `protobuf:"bytes,9,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	Caveats       uint32                 `protobuf:"varint,15,opt,name=caveats,proto3" json:"caveats,omitempty"` // a bit for each way in which the leader knows the rows to lack something
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1654,6 +1655,13 @@ func (x *StandResponse) GetLeftOut() []*LeftOutRows {
 		return x.LeftOut
 	}
 	return nil
+}
+
+func (x *StandResponse) GetCaveats() uint32 {
+	if x != nil {
+		return x.Caveats
+	}
+	return 0
 }
 
 // LeftOutRows are the rows of one stage that a shard's leader could not make, or could not pass on.
@@ -3622,7 +3630,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\fR\n" +
 	"generation\x12\x1f\n" +
 	"\vomit_points\x18\x04 \x01(\bR\n" +
-	"omitPoints\"\xe2\x02\n" +
+	"omitPoints\"\xfc\x02\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
@@ -3634,7 +3642,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"overflowed\x12\x18\n" +
 	"\alineage\x18\a \x01(\fR\alineage\x121\n" +
 	"\x06extent\x18\b \x01(\v2\x19.watershed.peer.v1.ExtentR\x06extent\x12;\n" +
-	"\bleft_out\x18\t \x03(\v2 .watershed.region.v1.LeftOutRowsR\aleftOut\"i\n" +
+	"\bleft_out\x18\t \x03(\v2 .watershed.region.v1.LeftOutRowsR\aleftOut\x12\x18\n" +
+	"\acaveats\x18\x0f \x01(\rR\acaveats\"i\n" +
 	"\vLeftOutRows\x12\x14\n" +
 	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x18\n" +
 	"\acrowded\x18\x02 \x01(\bR\acrowded\x12\x12\n" +

@@ -1,0 +1,27 @@
+package shard
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+func TestAStageKeepsTheCaveatsOfItsFeedsThroughARestart(t *testing.T) {
+	x := newFedShard(t, twoStages)
+	cut := x.feed(1, 10)
+	cut.Caveats[rows.PairsCut] = 10
+	if got := FormatOf(cut); got != format.Repair {
+		t.Errorf("the Feed needs format %d", got)
+	}
+	x.do(Applied, &Raise{Format: format.Repair})
+	x.take(cut)
+	x.take(x.feed(1, 20))
+	cfg := *x.m.Config()
+	closeMachine(t, x.m)
+	x.m = openMachine(t, cfg, x.fs)
+	if c := x.result().Inherited(); !slices.Equal(c.After(9), []rows.Caveat{rows.PairsCut}) || c.After(1000) != nil {
+		t.Errorf("the stage has %v", c)
+	}
+}
