@@ -16,8 +16,8 @@ func (n *Node) gauges() service.Gauges {
 }
 
 func (n *Node) waits(id keyspace.ShardID) []emission.Wait {
-	if rows, ok := n.emissions.Load(id); ok {
-		return rows.(*emission.Emission).Waits()
+	if rows := n.emission(id); rows != nil {
+		return rows.Waits()
 	}
 	return nil
 }

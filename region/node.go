@@ -38,6 +38,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/internal/pgwire"
+	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/replicaset"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/standby"
@@ -156,6 +157,7 @@ type Node struct {
 	peers           *peering.Peers
 	owners          *owners
 	emissions       sync.Map // by shard, of the replicas that are here
+	scans           *repair.Scans
 	emissionMetrics *emission.Metrics
 	feedingMetrics  *feeding.Metrics
 	foldMetrics     *folding.Metrics
@@ -313,6 +315,8 @@ func (n *Node) wire() (err error) {
 	o.Peers, o.Lag, o.Exchange = n.peers.Server, n.peers.Lag, n.owners.exchange
 	o.Addresses = func(region string) []string { return n.peers.Directory.Addresses(crdt.RegionID(region)) }
 	n.foldMetrics = folding.NewMetrics(n.metrics.Now)
+	o.Emission = n.emission
+	n.scans = repair.NewScans(taggingOpener{n}, n.o.Config.Data, gatherScans)
 	n.emissionMetrics = emission.NewMetrics(n.metrics.Now, n.metrics.Old)
 	n.feedingMetrics = feeding.NewMetrics(n.metrics.Now)
 	for _, r := range n.local.All() {

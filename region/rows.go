@@ -3,7 +3,9 @@ package region
 import (
 	"context"
 	"errors"
+	"time"
 
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/emission"
@@ -14,9 +16,19 @@ import (
 	"github.com/watershed-db/watershed/region/replica"
 )
 
+// gatherScans is how long the read of a target waits for more shards. After a takeover, their first new rows go out meanwhile.
+const gatherScans = 200 * time.Millisecond
+
+// emission returns the sender of a shard's rows, nil if the node has no replica of it.
+func (n *Node) emission(id keyspace.ShardID) *emission.Emission {
+	found, _ := n.emissions.Load(id)
+	rows, _ := found.(*emission.Emission)
+	return rows
+}
+
 // newEmission returns the sender of a shard's rows, which works while this node leads the shard.
 func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission {
-	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
+	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Scans: n.scans, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
 		Logger: n.o.Logger, Metrics: n.emissionMetrics})
 }
 
@@ -29,10 +41,29 @@ var errNoEntry = errors.New("this node's copy of the registry lacks the job")
 
 // Open implements emit.Opener.
 func (s taggingOpener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	if err := s.complete(&spec); err != nil {
+		return nil, err
+	}
+	return s.n.o.Parts.Sinks.Open(ctx, spec)
+}
+
+// Read implements emit.Readable.
+func (s taggingOpener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
+	readable, ok := s.n.o.Parts.Sinks.(emit.Readable)
+	if !ok {
+		return nil, emit.ErrUnreadable
+	}
+	if err := s.complete(&spec); err != nil {
+		return nil, err
+	}
+	return readable.Read(ctx, spec)
+}
+
+func (s taggingOpener) complete(spec *emit.Spec) error {
 	r := s.n.env.Router.State(0).Registry()
 	tag, known := r.Tag(spec.Generation)
 	if !known {
-		return nil, errNoEntry
+		return errNoEntry
 	}
 	id, outlet := spec.Generation, job.OutletOf(spec.Sinks[0])
 	if spec.Tag == folding.RefusalsTag {
@@ -47,5 +78,5 @@ func (s taggingOpener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, e
 		return sharing.In(st, st.Registry().LineageOf(registry.Entry{Generation: id})).Sharers(id, outlet)
 	}
 	spec.Deployment, spec.Tag = s.n.o.Config.Deployment, tag.Suffix()+spec.Tag
-	return s.n.o.Parts.Sinks.Open(ctx, spec)
+	return nil
 }

@@ -96,6 +96,6 @@ func newExplain() *cobra.Command {
 			return output.Object(cmd.OutOrStdout(), f, open)
 		}
 		warn(cmd, open.Job, answer.GetJob().GetWarnings())
-		return output.Text(cmd.OutOrStdout(), append(jobview.StallLines(open.Stalls), open.Lines()...)...)
+		return output.Text(cmd.OutOrStdout(), slices.Concat(jobview.StallLines(open.Stalls), jobview.RepairLines(open.Repairs), open.Lines())...)
 	})
 }

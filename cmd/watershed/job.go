@@ -26,7 +26,7 @@ func newJob() *cobra.Command {
 		Short:   "Write, check, apply, change, list, show and delete jobs",
 		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
 	}, newJobInit(), newJobValidate(), newJobApply(), newJobReplay(), newJobList(), newJobShow(), newJobPause(), newJobResume(), newJobDiff(), newJobDelete(),
-		newJobSwitch(), newJobDefaults(),
+		newJobSwitch(), newJobDefaults(), newJobRepair(),
 	)
 }
 

@@ -98,6 +98,7 @@ func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states 
 	p.Text(fmt.Sprintf("job %s is %s, generation %s, watermark %s", output.Printable(j.Name), output.Printable(j.State),
 		j.Generation, *cmp.Or(j.Watermark, new("none"))))
 	p.Text(jobview.StallLines(j.Stalls)...)
+	p.Text(jobview.RepairLines(j.Repairs)...)
 	addLineage(p, j.Lineage)
 	p.Gap()
 	addSources(p, j.Sources)

@@ -15,6 +15,7 @@ var files = &Kind{
 	parse:         parseFiles,
 	Settings:      []Setting{{Name: "url", Form: Location}},
 	Transactional: true,
+	Readable:      true,
 	ForFolds:      "files with format: jsonl",
 }
 

@@ -16,6 +16,7 @@ var kafka = &Kind{
 	Options:       []Pin{kafkaFormat, kafkaPartitionBy},
 	parse:         parseKafka,
 	Transactional: true,
+	Readable:      true,
 	BlocksReaders: true,
 	SharesOutlet:  true,
 	ForFolds:      KafkaKind,

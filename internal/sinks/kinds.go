@@ -21,7 +21,7 @@ var Kinds = []*Kind{
 	pulsar,
 }
 
-// Kind describes a kind of sink. The state machine acts on SharesOutlet and Transactional, so they never change for a released kind.
+// Kind describes a kind of sink. The state machine acts on SharesOutlet, Transactional and Readable, so they never change for a released kind.
 type Kind struct {
 	// Name is the sink's field in a job file, and its list in a node's targets.
 	Name string
@@ -42,6 +42,10 @@ type Kind struct {
 	Transactional bool
 	// Volatile says that a target may lose what it has committed, and is then filled again. Its cursor is lost with its rows.
 	Volatile bool
+	// Readable says that a target can be read back, so that a repair writes only what differs.
+	Readable bool
+	// FailsOver says that a target may be replaced by a replica that lacks its last commits. It is probed while it is idle.
+	FailsOver bool
 	// BlocksReaders says that readers wait for an open transaction, so a writer's successor must abort it, even with nothing to send.
 	BlocksReaders bool
 	// SharesOutlet says that all of a job's sinks of the kind have one outlet, and so one transaction.
@@ -77,10 +81,10 @@ func Exposes(outlet string) bool {
 	return slices.ContainsFunc(Kinds, func(k *Kind) bool { return k.Name == name && !k.Transactional })
 }
 
-// Volatile reports whether an outlet's kind is Volatile.
-func Volatile(outlet string) bool {
+// KindOf returns the kind of an outlet.
+func KindOf(outlet string) *Kind {
 	name, _, _ := strings.Cut(outlet, " ")
-	return Named(name).Volatile
+	return Named(name)
 }
 
 // ForFolds lists for a message the sinks that take a fold's rows, the shortest names first.

@@ -15,6 +15,8 @@ var postgres = &Kind{
 	parse:         parsePostgres,
 	Settings:      []Setting{{Name: "dsn", Form: Secret}},
 	Transactional: true,
+	Readable:      true,
+	FailsOver:     true,
 }
 
 // PostgresSink is a table of a PostgreSQL database. Exactly one of Database and DSN is set.

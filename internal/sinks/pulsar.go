@@ -3,10 +3,11 @@ package sinks
 import "slices"
 
 var pulsar = &Kind{
-	Name:    "pulsar",
-	Version: 1,
-	Format:  12,
-	parse:   parsePulsar,
+	Name:     "pulsar",
+	Version:  1,
+	Format:   12,
+	parse:    parsePulsar,
+	Readable: true,
 	Settings: []Setting{
 		{Name: "url", Form: Secret},
 		{Name: "admin_url", Form: Secret, Optional: true},

@@ -22,7 +22,9 @@ var valkey = &Kind{
 		{Name: "sentinel_user", Form: Secret, Optional: true},
 		{Name: "sentinel_password", Form: Secret, Optional: true},
 	},
-	Volatile: true,
+	Volatile:  true,
+	Readable:  true,
+	FailsOver: true,
 }
 
 // valkeyAddresses is the version of a sink that is Addressed.

@@ -44,6 +44,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{stagesTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{partsTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{largeSetTrial}}, // sinksTrial has Valkey
+	{trials: []func(*upgradeRun) upgradeJob{repairTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -100,6 +101,11 @@ func sinksTrial(u *upgradeRun) upgradeJob {
 			}
 		}
 	}}
+}
+
+// repairTrial repairs the topic of sinksTrial at each step, whichever builds send and read it.
+func repairTrial(u *upgradeRun) upgradeJob {
+	return upgradeJob{func(int) {}, func(int) { u.until(east, "job", "repair", "kills", "--sink", "kafka") }}
 }
 
 // cursorTopics lists the topics that any consumer group has offsets of.

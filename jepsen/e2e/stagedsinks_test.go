@@ -105,8 +105,8 @@ func TestATopListReachesItsSinksThroughCorrectionsAFlipAndASwitch(t *testing.T) 
 	s.sell(east, 4, "b", -70)
 	s.awaitBest(beforeTheFlip, east)
 
-	// Only a sweep can take this row away: the new owner has never had it.
-	s.db.Query(t, `INSERT INTO best SELECT (jsonb_populate_record(b, '{"row": "stale", "rank": 9}')).* FROM best b WHERE rank = 1`)
+	// Only a repair can take this row away: the new owner has never had it.
+	s.db.Query(t, `INSERT INTO best SELECT (jsonb_populate_record(b, jsonb_build_object('row', "row" || '9', 'rank', 9))).* FROM best b WHERE rank = 1`)
 	s.until(west, "owner", "flip", "--to", west, "--all")
 	s.sell(east, 5, "d", 7)
 	const afterTheFlip = beforeTheFlip + "\n3|d|7"
@@ -118,11 +118,25 @@ func TestATopListReachesItsSinksThroughCorrectionsAFlipAndASwitch(t *testing.T) 
 	if !bytes.Contains(said, []byte(`"equal":1,"changed":0,"missing":2,"new":0`)) {
 		t.Errorf("the diff should miss two of three rows: %s", said)
 	}
-	if read := s.awaitBest("1|c|505", east, west); !slices.ContainsFunc(read, func(v versions.Version) bool { return v.Sweep }) {
-		t.Errorf("the topics have no sweep: %v", read)
+	if read := s.awaitBest("1|c|505", east, west); slices.ContainsFunc(read, func(v versions.Version) bool { return v.Sweep }) {
+		t.Errorf("the topics have a sweep, although they can be read: %v", read)
 	}
 	s.until(west, "job", "switch", "top", "--undo")
 	s.awaitSQL("SELECT rank, m, total FROM best", afterTheFlip)
+
+	repair := slices.Concat([]string{"job", "repair", "top", "--output", "table"}, s.endpoint(east))
+	dryRun := append(slices.Clone(repair), "--dry-run")
+	s.until(east, "job", "repair", "top")
+	s.db.Query(t, `UPDATE best SET total = 1 WHERE rank = 1; DELETE FROM best WHERE rank = 2`)
+	s.db.Query(t, `INSERT INTO best SELECT (jsonb_populate_record(b, '{"row": "x", "rank": 9, "generation": "theirs"}')).* FROM best b WHERE rank = 3`)
+	if r := watershed(t, nil, dryRun...); r.status != 1 || !bytes.Contains(r.stdout, []byte("1 rows equal, 1 missing, 1 different, 0 extra; 0 written")) {
+		t.Errorf("a dry run after changes by hand ends with %d:\n%s%s", r.status, r.stdout, r.stderr)
+	}
+	if said := must(t, repair...); !bytes.Contains(said, []byte("; 2 written")) {
+		t.Errorf("the repair should write two rows:\n%s", said)
+	}
+	s.awaitSQL("SELECT rank, m, total FROM best", afterTheFlip+"\n9|d|7")
+	must(t, dryRun...)
 
 	// The region that does not send must allow the first window to expire.
 	s.sell(east, 3600, "open", 0)

@@ -23,6 +23,7 @@ type Job struct {
 	Warnings   []string  `json:"warnings"`
 	LeftOut    []LeftOut `json:"left_out,omitempty"`
 	Stalls     []Stall   `json:"stalls,omitempty"`
+	Repairs    []Repair  `json:"repairs,omitempty"`
 	Lineage
 }
 
@@ -44,6 +45,7 @@ func NewJob(j *watershedv1.Job) Job {
 	out := Job{
 		Name: j.GetName(), Generation: ID(j.GetGeneration()), State: j.GetState(), Sources: []Source{},
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOut), Stalls: NewStalls(j),
+		Repairs: NewRepairs(j.GetRepairs()),
 		Lineage: newLineage(j.GetLineage()),
 	}
 	for _, s := range j.GetSources() {

@@ -21,6 +21,7 @@ type OpenWindows struct {
 	Idle      int              `json:"idle"`            // number of sources that time does not wait for
 	WaitsFor  []BlockingSource `json:"waits_for"`
 	Stalls    []Stall          `json:"stalls,omitempty"`
+	Repairs   []Repair         `json:"repairs,omitempty"`
 	Stages    []Stage          `json:"stages,omitempty"`
 	Outage    *Outage          `json:"outage,omitempty"`
 	folds     bool             // the job has a fold, and no windows
@@ -52,7 +53,8 @@ func NewOpenWindows(answer *watershedv1.ShowJobResponse) OpenWindows {
 // newOpenWindows finds the sources that a job's time waits for: among those that are not idle, the ones with the lowest time. Whether
 // sources of an unreachable region are idle is not known.
 func newOpenWindows(j *watershedv1.Job, states output.Reflects) OpenWindows {
-	out := OpenWindows{Job: j.GetName(), Watermark: states.Watermark, WaitsFor: []BlockingSource{}, Stalls: NewStalls(j)}
+	out := OpenWindows{Job: j.GetName(), Watermark: states.Watermark, WaitsFor: []BlockingSource{}, Stalls: NewStalls(j),
+		Repairs: NewRepairs(j.GetRepairs())}
 	for _, g := range j.GetLineage().GetGenerations() {
 		if !bytes.Equal(g.GetId(), j.GetGeneration()) {
 			continue

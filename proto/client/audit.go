@@ -27,16 +27,31 @@ type (
 )
 
 func (c *Client) audit(ctx context.Context, method auditMethod, in *watershedv1.AuditRequest, progress func(done, total int64)) (*watershedv1.AuditReport, error) {
+	open := func(ctx context.Context, cc *grpc.ClientConn) (auditStream, error) {
+		return method(watershedv1.NewAuditServiceClient(cc), ctx, in)
+	}
+	last, err := untilLast(ctx, c, open, func(m *watershedv1.AuditResponse) bool {
+		if progress != nil {
+			progress(m.GetDone(), m.GetTotal())
+		}
+		return m.GetReport() != nil
+	})
+	return last.GetReport(), err
+}
+
+// untilLast opens a stream at a node that answers in time, and returns the message of which isLast is true.
+func untilLast[M any](ctx context.Context, c *Client, open func(context.Context, *grpc.ClientConn) (grpc.ServerStreamingClient[M], error),
+	isLast func(*M) bool) (*M, error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	opening, cancel := context.WithTimeout(ctx, c.o.patience)
 	defer cancel()
-	var stream auditStream
-	var m *watershedv1.AuditResponse
+	var stream grpc.ServerStreamingClient[M]
+	var m *M
 	err := c.each(opening, func(_ context.Context, part time.Duration, cc *grpc.ClientConn) (err error) {
 		ctx, cancel := context.WithCancel(ctx)
 		slow := time.AfterFunc(part, cancel)
-		if stream, err = method(watershedv1.NewAuditServiceClient(cc), ctx, in); err == nil {
+		if stream, err = open(ctx, cc); err == nil {
 			m, err = stream.Recv()
 		}
 		if !slow.Stop() {
@@ -45,12 +60,9 @@ func (c *Client) audit(ctx context.Context, method auditMethod, in *watershedv1.
 		return err
 	})
 	for ; err == nil; m, err = stream.Recv() {
-		if progress != nil {
-			progress(m.GetDone(), m.GetTotal())
-		}
-		if m.GetReport() != nil {
+		if isLast(m) {
 			_, _ = stream.Recv() // the end, so that the node does not count the call as cancelled
-			return m.GetReport(), nil
+			return m, nil
 		}
 	}
 	return nil, brokeOff(err)

@@ -76,6 +76,7 @@ var Methods = map[string]Row{
 
 	lifecycle + "SetRate": {Least: secure.Editor},
 	lifecycle + "Replay":  {Least: secure.Editor},
+	lifecycle + "Repair":  {Least: secure.Editor},
 	lifecycle + "Switch":  {Least: secure.Editor},
 
 	lifecycle + "Defaults":    {Least: secure.Reader},
@@ -149,6 +150,8 @@ var Methods = map[string]Row{
 	peer + "OwnState": {Least: secure.Node, From: Holder | Removed},
 	peer + "Submit":   {Least: secure.Node, From: Holder | Removed},
 	peer + "HoldLog":  {Least: secure.Node, From: Holder | Removed},
+	peer + "Sink":     {Least: secure.Node, From: Holder},
+	peer + "Repair":   {Least: secure.Node, From: Holder},
 	peer + "Account":  {Least: secure.Node, From: Holder | Removed},
 	peer + "Survey":   {Least: secure.Node, From: Holder},
 	peer + "Digest":   {Least: secure.Node, From: Holder | Removed},

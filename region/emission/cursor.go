@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -50,6 +51,26 @@ type cursor struct {
 	Staged bool
 	Base   uint64
 	Shown  int64
+
+	// Tells says that the cursor has the next three fields, as from format.Repair on. They are for whoever lacks the outbox that wrote it.
+	Tells bool
+	Sent  int64  // the window end up to which batches have gone
+	Count uint64 // the number of corrections
+	Read  uint64 // see recordsRead
+}
+
+// tellsMark stands before the fields of a cursor that Tells.
+const tellsMark = " @ "
+
+// tell sets those fields for a batch that goes up to a window end.
+func (c *cursor) tell(g *shard.Generation, end int64) {
+	if c.Tells {
+		end = max(end, c.Sent)
+	}
+	c.Tells = true
+	c.Sent = end
+	c.Count = g.Outbox.Count
+	c.Read = recordsRead(g)
 }
 
 // stagedMark stands before the fields of a cursor that is Staged.
@@ -77,11 +98,15 @@ func (c cursor) String() string {
 	if c.Staged {
 		s += fmt.Sprintf("%s%d %d", stagedMark, c.Base, c.Shown)
 	}
+	if c.Tells {
+		s += fmt.Sprintf("%s%d %d %d", tellsMark, c.Sent, c.Count, c.Read)
+	}
 	return s
 }
 
 func parseCursor(s string) (c cursor, err error) {
-	plain, staged, _ := strings.Cut(s, stagedMark)
+	plain, told, _ := strings.Cut(s, tellsMark)
+	plain, staged, _ := strings.Cut(plain, stagedMark)
 	f := strings.Split(plain, " ")
 	if v, err := strconv.Atoi(f[0]); err == nil && v != CursorVersion {
 		return c, fmt.Errorf("%w: it has version %d, this build knows %d", ErrCursorVersion, v, CursorVersion)
@@ -104,6 +129,12 @@ func parseCursor(s string) (c cursor, err error) {
 	c.Staged = staged != ""
 	if c.Staged {
 		if _, err := fmt.Sscanf(staged, "%d %d", &c.Base, &c.Shown); err != nil {
+			return c, fmt.Errorf("cursor %q: %w", s, err)
+		}
+	}
+	c.Tells = told != ""
+	if c.Tells {
+		if _, err := fmt.Sscanf(told, "%d %d %d", &c.Sent, &c.Count, &c.Read); err != nil {
 			return c, fmt.Errorf("cursor %q: %w", s, err)
 		}
 	}
@@ -160,22 +191,30 @@ func lastEpoch(found []string) (epoch uint64) {
 	return epoch
 }
 
-// resumePoint decides how a shard's leader continues from the cursors it found in a sink, once all other writers are fenced. It
-// continues from cursor c; with begin, c must be written first. With ErrNewerEpoch, c is the cursor that was found. It is a
-// pure function.
-func resumePoint(st *shard.State, g *shard.Generation, found []string) (c cursor, begin bool, err error) {
-	var last *cursor
+// lastCursor returns the highest of the cursors that were found in a sink, nil for none.
+func lastCursor(found []string) (last *cursor, err error) {
 	for _, s := range found {
 		if s == "" { // an operator has set the offset: what is open is to be sent
 			continue
 		}
 		c, err := parseCursor(s)
 		if err != nil {
-			return c, false, err
+			return nil, err
 		}
 		if last == nil || c.above(*last) {
 			last = &c
 		}
+	}
+	return last, nil
+}
+
+// resumePoint decides how a shard's leader continues from the cursors it found in a sink, once all other writers are fenced. It
+// continues from cursor c; with begin, c must be written first. With ErrNewerEpoch, c is the cursor that was found. It is a
+// pure function.
+func resumePoint(st *shard.State, g *shard.Generation, found []string) (c cursor, begin bool, err error) {
+	last, err := lastCursor(found)
+	if err != nil {
+		return c, false, err
 	}
 	o, mine := g.Outbox, st.Ownership().Incarnation
 	next := cursor{Epoch: uint64(st.Epoch()), Member: mine, N: o.Last, Index: st.Index}
@@ -188,7 +227,7 @@ func resumePoint(st *shard.State, g *shard.Generation, found []string) (c cursor
 		next.countOn(last, o.MayHaveShown())
 	}
 	switch {
-	case last == nil && o.Open != nil && !o.Void && len(found) == 0:
+	case last == nil && o.Open != nil && !o.Void && len(found) == 0 && st.Format < format.Repair:
 		return c, false, ErrCursorLost
 	case last == nil:
 		return next, true, nil

@@ -7,6 +7,8 @@
 // transaction with a cursor that names batch and view, and records it as done. Dirty rows newer than the view stay. A new
 // leader, or one whose transaction had an unknown outcome, first fences all other writers and reads the cursor, which says
 // whether the open batch was written. So no row is lost or written twice.
+//
+// Whenever nobody knows what a sink holds, the outbox owes it a repair, which reads it back and writes the differences. See DESIGN.md.
 package emission
 
 import (
@@ -20,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -45,8 +48,9 @@ type Replica interface {
 // Config describes an Emission.
 type Config struct {
 	Replica Replica
-	Sinks   emit.Opener // completes the specs with Deployment and Tag
-	Others  Others      // nil: there are none
+	Sinks   emit.Opener   // completes the specs with Deployment and Tag
+	Scans   *repair.Scans // of the node; nil: the shard reads Sinks alone
+	Others  Others        // nil: there are none
 	// Tell is called with the reason why a generation's rows wait, or "" if they don't. It may be nil.
 	Tell    func(id crdt.GenerationID, why string)
 	Sent    func(Batch) // nil, or called for each delivered batch
@@ -60,6 +64,8 @@ const (
 	batchRows  = 1000
 	dirtyBatch = 4096
 	batchSlots = 100_000
+	// partialSlots takes the place of batchSlots while partial windows wait to be completed, so that new ones get their turn.
+	partialSlots = 10_000
 	// largeWindow is the number of rows at which a window gets its own transaction.
 	largeWindow = 20_000
 	// maxDone bounds the keys of the dirty rows that one plan takes and one command clears, in bytes.
@@ -92,6 +98,12 @@ type Emission struct {
 	retractBatch int           // rows that one command has taken back: maxRetractBatch, less in tests
 	renew        time.Duration // renewEvery, less in tests
 	probe        time.Duration // probeEvery, other in tests
+	// These are the constants of their names, but in tests.
+	pageWithin               time.Duration
+	firstChunk, partialSlots int
+	// A simulation has its own clock, and runs surveys when it likes.
+	now    func() time.Time
+	beside func(context.Context, func(context.Context)) (stop func())
 }
 
 // New returns the emission of a shard.
@@ -107,7 +119,11 @@ func New(c Config) *Emission {
 	if c.Others == nil {
 		c.Others = noOthers{}
 	}
-	e := &Emission{c: c, reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery, probe: probeEvery}
+	if c.Scans == nil {
+		c.Scans = repair.NewScans(c.Sinks, "", 0)
+	}
+	e := &Emission{c: c, reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery, probe: probeEvery,
+		pageWithin: pageWithin, firstChunk: firstChunk, partialSlots: partialSlots, now: time.Now, beside: clock.Beside}
 	e.runners = supervisor.New(supervisor.Config[outletID, *runner]{
 		Changed: c.Replica.Changed, Rest: minCheckInterval, Wanted: e.wanted, Start: e.start, Quiesce: quiesce, Exempt: (*runner).needsNoOwner,
 	})

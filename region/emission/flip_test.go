@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer/peertest"
@@ -182,7 +183,7 @@ func (p *pair) settle() {
 	p.world.Await("all is sent", func() bool {
 		g := p.generation(p.owner)
 		for _, o := range g.Outboxes() {
-			if o.From != "" || o.Theirs < p.owner.Shard.Shown(g) || o.Open != nil || o.Pending > 0 || o.Full != lastEnd(p.j, g.Watermark) {
+			if o.From != "" || o.Theirs < p.owner.Shard.Shown(g) || o.Open != nil || o.Pending > 0 || o.Full != outbox.LastEnd(p.j, g.Watermark) {
 				return false
 			}
 		}

@@ -58,11 +58,11 @@ func TestAGlobalWindowWithACountTriggerFiresEveryNRecords(t *testing.T) {
 func TestAGlobalWindowKeepsItsPace(t *testing.T) {
 	t.Parallel()
 	m := newMachineOf(t, withWindow("{global: true, every: 1h}", "true"))
-	r := &runner{e: New(Config{Replica: m})}
+	r := &memory{}
 	pace := func() time.Duration {
 		g := m.generation()
 		plan, _ := next(g)
-		return r.pace(g, plan)
+		return (&situation{memory: r, g: g, now: time.Now()}).pace(plan)
 	}
 	if pace() != 0 {
 		t.Errorf("the first batch waits for %v", pace())
@@ -94,9 +94,9 @@ func TestACostlyBatchOfAGlobalWindowWaitsOnlyDuringABacklog(t *testing.T) {
 	g := m.generation()
 	plan, _ := next(g)
 	for from, waits := range map[int64]bool{0: true, g.Watermark: false} {
-		r := &runner{e: New(Config{Replica: m}), planned: time.Now().Add(-time.Second)}
+		r := &memory{planned: time.Now().Add(-time.Second)}
 		r.rest.Begin(r.planned, from, time.Minute)
-		if pace := r.pace(g, plan); pace > time.Second != waits {
+		if pace := (&situation{memory: r, g: g, now: time.Now()}).pace(plan); pace > time.Second != waits {
 			t.Errorf("from the watermark %d to %d a change waits for %v", from, g.Watermark, pace)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -19,32 +20,11 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Others is what emission asks of other regions, about one shard.
-type Others interface {
-	// Shown returns up to which window end any of them may have sent rows, as far as they have told; crdt.MinTime for none.
-	Shown(g *shard.Generation) int64
-	// Account asks a region for what it has sent before the owner of an epoch took over; see shard.Snapshot.Account. It
-	// fails with shard.ErrNoAccount where the region will never know.
-	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
-	// Yielded reports whether all of them have said that they send no more of a generation's rows under epochs below one, and returns
-	// the highest points that they have told.
-	Yielded(id crdt.GenerationID, epoch uint64) (at crdt.Frontier, ok bool)
-}
-
-// noOthers is the Others of a deployment without other regions.
-type noOthers struct{}
-
-func (noOthers) Shown(*shard.Generation) int64 { return crdt.MinTime }
-
-func (noOthers) Account(context.Context, crdt.RegionID, crdt.GenerationID, string, uint64, crdt.Frontier) (*shard.Account, error) {
-	return nil, shard.ErrNoAccount
-}
-
-func (noOthers) Yielded(crdt.GenerationID, uint64) (crdt.Frontier, bool) { return nil, true }
-
 const (
 	// accountWithin bounds how long the former owner may take to tell what it has sent, while it can be reached.
 	accountWithin = 30 * time.Second
+	// accountOfAbsent is that bound while its sources can't be read. If its Kafka is down, it can't close its last batch.
+	accountOfAbsent = 400 * time.Millisecond
 	// accountSlow is how long that wait lasts before `job show` reports it.
 	accountSlow = 2 * time.Second
 	// accountPause is the pause between two requests.
@@ -54,19 +34,22 @@ const (
 )
 
 // inherit finds out what the former owner of the shard has sent. If that region can't be reached or does not know, the
-// region sends everything.
+// sink is repaired, or before format.Repair gets everything again.
 func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generation) error {
 	h := &successor{runner: r, from: g.Outbox.From, epoch: st.Epoch()}
 	within, cancel := context.WithTimeout(ctx, accountWithin)
 	defer cancel()
-	err := h.take(within)
+	err := errSilent
+	if st.Format < format.Repair || !slices.Contains(r.e.c.Others.Silent(silentAfter), h.from) {
+		err = h.take(within)
+	}
 	for errors.Is(err, errOtherTimeline) && h.gone() == nil && clock.Sleep(within, accountPause) {
 		err = h.take(within)
 	}
 	if err == nil || ctx.Err() != nil || !h.waits(r.e.c.Replica.State()) {
 		return err
 	}
-	r.logger.Info("all rows are sent that are there: nobody can tell what was sent before", "job", g.Name, "owner before", h.from, "error", err)
+	r.logger.Info("the sink is repaired or filled again: nobody can tell what was sent before", "job", g.Name, "owner before", h.from, "error", err)
 	_, err = h.propose(ctx, &outbox.Inherit{Step: outbox.InheritNothing, Shown: r.e.c.Others.Shown(g)})
 	return err
 }
@@ -121,6 +104,11 @@ func (h *successor) take(ctx context.Context) error {
 			c.Dirty, size = nil, 0
 		}
 	}
+	if st := h.e.c.Replica.State(); last.RepairOwed && g.Outbox.Compares(st.Format) {
+		if err := h.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAway, Shown: crdt.MinTime}); err != nil {
+			return err
+		}
+	}
 	c.Step = outbox.InheritEnd
 	_, err = h.reach(ctx, last.Points, c)
 	return err
@@ -135,6 +123,9 @@ func (h *successor) ask(ctx context.Context, at crdt.Frontier) (*shard.Account, 
 		}
 		if gone := h.gone(); gone != nil {
 			return nil, errors.Join(gone, err)
+		}
+		if g := h.in(h.e.c.Replica.State()); g != nil && g.AbsentSources(h.from) > 0 && time.Since(began) > accountOfAbsent {
+			return nil, err
 		}
 		if time.Since(began) > accountSlow {
 			h.setWaitReason(fmt.Errorf("region %s, the owner before, has yet to say what it has sent: %w", h.from, err))

@@ -33,6 +33,9 @@ having: "n != 3"
 emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}
 `
 
+// beforeRepairs is the last format in which rows are sent again in place of a repair.
+const beforeRepairs = format.Repair - 1
+
 // machine is a shard without Raft: what is proposed is applied.
 type machine struct {
 	t *testing.T

@@ -25,9 +25,12 @@ type Metrics struct {
 
 // bySink tells the sinks of a job apart.
 type bySink struct {
-	rows    *prometheus.CounterVec
-	held    *prometheus.GaugeVec
-	refills *prometheus.CounterVec
+	rows     *prometheus.CounterVec
+	held     *prometheus.GaugeVec
+	refills  *prometheus.CounterVec
+	repairs  *prometheus.CounterVec
+	repaired *prometheus.CounterVec
+	owed     *prometheus.GaugeVec
 }
 
 // legacyMetrics holds the first release's versions of these metrics.
@@ -58,7 +61,14 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 			held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_sink_held_shards",
 				Help: "Shards that this node leads and whose rows wait for a sink, by reason."}, []string{"job_name", "sink", "reason"}),
 			refills: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_sink_refills_total",
-				Help: "Times that a shard has begun to send all its rows again, because a sink may have lost some."}, []string{"job_name", "sink"}),
+				Help: "Times that a shard has found that a sink may have lost rows, and has begun to send them again."}, []string{"job_name", "sink"}),
+			repairs: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_sink_repairs_total",
+				Help: "Times that a shard has compared a sink with its rows, and has written the differences."}, []string{"job_name", "sink"}),
+			repaired: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_sink_repaired_rows_total",
+				Help: "Rows and retractions that repairs have written to a sink."}, []string{"job_name", "sink"}),
+			owed: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_sink_repairs_owed",
+				Help: "Shards that this node leads and that owe a sink a repair, by state: running, waiting, open or unreadable."},
+				[]string{"job_name", "sink", "state"}),
 		},
 		old: legacyMetrics{
 			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emitted_rows_total",
@@ -72,6 +82,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 	}
 	if now != nil {
 		now.MustRegister(m.rows, m.failures, m.held, m.delay, m.lost, m.bySink.rows, m.bySink.held, m.bySink.refills)
+		now.MustRegister(m.bySink.repairs, m.bySink.repaired, m.bySink.owed)
 	}
 	if old != nil {
 		old.MustRegister(m.old.rows, m.old.failures, m.old.held)
@@ -91,10 +102,13 @@ func (m *Metrics) begin(job, sink string) {
 	}
 	m.running[job][sink]++
 	m.bySink.rows.WithLabelValues(job, sink)
-	if sinks.Volatile(sink) {
+	if sinks.KindOf(sink).FailsOver {
 		m.bySink.refills.WithLabelValues(job, sink)
 	}
 	m.bySink.held.WithLabelValues(job, sink, "sink")
+	m.bySink.repairs.WithLabelValues(job, sink)
+	m.bySink.repaired.WithLabelValues(job, sink)
+	m.bySink.owed.WithLabelValues(job, sink, Running)
 	m.rows.WithLabelValues(job)
 	m.failures.WithLabelValues(job)
 	m.held.WithLabelValues(job, "sink")
@@ -114,6 +128,9 @@ func (m *Metrics) end(job, sink string, jobGone, sinkGone bool) {
 		of := prometheus.Labels{"job_name": job, "sink": sink}
 		m.bySink.rows.Delete(of)
 		m.bySink.refills.Delete(of)
+		m.bySink.repairs.Delete(of)
+		m.bySink.repaired.Delete(of)
+		m.bySink.owed.DeletePartialMatch(of)
 		m.bySink.held.DeletePartialMatch(of)
 	}
 	if delete(m.running[job], sink); len(m.running[job]) > 0 {
@@ -156,5 +173,15 @@ func (m *Metrics) setHeld(job, sink, was, is string) {
 			m.old.held.WithLabelValues(job, reason).Add(n)
 			m.bySink.held.WithLabelValues(job, sink, reason).Add(n)
 		}
+	}
+}
+
+// setOwed replaces the state of a shard's repair of a sink, "" for none.
+func (m *Metrics) setOwed(job, sink, was, is string) {
+	if is != "" && is != was {
+		m.bySink.owed.WithLabelValues(job, sink, is).Inc()
+	}
+	if was != "" && is != was {
+		m.bySink.owed.WithLabelValues(job, sink, was).Dec()
 	}
 }

@@ -2,7 +2,6 @@ package emission
 
 import (
 	"context"
-	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
@@ -47,31 +46,9 @@ func (r *runner) fence(ctx context.Context, g *shard.Generation, epoch election.
 }
 
 // stale reports whether the epoch or the job's file has changed since it was opened.
-func (r *runner) stale(st *shard.State, g *shard.Generation) bool {
-	return r.spec.Epoch != uint64(st.Epoch()) || r.cursor.Epoch != r.spec.Epoch || r.spec.Job != g.Job
+func (m *memory) stale(st *shard.State, g *shard.Generation) bool {
+	return m.spec.Epoch != uint64(st.Epoch()) || m.cursor.Epoch != m.spec.Epoch || m.spec.Job != g.Job
 }
 
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.
 func closes(g *shard.Generation, plan *outbox.Plan) bool { return plan.To > begin(g, plan.Partial) }
-
-// doneIn returns how long a batch that the sink has waits before it is recorded as done. Other shards are still sending the same
-// window, and their rows need the processors more. The next batch would not begin sooner anyway.
-func (r *runner) doneIn(now time.Time) time.Duration {
-	if r.cut || r.cursor.Bounded {
-		return 0
-	}
-	return r.closed.Add(linger * 3 / 4).Sub(now)
-}
-
-// lingerLeft returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
-func (r *runner) lingerLeft(g *shard.Generation, plan *outbox.Plan, now time.Time) time.Duration {
-	switch p, paced := r.outlet.Sink().(emit.MinInterval); {
-	case r.cut || r.cursor.Bounded: // the last batch was full: the sink catches up
-		return 0
-	case paced:
-		return r.planned.Add(p.MinInterval()).Sub(now)
-	case closes(g, plan):
-		return r.closed.Add(linger).Sub(now)
-	}
-	return r.planned.Add(linger).Sub(now)
-}

@@ -12,16 +12,16 @@ func TestAWindowThatClosesDoesNotWaitForChanges(t *testing.T) {
 	now, g := time.Now(), &shard.Generation{Outbox: outbox.New()}
 	g.Outbox.Full = 10
 	window, changes := &outbox.Plan{To: 20}, &outbox.Plan{To: 10}
-	r := &runner{planned: now, closed: now.Add(-time.Second)}
-	if w, c := r.lingerLeft(g, window, now), r.lingerLeft(g, changes, now); w > 0 || c != linger {
+	r := &situation{memory: &memory{planned: now, closed: now.Add(-time.Second)}, g: g, now: now}
+	if w, c := r.lingerLeft(window), r.lingerLeft(changes); w > 0 || c != linger {
 		t.Errorf("after a batch of changes a window waits %v, and more changes wait %v", w, c)
 	}
 	r.closed = now
-	if r.lingerLeft(g, window, now) != linger {
+	if r.lingerLeft(window) != linger {
 		t.Error("the windows of a job that catches up are not gathered")
 	}
-	for _, r := range []*runner{{planned: now, closed: now, cut: true}, {planned: now, closed: now, cursor: cursor{Bounded: true}}} {
-		if r.lingerLeft(g, window, now) > 0 || r.lingerLeft(g, changes, now) > 0 {
+	for _, r.memory = range []*memory{{planned: now, closed: now, cut: true}, {planned: now, closed: now, cursor: cursor{Bounded: true}}} {
+		if r.lingerLeft(window) > 0 || r.lingerLeft(changes) > 0 {
 			t.Error("what a full batch has left over waits")
 		}
 	}

@@ -16,14 +16,14 @@ import (
 // the state.
 func next(g *shard.Generation) (plan *outbox.Plan, open bool) {
 	o := &g.Outbox
-	if o.Open != nil || o.From != "" {
+	if o.Open != nil || o.From != "" || o.Debt.Unsure {
 		return nil, true
 	}
 	if !g.Fed() {
 		return nil, false
 	}
 	plan = &outbox.Plan{Generation: g.ID, N: o.Last + 1}
-	switch full, partial := o.Share.Clip(lastEnd(g.Job, g.Watermark)), o.Share.Clip(lastEnd(g.Job, g.Partial)); {
+	switch full, partial := o.Share.Clip(outbox.LastEnd(g.Job, g.Watermark)), o.Share.Clip(outbox.LastEnd(g.Job, g.Partial)); {
 	case full > o.Full:
 		plan.To = full
 	case partial > max(o.Full, o.Partial):
@@ -36,19 +36,6 @@ func next(g *shard.Generation) (plan *outbox.Plan, open bool) {
 	return plan, false
 }
 
-// lastEnd returns the end of the last window that is to be sent at a watermark; crdt.MinTime where there is none.
-func lastEnd(j *job.Job, watermark int64) int64 {
-	switch {
-	case j.Trigger.Set():
-		return outbox.GlobalEnd
-	case watermark == crdt.MaxTime:
-		return crdt.MinTime
-	case j.Window.Kind == keyspace.Session: // one can end at any time
-		return watermark
-	}
-	return j.Window.LastEnd(watermark)
-}
-
 const (
 	// sessionsEvery is the least time between two searches for sessions that have ended. Each move of the watermark asks for one, and some
 	// look at every key that was active a gap ago; so the searches also take only one part in searchShare of the time.
@@ -57,21 +44,24 @@ const (
 )
 
 // pace returns the least time between the last plan and this one that the job's window asks for.
-func (r *runner) pace(g *shard.Generation, plan *outbox.Plan) time.Duration {
+func (s *situation) pace(plan *outbox.Plan) time.Duration {
+	g := s.g
 	j, from := g.Job, begin(g, plan.Partial)
 	switch {
-	case r.cursor.Bounded || g.Outbox.Pending >= outbox.MaxDirty/2 || r.othersSentMore(g): // dirty rows are left over, or run out of room
+	case s.cursor.Bounded || g.Outbox.Pending >= outbox.MaxDirty/2 || s.othersSentMore: // dirty rows are left over, or run out of room
+		return 0
+	case j.Trigger.Set() && skipsOnly(g, plan):
 		return 0
 	case j.Trigger.Set() && from == outbox.GlobalEnd:
-		every, now := time.Duration(j.Trigger.Every)*time.Millisecond, time.Now()
-		if passed := now.Sub(r.planned); passed >= every {
-			if left := r.rest.Left(now, g.Stage(0).Watermark); left > 0 {
+		every := time.Duration(j.Trigger.Every) * time.Millisecond
+		if passed := s.now.Sub(s.planned); passed >= every {
+			if left := s.rest.Left(s.now, g.Stage(0).Watermark); left > 0 {
 				return passed + left
 			}
 		}
 		return every
 	case j.Window.Kind == keyspace.Session && plan.To > from && plan.To-j.Window.Size <= from:
-		return max(sessionsEvery, searchShare*r.scanning)
+		return max(sessionsEvery, searchShare*s.scanning)
 	}
 	return 0
 }
@@ -81,6 +71,9 @@ func (r *runner) pace(g *shard.Generation, plan *outbox.Plan) time.Duration {
 func (r *runner) slots(g *shard.Generation) int {
 	if k := g.Job.Window.Kind; r.lastWindow >= largeWindow && (k == keyspace.Tumbling || k == keyspace.Hopping) {
 		return 1
+	}
+	if g.Outbox.Partial > g.Outbox.Full {
+		return r.e.partialSlots
 	}
 	return batchSlots
 }

@@ -14,20 +14,15 @@ import (
 // A volatile sink may lose its last commits, or all of them. Its cursor is lost with them, so a cursor that is behind the outbox shows
 // the loss. For that the cursor follows every batch, also one without rows, and is written again while nothing is sent.
 
-// probeEvery is how often the cursor of an idle volatile sink is written again.
+// probeEvery is how often the cursor of an idle sink is written again, if the sink may lose commits.
 const probeEvery = 5 * time.Second
 
 // renewEvery returns how long the sink's cursor may go without being written.
-func (r *runner) renewEvery() time.Duration {
-	if r.volatile && !mutant.On("idle-sink-is-not-probed") {
-		return r.e.probe
+func (e *Emission) renewEvery(st *shard.State, g *shard.Generation) time.Duration {
+	if probed(st, g) && !mutant.On("idle-sink-is-not-probed") {
+		return e.probe
 	}
-	return r.e.renew
-}
-
-// unwatched reports whether a volatile sink could lose rows without this runner noticing.
-func (r *runner) unwatched(g *shard.Generation) bool {
-	return r.volatile && !r.outlet.IsOpen() && g.Outbox.Planned() > crdt.MinTime && !mutant.On("new-leader-trusts-the-sink")
+	return e.renew
 }
 
 // mayLack reports whether a volatile sink with these cursors may lack rows that count as sent. The cursor of an earlier owner's time
@@ -51,7 +46,8 @@ func mayLack(st *shard.State, g *shard.Generation, found []string) bool {
 	return true
 }
 
-// refill has all rows above the horizon sent again, and only then gives the sink a cursor that is not behind.
+// refill has all rows above the horizon sent again, and only then gives the sink a cursor that is not behind. From
+// format.Repair on a repair takes its place.
 func (r *runner) refill(ctx context.Context, st *shard.State, g *shard.Generation, c cursor) error {
 	if err := r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritLost, Shown: crdt.MinTime}); err != nil {
 		return fmt.Errorf("fill the sink again: %w", err)

@@ -97,7 +97,7 @@ type cachedShard struct {
 
 func newCachedShard(t *testing.T, file string) *cachedShard {
 	s := &cachedShard{&running{machine: newMachineOf(t, withSinks(file, cacheSink))}, &cache{}, NewMetrics(nil, nil)}
-	s.must(&shard.Raise{Format: shard.Format})
+	s.must(&shard.Raise{Format: beforeRepairs})
 	s.cache.rows = map[string]bool{}
 	return s
 }
@@ -200,7 +200,7 @@ func TestARefillNeedsItsFormat(t *testing.T) {
 // The sink may have gone back to rows that have vanished since.
 func TestTheRefillOfALaterStageEndsWithASweep(t *testing.T) {
 	b := newStagedBench(t, stagedFile("{tumbling: 10ms}", "true"))
-	b.must(&shard.Raise{Format: shard.Format})
+	b.must(&shard.Raise{Format: beforeRepairs})
 	b.runner.volatile = true
 	b.record("x", 5, 15)
 	b.wantSent("10 1 1")

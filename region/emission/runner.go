@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/transaction"
@@ -24,47 +25,93 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// runner sends the rows of a generation through one outlet.
+// runner sends the rows of a generation through one outlet. In each round it observes, lets situation.decide choose a step, and takes it.
 type runner struct {
+	// These never change.
 	e *Emission
 	outletID
 	job      string // the name of the job
 	volatile bool   // see refill.go
 	logger   hclog.Logger
-	warned   time.Time
-	steps    stall.Steps // within the open batch
+	wake     chan struct{} // ends a wait
 
-	outlet transaction.Writer[job.Row, string] // while it is closed, cursor says nothing
+	// Other goroutines use these too.
+	steps        stall.Steps            // within the open batch
+	fencedUnder  atomic.Uint64          // the epoch under which it last fenced the outlet
+	sharesTarget atomic.Bool            // another region has a cursor there
+	report       atomic.Pointer[Report] // never nil
+	watchers     watchers
+	orders       orders
 
-	spec       emit.Spec       // that it was opened with
-	cursor     cursor          // the last batch that the sinks have
-	stored     cursor          // the last one that this runner has committed
-	contents   *sinkContents   // what they have, where the state does not know it
-	retracted  *sinkContents   // what was retracted under the cursor's epoch; nil where this runner does not know all of it
-	committed  time.Time       // when the cursor was last written or read
-	planned    time.Time       // when the last plan was made
-	scanning   time.Duration   // what the last search for sessions took
-	rest       backlog.Rest    // after the last batch
-	last       lastBatch       // that this runner has made
-	own        sent            // when that was most: a state join sends everything again, except what was settled
-	retracting retractProgress // the progress of retractHidden
-	ended      bool            // the region does not emit the job, and nothing of it is on its way
-	waitReason string          // the reason under which the metrics say that nothing can be sent
-	fenced     int             // how often the right to write was taken from a leader that led on
-	fencedAt   time.Time       // the last time
-
-	closed time.Time // when the last plan was made that closes windows
-	// exposed is the number of a batch that readers may have seen although it does not stand, since the sink keeps no cursor.
-	exposed    uint64
-	lastWindow int               // rows of the last window that was sent
-	cut        bool              // the last plan had no room for all windows
-	seen       *shard.Generation // as it was when a change last woke the runner
-
-	fencedUnder atomic.Uint64 // the epoch under which it last fenced the outlet; rivals' runners read it
-	lost        lostOwners
+	outlet transaction.Writer[job.Row, string]
+	memory
+	shortcuts
+	repairing
+	guessing
+	trouble
+	ended bool              // the region does not emit the job, and nothing of it is on its way
+	seen  *shard.Generation // as it was when a change last woke the runner
 }
 
-// lostBatches is logged when a sink's cursor has gone back.
+// memory is what a runner's decisions need of its earlier steps. The zero value is that of a new leader.
+type memory struct {
+	// While the outlet is open, spec is what it was opened with, and cursor names the last batch of which the sink lacks no row.
+	// While it is closed, they say nothing.
+	spec   emit.Spec
+	cursor cursor
+	// stored is the last cursor that the runner has seen committed. It is behind cursor after a batch without rows.
+	stored cursor
+	// exposed is the number of a batch that readers may have seen although it does not stand, since the sink keeps no cursor.
+	exposed uint64
+	// overtaking is the number of the last plan that went ahead of windows that are being completed.
+	overtaking uint64
+
+	// The rest only paces.
+	committed  time.Time     // when the cursor was last written or read
+	planned    time.Time     // when the last plan was made
+	closed     time.Time     // and the last one that closes windows; not after planned
+	nextPass   time.Time     // no pass begins before it
+	scanning   time.Duration // what the last search for sessions took
+	rest       backlog.Rest  // after the last batch
+	lastWindow int           // rows of the last window that was sent
+	cut        bool          // the last plan had no room for all windows
+	completing bool          // and has left some that were sent partial
+}
+
+// shortcuts let a runner send less when the cursors go back. Forgetting them is always safe.
+type shortcuts struct {
+	last lastBatch // that this runner has made
+	own  sent      // the most that it has seen sent
+}
+
+// repairing is a runner's work on the debt. All that the next leader needs is in the outbox.
+type repairing struct {
+	pass     *pass    // nil, or for the present debt, epoch and job
+	attempts attempts // for the present debt
+	raises   int      // since a pass last ended
+	returns  int      // repairs in a row that have failed to read a healthy region's target
+	lastWhy  string   // what the last pass could not read
+	chase    chase
+	replay   replay
+}
+
+// guessing takes the place of repairs before format.Repair, and for sinks that can't be read.
+type guessing struct {
+	contents   *sinkContents   // what the sink has, where the state does not know it
+	retracted  *sinkContents   // what was retracted under the cursor's epoch; nil where this runner does not know all of it
+	retracting retractProgress // the progress of retractHidden
+	lost       lostOwners
+}
+
+// trouble is what a runner remembers of failures, for its reports.
+type trouble struct {
+	warned     time.Time
+	waitReason string    // the reason under which the metrics say that nothing can be sent
+	fenced     int       // how often the right to write was taken from a leader that led on
+	fencedAt   time.Time // the last time
+}
+
+// lostBatches is logged when a sink's cursor has gone back, before format.Repair.
 const lostBatches = "the sink has lost rows that it had committed, and they are not sent again: has it failed over to an old copy?"
 
 // sent is the window end up to which the region has sent everything, and where the shard stood then. It is void under other terms:
@@ -90,7 +137,10 @@ func termsOf(st *shard.State, g *shard.Generation) terms {
 }
 
 func (e *Emission) newRunner(n outletID, job string) *runner {
-	return &runner{e: e, outletID: n, job: job, volatile: sinks.Volatile(n.sink), logger: e.c.Logger.With("sink", n.sink), own: sent{end: crdt.MinTime}}
+	r := &runner{e: e, outletID: n, job: job, volatile: sinks.KindOf(n.sink).Volatile, logger: e.c.Logger.With("sink", n.sink), wake: make(chan struct{}, 1)}
+	r.own.end = crdt.MinTime
+	r.report.Store(&noReport)
+	return r
 }
 
 // start makes the runner of an outlet for the supervisor.
@@ -104,6 +154,9 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 	return r, func() {
 		r.run(ctx)
 		r.outlet.Close()
+		r.orders.close()
+		r.dropPass()
+		r.publish(nil)
 		r.setWaitReason(nil)
 		st := e.c.Replica.State()
 		e.c.Metrics.end(r.job, r.sink, st.Generation(r.id) == nil, r.in(st) == nil)
@@ -122,21 +175,12 @@ func (r *runner) run(ctx context.Context) {
 			}
 			continue
 		}
-		r.note(st, g)
-		plan, open := next(g)
-		look := min(checkEvery, r.renewEvery())
-		if plan != nil {
-			if left := time.Until(r.planned.Add(r.pace(g, plan))); left > 0 {
-				plan, look = nil, min(look, left)
-			}
-		}
-		if plan == nil && !open && !r.hasChores(st, g) {
-			if !r.idle(ctx, changed, look) {
-				return
-			}
+		a := r.observe(st, g).decide()
+		if a.verb == wait {
+			r.idle(ctx, changed, a.pause)
 			continue
 		}
-		err := r.step(ctx, st, g, plan)
+		err := r.step(ctx, st, g, a)
 		if errors.Is(err, errRenewed) {
 			continue
 		}
@@ -145,6 +189,11 @@ func (r *runner) run(ctx context.Context) {
 				r.setWaitReason(r.stranger(nil))
 				backoff.Reset()
 			}
+			continue
+		}
+		if errors.Is(err, errReplaying) {
+			r.setWaitReason(err)
+			clock.Sleep(ctx, othersEvery)
 			continue
 		}
 		if ctx.Err() == nil {
@@ -177,9 +226,22 @@ func (r *runner) note(st *shard.State, g *shard.Generation) {
 	}
 }
 
-// hasChores reports whether there is a step to take although no batch is due.
-func (r *runner) hasChores(st *shard.State, g *shard.Generation) bool {
-	return r.cursorExpiring() || r.unwatched(g) || r.othersSentMore(g) || r.mustFence(st, g) || r.returned(st, g)
+// observe gathers what the next step depends on, in a state in which the region emits.
+func (r *runner) observe(st *shard.State, g *shard.Generation) *situation {
+	r.note(st, g)
+	r.notePass(st, g)
+	r.publish(g)
+	now := r.e.now()
+	s := &situation{
+		memory: &r.memory, st: st, g: g, now: now,
+		open: r.outlet.IsOpen(), renewEvery: r.e.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsRival: r.awaitsRival(st, g),
+		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
+		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
+	}
+	if paced, ok := r.outlet.Sink().(emit.MinInterval); ok {
+		s.minInterval = paced.MinInterval()
+	}
+	return s
 }
 
 // stranger adds ErrStranger to the error of a step, or to none, if another writer uses this outlet's name. The two keep
@@ -209,6 +271,7 @@ func (r *runner) end(ctx context.Context, g *shard.Generation) bool {
 		}
 	}
 	r.ended = true
+	r.dropPass()
 	r.outlet.Close()
 	return true
 }
@@ -251,78 +314,83 @@ func (r *runner) othersSentMore(g *shard.Generation) bool {
 	return !g.Job.Emit.EveryRegion && r.e.c.Others.Shown(g) > g.Outbox.Theirs
 }
 
-// cursorExpiring says that the sink's cursor is to be written again.
-func (r *runner) cursorExpiring() bool {
-	return !r.committed.IsZero() && time.Since(r.committed) >= r.renewEvery()
-}
-
 // idle waits for a change.
-func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Duration) bool {
+func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Duration) {
 	look := time.NewTimer(most)
 	defer look.Stop()
 	select {
 	case <-ctx.Done():
-		return false
+	case <-r.wake:
 	case <-look.C:
 	case <-changed:
 		if g := r.e.c.Replica.State().Generation(r.id); g != r.seen { // it may have closed a window
 			r.seen = g
-			return true
+			return
 		}
 	}
-	return clock.Sleep(ctx, minCheckInterval)
+	clock.Sleep(ctx, minCheckInterval)
 }
 
-// step brings the generation one step further: it claims the outlet, closes a batch that the sinks have, or sends one.
-func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation, plan *outbox.Plan) error {
-	switch {
-	case g.Outbox.From != "":
+// step carries out an action.
+func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation, a action) error {
+	switch a.verb {
+	case inherit:
 		return r.inherit(ctx, st, g)
-	case !g.Job.Emit.EveryRegion && !st.EpochConfirmed():
+	case awaitQuorum:
 		return r.awaitQuorum(ctx, g)
-	case r.returned(st, g):
-		return r.askRescan(ctx, st, g)
-	case g.Outbox.Open == nil && r.mustFence(st, g):
+	case fenceOnly:
 		return r.fenceOnly(ctx, st, g)
-	case !r.outlet.IsOpen():
+	case claim:
 		return r.claim(ctx, st, g)
-	case r.stale(st, g) && !r.written(g):
-		r.outlet.Close() // the next claim raises the epoch in the sink first
-		return nil
-	case r.othersSentMore(g) && !r.stale(st, g) && g.Outbox.Pending < r.e.retractBatch/2: // else those that wait go first
-		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g))
-	case r.cursorExpiring():
-		return r.write(ctx, r.cursor)
-	case r.written(g):
-		clock.Sleep(ctx, r.doneIn(time.Now()))
-		return r.recordDone(ctx)
-	case !g.Outbox.Void && r.awaitsRival(st, g):
-		clock.Sleep(ctx, accountPause)
-		return nil
-	}
-	if plan == nil {
+	case release:
+		r.outlet.Close()
+	case renewCursor:
+		return r.probe(ctx, st, g)
+	case openBatch:
+		return r.openBatch(ctx, g, a.plan)
+	case sendBatch:
 		return r.batch(ctx)
+	case closeBatch:
+		clock.Sleep(ctx, a.pause)
+		return r.recordDone(ctx)
+	case askRepair:
+		return r.askRepair(ctx, st, a.causes)
+	case noteOthers:
+		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAway, Shown: r.e.c.Others.Shown(g)})
+	case beginPass:
+		return r.beginPass(ctx, st, g)
+	case settlePass:
+		return r.settlePass(ctx, st, g)
+	case retractHidden:
+		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g))
+	case askRescan:
+		return r.askRescan(ctx, st, g)
 	}
-	changed := r.e.c.Replica.Changed()
-	if left := r.lingerLeft(g, plan, time.Now()); left > 0 {
-		if r.e.c.Replica.State() == st {
-			r.idle(ctx, changed, left)
-		}
-		return nil // more may have come meanwhile
+	return nil
+}
+
+// openBatch proposes a plan, and remembers what paces the next one.
+func (r *runner) openBatch(ctx context.Context, g *shard.Generation, plan *outbox.Plan) error {
+	if !skipsOnly(g, plan) {
+		r.planned = r.e.now()
 	}
-	r.planned = time.Now()
 	if closes(g, plan) {
 		r.closed = r.planned
 	}
+	overtakes := r.completing && plan.Partial
 	to := plan.To
 	err := r.plan(ctx, g, plan)
-	r.cut = plan.To < to
+	if overtakes && err == nil {
+		r.overtaking = plan.N
+	}
+	r.cut = plan.To < to || overtakes
+	r.completing = plan.To < min(to, g.Outbox.Partial)
 	return err
 }
 
 // written reports whether the sink has the open batch.
-func (r *runner) written(g *shard.Generation) bool {
-	return g.Outbox.Open != nil && r.cursor.N == g.Outbox.Last
+func (m *memory) written(g *shard.Generation) bool {
+	return g.Outbox.Open != nil && m.cursor.N == g.Outbox.Last
 }
 
 // awaitQuorum waits until a quorum knows that this region owns the shard, so that every later owner will know it too. Otherwise the next
@@ -380,6 +448,8 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generatio
 		r.retracted = &sinkContents{rows: map[rowID]rank{}, most: maxRetracted, after: crdt.MinTime}
 	}
 	switch {
+	case st.Format >= format.Repair:
+		return r.resumeRepairing(ctx, st, g, found, c, begin)
 	case c.Behind && c.Staged: // all rows come again, under higher revisions
 		c.Behind, err = false, r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: c.Shown})
 	case c.Behind && r.contents == nil:
@@ -398,11 +468,16 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generatio
 		r.logger.Error(lostBatches, "job", g.Name, "last batch there", c.N, "last one committed", r.stored.N)
 		r.stored = c
 	}
+	r.continueFrom(c)
+	return nil
+}
+
+// continueFrom takes a cursor that the sink has.
+func (r *runner) continueFrom(c cursor) {
 	r.cursor = c
 	if r.committed.IsZero() { // nobody says how old it is
-		r.committed = time.Now().Add(min(time.Hour-r.e.renew, 0))
+		r.committed = r.e.now().Add(min(time.Hour-r.e.renew, 0))
 	}
-	return nil
 }
 
 // raise makes the region own the shard above the epoch that a member left in the sink: one of its own that it has forgotten,
@@ -437,7 +512,7 @@ func (r *runner) commit(ctx context.Context, c cursor) error {
 		r.retracted = nil // the sink may have the batch or not
 		return err
 	}
-	r.cursor, r.stored, r.committed = c, c, time.Now()
+	r.cursor, r.stored, r.committed = c, c, r.e.now()
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
@@ -53,12 +54,17 @@ func withBurst(ctx context.Context) context.Context {
 	return clock.WithBurst(ctx, burst)
 }
 
+// cursorFor returns the cursor that a plan moves.
+func cursorFor(o *outbox.State, partial bool) int64 {
+	if partial {
+		return max(o.Full, o.Partial)
+	}
+	return o.Full
+}
+
 // begin returns the window end above which a plan sends whole windows.
 func begin(g *shard.Generation, partial bool) int64 {
-	cursor := g.Outbox.Full
-	if partial {
-		cursor = max(cursor, g.Outbox.Partial)
-	}
+	cursor := max(cursorFor(&g.Outbox, partial), g.Outbox.Debt.Skipped())
 	if served := g.Outbox.Share.Skip(cursor); served < crdt.MaxTime {
 		return served
 	}
@@ -80,6 +86,14 @@ func (r *runner) batch(ctx context.Context) error {
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
 		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, contents: r.contents, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
+		w.watchers = &r.watchers
+		if r.notePass(snap.State, g); r.pass.phase() == writing {
+			w.pass = r.pass
+			w.pass.page.batch = cursor{}
+		}
+		if r.overtaking == g.Outbox.Last { // its windows are completed later, with those before them
+			g.Watermark = min(g.Watermark, g.Outbox.Full)
+		}
 		r.steps.Begin(g.Outbox.Last)
 		w.rowBuffer, w.steps = spareRows.Get().(*rowBuffer), &r.steps
 		defer w.rowBuffer.free()
@@ -132,6 +146,7 @@ func (r *runner) recordDone(ctx context.Context) error {
 		return err
 	})
 	if err == nil && done != nil {
+		done.Written = r.stored.Tells && r.stored.N == done.N
 		err = r.propose(withBurst(ctx), done)
 	}
 	if err != nil {
@@ -200,7 +215,9 @@ type writer struct {
 	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Those
 	// rows are dirty. retractAll says that there are more dirty rows than the batch lists: then every hidden row is retracted.
 	exposed, retractAll bool
-	has                 uint64 // see runner.sinkHas
+	has                 uint64    // see runner.sinkHas
+	watchers            *watchers // nil, or told of what is written
+	pass                *pass     // nil, or the one whose next page the batch takes
 	*rowBuffer
 	sent       int
 	lastWindow int // rows of the last window of the plan that has any
@@ -226,6 +243,9 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	}
 	before := w.cursor
 	w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, snap.Index, !all
+	if snap.Format >= format.Repair {
+		w.cursor.tell(w.g, o.Planned())
+	}
 	w.contents.begin(before, w.cursor)
 	if !all {
 		last := dirty[len(dirty)-1]
@@ -248,10 +268,13 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	if err == nil && o.Rescan > 0 {
 		err = w.rescan(snap)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		err = w.write()
 	}
-	return w.write()
+	if err == nil && all && w.pass != nil {
+		err = w.repair(snap, w.pass, full)
+	}
+	return err
 }
 
 // windows sends the rows of the windows that end above from, up to the plan's end, and the dirty ones. Windows up to full have
@@ -378,6 +401,9 @@ func (w *writer) gather(row job.Row) error {
 func (w *writer) write() error {
 	if len(w.rows) == 0 {
 		return nil
+	}
+	if w.watchers != nil {
+		w.watchers.note(w.rows)
 	}
 	began := time.Now()
 	if err := w.outlet.Write(w.ctx, w.rows); err != nil {

@@ -32,6 +32,9 @@ func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, f
 			return fmt.Errorf("send what changed of the session that ends at %d: %w", m.End, err)
 		}
 	}
+	if from > o.Open.To {
+		return nil
+	}
 	span := job.Span{From: from, To: o.Open.To, Hidden: true, Lost: w.lost.add}
 	began, written := time.Now(), w.writing
 	err := w.scan(snap, span, func(row *job.Row) error {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -256,7 +257,7 @@ func (p *pair) takeOver() {
 		p.some()
 		p.world.Await("the region has sent what it has", func() bool {
 			g := p.generation(r).For(job.KafkaKind)
-			return g.Outbox.Open == nil && g.Outbox.Pending == 0 && g.Outbox.Partial >= lastEnd(p.j, g.Partial)
+			return g.Outbox.Open == nil && g.Outbox.Pending == 0 && g.Outbox.Partial >= outbox.LastEnd(p.j, g.Partial)
 		})
 	}
 	old := p.owner

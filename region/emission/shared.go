@@ -16,8 +16,12 @@ import (
 // mustFence reports whether the outlet has to be opened under the region's epoch, also if it has nothing to send. A sink fences each
 // generation's writers apart, and an earlier writer of this one could else commit rows after a rival has corrected them.
 func (r *runner) mustFence(st *shard.State, g *shard.Generation) bool {
-	return g.Outbox.Share != nil && g.Outbox.Shown > crdt.MinTime && r.fencedUnder.Load() != uint64(st.Epoch()) && len(st.Rivals(g)) > 0 &&
-		!mutant.On("rival-stays-unfenced")
+	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(st.Epoch()) || mutant.On("rival-stays-unfenced") {
+		return false
+	}
+	return slices.ContainsFunc(st.Rivals(g), func(rival *shard.Generation) bool {
+		return g.Outbox.Shown > crdt.MinTime || rival.Outbox.Debt.Causes.Has(outbox.NewOwner)
+	})
 }
 
 // fenceOnly ends the outlet's earlier writers, and leaves it closed.
@@ -62,7 +66,7 @@ func doubted(st *shard.State, g *shard.Generation) []*shard.Generation {
 // moving, so it holds on to the first ones. It tries the latest too, since a seal can take points back.
 func (r *runner) returned(st *shard.State, g *shard.Generation) bool {
 	doubt := g.Outbox.Doubt
-	if doubt == 0 || g.Outbox.Rescan > 0 {
+	if doubt == 0 || g.Outbox.Rescan > 0 || g.Outbox.Away || g.Outbox.PassDue() { // a repair that reads every target ends the doubt
 		return false
 	}
 	now := lostOwners{doubt, map[crdt.GenerationID]crdt.Frontier{}}

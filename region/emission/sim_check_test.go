@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/versions"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
@@ -20,7 +21,9 @@ type simRow struct {
 	key        string
 }
 
-func idOfRow(row *job.Row) simRow { return simRow{row.Start, row.End, row.KeyValues[0].Text()} }
+func idOfRow(row *job.Row) simRow {
+	return simRow{row.Start, row.End, string(row.KeyValues[0].AppendJSON(nil))}
+}
 
 func (a simRow) overlaps(b simRow) bool { return a.key == b.key && a.start < b.end && b.start < a.end }
 
@@ -32,6 +35,7 @@ type simSent struct {
 	rank      rank
 	retracted bool
 	text      string // of a later stage's row or sweep
+	held      *emit.Held
 }
 
 func (s simSent) String() string {
@@ -41,19 +45,33 @@ func (s simSent) String() string {
 // simTable has the generation and the count of each row.
 type simTable map[simRow]string
 
-func simValue(by crdt.GenerationID, revision uint64) string {
+// value stands for a row's values. With repairs the first and the third generation agree, so that a correction may leave rows alone.
+func (w *simWorld) value(by crdt.GenerationID, revision uint64) string {
+	if w.sink != oldTopics {
+		by[15] %= 2
+	}
 	return fmt.Sprintf("v%d: %d", by[15], revision%outbox.RevisionStep)
 }
 
 func (w *simWorld) check() {
+	if w.sink.readable() {
+		defer w.wantNoDifferences()
+	}
+	if w.sink == oneTable {
+		w.compareRows("the table", w.table())
+		return
+	}
 	timeline := w.owner.lineage.Timeline
-	streams := [][]simSent{w.sent}
+	streams := [][]simSent{w.sent()}
 	if w.versions[0].job.Emit.EveryRegion {
 		streams = lists.Map(w.regions[:], func(r *simRegion) []simSent {
-			return lists.Filter(w.sent, func(s simSent) bool { return s.region == r.name })
+			return lists.Filter(w.sent(), func(s simSent) bool { return s.region == r.name })
 		})
 	}
 	for _, sent := range streams {
+		if w.sink.readable() {
+			w.compareRows("the one rule", highest(sent))
+		}
 		if w.staged() {
 			w.compareStaged(sent)
 			continue
@@ -67,7 +85,7 @@ func (w *simWorld) check() {
 		}
 		seen := map[simSent]bool{}
 		for _, s := range sent {
-			s.region, s.rank.epoch = "", 0
+			s.region, s.rank.epoch, s.held = "", 0, nil
 			if seen[s] || s.rank.revision >= outbox.RevisionStep || s.rank.revision == 0 || s.by != timeline.At(s.row.end) {
 				w.t.Fatalf("sent twice, or as a correction, or by the wrong generation: %v\nswitches at %v", s, w.switches)
 			}
@@ -77,12 +95,52 @@ func (w *simWorld) check() {
 }
 
 // compare checks what a consumer has that takes versions in an order.
-func (w *simWorld) compare(order string, sent []simSent) {
-	got, want := w.consume(sent), w.query()
+func (w *simWorld) compare(order string, sent []simSent) { w.compareTable(order, w.consume(sent)) }
+
+// highest follows the one rule. Of two versions with one rank the first stands.
+func highest(sent []simSent) map[simRow]simSent {
+	best := map[simRow]simSent{}
+	for _, s := range sent {
+		if s.rank.compare(best[s.row].rank) > 0 {
+			best[s.row] = s
+		}
+	}
+	return best
+}
+
+func (w *simWorld) compareRows(what string, rows map[simRow]simSent) {
+	got := simTable{}
+	for row, s := range rows {
+		if !s.retracted {
+			got[row] = w.value(s.by, s.held.Sum>>8)
+		}
+		if !s.retracted && !s.held.Complete && !s.held.Global() {
+			w.t.Fatalf("by %s a row stays partial: %v", what, s)
+		}
+	}
+	w.compareTable(what, got)
+}
+
+// wantNoDifferences has every sender make a dry run.
+func (w *simWorld) wantNoDifferences() {
+	for _, r := range w.regions {
+		for id, x := range r.runners {
+			if g := x.in(r.State()); w.t.Failed() || !r.State().Emits(g) || (w.ofSessions() && len(w.switches) > 0) {
+				continue
+			}
+			if got := x.dryRun(w.t.Context(), &order{}); got.State != Done || got.Missing+got.Different+got.Extra > 0 {
+				w.t.Fatalf("a dry run of v%d in %s: %+v", id[15], r.name, got)
+			}
+		}
+	}
+}
+
+func (w *simWorld) compareTable(order string, got simTable) {
+	want := w.query()
 	for _, row := range slices.Concat(slices.Collect(maps.Keys(got)), slices.Collect(maps.Keys(want))) {
 		if got[row] != want[row] && !w.straddled(row) {
 			w.t.Fatalf("a consumer that goes by %s has %q of %v, and a query %q; switches at %v; sent: %v", order, got[row], row, want[row],
-				w.switches, lists.Filter(w.sent, func(s simSent) bool { return s.row.overlaps(row) }))
+				w.switches, lists.Filter(w.sent(), func(s simSent) bool { return s.row.overlaps(row) }))
 		}
 	}
 }
@@ -108,7 +166,7 @@ func (w *simWorld) compareStaged(sent []simSent) {
 		if err := json.Unmarshal([]byte(v.Text), &values); err != nil {
 			w.t.Fatal(err)
 		}
-		got[from[v].row] = simValue(from[v].by, values.N)
+		got[from[v].row] = w.value(from[v].by, values.N)
 	}
 	if !maps.Equal(got, want) {
 		w.t.Fatalf("a consumer has\n%v, and a query\n%v; switches at %v; sent: %v", got, want, w.switches, sent)
@@ -129,7 +187,7 @@ func (w *simWorld) consume(sent []simSent) simTable {
 	table := simTable{}
 	for row, s := range last {
 		if !s.retracted {
-			table[row] = simValue(s.by, s.rank.revision)
+			table[row] = w.value(s.by, s.rank.revision)
 		}
 	}
 	return table
@@ -138,7 +196,7 @@ func (w *simWorld) consume(sent []simSent) simTable {
 // straddled reports whether a row meets a session of any generation that lies across the time of a switch. Generations that count other
 // records disagree about those.
 func (w *simWorld) straddled(row simRow) bool {
-	return w.ofSessions() && slices.ContainsFunc(w.sent, func(s simSent) bool {
+	return w.ofSessions() && slices.ContainsFunc(w.sent(), func(s simSent) bool {
 		return s.row.overlaps(row) && slices.ContainsFunc(w.switches, func(at int64) bool { return s.row.start < at && at < s.row.end })
 	})
 }
@@ -154,7 +212,7 @@ func (w *simWorld) query() simTable {
 	for _, g := range snap.Generations() {
 		err := snap.Rows(g.Result(), job.Everything(), func(row *job.Row) error {
 			if w.owner.lineage.Timeline.At(row.End) == g.ID {
-				table[idOfRow(row)] = simValue(g.ID, uint64(row.Values[0].Int()))
+				table[idOfRow(row)] = w.value(g.ID, uint64(row.Values[0].Int()))
 			}
 			return nil
 		})

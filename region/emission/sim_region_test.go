@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/backlog"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -28,11 +26,12 @@ type simRegion struct {
 	fs      *vfs.MemFS
 	lineage registry.Lineage // as its copy of the registry has it
 
-	e       *Emission
-	runners map[crdt.GenerationID]*runner
-	cursors map[crdt.GenerationID]string
-	opened  map[crdt.GenerationID]uint64     // under which epoch
-	flying  map[crdt.GenerationID]*simOutlet // transactions that may still be committed
+	e        *Emission
+	runners  map[crdt.GenerationID]*runner
+	surveys  []func()                         // that have begun, and have not read yet
+	readUpTo int                              // how many commits the running one sees; 0 for all
+	opened   map[crdt.GenerationID]uint64     // under which epoch
+	flying   map[crdt.GenerationID]*simOutlet // transactions that may still be committed
 }
 
 // open starts the node on what its store holds.
@@ -69,8 +68,8 @@ func (r *simRegion) restart() {
 
 func (r *simRegion) outboxes() (text string) {
 	for _, g := range r.State().Generations() {
-		o := g.For(job.KafkaKind).Outbox
-		text += fmt.Sprintf("%s: %x %+v %v %v %v\n", g.Name, o.Append(nil), o.Corrections, o.Share, o.Void, o.Rescan)
+		o := g.For(r.w.outlet).Outbox
+		text += fmt.Sprintf("%s: %x %+v %v %v %v %+v\n", g.Name, o.Append(nil), o.Corrections, o.Share, o.Void, o.Rescan, o.Repairs)
 	}
 	return text
 }
@@ -78,9 +77,13 @@ func (r *simRegion) outboxes() (text string) {
 // lead begins with runners that know nothing, as a new leader does. What the last one had in flight may still be committed.
 func (r *simRegion) lead() {
 	r.e, r.runners = New(Config{Replica: r.machine, Sinks: r, Others: r}), map[crdt.GenerationID]*runner{}
+	r.e.pageWithin, r.e.firstChunk, r.e.partialSlots = 0, 3, 4
+	r.e.now = func() time.Time { return r.w.now }
+	r.e.beside = r.later
+	r.surveys = nil
 	for _, v := range r.w.versions {
-		n := outletID{v.id, job.KafkaKind}
-		r.runners[v.id] = &runner{e: r.e, outletID: n, job: "counts", logger: hclog.NewNullLogger(), own: sent{end: crdt.MinTime}}
+		n := outletID{v.id, r.w.outlet}
+		r.runners[v.id] = r.e.newRunner(n, "counts")
 		r.e.runners.Adopt(n, r.runners[v.id])
 	}
 }
@@ -123,13 +126,14 @@ func (r *simRegion) send(v *simVersion) bool {
 	cancel()
 	x, st := r.runners[v.id], r.State()
 	g := x.in(st)
-	plan, open := next(g)
+	r.w.now = r.w.now.Add(100 * time.Millisecond)
 	var err error
 	switch flying := r.flying[v.id]; {
 	case flying != nil && flying.runner == x:
 		r.land(v)
 	case !st.Emits(g) && g.Outbox.Open == nil:
 		x.outlet.Close()
+		x.dropPass()
 		return false
 	case !st.Emits(g):
 		err = x.finish(ctx, g)
@@ -137,19 +141,23 @@ func (r *simRegion) send(v *simVersion) bool {
 		if r.w.rng.IntN(2) == 0 { // a step can't wait for that
 			r.w.level(r, v)
 		}
-		err = x.step(ctx, st, g, nil)
-		if r.w.day == takeovers && (r.w.cut || errors.Is(err, shard.ErrNoAccount)) {
-			r.must(&outbox.Inherit{Generation: v.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: crdt.MinTime})
+		err = x.step(ctx, st, g, action{verb: inherit})
+		if (r.w.day == takeovers && r.w.cut) || errors.Is(err, shard.ErrNoAccount) {
+			r.Propose(ctx, x.command(&outbox.Inherit{Generation: v.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: crdt.MinTime}))
 		}
 		return true
 	default:
-		if x.note(st, g); plan == nil && !open && !x.hasChores(st, g) {
-			return false
+		x.planned, x.closed, x.rest = time.Time{}, time.Time{}, backlog.Rest{}
+		s := x.observe(st, g)
+		a := s.decide()
+		if a.verb == wait {
+			plan, _ := next(g)
+			lost := s.open && r.w.cursor(r.name, v.id) != x.outlet.Sink().(*simOutlet).cursor
+			return plan != nil || s.hasChores() || g.Outbox.PassDue() || g.Outbox.Away || lost
 		}
-		x.planned, x.closed = time.Time{}, time.Time{}
-		err = x.step(ctx, st, g, plan)
+		err = x.step(ctx, st, g, a)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, emit.ErrLost) && !errors.Is(err, errReplaying) && reasonOf(err) != "newer_epoch" {
 		r.w.t.Fatalf("%s, %s: %v", r.name, g.Name, err)
 	}
 	return true
@@ -158,7 +166,7 @@ func (r *simRegion) send(v *simVersion) bool {
 // land commits the transaction of a generation that is in flight.
 func (r *simRegion) land(v *simVersion) {
 	if o := r.flying[v.id]; o != nil {
-		r.w.sent, r.cursors[v.id] = append(r.w.sent, o.rows...), o.cursor
+		r.w.commits = append(r.w.commits, simCommit{r.name, v.id, o.cursor, o.rows})
 		delete(r.flying, v.id)
 	}
 }
@@ -193,47 +201,3 @@ func (r *simRegion) Account(_ context.Context, _ crdt.RegionID, id crdt.Generati
 	defer snap.Close()
 	return snap.Account(id, outlet, epoch, at)
 }
-
-// Open implements emit.Opener.
-func (r *simRegion) Open(_ context.Context, spec emit.Spec) (emit.Outlet, error) {
-	delete(r.flying, spec.Generation)
-	r.opened[spec.Generation] = max(r.opened[spec.Generation], spec.Epoch)
-	return &simOutlet{r: r, spec: spec, runner: r.runners[spec.Generation]}, nil
-}
-
-// simOutlet leaves a transaction with rows in flight, until the simulation lands it or another outlet is opened.
-type simOutlet struct {
-	r      *simRegion
-	runner *runner
-	spec   emit.Spec
-	rows   []simSent
-	cursor string
-}
-
-func (o *simOutlet) Cursors(context.Context) ([]string, error) {
-	return slices.DeleteFunc([]string{o.r.cursors[o.spec.Generation]}, func(s string) bool { return s == "" }), nil
-}
-
-func (o *simOutlet) Write(_ context.Context, rows []job.Row) error {
-	for _, g := range o.r.State().Generations() {
-		if g.Shown() > crdt.MinTime && o.r.opened[g.ID] < o.spec.Epoch {
-			return fmt.Errorf("an earlier owner may still write rows of %s", g.Name)
-		}
-	}
-	for _, row := range rows {
-		o.rows = append(o.rows, simSent{idOfRow(&row), o.r.name, o.spec.Generation,
-			rankOf(o.spec.Epoch, row.Revision, row.Complete || row.Hidden), row.Hidden, stagedText(o.spec, &row)})
-	}
-	return nil
-}
-
-func (o *simOutlet) Commit(_ context.Context, cursor string) error {
-	if len(o.rows) == 0 {
-		o.r.cursors[o.spec.Generation] = cursor
-		return nil
-	}
-	o.r.flying[o.spec.Generation], o.rows = &simOutlet{runner: o.runner, rows: o.rows, cursor: cursor}, nil
-	return nil
-}
-
-func (o *simOutlet) Close() {}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -47,6 +49,7 @@ var simJobs = map[string]simJob{
 	"session":        {windows: []string{"{session: 8ms}"}},
 	"session having": {windows: []string{"{session: 8ms}"}, having: "n != 2"},
 	"global":         {windows: []string{"{global: true, every: 1s}"}},
+	"having global":  {windows: []string{"{global: true, every: 1s}"}, having: "(n % 2 == 1 or n > 11)"},
 	"partial":        {windows: []string{"{tumbling: 10ms}"}, emit: ", unreachable: {partial: 1ms}"},
 	"every region":   {windows: []string{"{tumbling: 10ms}"}, emit: ", from: every-region"},
 
@@ -60,15 +63,34 @@ var simJobs = map[string]simJob{
 // end a consumer that goes by rank has what a query returns. Without takeovers so has one that goes by order. If all switches are at the
 // next window, no version comes twice or from the wrong generation, and revisions stay counts.
 func TestSinksFollowTheTimelineThroughSimulatedSwitches(t *testing.T) {
+	simulate(t, oldTopics, *simSeeds)
+}
+
+// The same with repairs. Where the sink can be read, a consumer needs only the one rule, and a dry run finds nothing in the end.
+func TestSinksEqualTheQueryAfterAnySimulatedHistory(t *testing.T) {
+	for _, sink := range []simSink{topics, oneTable, writeOnlyTopics} {
+		t.Run(string(sink), func(t *testing.T) {
+			t.Parallel()
+			simulate(t, sink, *simSeeds/2)
+		})
+	}
+}
+
+func simulate(t *testing.T, sink simSink, seeds uint64) {
 	for _, name := range slices.Sorted(maps.Keys(simJobs)) {
 		j := simJobs[name]
 		for _, day := range []simDay{forward, rewrites, takeovers} {
 			if strings.HasSuffix(name, "global") && day == forward { // it has no next window
 				continue
 			}
+			if name == "stages every region" && sink == oneTable || name == "having global" && day == takeovers && !sink.readable() {
+				continue // the first is refused, and in the second a lost owner's row may stay
+			}
 			t.Run(fmt.Sprintf("%s/%s", day, name), func(t *testing.T) {
-				for seed := range *simSeeds {
-					t.Run(fmt.Sprint(seed), func(t *testing.T) { newSimWorld(t, j, day, seed<<32|uint64(crc32.ChecksumIEEE([]byte(name)))).run() })
+				for seed := range seeds {
+					t.Run(fmt.Sprint(seed), func(t *testing.T) {
+						newSimWorld(t, j, day, sink, seed<<32|uint64(crc32.ChecksumIEEE([]byte(name)))).run()
+					})
 				}
 			})
 		}
@@ -88,7 +110,10 @@ type simWorld struct {
 	entries  uint64
 	wanted   int     // switches that are yet to begin; few, since a later correction hides what an earlier one did wrong
 	switches []int64 // the time of each
-	sent     []simSent
+	sink     simSink
+	outlet   string
+	commits  []simCommit
+	now      time.Time
 }
 
 // simVersion is a generation, with what it makes of each region's log.
@@ -101,24 +126,28 @@ type simVersion struct {
 // simRecords is the length of a region's log. Its last record closes all windows.
 const simRecords = 30
 
-func newSimWorld(t *testing.T, j simJob, day simDay, seed uint64) *simWorld {
-	w := &simWorld{t: t, rng: rand.New(rand.NewPCG(seed, 4)), day: day}
+func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) *simWorld {
+	w := &simWorld{t: t, rng: rand.New(rand.NewPCG(seed, 4)), day: day, sink: sink, outlet: job.KafkaKind, now: time.Now()}
 	for i := range 2 + w.rng.IntN(2) {
 		file := withWindow(j.windows[i%len(j.windows)], "n > 0 and "+j.having)
 		if j.staged {
 			file = stagedFile(j.windows[i%len(j.windows)], "n > 0 and "+j.having)
 		}
 		file = strings.NewReplacer(` and "`, `"`, ", unreachable: {partial: 1ms}", j.emit).Replace(file)
+		if sink == oneTable {
+			file, w.outlet = strings.Replace(file, kafkaSink, tableSink, 1), table
+		}
 		w.versions = append(w.versions, newSimVersion(t, i+1, file))
 	}
 	w.entries = uint64(len(w.versions))
 	for i, name := range []crdt.RegionID{"a", "b"} {
 		w.write(name)
 		r := &simRegion{w: w, name: name, fs: vfs.NewMem(), lineage: lineageOf(w.versions...),
-			cursors: map[crdt.GenerationID]string{}, opened: map[crdt.GenerationID]uint64{}, flying: map[crdt.GenerationID]*simOutlet{}}
+			opened: map[crdt.GenerationID]uint64{}, flying: map[crdt.GenerationID]*simOutlet{}}
+		r.lineage.Sinks[0].Outlet = w.outlet
 		r.open()
 		t.Cleanup(r.close)
-		r.must(&shard.Raise{Format: shard.Format})
+		r.must(&shard.Raise{Format: sink.format()})
 		r.tell()
 		for _, v := range w.versions {
 			r.add(v)
@@ -215,6 +244,15 @@ func (w *simWorld) run() {
 	}
 	if w.staged() {
 		moves = append(moves, simMove{15, func(r *simRegion, v *simVersion) { r.feed(v.id) }})
+	}
+	if w.sink != oldTopics {
+		moves = append(moves, simMove{12, func(r *simRegion, _ *simVersion) { r.survey() }})
+	}
+	if w.sink.readable() && w.day == takeovers {
+		moves = append(moves, simMove{.2, (*simRegion).request})
+	}
+	if w.sink == oneTable && w.day == takeovers {
+		moves = append(moves, simMove{.3, func(*simRegion, *simVersion) { w.loseCommits(1 + w.rng.IntN(6)) }})
 	}
 	total := 0.0
 	for i := range moves {
@@ -328,8 +366,8 @@ func (w *simWorld) decide(r *simRegion) {
 		at = crdt.MinTime
 		for _, x := range asked {
 			for _, g := range x.State().Generations() {
-				last := g.For(job.KafkaKind)
-				at = max(at, last.Outbox.Share.Clip(lastEnd(last.Job, g.WatermarkOf(last.Number(), g.Partial))))
+				last := g.For(w.outlet)
+				at = max(at, last.Outbox.Share.Clip(outbox.LastEnd(last.Job, g.WatermarkOf(last.Number(), g.Partial))))
 			}
 		}
 	}
@@ -388,7 +426,7 @@ func (r *simRegion) begin(above election.Epoch) election.Command {
 func (w *simWorld) settle() {
 	w.setCut(false)
 	for round, busy := 0, true; busy; round++ {
-		if round == 500 {
+		if round == 1000 {
 			w.t.Fatalf("something is left to do:\n%s%s", w.regions[0].outboxes(), w.regions[1].outboxes())
 		}
 		busy = round < 4 // for the registry
@@ -403,6 +441,7 @@ func (w *simWorld) settle() {
 				busy = r.take(v, r.other) || busy
 				busy = r.feed(v.id) || busy
 				busy = r.send(v) || busy
+				busy = r.survey() || busy
 			}
 		}
 	}

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor"
@@ -95,7 +93,7 @@ type stagedBench struct {
 
 func newStagedBench(t *testing.T, file string) *stagedBench {
 	b := &stagedBench{machine: newMachineOf(t, file), shown: crdt.MinTime}
-	b.runner = &runner{e: New(Config{Replica: b.machine, Sinks: b, Others: b}), outletID: outletID{b.id, job.KafkaKind}, logger: hclog.NewNullLogger()}
+	b.runner = New(Config{Replica: b.machine, Sinks: b, Others: b}).newRunner(outletID{b.id, job.KafkaKind}, "counts")
 	return b
 }
 
@@ -146,12 +144,14 @@ func (b *stagedBench) send() []string {
 	b.seen = nil
 	for r := b.runner; ; {
 		st, g := b.State(), b.generation()
-		plan, open := next(g)
-		if plan == nil && !open && !r.hasChores(st, g) && r.outlet.IsOpen() {
-			return b.seen
-		}
 		r.planned, r.closed = time.Time{}, time.Time{}
-		if err := r.step(ctx, st, g, plan); b.fail != nil && errors.Is(err, b.fail) {
+		a := r.observe(st, g).decide()
+		if a.verb == wait && r.outlet.IsOpen() {
+			return b.seen
+		} else if a.verb == wait {
+			a.verb = claim
+		}
+		if err := r.step(ctx, st, g, a); b.fail != nil && errors.Is(err, b.fail) {
 			return b.seen
 		} else if err != nil {
 			b.t.Fatal(err)

@@ -33,7 +33,7 @@ type replayed struct {
 
 func newReplayed(t *testing.T, file string) *replayed {
 	r := &replayed{machine: newMachineOf(t, file), v1: newSimVersion(t, 1, file), v2: newSimVersion(t, 2, file), old: &sink{}, new: &sink{}}
-	r.must(&shard.Raise{Format: shard.Format})
+	r.must(&shard.Raise{Format: beforeRepairs})
 	r.tell(lineageOf(r.v1, r.v2))
 	r.add(r.v2)
 	r.e = New(Config{Replica: r.machine, Sinks: byGeneration{r.v1.id: r.old, r.v2.id: r.new}})
@@ -223,7 +223,7 @@ func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 		return r.Replica.State().Generation(v2.id).For(job.KafkaKind).Outbox
 	}
 	for _, r := range p.world.Regions {
-		r.Must(&shard.Raise{Format: shard.Format}, &registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
+		r.Must(&shard.Raise{Format: beforeRepairs}, &registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
 		for _, v := range []*simVersion{v1, v2} {
 			s := source(r.Name)
 			r.Must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning()},

@@ -97,7 +97,7 @@ func (b *bounds) unary(method string) *limit.Limit {
 func (b *bounds) stream(method string) *limit.Limit {
 	switch {
 	case strings.HasSuffix(method, ".StateService/Scan"), strings.HasSuffix(method, ".StateService/ScanTable"),
-		strings.HasPrefix(method, "/watershed.v1.AuditService/"):
+		strings.HasPrefix(method, "/watershed.v1.AuditService/"), strings.HasSuffix(method, ".LifecycleService/Repair"):
 		return b.scans
 	case strings.HasSuffix(method, ".StateService/Watch"):
 		return b.watchers

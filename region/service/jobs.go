@@ -277,8 +277,8 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			out.Job = s.describe(ref, s.states(), stands)
 			out.Job.Progress = progress
 			s.addPauses(ctx, out.Job)
-			stalls, waits, warnings := s.stalls(ctx, e.Generation)
-			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, warnings, s.conflictWarnings(e.Generation))
+			waits, warnings := s.addStalls(ctx, e.Generation, out.Job)
+			out.Job.Warnings = slices.Concat(out.Job.Warnings, waits, warnings, s.conflictWarnings(e.Generation))
 		}
 		out.Shards, out.NextShard = s.shardStates(ctx, e.Generation, in, stands)
 		return nil

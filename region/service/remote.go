@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -43,15 +44,19 @@ func (s shardService) Stand(_ context.Context, in *regionv1.StandRequest) (*regi
 	if err != nil {
 		return nil, err
 	}
-	return s.shardStatus(r, id, in.GetOmitPoints()), nil
+	return s.shardStatus(r, id, in.GetOmitPoints(), in.GetOrder()), nil
 }
 
-func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoints bool) *regionv1.StandResponse {
+func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoints bool, order *peerv1.RepairOrder) *regionv1.StandResponse {
+	if order != nil {
+		return &regionv1.StandResponse{Repairs: s.repairsOf(r, id, order)}
+	}
 	st := r.State()
 	out := &regionv1.StandResponse{
 		Registry:   coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
 		Waits:      strings.ToValidUTF8(r.Blocked()[id], "?"),
 		Stalls:     s.o.Stalls.Of(uint32(r.Shard()), id),
+		Repairs:    s.repairsOf(r, id, nil),
 		Overflowed: r.Overflowed(id),
 		Caveats:    r.Caveats(id),
 		LeftOut:    lists.Map(r.LeftOut(id), toLeftOutRows),
@@ -115,16 +120,22 @@ func (s *Server) remoteStates(ctx context.Context, id crdt.GenerationID) (out ma
 // atLeaders asks the leaders of shards for their state.
 func (s *Server) atLeaders(ctx context.Context, id crdt.GenerationID, shards []keyspace.ShardID, omitPoints bool,
 ) (map[keyspace.ShardID]*regionv1.StandResponse, bool) {
+	return s.askLeaders(ctx, id, shards, omitPoints, nil)
+}
+
+// askLeaders is atLeaders with an order for a repair, which may be nil.
+func (s *Server) askLeaders(ctx context.Context, id crdt.GenerationID, shards []keyspace.ShardID, omitPoints bool, order *peerv1.RepairOrder,
+) (map[keyspace.ShardID]*regionv1.StandResponse, bool) {
 	ctx, cancel := context.WithTimeout(ctx, readWithin)
 	defer cancel()
 	answers := workflow.Each(shards, askAtOnce, func(shardID keyspace.ShardID) (answer *regionv1.StandResponse, err error) {
 		err = s.o.Router.AtLeader(ctx, shardID, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) (err error) {
 			if here != nil {
-				answer = s.shardStatus(here, id, omitPoints)
+				answer = s.shardStatus(here, id, omitPoints, order)
 				return nil
 			}
 			answer, err = regionv1.NewShardServiceClient(there).Stand(ctx, &regionv1.StandRequest{
-				Deployment: s.o.Deployment, Shard: uint32(shardID), Generation: id[:], OmitPoints: omitPoints,
+				Deployment: s.o.Deployment, Shard: uint32(shardID), Generation: id[:], OmitPoints: omitPoints, Order: order,
 			}, takesAnswers)
 			return err
 		})

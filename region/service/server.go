@@ -35,6 +35,7 @@ import (
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/internal/audit"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/stall"
@@ -80,6 +81,8 @@ type Options struct {
 	LogWatch    *logwatch.Watch
 	Audit       audit.Options
 	Gauges      Gauges
+	// Emission returns the sender of a shard's rows, nil if the node has no replica of it.
+	Emission func(keyspace.ShardID) *emission.Emission
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
 	Functions func(context.Context, *job.Process) error
 	// Folds is the same for folds.

@@ -38,6 +38,7 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*
 	out, err := s.show(ctx, in)
 	if there := <-elsewhere; out.GetJob() != nil {
 		out.Job.Stalls = append(out.Job.Stalls, there.GetStalls()...)
+		out.Job.Repairs = append(out.Job.Repairs, there.GetRepairs()...)
 		out.Job.Warnings = append(out.Job.Warnings, there.GetWarnings()...)
 	}
 	return out, err
@@ -49,7 +50,7 @@ func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.Sh
 	if ref, known := refTo(s.o.Router.State(0).Registry(), name); known {
 		ctx, cancel := withHalfTimeout(ctx, readWithin)
 		defer cancel()
-		j.Stalls, _, j.Warnings = s.stalls(ctx, ref.generation.ID)
+		_, j.Warnings = s.addStalls(ctx, ref.generation.ID, j)
 		j.Warnings = append(j.Warnings, s.Reporter.takeoverWarnings(ref.name())...)
 	}
 	return &watershedv1.ShowJobResponse{Job: j}, nil
@@ -63,9 +64,9 @@ func withHalfTimeout(ctx context.Context, most time.Duration) (context.Context, 
 	return context.WithTimeout(ctx, most)
 }
 
-// stalls asks the leaders of all shards what stalls of a generation, and for the errors that its rows wait for. warnings tell
+// addStalls asks the leaders of all shards for a generation's stalls and repairs. It returns the errors that its rows wait for. warnings tell
 // of leaders that do not answer, of rows with an overflowed topk, and of rows that are left out.
-func (s *Server) stalls(ctx context.Context, id crdt.GenerationID) (stalls []*watershedv1.Stall, waits, warnings []string) {
+func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watershedv1.Job) (waits, warnings []string) {
 	all := keyspace.Shards(s.o.Router.Shards())
 	answers, _ := s.atLeaders(ctx, id, all, true)
 	var silent []string
@@ -79,7 +80,9 @@ func (s *Server) stalls(ctx context.Context, id crdt.GenerationID) (stalls []*wa
 		if why := answer.GetWaits(); why != "" {
 			waits = append(waits, fmt.Sprintf("rows wait in shard %d: %s", shardID, why))
 		}
-		stalls, overflowed = append(stalls, answer.GetStalls()...), overflowed+answer.GetOverflowed()
+		j.Stalls = append(j.Stalls, answer.GetStalls()...)
+		j.Repairs = append(j.Repairs, answer.GetRepairs()...)
+		overflowed += answer.GetOverflowed()
 		leftOut = append(leftOut, answer.GetLeftOut()...)
 	}
 	if silent != nil {
@@ -89,7 +92,9 @@ func (s *Server) stalls(ctx context.Context, id crdt.GenerationID) (stalls []*wa
 	if overflowed > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s, as read or sent in %s", rows.OverflowWarning(overflowed), s.o.Region))
 	}
-	return stall.Merge(stalls), waits, append(warnings, leftOutWarnings(s.o.Router.State(0).Generation(id), s.o.Region, leftOut)...)
+	j.Stalls = stall.Merge(j.Stalls)
+	j.Repairs = mergeRepairs(j.Repairs)
+	return waits, append(warnings, leftOutWarnings(s.o.Router.State(0).Generation(id), s.o.Region, leftOut)...)
 }
 
 // stallsElsewhere returns the stalls of a job in the other regions, and warns of those that do not tell. It leaves out regions
@@ -116,6 +121,7 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 		case answer.Err != nil:
 			all.Warnings = append(all.Warnings, fmt.Sprintf("work may stall unseen in %s: %v", others[i].Name, answer.Err))
 		case j.GetGeneration() == nil: // else an older build has shown the whole job
+			all.Repairs = append(all.Repairs, j.GetRepairs()...)
 			all.Stalls, all.Warnings = append(all.Stalls, j.GetStalls()...), append(all.Warnings, j.GetWarnings()...)
 		}
 	}

@@ -20,6 +20,16 @@ type Account struct {
 	Dirty         []outbox.DirtyRow // their Index is not used
 	Timeline      uint64            // the Digest of its Share: the account is of use only under that timeline
 	Corrections   outbox.Corrections
+	RepairOwed    bool // the sinks may hold rows that are to be retracted
+}
+
+// SinkRead asks another region what its target holds of the shard's rows.
+type SinkRead struct {
+	Generation crdt.GenerationID
+	Outlet     string
+	Place      uint32 // among the outlet's sinks
+	Epoch      uint64 // of the owner that asks
+	After      int64  // only windows that end later
 }
 
 // Check fails if the account contradicts itself or is too big for an Inherit.
@@ -57,7 +67,7 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 		return nil, fmt.Errorf("%w: the region is behind", ErrAccountLater)
 	}
 	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
-		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections}
+		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections, RepairOwed: g.Outbox.Away}
 	var err error
 	if len(at) > 0 {
 		a.Dirty, err = s.DirtyRows(g, outbox.MaxDirty)

@@ -72,7 +72,9 @@ func examples(tb testing.TB) []Command {
 		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritDirty, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
 		&registry.JobApplyTagged{JobApply: registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: j.Builtins()}, Tag: registry.Tag{7}},
 		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Plan{Generation: id, N: 4, To: 70}},
-		verdictExamples()[0], verdictExamples()[1], &PinMarks{id, "b", []MarkNumber{{s, 0}, {t, 70_000}}}, &Trim{id, "b", [][]byte{{1}, {2, 3}}},
+		verdictExamples()[0], verdictExamples()[1], &PinMarks{id, "b", []MarkNumber{{s, 0}, {t, 70_000}}},
+		&outbox.Repair{Generation: id, Epoch: 2<<16 | 1, Step: outbox.RepairAsk, Asked: 3, Causes: outbox.NewOwner, Count: 4, Full: 5, Partial: 6, UpTo: 7, Shown: 8, Away: true},
+		&Trim{id, "b", [][]byte{{1}, {2, 3}}},
 		&PinEras{id, "a", "b", 300, false})...)...)
 }
 

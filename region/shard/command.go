@@ -78,6 +78,7 @@ const (
 	_
 	_
 	KindPinMarks
+	KindRepair
 	kindEnd // the next free number
 )
 

@@ -55,7 +55,9 @@ func (s *State) unsent(g *Generation) int64 {
 	switch {
 	case g.number < len(g.stages):
 		return g.feeder().Sent()
-	case s.Emits(g) || g.number > 0 && g.Sends() && !mutant.On("floor-ignores-the-owner"): // where another region sends a later stage, the cursors follow it
+	case s.Emits(g):
+		return g.released()
+	case g.number > 0 && g.Sends() && !mutant.On("floor-ignores-the-owner"): // where another region sends a later stage, the cursors follow it
 		return g.Sent()
 	}
 	return crdt.MaxTime

@@ -33,6 +33,9 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
 		return format.Expiry
 	}
+	if outbox.Repairing(c) {
+		return format.Repair
+	}
 	if outbox.Refills(c) {
 		return format.Refill
 	}
@@ -97,7 +100,15 @@ func (a *applier) raiseFormat(c *Raise) {
 		a.end(Duplicate, "")
 		return
 	}
+	beginsRepairs := a.st.Format < format.Repair && c.Format >= format.Repair
 	a.st.Format = c.Format
+	for _, g := range a.st.Generations() {
+		if beginsRepairs && a.st.Emits(g) {
+			for box := range a.outboxes(a.edit(g.ID)) {
+				box.BeginRepairs()
+			}
+		}
+	}
 	a.Set(formatKey(), appendUvarint([]byte{registry.RecordVersion}, uint64(c.Format)))
 	a.end(Applied, "")
 }

@@ -74,8 +74,8 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	a.followTimelines()
 	for box := range a.outboxes(g) {
 		if box.Feeds == 0 && (box.Emits && !emitted[box.Outlet] || triggered) {
-			box.Rewind(box.Horizon) // what changed meanwhile was not marked
-			box.Until = 0           // or for another owner
+			box.Revise()  // what changed meanwhile was not marked
+			box.Until = 0 // or for another owner
 		}
 	}
 	a.Set(fileKey(g.ID), j.File)

@@ -105,6 +105,7 @@ var rules = [Kinds]rule{
 	KindUnsent:           onOutbox[outbox.Unsent]("unsent"),
 	KindSourceResumed:    ruleFor(2, "source_resumed", (*applier).sourceResumed),
 	KindTableSweep:       onTables(2, "table_sweep", (*tables.Step).Sweep),
+	KindRepair:           ruleFor(format.Repair, "repair", func(a *applier, c *outbox.Repair) { a.onOutlet("", c) }),
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
 	KindPinMarks:         ruleFor(format.PinnedMarks, "pin_marks", (*applier).pinMarks),
 	KindPinEras:          ruleFor(format.Eras, "pin_eras", (*applier).pinEras),

@@ -18,7 +18,8 @@ func (g *Generation) Sends() bool { return len(g.Job.Emit.Sinks) > 0 && g.Job.Ne
 func (a *applier) outbox(g *Generation, box *outbox.State) *outbox.Step {
 	g = g.Stage(g.readBy(box))
 	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Job: g.Job, Seams: a.st.seams(g), Sources: g, Index: a.index, Horizon: g.Horizon,
-		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.Emits(g) && !box.Unused, Epoch: a.st.Epoch()}
+		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.Emits(g) && !box.Unused, Epoch: a.st.Epoch(),
+		Format: a.st.Format}
 }
 
 // changeOwner adapts the outboxes when the region becomes the shard's owner or ceases to be it. former is the owner before.
@@ -30,7 +31,7 @@ func (a *applier) changeOwner(former crdt.RegionID) {
 		g = a.edit(g.ID)
 		for _, box := range g.Outboxes() {
 			if s := a.outbox(g, box); a.st.Owns() {
-				s.Succeed(former, former == a.cfg.Self, a.st.Format)
+				s.Succeed(former, former == a.cfg.Self)
 			} else {
 				s.Cede()
 			}

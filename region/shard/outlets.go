@@ -58,7 +58,16 @@ func (g *Generation) Finished() int64 {
 			return crdt.MinTime
 		}
 	}
-	return g.Sent()
+	return g.released()
+}
+
+// released is like Sent, but also waits for repairs that have only rows to retract.
+func (g *Generation) released() int64 {
+	released := g.Sent()
+	for _, box := range g.Outboxes() {
+		released = min(released, box.Repaired())
+	}
+	return released
 }
 
 // Shown returns the window end up to which anyone may have sent rows to any sink.
@@ -103,10 +112,10 @@ func (a *applier) outboxesOf(g *Generation, stage int) iter.Seq[*outbox.Step] {
 	}
 }
 
-// rewind schedules every row of a stage above its horizon to be sent again.
+// rewind schedules every row of a stage above its horizon to be repaired or sent again.
 func (a *applier) rewind(g *Generation, stage int) {
 	for box := range a.outboxesOf(g, stage) {
-		box.Rewind(box.Horizon)
+		box.Revise()
 	}
 }
 

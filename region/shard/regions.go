@@ -35,13 +35,21 @@ func (a *applier) tellRegions(c *members.Tell) {
 		return
 	}
 	before, told := a.st.removed, c.State()
+	holders := a.st.Members(a.cfg)
 	a.resume(func() { a.st.regions, a.st.removed = told, told.Removed(a.cfg.Self) })
 	a.Set(c.Record())
 	if a.st.removed && !before {
 		a.ownedLog(func(s *ownedlog.Step) { s.Yield(election.Epoch(binary.BigEndian.Uint64(c.At[:]))) })
 	}
+	shrunk := slices.ContainsFunc(holders, func(r crdt.RegionID) bool { return !slices.Contains(a.st.Members(a.cfg), r) })
 	for _, g := range a.st.Generations() {
-		a.tick(a.edit(g.ID))
+		g = a.edit(g.ID)
+		a.tick(g)
+		for box := range a.outboxes(g) {
+			if shrunk {
+				box.LoseRegion()
+			}
+		}
 	}
 	a.end(Applied, "")
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
@@ -35,13 +36,13 @@ func (s *State) awaitsRival(id crdt.GenerationID, box *outbox.State) bool {
 }
 
 // Yielded returns an epoch below which this region will send no more rows of a generation, so that its Shown and points cover all
-// that it has sent. It is 0 while the region may send, and for a job without a Lineage. A job with stages needs no Lineage for it, and its
+// that it has sent. It is 0 while the region may send, and before format.Repair for a job without a Lineage or stages. With stages the
 // owner returns the epoch that it sends under.
 func (s *State) Yielded(g *Generation) uint64 {
 	switch staged := outbox.Sweeps(g.Job.Last()); {
 	case staged && s.Owns():
 		return uint64(s.Epoch())
-	case !staged && (s.Owns() || s.Lineage(g) == nil):
+	case !staged && (s.Owns() || (s.Lineage(g) == nil && s.Format < format.Repair)):
 		return 0
 	}
 	for _, box := range g.Outboxes() {
@@ -135,6 +136,8 @@ func editOf(sharers []sharer) outbox.Edit {
 		e.Count, e.Doubt = max(e.Count, x.was.Count), max(e.Doubt, x.was.Doubt)
 		if !x.was.Unused {
 			e.From = cmp.Or(e.From, x.was.From)
+			e.Causes |= x.was.Debt.Causes
+			e.Away = e.Away || x.was.Away
 		}
 		before := x.was.Share.Timeline(x.id)
 		after, changed := before.FirstChange(x.share.Timeline(x.id))

@@ -37,9 +37,11 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 		return nil, err
 	}
 	for _, g := range st.Generations() {
-		if g.Stages() > 1 && g.Sends() && !mutant.On("split-strands-staged-rows") {
-			return nil, fmt.Errorf("%w: job %s has stages and sinks, and its rows there name shards that would never sweep them: "+
-				"apply it without its sinks", ErrUnsplittable, g.Name)
+		for outlet, box := range g.Outboxes() {
+			if g.Stages() > 1 && !box.Compares(st.Format) && !mutant.On("split-strands-staged-rows") {
+				return nil, fmt.Errorf("%w: job %s has stages and sinks, and its rows in %s name shards that would never sweep them: "+
+					"apply it without that sink", ErrUnsplittable, g.Name, outlet)
+			}
 		}
 	}
 	s := &Split{cfg: cfg, st: st, parts: parts}

@@ -283,6 +283,7 @@ type Job struct {
 	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`               // of its rows, in List and Show; unset if StateService can't read it, and from older builds
 	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`               // in List and Show; unset from older builds
 	Progress      *Progress              `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`             // only Show of one generation fills it, such as NAME-v2
+	Repairs       []*SinkRepair          `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`               // those that are owed, and sinks that may not be read; only Show fills it
 	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                 // unset unless some of its sources are left out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -398,6 +399,13 @@ func (x *Job) GetLineage() *Lineage {
 func (x *Job) GetProgress() *Progress {
 	if x != nil {
 		return x.Progress
+	}
+	return nil
+}
+
+func (x *Job) GetRepairs() []*SinkRepair {
+	if x != nil {
+		return x.Repairs
 	}
 	return nil
 }
@@ -917,6 +925,148 @@ func (x *LeftOut) GetReadMs() int64 {
 	return 0
 }
 
+// SinkRepair is the repair of one sink by some shards of one region.
+type SinkRepair struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Sink   string                 `protobuf:"bytes,1,opt,name=sink,proto3" json:"sink,omitempty"`
+	Region string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	Shards []uint32               `protobuf:"varint,3,rep,packed,name=shards,proto3" json:"shards,omitempty"`
+	// running | waiting: for another region's target | open: only for windows that have not closed here | unreadable | failed | done
+	State         string   `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	Causes        []string `protobuf:"bytes,5,rep,name=causes,proto3" json:"causes,omitempty"`
+	Detail        string   `protobuf:"bytes,6,opt,name=detail,proto3" json:"detail,omitempty"`         // what it waits for, or why it can't read
+	Read          uint64   `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`            // versions that were read from the target
+	Equal         uint64   `protobuf:"varint,8,opt,name=equal,proto3" json:"equal,omitempty"`          // rows that the target has as the job does
+	Missing       uint64   `protobuf:"varint,9,opt,name=missing,proto3" json:"missing,omitempty"`      // rows that it lacks
+	Different     uint64   `protobuf:"varint,10,opt,name=different,proto3" json:"different,omitempty"` // rows that it has with other values
+	Extra         uint64   `protobuf:"varint,11,opt,name=extra,proto3" json:"extra,omitempty"`         // rows that only it has
+	Written       uint64   `protobuf:"varint,12,opt,name=written,proto3" json:"written,omitempty"`     // rows and retractions
+	Examples      []string `protobuf:"bytes,13,rep,name=examples,proto3" json:"examples,omitempty"`    // a few of the differences
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkRepair) Reset() {
+	*x = SinkRepair{}
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkRepair) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkRepair) ProtoMessage() {}
+
+func (x *SinkRepair) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkRepair.ProtoReflect.Descriptor instead.
+func (*SinkRepair) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *SinkRepair) GetSink() string {
+	if x != nil {
+		return x.Sink
+	}
+	return ""
+}
+
+func (x *SinkRepair) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *SinkRepair) GetShards() []uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+func (x *SinkRepair) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *SinkRepair) GetCauses() []string {
+	if x != nil {
+		return x.Causes
+	}
+	return nil
+}
+
+func (x *SinkRepair) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *SinkRepair) GetRead() uint64 {
+	if x != nil {
+		return x.Read
+	}
+	return 0
+}
+
+func (x *SinkRepair) GetEqual() uint64 {
+	if x != nil {
+		return x.Equal
+	}
+	return 0
+}
+
+func (x *SinkRepair) GetMissing() uint64 {
+	if x != nil {
+		return x.Missing
+	}
+	return 0
+}
+
+func (x *SinkRepair) GetDifferent() uint64 {
+	if x != nil {
+		return x.Different
+	}
+	return 0
+}
+
+func (x *SinkRepair) GetExtra() uint64 {
+	if x != nil {
+		return x.Extra
+	}
+	return 0
+}
+
+func (x *SinkRepair) GetWritten() uint64 {
+	if x != nil {
+		return x.Written
+	}
+	return 0
+}
+
+func (x *SinkRepair) GetExamples() []string {
+	if x != nil {
+		return x.Examples
+	}
+	return nil
+}
+
 // Stall is work that is due and does not move.
 type Stall struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -934,7 +1084,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +1096,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +1109,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Stall) GetKind() string {
@@ -1037,7 +1187,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1049,7 +1199,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1062,7 +1212,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -1156,7 +1306,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1168,7 +1318,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1181,7 +1331,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -1229,7 +1379,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1241,7 +1391,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1254,7 +1404,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -1285,7 +1435,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1297,7 +1447,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1310,7 +1460,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -1352,7 +1502,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1514,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1527,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -1411,7 +1561,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1423,7 +1573,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1436,7 +1586,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -1463,7 +1613,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1625,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1638,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -1526,7 +1676,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xe9\x03\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\x9d\x04\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1542,7 +1692,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\acolumns\x18\n" +
 	" \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12/\n" +
 	"\alineage\x18\v \x01(\v2\x15.watershed.v1.LineageR\alineage\x122\n" +
-	"\bprogress\x18\f \x01(\v2\x16.watershed.v1.ProgressR\bprogress\x12,\n" +
+	"\bprogress\x18\f \x01(\v2\x16.watershed.v1.ProgressR\bprogress\x122\n" +
+	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\x12,\n" +
 	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\"f\n" +
 	"\x06Outage\x12\x18\n" +
 	"\aregions\x18\x01 \x03(\tR\aregions\x12\x18\n" +
@@ -1591,7 +1742,23 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n" +
-	"\aread_ms\x18\x05 \x01(\x03R\x06readMs\"\xbe\x01\n" +
+	"\aread_ms\x18\x05 \x01(\x03R\x06readMs\"\xc4\x02\n" +
+	"\n" +
+	"SinkRepair\x12\x12\n" +
+	"\x04sink\x18\x01 \x01(\tR\x04sink\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x16\n" +
+	"\x06shards\x18\x03 \x03(\rR\x06shards\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\tR\x05state\x12\x16\n" +
+	"\x06causes\x18\x05 \x03(\tR\x06causes\x12\x16\n" +
+	"\x06detail\x18\x06 \x01(\tR\x06detail\x12\x12\n" +
+	"\x04read\x18\a \x01(\x04R\x04read\x12\x14\n" +
+	"\x05equal\x18\b \x01(\x04R\x05equal\x12\x18\n" +
+	"\amissing\x18\t \x01(\x04R\amissing\x12\x1c\n" +
+	"\tdifferent\x18\n" +
+	" \x01(\x04R\tdifferent\x12\x14\n" +
+	"\x05extra\x18\v \x01(\x04R\x05extra\x12\x18\n" +
+	"\awritten\x18\f \x01(\x04R\awritten\x12\x1a\n" +
+	"\bexamples\x18\r \x03(\tR\bexamples\"\xbe\x01\n" +
 	"\x05Stall\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x18\n" +
@@ -1672,7 +1839,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -1686,59 +1853,61 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*Generation)(nil),          // 9: watershed.v1.Generation
 	(*Segment)(nil),             // 10: watershed.v1.Segment
 	(*LeftOut)(nil),             // 11: watershed.v1.LeftOut
-	(*Stall)(nil),               // 12: watershed.v1.Stall
-	(*JobSource)(nil),           // 13: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 14: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 15: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 16: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 17: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 18: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 19: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 20: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 21: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 22: watershed.v1.ShardState
+	(*SinkRepair)(nil),          // 12: watershed.v1.SinkRepair
+	(*Stall)(nil),               // 13: watershed.v1.Stall
+	(*JobSource)(nil),           // 14: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 15: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 16: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 17: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 18: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 19: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 20: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 21: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 22: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 23: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	4,  // 0: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	13, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	14, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
 	11, // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	12, // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	20, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	13, // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	21, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
 	7,  // 5: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
 	6,  // 6: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	5,  // 7: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
-	9,  // 8: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	10, // 9: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	8,  // 10: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	21, // 11: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	4,  // 12: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	4,  // 13: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	22, // 14: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 15: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 16: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	14, // 17: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	16, // 18: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	18, // 19: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 20: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 21: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	14, // 22: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	16, // 23: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	18, // 24: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 25: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 26: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	15, // 27: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	17, // 28: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	19, // 29: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 30: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 31: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	15, // 32: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	17, // 33: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	19, // 34: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	25, // [25:35] is the sub-list for method output_type
-	15, // [15:25] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	12, // 7: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	5,  // 8: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
+	9,  // 9: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	10, // 10: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	8,  // 11: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	22, // 12: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	4,  // 13: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	4,  // 14: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	23, // 15: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 16: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 17: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	15, // 18: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	17, // 19: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	19, // 20: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 21: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 22: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	15, // 23: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	17, // 24: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	19, // 25: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 26: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 27: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	16, // 28: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	18, // 29: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	20, // 30: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 31: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 32: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	16, // 33: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	18, // 34: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	20, // 35: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	26, // [26:36] is the sub-list for method output_type
+	16, // [16:26] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -1749,15 +1918,15 @@ func file_watershed_v1_job_proto_init() {
 	file_watershed_v1_state_proto_init()
 	file_watershed_v1_job_proto_msgTypes[6].OneofWrappers = []any{}
 	file_watershed_v1_job_proto_msgTypes[9].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[14].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[16].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[15].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

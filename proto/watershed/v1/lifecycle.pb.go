@@ -709,6 +709,134 @@ func (x *SwitchResponse) GetWarnings() []string {
 	return nil
 }
 
+type RepairRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	DryRun        bool                   `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"` // only compare
+	Without       []string               `protobuf:"bytes,3,rep,name=without,proto3" json:"without,omitempty"`              // regions that are not asked, and whose targets count as empty
+	Sink          string                 `protobuf:"bytes,4,opt,name=sink,proto3" json:"sink,omitempty"`                    // only this one, as SinkRepair names it, or those of this kind; "" for all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RepairRequest) Reset() {
+	*x = RepairRequest{}
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RepairRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RepairRequest) ProtoMessage() {}
+
+func (x *RepairRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
+func (*RepairRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *RepairRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RepairRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *RepairRequest) GetWithout() []string {
+	if x != nil {
+		return x.Without
+	}
+	return nil
+}
+
+func (x *RepairRequest) GetSink() string {
+	if x != nil {
+		return x.Sink
+	}
+	return ""
+}
+
+type RepairResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sinks         []*SinkRepair          `protobuf:"bytes,1,rep,name=sinks,proto3" json:"sinks,omitempty"`
+	Ended         bool                   `protobuf:"varint,2,opt,name=ended,proto3" json:"ended,omitempty"`        // it is the last message
+	Unchecked     []string               `protobuf:"bytes,3,rep,name=unchecked,proto3" json:"unchecked,omitempty"` // what nobody has compared, and why
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RepairResponse) Reset() {
+	*x = RepairResponse{}
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RepairResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RepairResponse) ProtoMessage() {}
+
+func (x *RepairResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
+func (*RepairResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *RepairResponse) GetSinks() []*SinkRepair {
+	if x != nil {
+		return x.Sinks
+	}
+	return nil
+}
+
+func (x *RepairResponse) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
+func (x *RepairResponse) GetUnchecked() []string {
+	if x != nil {
+		return x.Unchecked
+	}
+	return nil
+}
+
 var File_watershed_v1_lifecycle_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_lifecycle_proto_rawDesc = "" +
@@ -782,11 +910,21 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"correction\x18\x04 \x01(\bR\n" +
 	"correction\x12\x18\n" +
 	"\amissing\x18\x05 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x06 \x03(\tR\bwarnings2\x80\x03\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"j\n" +
+	"\rRepairRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
+	"\adry_run\x18\x02 \x01(\bR\x06dryRun\x12\x18\n" +
+	"\awithout\x18\x03 \x03(\tR\awithout\x12\x12\n" +
+	"\x04sink\x18\x04 \x01(\tR\x04sink\"t\n" +
+	"\x0eRepairResponse\x12.\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x18.watershed.v1.SinkRepairR\x05sinks\x12\x14\n" +
+	"\x05ended\x18\x02 \x01(\bR\x05ended\x12\x1c\n" +
+	"\tunchecked\x18\x03 \x03(\tR\tunchecked2\xc7\x03\n" +
 	"\x10LifecycleService\x12F\n" +
 	"\aSetRate\x12\x1c.watershed.v1.SetRateRequest\x1a\x1d.watershed.v1.SetRateResponse\x12C\n" +
 	"\x06Replay\x12\x1b.watershed.v1.ReplayRequest\x1a\x1c.watershed.v1.ReplayResponse\x12C\n" +
-	"\x06Switch\x12\x1b.watershed.v1.SwitchRequest\x1a\x1c.watershed.v1.SwitchResponse\x12I\n" +
+	"\x06Switch\x12\x1b.watershed.v1.SwitchRequest\x1a\x1c.watershed.v1.SwitchResponse\x12E\n" +
+	"\x06Repair\x12\x1b.watershed.v1.RepairRequest\x1a\x1c.watershed.v1.RepairResponse0\x01\x12I\n" +
 	"\bDefaults\x12\x1d.watershed.v1.DefaultsRequest\x1a\x1e.watershed.v1.DefaultsResponse\x12O\n" +
 	"\vSetDefaults\x12 .watershed.v1.SetDefaultsRequest\x1a\x1e.watershed.v1.DefaultsResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
 
@@ -802,7 +940,7 @@ func file_watershed_v1_lifecycle_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_lifecycle_proto_rawDescData
 }
 
-var file_watershed_v1_lifecycle_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_watershed_v1_lifecycle_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_watershed_v1_lifecycle_proto_goTypes = []any{
 	(*DefaultsRequest)(nil),    // 0: watershed.v1.DefaultsRequest
 	(*SetDefaultsRequest)(nil), // 1: watershed.v1.SetDefaultsRequest
@@ -813,27 +951,33 @@ var file_watershed_v1_lifecycle_proto_goTypes = []any{
 	(*ReplayResponse)(nil),     // 6: watershed.v1.ReplayResponse
 	(*SwitchRequest)(nil),      // 7: watershed.v1.SwitchRequest
 	(*SwitchResponse)(nil),     // 8: watershed.v1.SwitchResponse
-	(*Lineage)(nil),            // 9: watershed.v1.Lineage
+	(*RepairRequest)(nil),      // 9: watershed.v1.RepairRequest
+	(*RepairResponse)(nil),     // 10: watershed.v1.RepairResponse
+	(*Lineage)(nil),            // 11: watershed.v1.Lineage
+	(*SinkRepair)(nil),         // 12: watershed.v1.SinkRepair
 }
 var file_watershed_v1_lifecycle_proto_depIdxs = []int32{
-	9, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
-	9, // 1: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
-	9, // 2: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
-	3, // 3: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
-	5, // 4: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
-	7, // 5: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
-	0, // 6: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
-	1, // 7: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
-	4, // 8: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
-	6, // 9: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
-	8, // 10: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
-	2, // 11: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
-	2, // 12: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
-	8, // [8:13] is the sub-list for method output_type
-	3, // [3:8] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	11, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
+	11, // 1: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
+	11, // 2: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
+	12, // 3: watershed.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	3,  // 4: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
+	5,  // 5: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
+	7,  // 6: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
+	9,  // 7: watershed.v1.LifecycleService.Repair:input_type -> watershed.v1.RepairRequest
+	0,  // 8: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
+	1,  // 9: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
+	4,  // 10: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
+	6,  // 11: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
+	8,  // 12: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
+	10, // 13: watershed.v1.LifecycleService.Repair:output_type -> watershed.v1.RepairResponse
+	2,  // 14: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
+	2,  // 15: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
+	10, // [10:16] is the sub-list for method output_type
+	4,  // [4:10] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_lifecycle_proto_init() }
@@ -852,7 +996,7 @@ func file_watershed_v1_lifecycle_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_lifecycle_proto_rawDesc), len(file_watershed_v1_lifecycle_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,6 +22,7 @@ const (
 	LifecycleService_SetRate_FullMethodName     = "/watershed.v1.LifecycleService/SetRate"
 	LifecycleService_Replay_FullMethodName      = "/watershed.v1.LifecycleService/Replay"
 	LifecycleService_Switch_FullMethodName      = "/watershed.v1.LifecycleService/Switch"
+	LifecycleService_Repair_FullMethodName      = "/watershed.v1.LifecycleService/Repair"
 	LifecycleService_Defaults_FullMethodName    = "/watershed.v1.LifecycleService/Defaults"
 	LifecycleService_SetDefaults_FullMethodName = "/watershed.v1.LifecycleService/SetDefaults"
 )
@@ -38,6 +39,9 @@ type LifecycleServiceClient interface {
 	Replay(ctx context.Context, in *ReplayRequest, opts ...grpc.CallOption) (*ReplayResponse, error)
 	// Switch gives the windows after a boundary to another generation, in every region and every shared sink.
 	Switch(ctx context.Context, in *SwitchRequest, opts ...grpc.CallOption) (*SwitchResponse, error)
+	// Repair compares a job's sinks with its rows in every region that sends, and writes what differs. It reports its progress until
+	// it has ended. A repair goes on if the call is cancelled.
+	Repair(ctx context.Context, in *RepairRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RepairResponse], error)
 	// Defaults returns what holds for jobs whose files make no choice, and lists those jobs.
 	Defaults(ctx context.Context, in *DefaultsRequest, opts ...grpc.CallOption) (*DefaultsResponse, error)
 	// SetDefaults changes that in every region, also for the jobs that run.
@@ -82,6 +86,25 @@ func (c *lifecycleServiceClient) Switch(ctx context.Context, in *SwitchRequest, 
 	return out, nil
 }
 
+func (c *lifecycleServiceClient) Repair(ctx context.Context, in *RepairRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RepairResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &LifecycleService_ServiceDesc.Streams[0], LifecycleService_Repair_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[RepairRequest, RepairResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type LifecycleService_RepairClient = grpc.ServerStreamingClient[RepairResponse]
+
 func (c *lifecycleServiceClient) Defaults(ctx context.Context, in *DefaultsRequest, opts ...grpc.CallOption) (*DefaultsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DefaultsResponse)
@@ -114,6 +137,9 @@ type LifecycleServiceServer interface {
 	Replay(context.Context, *ReplayRequest) (*ReplayResponse, error)
 	// Switch gives the windows after a boundary to another generation, in every region and every shared sink.
 	Switch(context.Context, *SwitchRequest) (*SwitchResponse, error)
+	// Repair compares a job's sinks with its rows in every region that sends, and writes what differs. It reports its progress until
+	// it has ended. A repair goes on if the call is cancelled.
+	Repair(*RepairRequest, grpc.ServerStreamingServer[RepairResponse]) error
 	// Defaults returns what holds for jobs whose files make no choice, and lists those jobs.
 	Defaults(context.Context, *DefaultsRequest) (*DefaultsResponse, error)
 	// SetDefaults changes that in every region, also for the jobs that run.
@@ -136,6 +162,9 @@ func (UnimplementedLifecycleServiceServer) Replay(context.Context, *ReplayReques
 }
 func (UnimplementedLifecycleServiceServer) Switch(context.Context, *SwitchRequest) (*SwitchResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Switch not implemented")
+}
+func (UnimplementedLifecycleServiceServer) Repair(*RepairRequest, grpc.ServerStreamingServer[RepairResponse]) error {
+	return status.Error(codes.Unimplemented, "method Repair not implemented")
 }
 func (UnimplementedLifecycleServiceServer) Defaults(context.Context, *DefaultsRequest) (*DefaultsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Defaults not implemented")
@@ -218,6 +247,17 @@ func _LifecycleService_Switch_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _LifecycleService_Repair_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(RepairRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(LifecycleServiceServer).Repair(m, &grpc.GenericServerStream[RepairRequest, RepairResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type LifecycleService_RepairServer = grpc.ServerStreamingServer[RepairResponse]
+
 func _LifecycleService_Defaults_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DefaultsRequest)
 	if err := dec(in); err != nil {
@@ -282,6 +322,12 @@ var LifecycleService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _LifecycleService_SetDefaults_Handler,
 		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Repair",
+			Handler:       _LifecycleService_Repair_Handler,
+			ServerStreams: true,
+		},
+	},
 	Metadata: "watershed/v1/lifecycle.proto",
 }

@@ -122,6 +122,9 @@ func (p *jobPage) addNotices() {
 	for _, s := range p.Stalls {
 		wrong = append(wrong, badge{critical, sentence(strings.Join(jobview.StallLines([]jobview.Stall{s}), "\n"))})
 	}
+	for _, r := range p.Repairs {
+		wrong = append(wrong, badge{warning, sentence(r.Line())})
+	}
 	for _, w := range p.AllWarnings() {
 		wrong = append(wrong, badge{warning, sentence(w)})
 	}

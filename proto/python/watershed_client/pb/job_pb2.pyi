@@ -156,6 +156,7 @@ class Job(_message.Message):
     COLUMNS_FIELD_NUMBER: _builtins.int
     LINEAGE_FIELD_NUMBER: _builtins.int
     PROGRESS_FIELD_NUMBER: _builtins.int
+    REPAIRS_FIELD_NUMBER: _builtins.int
     OUTAGE_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     generation: _builtins.bytes
@@ -191,6 +192,10 @@ class Job(_message.Message):
         """only Show of one generation fills it, such as NAME-v2"""
 
     @_builtins.property
+    def repairs(self) -> _containers.RepeatedCompositeFieldContainer[Global___SinkRepair]:
+        """those that are owed, and sinks that may not be read; only Show fills it"""
+
+    @_builtins.property
     def outage(self) -> Global___Outage:
         """unset unless some of its sources are left out"""
 
@@ -209,11 +214,12 @@ class Job(_message.Message):
         columns: _state_pb2.Columns | None = ...,
         lineage: Global___Lineage | None = ...,
         progress: Global___Progress | None = ...,
+        repairs: _abc.Iterable[Global___SinkRepair] | None = ...,
         outage: Global___Outage | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "sources", b"sources", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "repairs", b"repairs", "sources", b"sources", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -488,6 +494,76 @@ class LeftOut(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___LeftOut: _TypeAlias = LeftOut  # noqa: Y015
+
+@_typing.final
+class SinkRepair(_message.Message):
+    """SinkRepair is the repair of one sink by some shards of one region."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SINK_FIELD_NUMBER: _builtins.int
+    REGION_FIELD_NUMBER: _builtins.int
+    SHARDS_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    CAUSES_FIELD_NUMBER: _builtins.int
+    DETAIL_FIELD_NUMBER: _builtins.int
+    READ_FIELD_NUMBER: _builtins.int
+    EQUAL_FIELD_NUMBER: _builtins.int
+    MISSING_FIELD_NUMBER: _builtins.int
+    DIFFERENT_FIELD_NUMBER: _builtins.int
+    EXTRA_FIELD_NUMBER: _builtins.int
+    WRITTEN_FIELD_NUMBER: _builtins.int
+    EXAMPLES_FIELD_NUMBER: _builtins.int
+    sink: _builtins.str
+    region: _builtins.str
+    state: _builtins.str
+    """running | waiting: for another region's target | open: only for windows that have not closed here | unreadable | failed | done"""
+    detail: _builtins.str
+    """what it waits for, or why it can't read"""
+    read: _builtins.int
+    """versions that were read from the target"""
+    equal: _builtins.int
+    """rows that the target has as the job does"""
+    missing: _builtins.int
+    """rows that it lacks"""
+    different: _builtins.int
+    """rows that it has with other values"""
+    extra: _builtins.int
+    """rows that only it has"""
+    written: _builtins.int
+    """rows and retractions"""
+    @_builtins.property
+    def shards(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]: ...
+    @_builtins.property
+    def causes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def examples(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """a few of the differences"""
+
+    def __init__(
+        self,
+        *,
+        sink: _builtins.str = ...,
+        region: _builtins.str = ...,
+        shards: _abc.Iterable[_builtins.int] | None = ...,
+        state: _builtins.str = ...,
+        causes: _abc.Iterable[_builtins.str] | None = ...,
+        detail: _builtins.str = ...,
+        read: _builtins.int = ...,
+        equal: _builtins.int = ...,
+        missing: _builtins.int = ...,
+        different: _builtins.int = ...,
+        extra: _builtins.int = ...,
+        written: _builtins.int = ...,
+        examples: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["causes", b"causes", "detail", b"detail", "different", b"different", "equal", b"equal", "examples", b"examples", "extra", b"extra", "missing", b"missing", "read", b"read", "region", b"region", "shards", b"shards", "sink", b"sink", "state", b"state", "written", b"written"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SinkRepair: _TypeAlias = SinkRepair  # noqa: Y015
 
 @_typing.final
 class Stall(_message.Message):

@@ -9,6 +9,7 @@
 package peerv1
 
 import (
+	v1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -2706,7 +2707,8 @@ type AccountHead struct {
 	Corrections    uint64 `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`                               // how often revisions were raised
 	ContestedAfter int64  `protobuf:"zigzag64,7,opt,name=contested_after,json=contestedAfter,proto3" json:"contested_after,omitempty"` // these two bound the window ends of other generations' rows that are to be retracted
 	ContestedUpTo  int64  `protobuf:"zigzag64,8,opt,name=contested_up_to,json=contestedUpTo,proto3" json:"contested_up_to,omitempty"`
-	Doubt          uint64 `protobuf:"varint,9,opt,name=doubt,proto3" json:"doubt,omitempty"` // the epoch that began without an account, until every lost owner is back
+	Doubt          uint64 `protobuf:"varint,9,opt,name=doubt,proto3" json:"doubt,omitempty"`                              // the epoch that began without an account, until every lost owner is back
+	RepairOwed     bool   `protobuf:"varint,10,opt,name=repair_owed,json=repairOwed,proto3" json:"repair_owed,omitempty"` // also for a sink that is not shared
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2804,6 +2806,13 @@ func (x *AccountHead) GetDoubt() uint64 {
 	return 0
 }
 
+func (x *AccountHead) GetRepairOwed() bool {
+	if x != nil {
+		return x.RepairOwed
+	}
+	return false
+}
+
 type ChangedRow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	WindowEnd     int64                  `protobuf:"zigzag64,1,opt,name=window_end,json=windowEnd,proto3" json:"window_end,omitempty"`
@@ -2856,6 +2865,307 @@ func (x *ChangedRow) GetKey() []byte {
 	return nil
 }
 
+type SinkRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Outlet        string                 `protobuf:"bytes,3,opt,name=outlet,proto3" json:"outlet,omitempty"`
+	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`   // the caller's
+	After         int64                  `protobuf:"zigzag64,5,opt,name=after,proto3" json:"after,omitempty"` // only windows that end later
+	Place         uint32                 `protobuf:"varint,6,opt,name=place,proto3" json:"place,omitempty"`   // among the outlet's sinks
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkRequest) Reset() {
+	*x = SinkRequest{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkRequest) ProtoMessage() {}
+
+func (x *SinkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkRequest.ProtoReflect.Descriptor instead.
+func (*SinkRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *SinkRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *SinkRequest) GetGeneration() []byte {
+	if x != nil {
+		return x.Generation
+	}
+	return nil
+}
+
+func (x *SinkRequest) GetOutlet() string {
+	if x != nil {
+		return x.Outlet
+	}
+	return ""
+}
+
+func (x *SinkRequest) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *SinkRequest) GetAfter() int64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *SinkRequest) GetPlace() uint32 {
+	if x != nil {
+		return x.Place
+	}
+	return 0
+}
+
+type SinkResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Entries       []byte                 `protobuf:"bytes,1,opt,name=entries,proto3" json:"entries,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkResponse) Reset() {
+	*x = SinkResponse{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkResponse) ProtoMessage() {}
+
+func (x *SinkResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkResponse.ProtoReflect.Descriptor instead.
+func (*SinkResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *SinkResponse) GetEntries() []byte {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+// RepairOrder is an operator's request. A leader carries out each id once.
+type RepairOrder struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	DryRun        bool                   `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	Without       []string               `protobuf:"bytes,4,rep,name=without,proto3" json:"without,omitempty"`
+	Outlets       []string               `protobuf:"bytes,5,rep,name=outlets,proto3" json:"outlets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RepairOrder) Reset() {
+	*x = RepairOrder{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RepairOrder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RepairOrder) ProtoMessage() {}
+
+func (x *RepairOrder) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RepairOrder.ProtoReflect.Descriptor instead.
+func (*RepairOrder) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *RepairOrder) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RepairOrder) GetGeneration() []byte {
+	if x != nil {
+		return x.Generation
+	}
+	return nil
+}
+
+func (x *RepairOrder) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *RepairOrder) GetWithout() []string {
+	if x != nil {
+		return x.Without
+	}
+	return nil
+}
+
+func (x *RepairOrder) GetOutlets() []string {
+	if x != nil {
+		return x.Outlets
+	}
+	return nil
+}
+
+type RepairRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	Order         *RepairOrder           `protobuf:"bytes,2,opt,name=order,proto3" json:"order,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RepairRequest) Reset() {
+	*x = RepairRequest{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RepairRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RepairRequest) ProtoMessage() {}
+
+func (x *RepairRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
+func (*RepairRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *RepairRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *RepairRequest) GetOrder() *RepairOrder {
+	if x != nil {
+		return x.Order
+	}
+	return nil
+}
+
+type RepairResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sinks         []*v1.SinkRepair       `protobuf:"bytes,1,rep,name=sinks,proto3" json:"sinks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RepairResponse) Reset() {
+	*x = RepairResponse{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RepairResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RepairResponse) ProtoMessage() {}
+
+func (x *RepairResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
+func (*RepairResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *RepairResponse) GetSinks() []*v1.SinkRepair {
+	if x != nil {
+		return x.Sinks
+	}
+	return nil
+}
+
 type SurveyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -2867,7 +3177,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2879,7 +3189,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2892,7 +3202,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -2925,7 +3235,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2937,7 +3247,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2950,7 +3260,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -2980,7 +3290,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2992,7 +3302,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3005,7 +3315,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -3101,7 +3411,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3113,7 +3423,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3126,7 +3436,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -3182,7 +3492,7 @@ var File_watershed_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1cwatershed/peer/v1/peer.proto\x12\x11watershed.peer.v1\"\x9f\x01\n" +
+	"\x1cwatershed/peer/v1/peer.proto\x12\x11watershed.peer.v1\x1a\x16watershed/v1/job.proto\"\x9f\x01\n" +
 	"\x05Hello\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3415,7 +3725,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x0fAccountResponse\x122\n" +
 	"\x04head\x18\x01 \x01(\v2\x1e.watershed.peer.v1.AccountHeadR\x04head\x127\n" +
 	"\achanged\x18\x02 \x03(\v2\x1d.watershed.peer.v1.ChangedRowR\achanged\x12\x10\n" +
-	"\x03end\x18\x03 \x01(\bR\x03end\"\x8e\x02\n" +
+	"\x03end\x18\x03 \x01(\bR\x03end\"\xaf\x02\n" +
 	"\vAccountHead\x12\x12\n" +
 	"\x04full\x18\x01 \x01(\x12R\x04full\x12\x18\n" +
 	"\apartial\x18\x02 \x01(\x12R\apartial\x12\x14\n" +
@@ -3425,12 +3735,39 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\vcorrections\x18\x06 \x01(\x04R\vcorrections\x12'\n" +
 	"\x0fcontested_after\x18\a \x01(\x12R\x0econtestedAfter\x12&\n" +
 	"\x0fcontested_up_to\x18\b \x01(\x12R\rcontestedUpTo\x12\x14\n" +
-	"\x05doubt\x18\t \x01(\x04R\x05doubt\"=\n" +
+	"\x05doubt\x18\t \x01(\x04R\x05doubt\x12\x1f\n" +
+	"\vrepair_owed\x18\n" +
+	" \x01(\bR\n" +
+	"repairOwed\"=\n" +
 	"\n" +
 	"ChangedRow\x12\x1d\n" +
 	"\n" +
 	"window_end\x18\x01 \x01(\x12R\twindowEnd\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\fR\x03key\"k\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\"\xb7\x01\n" +
+	"\vSinkRequest\x12.\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\fR\n" +
+	"generation\x12\x16\n" +
+	"\x06outlet\x18\x03 \x01(\tR\x06outlet\x12\x14\n" +
+	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
+	"\x05after\x18\x05 \x01(\x12R\x05after\x12\x14\n" +
+	"\x05place\x18\x06 \x01(\rR\x05place\"(\n" +
+	"\fSinkResponse\x12\x18\n" +
+	"\aentries\x18\x01 \x01(\fR\aentries\"\x8a\x01\n" +
+	"\vRepairOrder\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\fR\n" +
+	"generation\x12\x17\n" +
+	"\adry_run\x18\x03 \x01(\bR\x06dryRun\x12\x18\n" +
+	"\awithout\x18\x04 \x03(\tR\awithout\x12\x18\n" +
+	"\aoutlets\x18\x05 \x03(\tR\aoutlets\"u\n" +
+	"\rRepairRequest\x12.\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x124\n" +
+	"\x05order\x18\x02 \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"@\n" +
+	"\x0eRepairResponse\x12.\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x18.watershed.v1.SinkRepairR\x05sinks\"k\n" +
 	"\rSurveyRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x18\n" +
@@ -3458,7 +3795,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\x12R\x05until\x12\x16\n" +
-	"\x06coming\x18\a \x01(\bR\x06coming2\xdb\b\n" +
+	"\x06coming\x18\a \x01(\bR\x06coming2\xf5\t\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12I\n" +
 	"\x05State\x12\x1f.watershed.peer.v1.StateRequest\x1a\x1d.watershed.peer.v1.StateChunk0\x01\x12L\n" +
@@ -3472,7 +3809,9 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x04Join\x12\x1e.watershed.peer.v1.JoinRequest\x1a\x1f.watershed.peer.v1.JoinResponse\x12U\n" +
 	"\bOwnState\x12\".watershed.peer.v1.OwnStateRequest\x1a#.watershed.peer.v1.OwnStateResponse0\x01\x12P\n" +
 	"\aHoldLog\x12!.watershed.peer.v1.HoldLogRequest\x1a\".watershed.peer.v1.HoldLogResponse\x12R\n" +
-	"\aAccount\x12!.watershed.peer.v1.AccountRequest\x1a\".watershed.peer.v1.AccountResponse0\x01\x12M\n" +
+	"\aAccount\x12!.watershed.peer.v1.AccountRequest\x1a\".watershed.peer.v1.AccountResponse0\x01\x12I\n" +
+	"\x04Sink\x12\x1e.watershed.peer.v1.SinkRequest\x1a\x1f.watershed.peer.v1.SinkResponse0\x01\x12M\n" +
+	"\x06Repair\x12 .watershed.peer.v1.RepairRequest\x1a!.watershed.peer.v1.RepairResponse\x12M\n" +
 	"\x06Survey\x12 .watershed.peer.v1.SurveyRequest\x1a!.watershed.peer.v1.SurveyResponseBBZ@github.com/watershed-db/watershed/proto/watershed/peer/v1;peerv1b\x06proto3"
 
 var (
@@ -3487,7 +3826,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
@@ -3529,10 +3868,16 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*AccountResponse)(nil),  // 37: watershed.peer.v1.AccountResponse
 	(*AccountHead)(nil),      // 38: watershed.peer.v1.AccountHead
 	(*ChangedRow)(nil),       // 39: watershed.peer.v1.ChangedRow
-	(*SurveyRequest)(nil),    // 40: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),   // 41: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),           // 42: watershed.peer.v1.Extent
-	(*Lack)(nil),             // 43: watershed.peer.v1.Lack
+	(*SinkRequest)(nil),      // 40: watershed.peer.v1.SinkRequest
+	(*SinkResponse)(nil),     // 41: watershed.peer.v1.SinkResponse
+	(*RepairOrder)(nil),      // 42: watershed.peer.v1.RepairOrder
+	(*RepairRequest)(nil),    // 43: watershed.peer.v1.RepairRequest
+	(*RepairResponse)(nil),   // 44: watershed.peer.v1.RepairResponse
+	(*SurveyRequest)(nil),    // 45: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),   // 46: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),           // 47: watershed.peer.v1.Extent
+	(*Lack)(nil),             // 48: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),    // 49: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -3562,42 +3907,50 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 24: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
 	38, // 25: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
 	39, // 26: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
-	0,  // 27: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	42, // 28: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	43, // 29: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	2,  // 30: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	6,  // 31: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	9,  // 32: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	12, // 33: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	16, // 34: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	18, // 35: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	23, // 36: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	20, // 37: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	25, // 38: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	28, // 39: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	31, // 40: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	33, // 41: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	36, // 42: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	40, // 43: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 44: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	7,  // 45: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	10, // 46: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	15, // 47: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	17, // 48: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	19, // 49: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	24, // 50: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	21, // 51: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	27, // 52: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	29, // 53: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	32, // 54: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	34, // 55: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	37, // 56: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	41, // 57: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	44, // [44:58] is the sub-list for method output_type
-	30, // [30:44] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	0,  // 27: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 28: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
+	42, // 29: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	49, // 30: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	0,  // 31: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	47, // 32: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	48, // 33: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	2,  // 34: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	6,  // 35: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	9,  // 36: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	12, // 37: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	16, // 38: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	18, // 39: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	23, // 40: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	20, // 41: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	25, // 42: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	28, // 43: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	31, // 44: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	33, // 45: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	36, // 46: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	40, // 47: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	43, // 48: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	45, // 49: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 50: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	7,  // 51: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	10, // 52: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	15, // 53: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	17, // 54: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	19, // 55: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	24, // 56: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	21, // 57: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	27, // 58: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	29, // 59: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	32, // 60: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	34, // 61: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	37, // 62: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	41, // 63: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	44, // 64: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	46, // 65: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	50, // [50:66] is the sub-list for method output_type
+	34, // [34:50] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -3613,7 +3966,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   44,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

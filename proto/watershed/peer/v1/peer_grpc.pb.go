@@ -34,6 +34,8 @@ const (
 	PeerService_OwnState_FullMethodName = "/watershed.peer.v1.PeerService/OwnState"
 	PeerService_HoldLog_FullMethodName  = "/watershed.peer.v1.PeerService/HoldLog"
 	PeerService_Account_FullMethodName  = "/watershed.peer.v1.PeerService/Account"
+	PeerService_Sink_FullMethodName     = "/watershed.peer.v1.PeerService/Sink"
+	PeerService_Repair_FullMethodName   = "/watershed.peer.v1.PeerService/Repair"
 	PeerService_Survey_FullMethodName   = "/watershed.peer.v1.PeerService/Survey"
 )
 
@@ -75,6 +77,11 @@ type PeerServiceClient interface {
 	// Account streams what this region sent of a generation's rows while it owned a shard, to the owner that took over. Any
 	// replica answers: with UNAVAILABLE if the account is not available yet, with FAILED_PRECONDITION if it never will be.
 	Account(ctx context.Context, in *AccountRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[AccountResponse], error)
+	// Sink reads a shard's rows back from this region's target, once the region writes there no more. It fails with
+	// FAILED_PRECONDITION if the target can't be read.
+	Sink(ctx context.Context, in *SinkRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SinkResponse], error)
+	// Repair passes an order to the leaders of this region's shards, and returns how far they are.
+	Repair(ctx context.Context, in *RepairRequest, opts ...grpc.CallOption) (*RepairResponse, error)
 	// Survey says how far a job's generations are in this region. It waits until every shard knows the lineage that is named.
 	Survey(ctx context.Context, in *SurveyRequest, opts ...grpc.CallOption) (*SurveyResponse, error)
 }
@@ -262,6 +269,35 @@ func (c *peerServiceClient) Account(ctx context.Context, in *AccountRequest, opt
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PeerService_AccountClient = grpc.ServerStreamingClient[AccountResponse]
 
+func (c *peerServiceClient) Sink(ctx context.Context, in *SinkRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SinkResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[7], PeerService_Sink_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[SinkRequest, SinkResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type PeerService_SinkClient = grpc.ServerStreamingClient[SinkResponse]
+
+func (c *peerServiceClient) Repair(ctx context.Context, in *RepairRequest, opts ...grpc.CallOption) (*RepairResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RepairResponse)
+	err := c.cc.Invoke(ctx, PeerService_Repair_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerServiceClient) Survey(ctx context.Context, in *SurveyRequest, opts ...grpc.CallOption) (*SurveyResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SurveyResponse)
@@ -310,6 +346,11 @@ type PeerServiceServer interface {
 	// Account streams what this region sent of a generation's rows while it owned a shard, to the owner that took over. Any
 	// replica answers: with UNAVAILABLE if the account is not available yet, with FAILED_PRECONDITION if it never will be.
 	Account(*AccountRequest, grpc.ServerStreamingServer[AccountResponse]) error
+	// Sink reads a shard's rows back from this region's target, once the region writes there no more. It fails with
+	// FAILED_PRECONDITION if the target can't be read.
+	Sink(*SinkRequest, grpc.ServerStreamingServer[SinkResponse]) error
+	// Repair passes an order to the leaders of this region's shards, and returns how far they are.
+	Repair(context.Context, *RepairRequest) (*RepairResponse, error)
 	// Survey says how far a job's generations are in this region. It waits until every shard knows the lineage that is named.
 	Survey(context.Context, *SurveyRequest) (*SurveyResponse, error)
 	mustEmbedUnimplementedPeerServiceServer()
@@ -360,6 +401,12 @@ func (UnimplementedPeerServiceServer) HoldLog(context.Context, *HoldLogRequest) 
 }
 func (UnimplementedPeerServiceServer) Account(*AccountRequest, grpc.ServerStreamingServer[AccountResponse]) error {
 	return status.Error(codes.Unimplemented, "method Account not implemented")
+}
+func (UnimplementedPeerServiceServer) Sink(*SinkRequest, grpc.ServerStreamingServer[SinkResponse]) error {
+	return status.Error(codes.Unimplemented, "method Sink not implemented")
+}
+func (UnimplementedPeerServiceServer) Repair(context.Context, *RepairRequest) (*RepairResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Repair not implemented")
 }
 func (UnimplementedPeerServiceServer) Survey(context.Context, *SurveyRequest) (*SurveyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Survey not implemented")
@@ -558,6 +605,35 @@ func _PeerService_Account_Handler(srv interface{}, stream grpc.ServerStream) err
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PeerService_AccountServer = grpc.ServerStreamingServer[AccountResponse]
 
+func _PeerService_Sink_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(SinkRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(PeerServiceServer).Sink(m, &grpc.GenericServerStream[SinkRequest, SinkResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type PeerService_SinkServer = grpc.ServerStreamingServer[SinkResponse]
+
+func _PeerService_Repair_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RepairRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).Repair(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_Repair_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).Repair(ctx, req.(*RepairRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PeerService_Survey_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SurveyRequest)
 	if err := dec(in); err != nil {
@@ -608,6 +684,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _PeerService_HoldLog_Handler,
 		},
 		{
+			MethodName: "Repair",
+			Handler:    _PeerService_Repair_Handler,
+		},
+		{
 			MethodName: "Survey",
 			Handler:    _PeerService_Survey_Handler,
 		},
@@ -649,6 +729,11 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "Account",
 			Handler:       _PeerService_Account_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "Sink",
+			Handler:       _PeerService_Sink_Handler,
 			ServerStreams: true,
 		},
 	},

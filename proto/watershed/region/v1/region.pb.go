@@ -1486,6 +1486,7 @@ type StandRequest struct {
 	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	OmitPoints    bool                   `protobuf:"varint,4,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"`
+	Order         *v11.RepairOrder       `protobuf:"bytes,30,opt,name=order,proto3" json:"order,omitempty"` // if set, the answer has only the repairs of this order
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1548,6 +1549,13 @@ func (x *StandRequest) GetOmitPoints() bool {
 	return false
 }
 
+func (x *StandRequest) GetOrder() *v11.RepairOrder {
+	if x != nil {
+		return x.Order
+	}
+	return nil
+}
+
 type StandResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         *v1.ShardState         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`             // unset if the shard does not know the generation
@@ -1560,6 +1568,7 @@ type StandResponse struct {
 	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`          // under that lineage; without whole_from
 	LeftOut       []*LeftOutRows         `protobuf:"bytes,9,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	Caveats       uint32                 `protobuf:"varint,15,opt,name=caveats,proto3" json:"caveats,omitempty"` // a bit for each way in which the leader knows the rows to lack something
+	Repairs       []*v1.SinkRepair       `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1662,6 +1671,13 @@ func (x *StandResponse) GetCaveats() uint32 {
 		return x.Caveats
 	}
 	return 0
+}
+
+func (x *StandResponse) GetRepairs() []*v1.SinkRepair {
+	if x != nil {
+		return x.Repairs
+	}
+	return nil
 }
 
 // LeftOutRows are the rows of one stage that a shard's leader could not make, or could not pass on.
@@ -3620,7 +3636,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06values\x18\x01 \x03(\v2\x18.watershed.v1.TableValueR\x06values\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\fR\x04keys\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\fR\x04next\x126\n" +
-	"\x06answer\x18\x04 \x01(\v2\x1e.watershed.v1.GetValueResponseR\x06answer\"\x85\x01\n" +
+	"\x06answer\x18\x04 \x01(\v2\x1e.watershed.v1.GetValueResponseR\x06answer\"\xbb\x01\n" +
 	"\fStandRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3630,7 +3646,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\fR\n" +
 	"generation\x12\x1f\n" +
 	"\vomit_points\x18\x04 \x01(\bR\n" +
-	"omitPoints\"\xfc\x02\n" +
+	"omitPoints\x124\n" +
+	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xb0\x03\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
@@ -3643,7 +3660,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\alineage\x18\a \x01(\fR\alineage\x121\n" +
 	"\x06extent\x18\b \x01(\v2\x19.watershed.peer.v1.ExtentR\x06extent\x12;\n" +
 	"\bleft_out\x18\t \x03(\v2 .watershed.region.v1.LeftOutRowsR\aleftOut\x12\x18\n" +
-	"\acaveats\x18\x0f \x01(\rR\acaveats\"i\n" +
+	"\acaveats\x18\x0f \x01(\rR\acaveats\x122\n" +
+	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\"i\n" +
 	"\vLeftOutRows\x12\x14\n" +
 	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x18\n" +
 	"\acrowded\x18\x02 \x01(\bR\acrowded\x12\x12\n" +
@@ -3899,9 +3917,11 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*v1.Row)(nil),                  // 52: watershed.v1.Row
 	(*v1.TableValue)(nil),           // 53: watershed.v1.TableValue
 	(*v1.GetValueResponse)(nil),     // 54: watershed.v1.GetValueResponse
-	(*v1.Stall)(nil),                // 55: watershed.v1.Stall
-	(*v11.Extent)(nil),              // 56: watershed.peer.v1.Extent
-	(*v1.LeftOut)(nil),              // 57: watershed.v1.LeftOut
+	(*v11.RepairOrder)(nil),         // 55: watershed.peer.v1.RepairOrder
+	(*v1.Stall)(nil),                // 56: watershed.v1.Stall
+	(*v11.Extent)(nil),              // 57: watershed.peer.v1.Extent
+	(*v1.SinkRepair)(nil),           // 58: watershed.v1.SinkRepair
+	(*v1.LeftOut)(nil),              // 59: watershed.v1.LeftOut
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	48, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
@@ -3916,59 +3936,61 @@ var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	52, // 9: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
 	53, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
 	54, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	51, // 12: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	55, // 13: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	56, // 14: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
-	25, // 15: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
-	28, // 16: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	29, // 17: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	36, // 18: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	35, // 19: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	57, // 20: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	37, // 21: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
-	38, // 22: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
-	40, // 23: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	42, // 24: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	41, // 25: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	43, // 26: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 27: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 28: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 29: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 30: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 31: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 32: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 33: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 34: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	23, // 35: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	26, // 36: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	30, // 37: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 38: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 39: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	32, // 40: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	34, // 41: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	44, // 42: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	46, // 43: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 44: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 45: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 46: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 47: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 48: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 49: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 50: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	24, // 51: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	27, // 52: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	31, // 53: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 54: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 55: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	33, // 56: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	39, // 57: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	45, // 58: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	47, // 59: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	44, // [44:60] is the sub-list for method output_type
-	28, // [28:44] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	55, // 12: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	51, // 13: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	56, // 14: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	57, // 15: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	25, // 16: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
+	58, // 17: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
+	28, // 18: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	29, // 19: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	36, // 20: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	35, // 21: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	59, // 22: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	37, // 23: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
+	38, // 24: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	40, // 25: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	42, // 26: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	41, // 27: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	43, // 28: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 29: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 30: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 31: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 32: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 33: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 34: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 35: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 36: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	23, // 37: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	26, // 38: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	30, // 39: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 40: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 41: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	32, // 42: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	34, // 43: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	44, // 44: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	46, // 45: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 46: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 47: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 48: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 49: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 50: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 51: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 52: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	24, // 53: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	27, // 54: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	31, // 55: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 56: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 57: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	33, // 58: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	39, // 59: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	45, // 60: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	47, // 61: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	46, // [46:62] is the sub-list for method output_type
+	30, // [30:46] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }

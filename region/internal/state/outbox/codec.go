@@ -98,13 +98,17 @@ func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)
 
 // Append appends the set without its dirty rows. It must be the end of its record.
 func (s Set) Append(b []byte) []byte {
-	corrected := slices.ContainsFunc(s, func(o State) bool { return o.Corrections != Corrections{} || o.Void || o.Rescan > 0 })
+	repaired := slices.ContainsFunc(s, func(o State) bool { return o.Repairs != Repairs{} })
+	corrected := repaired || slices.ContainsFunc(s, func(o State) bool { return o.Corrections != Corrections{} || o.Void || o.Rescan > 0 })
 	if b = s[0].Append(b); len(s) == 1 && !corrected {
 		return b
 	}
 	b = wire.AppendList(b, s[1:], func(o State, b []byte) []byte { return o.Append(wire.AppendBytes(b, o.Outlet)) })
 	for i := 0; i < len(s) && corrected; i++ { // since format.Lineages
 		b = binary.AppendUvarint(wire.AppendBool(s[i].Corrections.append(b), s[i].Void), s[i].Rescan)
+	}
+	for i := 0; i < len(s) && repaired; i++ { // since format.Repair
+		b = s[i].Repairs.append(b)
 	}
 	return b
 }
@@ -125,6 +129,11 @@ func ReadSet(r *registry.Reader) Set {
 			s[i].Corrections, s[i].Void, s[i].Rescan = readCorrections(r), r.Bool(), r.Uvarint()
 		}
 	}
+	if r.Err == nil && len(r.B) > 0 {
+		for i := range s {
+			s[i].Repairs = readRepairs(r)
+		}
+	}
 	return s
 }
 
@@ -134,7 +143,7 @@ type Body interface {
 	ReadBody(r *registry.Reader)
 }
 
-// Command is a Plan, Done, Inherit or Unsent. To says which outbox it is about.
+// Command is a Plan, Done, Inherit, Unsent or Repair. To says which outbox it is about.
 type Command interface {
 	Body
 	Of() crdt.GenerationID
@@ -166,6 +175,13 @@ func Refills(c Body) bool {
 	return ok && inherit.Step == InheritLost
 }
 
+// Repairing reports whether an entry of a shard's log needs format.Repair.
+func Repairing(c Body) bool {
+	done, closes := bare(c).(*Done)
+	_, repairs := bare(c).(*Repair)
+	return repairs || (closes && done.Written)
+}
+
 // bare is the inverse of To.
 func bare(c Body) Body {
 	if named, ok := c.(*For); ok {
@@ -186,6 +202,7 @@ const (
 	forDone
 	forInherit
 	forUnsent
+	forRepair
 )
 
 func (c *For) AppendBody(b []byte) []byte {
@@ -199,6 +216,8 @@ func (c *For) AppendBody(b []byte) []byte {
 		b = append(b, forInherit)
 	case *Unsent:
 		b = append(b, forUnsent)
+	case *Repair:
+		b = append(b, forRepair)
 	default:
 		return b
 	}
@@ -219,6 +238,8 @@ func (c *For) ReadBody(r *registry.Reader) {
 		c.Command = &Inherit{}
 	case forUnsent:
 		c.Command = &Unsent{}
+	case forRepair:
+		c.Command = &Repair{}
 	default:
 		r.Fail("outbox command of kind %d", kind)
 		return
@@ -241,5 +262,7 @@ func (s *Step) Apply(c Command) {
 		s.Inherit(c)
 	case *Unsent:
 		s.Unsent(c)
+	case *Repair:
+		s.Repair(c)
 	}
 }

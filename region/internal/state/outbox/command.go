@@ -24,6 +24,7 @@ type Done struct {
 	Index      uint64
 	Dirty      []DirtyRow // which dirty rows the batch covered; their own Index is not used
 	All        bool       // it covered all that the view had, so Dirty is empty. Only the outbox of a later stage is told so
+	Written    bool       // the sink has committed it, which an empty batch does not need. It belongs to format.Repair
 }
 
 // DirtyRow is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start; see Session.
@@ -96,17 +97,29 @@ func (c *Plan) ReadBody(r *registry.Reader) {
 	c.Generation, c.N, c.Partial, c.To = r.Take16(), r.Uvarint(), r.Bool(), r.Varint()
 }
 
+// The flags of a Done, in a last byte that is left out without them.
+const (
+	doneAll = 1 << iota
+	doneWritten
+)
+
 func (c *Done) AppendBody(b []byte) []byte {
-	if b = appendDirty(binary.AppendUvarint(binary.AppendUvarint(append(b, c.Generation[:]...), c.N), c.Index), c.Dirty); c.All {
-		b = append(b, 1)
+	b = appendDirty(wire.AppendNumbers(append(b, c.Generation[:]...), c.N, c.Index), c.Dirty)
+	if flags := wire.Flag(c.All, doneAll) | wire.Flag(c.Written, doneWritten); flags != 0 {
+		b = append(b, flags)
 	}
 	return b
 }
 
 func (c *Done) ReadBody(r *registry.Reader) {
 	c.Generation, c.N, c.Index, c.Dirty = r.Take16(), r.Uvarint(), r.Uvarint(), readDirty(r)
-	c.All = len(r.B) > 0
-	if c.All && (r.Byte() != 1 || len(c.Dirty) > 0) {
+	if len(r.B) == 0 {
+		return
+	}
+	flags := r.Byte()
+	c.All = flags&doneAll != 0
+	c.Written = flags&doneWritten != 0
+	if flags == 0 || flags > doneAll|doneWritten || (c.All && len(c.Dirty) > 0) {
 		r.Fail("a Done for all dirty rows, and for some")
 	}
 }

@@ -63,6 +63,9 @@ func (o *State) Retracted(rival *job.Job) int64 {
 	if o.Doubt == 0 {
 		done = max(done, o.Full)
 	}
+	if o.Debt.Lacks() {
+		done = min(done, max(o.Contested.After, o.Debt.After))
+	}
 	if done = o.Share.Skip(done); o.Contested.Empty() || done >= o.Contested.Reach(rival) {
 		return crdt.MaxTime
 	}
@@ -77,15 +80,21 @@ type Edit struct {
 	// From and Doubt are those of any outbox of the sink that has one.
 	From  crdt.RegionID
 	Doubt uint64
+	// Causes and Away are those of all outboxes of the sink: a debt goes with its windows.
+	Causes Causes
+	Away   bool
 }
 
 // Follow gives the outbox another Share.
 func (s *Step) Follow(share *Share, e Edit) {
+	skip := s.Debt.Skipped()
+	count := s.Count
 	s.Share = share
 	if !mutant.On("revisions-stay") {
 		s.Count = max(s.Count, e.Count)
 	}
 	if e.After == crdt.MaxTime {
+		s.followDebts(Edit{After: e.After}, skip, s.Count)
 		return
 	}
 	contested := Stretch{e.After, e.Shown}
@@ -107,6 +116,7 @@ func (s *Step) Follow(share *Share, e Edit) {
 	if s.Planned() > e.After || mutant.On("switch-always-rewinds") {
 		s.rewindAbove(e.After)
 	}
+	s.followDebts(e, skip, count)
 }
 
 // rewindAbove is like Rewind, but keeps the dirty rows that the cursors still cover.

@@ -53,6 +53,7 @@ type State struct {
 	// Rescan is the index at which a lost owner was found to be back, until a batch has retracted what it left of rivals; else 0.
 	Rescan uint64
 
+	Repairs
 	Feeder
 
 	dirty *dirtySet // shared by all versions of the generation: only the applying goroutine may look inside
@@ -82,6 +83,9 @@ func (o *State) Sent() int64 {
 	sent := o.Share.Skip(o.Full)
 	if mutant.On("replay-holds-its-horizon") {
 		sent = o.Full
+	}
+	if o.Debt.Lacks() {
+		sent = min(sent, o.Share.Skip(o.Debt.After))
 	}
 	if o.Pending > 0 {
 		return min(sent, below(o.Oldest))

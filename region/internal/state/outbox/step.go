@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
@@ -48,6 +49,7 @@ type Step struct {
 	Emits                       bool           // the region sends the generation's rows
 	AwaitsRival                 bool           // see shard.State.AwaitsRival
 	Epoch                       election.Epoch // that the region has promised
+	Format                      uint32         // in force
 
 	prefix, free []byte // for store: what the outbox's keys begin with, and memory for more
 }
@@ -75,7 +77,7 @@ func (s *Step) markDirty(k window) {
 		return
 	}
 	if len(s.dirty.index) >= MaxDirty && s.dirty.index[k] == 0 {
-		s.Rewind(below(min(s.Oldest, k.end)))
+		s.overflow(below(min(s.Oldest, k.end)))
 		return
 	}
 	s.dirty.put(k, s.Index)
@@ -107,6 +109,9 @@ func (s *Step) Divide() {
 	}
 	s.Rewind(s.Horizon)
 	s.Open, s.Void, s.From, s.Since, s.Until = nil, false, "", 0, 0
+	if s.compares() { // rows of a later stage name a shard that is gone
+		s.owe(Rewritten, crdt.MinTime, crdt.MinTime)
+	}
 }
 
 // wipe removes all stored dirty rows.
@@ -126,6 +131,9 @@ func (s *Step) retreat(t int64) {
 	s.Full, s.Partial, s.Void = min(s.Full, t), min(s.Partial, t), s.Open != nil && s.Share != nil
 	if !s.Void {
 		s.Open = nil
+	}
+	if s.Debt.Owed() {
+		s.Debt.Skip = min(s.Debt.Skip, t)
 	}
 }
 
@@ -158,6 +166,8 @@ func (s *Step) Plan(c *Plan) {
 		s.Refuse("this region does not emit the job")
 	case s.From != "":
 		s.Refuse("what region %s has sent is not known yet", s.From)
+	case s.Debt.Unsure:
+		s.Refuse("how far the sink has rows is not known yet")
 	case s.Open != nil && c.N == s.Last && c.Partial == s.Open.Partial && c.To == s.Open.To:
 		s.Duplicate("")
 	case s.Open != nil:
@@ -168,7 +178,7 @@ func (s *Step) Plan(c *Plan) {
 		s.Refuse("the next plan is %d", s.Last+1)
 	case c.To < cursor || c.To > limit:
 		s.Refuse("it must end in [%d, %d]", cursor, limit)
-	case c.To == cursor && s.Pending == 0 && s.Rescan == 0:
+	case c.To == cursor && s.Pending == 0 && s.Rescan == 0 && !s.Debt.Owed():
 		s.Refuse("nothing is left to send")
 	default:
 		s.Changed, s.Last, s.Open = true, c.N, &OpenPlan{c.Partial, c.To, s.Index}
@@ -200,6 +210,9 @@ func (s *Step) Done(c *Done) {
 	}
 	s.Changed, s.Partial, s.Open, s.Void = true, max(s.Partial, open.To), nil, false
 	s.Shown = max(s.Shown, s.Partial)
+	if c.Written && s.Emits {
+		s.Written = c.N
+	}
 	if c.All {
 		s.cleanUpTo(c.Index)
 	}
@@ -231,11 +244,13 @@ func (s *Step) Unsent(c *Unsent) {
 // Succeed makes a new owner wait for its predecessor's account. "" says that nobody can give one. If the predecessor was
 // this very region, it sends everything again: another region may have owned the shard in between and sent rows that rank
 // above, without this region having heard of it. Before format 2 its cursors are kept.
-func (s *Step) Succeed(former crdt.RegionID, self bool, format uint32) {
+func (s *Step) Succeed(former crdt.RegionID, self bool) {
 	switch {
+	case Sweeps(s.Job) && s.Format >= format.Repair:
+		s.succeedUnsure()
 	case Sweeps(s.Job):
 		s.beginAgain()
-	case s.Until == s.Epoch && s.Until > 0 && (format < 2 || mutant.On("nobody-in-between")):
+	case s.Until == s.Epoch && s.Until > 0 && (s.Format < 2 || mutant.On("nobody-in-between")):
 		s.Until = 0
 	case former == "" || self || mutant.On("sends-without-an-account"):
 		s.alone(crdt.MinTime)
@@ -246,23 +261,34 @@ func (s *Step) Succeed(former crdt.RegionID, self bool, format uint32) {
 
 // Cede makes a region that ceases to be the owner keep an account of what it has sent, for the next owner.
 func (s *Step) Cede() {
+	was := s.Repairs
+	s.Repairs = Repairs{Unreadable: was.Unreadable}
 	if Sweeps(s.Job) {
 		s.Doubt = 0
 		return
 	}
 	s.Until = s.Epoch
-	if s.From != "" {
-		s.Until = 0 // it has sent nothing, and does not know what was
+	s.Away = was.Away || was.Debt.Causes.Has(^Flipped)
+	if s.From != "" || was.Debt.Lacks() {
+		s.Until = 0 // it does not know what the sink has
 	}
 	s.From, s.Since = "", 0
 }
 
-// alone makes a region send everything above the horizon, since nobody can tell what was sent. Another region may have sent rows of
-// any window up to the latest time that a source is known to have reached.
+// alone makes a region go on although nobody can tell what was sent. Before format.Repair it sends everything above the horizon.
 func (s *Step) alone(shown int64) {
-	shown = max(shown, s.Sources.Latest())
+	if s.Format >= format.Repair {
+		s.succeedUnsure()
+		return
+	}
 	s.Rewind(s.Horizon)
 	s.From, s.Since, s.Until = "", 0, 0
+	s.suspect(shown)
+}
+
+// suspect notes that another region may have sent rows of any window, up to the latest time that a source is known to have reached.
+func (s *Step) suspect(shown int64) {
+	shown = max(shown, s.Sources.Latest())
 	s.Theirs = max(s.Theirs, shown)
 	s.doubt(shown)
 	if !mutant.On("hidden-rows-stay") {
@@ -315,6 +341,7 @@ func (s *Step) takeOver(c *Inherit) {
 	}
 	if c.Step == InheritCursors {
 		s.Rewind(crdt.MinTime)
+		s.Repairs = Repairs{Unreadable: s.Unreadable}
 		if !mutant.On("heir-forgets-the-correction") {
 			s.Corrections, s.Rescan = Corrections{max(s.Count, c.Corrections.Count), c.Corrections.Contested, c.Corrections.Doubt}, 0
 		}

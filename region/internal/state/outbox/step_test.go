@@ -107,7 +107,7 @@ func TestARowThatChangesWhileItIsSentIsSentAgain(t *testing.T) {
 func TestANewOwnerSendsNothingBeforeItKnowsWhatWasSent(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		g := newGeneration(t)
-		g.do("", func(s *Step) { s.Succeed("b", false, 2) })
+		g.do("", func(s *Step) { s.Succeed("b", false) })
 		g.do("what region b has sent is not known yet", plan(1, 20))
 		if g.box.Sent() != crdt.MinTime {
 			t.Error("the horizon does not wait for the heir")

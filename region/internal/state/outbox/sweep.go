@@ -24,7 +24,7 @@ func (o *State) Swept(id crdt.GenerationID, horizon int64) iter.Seq2[int64, int6
 			horizon = crdt.MinTime
 		}
 		for after, upTo := range timeline.Stretches(id) {
-			after, upTo = max(after, o.Partial, horizon), min(upTo, o.Open.To)
+			after, upTo = max(after, o.Partial, o.Debt.Skipped(), horizon), min(upTo, o.Open.To)
 			shown := o.Shown > after || o.Doubt != 0 && !mutant.On("sweeps-end-in-doubt")
 			if after < upTo && shown && !mutant.On("no-sweep") && !yield(after, upTo) {
 				return
@@ -61,6 +61,7 @@ func (s *Step) inheritSwept(c *Inherit) {
 	switch c.Step {
 	case InheritCursors: // they follow the owner's, and hold the horizon for it
 		s.Rewind(crdt.MinTime)
+		s.Repairs = Repairs{Unreadable: s.Unreadable}
 		s.Full, s.Partial = c.Full, c.Full
 		return
 	case InheritNothing:

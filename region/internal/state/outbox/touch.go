@@ -13,6 +13,19 @@ import (
 // be sent, and one at it that only the dirty ones are.
 const GlobalEnd = crdt.MaxTime - 1
 
+// LastEnd returns the end of the last window that is to be sent at a watermark; crdt.MinTime where there is none.
+func LastEnd(j *job.Job, watermark int64) int64 {
+	switch {
+	case j.Trigger.Set():
+		return GlobalEnd
+	case watermark == crdt.MaxTime:
+		return crdt.MinTime
+	case j.Window.Kind == keyspace.Session: // one can end at any time
+		return watermark
+	}
+	return j.Window.LastEnd(watermark)
+}
+
 // startSize is the size of a session's start in the key of its dirty row.
 const startSize = 8
 

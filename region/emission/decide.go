@@ -1,0 +1,245 @@
+package emission
+
+import (
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// verb is what a runner does in one step.
+type verb uint8
+
+const (
+	wait          verb = iota // for a change, or for some time
+	inherit                   // the former owner's account
+	awaitQuorum               // until enough regions know the owner
+	fenceOnly                 // end earlier writers for the sake of a rival
+	claim                     // open the outlet, and read its cursor
+	release                   // close the outlet, so that the next claim checks the sink again
+	renewCursor               // write the cursor again
+	openBatch                 // propose a plan
+	sendBatch                 // write and commit the open batch
+	closeBatch                // record that the sink has it
+	askRepair                 // add to the debt
+	noteOthers                // record that other regions have sent more
+	beginPass                 // begin to compare the sink with the shard
+	settlePass                // act on what a pass has found or written
+	retractHidden             // without a repair: retract what a lost owner may have shown
+	askRescan                 // without a repair: look for rivals' rows that a lost owner has left
+)
+
+// action is a runner's next step.
+type action struct {
+	verb   verb
+	pause  time.Duration // how long to wait at most, or before closeBatch
+	plan   *outbox.Plan  // of openBatch
+	causes outbox.Causes // of askRepair
+}
+
+// situation is all that a runner's next step depends on, in a region that emits. Its methods are pure.
+type situation struct {
+	*memory
+	st  *shard.State
+	g   *shard.Generation // as the outlet sees it
+	now time.Time
+
+	open        bool          // the outlet is
+	minInterval time.Duration // between the batches of the open outlet; 0 if it names none
+	renewEvery  time.Duration // how long the sink's cursor may go without being written
+	mustFence   bool          // see runner.mustFence
+	awaitsRival bool          // see runner.awaitsRival
+
+	othersSentMore bool // another region has told of rows that the outbox does not know
+	mayRetract     bool // the dirty rows have room for retractHidden
+	returned       bool // see runner.returned
+	others         standing
+	pass           phase
+	ordered        bool // an operator waits for a repair that is not owed yet
+}
+
+// decide returns the next step.
+func (s *situation) decide() action {
+	o := &s.g.Outbox
+	plan, pause := s.duePlan()
+	repair := s.repairStep()
+	switch {
+	case plan == nil && repair.verb == wait && !s.hasChores():
+		return action{verb: wait, pause: min(pause, repair.pause)}
+	case o.From != "":
+		return action{verb: inherit}
+	case !s.g.Job.Emit.EveryRegion && !s.st.EpochConfirmed():
+		return action{verb: awaitQuorum}
+	case s.returned:
+		return action{verb: askRescan}
+	case o.Open == nil && s.mustFence:
+		return action{verb: fenceOnly}
+	case o.Debt.Unsure && s.others == ahead: // else it would repeat or undo their last rows
+		return action{verb: wait, pause: accountPause}
+	case repair.verb == noteOthers:
+		return repair
+	case !s.open:
+		return action{verb: claim}
+	case o.Debt.Unsure || (s.stale(s.st, s.g) && !s.written(s.g)):
+		return action{verb: release}
+	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.g):
+		return action{verb: retractHidden}
+	case s.cursorExpiring():
+		return action{verb: renewCursor}
+	case s.written(s.g):
+		return action{verb: closeBatch, pause: s.doneIn()}
+	case !o.Void && s.awaitsRival:
+		return action{verb: wait, pause: accountPause}
+	case o.Open != nil && s.g.Fed():
+		return action{verb: sendBatch}
+	case o.Open == nil && repair.verb != wait:
+		return repair
+	case plan == nil:
+		return action{verb: wait, pause: pause}
+	case s.lingerLeft(plan) > 0:
+		return action{verb: wait, pause: s.lingerLeft(plan)}
+	}
+	return action{verb: openBatch, plan: plan}
+}
+
+// hasChores reports whether there is a step to take although no plan is due.
+func (s *situation) hasChores() bool {
+	_, begun := next(s.g)
+	return begun || s.cursorExpiring() || s.unwatched() || s.othersSentMore || s.mustFence || s.returned
+}
+
+// cursorExpiring says that the sink's cursor is to be written again.
+func (s *situation) cursorExpiring() bool {
+	return !s.committed.IsZero() && s.now.Sub(s.committed) >= s.renewEvery
+}
+
+// unwatched reports whether the sink could lose rows without this runner noticing.
+func (s *situation) unwatched() bool {
+	return probed(s.st, s.g) && !s.open && s.g.Outbox.Planned() > crdt.MinTime && !mutant.On("new-leader-trusts-the-sink")
+}
+
+// probed reports whether an outlet's cursor is written again and again, so that a loss shows while nothing is sent.
+func probed(st *shard.State, g *shard.Generation) bool {
+	kind := sinks.KindOf(g.Outbox.Outlet)
+	return kind.Volatile || (kind.FailsOver && st.Format >= format.Repair)
+}
+
+// duePlan returns the plan that is due, or else for how long none will be unless the shard changes.
+func (s *situation) duePlan() (*outbox.Plan, time.Duration) {
+	o := &s.g.Outbox
+	pause := min(checkEvery, s.renewEvery)
+	plan, begun := next(s.g)
+	if plan != nil {
+		plan = s.reorder(plan)
+	}
+	switch paging := s.pass == writing && !begun && s.g.Fed(); {
+	case paging && plan == nil:
+		return &outbox.Plan{Generation: s.g.ID, N: o.Last + 1, To: o.Full}, pause
+	case paging || plan == nil:
+		return plan, pause
+	}
+	if left := s.planned.Add(s.pace(plan)).Sub(s.now); left > 0 {
+		return nil, min(pause, left)
+	}
+	return plan, pause
+}
+
+// reorder lets new windows overtake a long row of partial ones that are being completed. In a sink that keeps time order, it makes them
+// wait for a repair instead, and may return nil.
+func (s *situation) reorder(plan *outbox.Plan) *outbox.Plan {
+	o := &s.g.Outbox
+	if o.Debt.Lacks() && (o.PassDue() || o.Partial < o.Debt.Skip) && keepsOrder(s.g) {
+		plan.To = min(plan.To, begin(s.g, plan.Partial))
+		if plan.To <= cursorFor(o, plan.Partial) && o.Pending == 0 {
+			return nil
+		}
+		return plan
+	}
+	if newest := o.Share.Clip(outbox.LastEnd(s.g.Job, s.g.Partial)); s.completing && newest > o.Partial && s.g.SendsPartial() {
+		plan.To = newest
+		plan.Partial = true
+	}
+	return plan
+}
+
+// keepsOrder reports whether an outlet's readers rely on windows that come in time order.
+func keepsOrder(g *shard.Generation) bool {
+	return slices.ContainsFunc(g.Job.Emit.SinksOf(g.Outbox.Outlet), func(s job.Sink) bool { return sinks.TraitsOf(s).Ordered })
+}
+
+// repairStep returns what a repair needs next, beside the batches that write its pages.
+func (s *situation) repairStep() action {
+	o := &s.g.Outbox
+	switch {
+	case o.Debt.Unsure || !s.g.Fed():
+	case s.othersSentMore && o.Compares(s.st.Format):
+		return action{verb: noteOthers}
+	case s.ordered:
+		return action{verb: askRepair, causes: outbox.Requested}
+	case s.pass == settling:
+		return action{verb: settlePass}
+	case s.pass != noPass || !(o.PassDue() || o.Away):
+	case s.now.Before(s.nextPass):
+		return action{verb: wait, pause: s.nextPass.Sub(s.now)}
+	case o.PassDue():
+		if s.mayCompare() {
+			return action{verb: beginPass}
+		}
+	case s.others == level:
+		return action{verb: askRepair, causes: outbox.Returned}
+	default:
+		return action{verb: wait, pause: othersEvery}
+	}
+	return action{verb: wait, pause: checkEvery}
+}
+
+// mayCompare reports whether a pass would be of use now: the cursors have passed all that they can of the debt's windows, and no origin's
+// state is being replaced.
+func (s *situation) mayCompare() bool {
+	o := &s.g.Outbox
+	if plan, _ := next(s.g); plan != nil && s.reorder(plan) != nil {
+		skips := cursorFor(o, plan.Partial) < min(plan.To, o.Debt.Skip)
+		if skips || o.Partial < min(plan.To, o.Debt.UpTo) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(s.g.Origins(), s.g.Discarded)
+}
+
+// hurries reports whether the next batch follows the last one at once, since that had no room for all.
+func (s *situation) hurries() bool {
+	return s.cut || s.cursor.Bounded || s.pass == writing || s.pass == settling
+}
+
+// doneIn returns how long a batch that the sink has waits before it is recorded as done. Other shards are still sending the same
+// window, and their rows need the processors more. The next batch would not begin sooner anyway.
+func (s *situation) doneIn() time.Duration {
+	if s.hurries() {
+		return 0
+	}
+	return s.closed.Add(linger * 3 / 4).Sub(s.now)
+}
+
+// lingerLeft returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
+func (s *situation) lingerLeft(plan *outbox.Plan) time.Duration {
+	switch {
+	case s.hurries() || skipsOnly(s.g, plan):
+		return 0
+	case s.minInterval > 0:
+		return s.planned.Add(s.minInterval).Sub(s.now)
+	case closes(s.g, plan):
+		return s.closed.Add(linger).Sub(s.now)
+	}
+	return s.planned.Add(linger).Sub(s.now)
+}
+
+// skipsOnly reports whether all of a plan's windows are left to a repair.
+func skipsOnly(g *shard.Generation, plan *outbox.Plan) bool {
+	return plan.To > cursorFor(&g.Outbox, plan.Partial) && plan.To <= g.Outbox.Debt.Skipped()
+}

@@ -1,0 +1,92 @@
+package emission
+
+import (
+	"hash/maphash"
+	"slices"
+	"sync"
+
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/repair"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// maxNames bounds a nameSet. A name that finds no room costs a repeated row at worst.
+const maxNames = 1 << 19
+
+// nameSet holds hashes of the rows that batches have sent since a survey began. It is safe for concurrent use.
+type nameSet struct {
+	partial int64 // the cursor at that time
+	seed    maphash.Seed
+
+	mu     sync.Mutex
+	hashes map[uint64]struct{}
+}
+
+func (s *nameSet) hash(n *repair.Name) uint64 {
+	return maphash.Comparable(s.seed, [3]uint64{uint64(n.Start), uint64(min(n.End, outbox.GlobalEnd)), maphash.Bytes(s.seed, n.Key)})
+}
+
+func (s *nameSet) add(n repair.Name) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.hashes) < maxNames {
+		s.hashes[s.hash(&n)] = struct{}{}
+	}
+}
+
+func (s *nameSet) has(n *repair.Name) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, ok := s.hashes[s.hash(n)]
+	return ok
+}
+
+// addDirty adds the rows that a batch is about to send.
+func (s *nameSet) addDirty(snap *shard.Snapshot, g *shard.Generation) error {
+	dirty, err := snap.DirtyRows(g, outbox.MaxDirty)
+	for _, m := range dirty {
+		n := repair.Name{End: m.End, Key: m.Key}
+		if g.Job.Window.Kind == keyspace.Session {
+			n.Key, n.Start, _ = m.Session()
+		} else {
+			n.Start = g.Job.Window.Start(m.End)
+		}
+		s.add(n)
+	}
+	return err
+}
+
+// watchers are the nameSets of an outlet's surveys. It is safe for concurrent use.
+type watchers struct {
+	mu   sync.Mutex
+	sets []*nameSet
+}
+
+func (w *watchers) add(partial int64) *nameSet {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := &nameSet{partial: partial, seed: maphash.MakeSeed(), hashes: map[uint64]struct{}{}}
+	w.sets = append(w.sets, s)
+	return s
+}
+
+func (w *watchers) remove(s *nameSet) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.sets = slices.DeleteFunc(w.sets, func(other *nameSet) bool { return other == s })
+}
+
+// note takes rows that a batch sends. Those of new windows need no room, since a survey leaves them to the batches anyway.
+func (w *watchers) note(rows []job.Row) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.sets {
+		for i := range rows {
+			if rows[i].Hidden || min(rows[i].End, outbox.GlobalEnd) <= s.partial {
+				s.add(nameOf(&rows[i]))
+			}
+		}
+	}
+}

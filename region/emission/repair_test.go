@@ -1,0 +1,208 @@
+package emission
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+func newScript(t *testing.T, job string, sink simSink) simScript {
+	w := newSimWorld(t, simJobs[job], takeovers, sink, 1)
+	return simScript{w, w.regions[0], w.regions[1], w.versions[0], w.versions[1]}
+}
+
+// sentBy returns what the sinks get during some events, and until all has settled. The rows must then be right.
+func (s simScript) sentBy(events func()) []simSent {
+	events()
+	before := len(s.sent())
+	s.settle()
+	s.check()
+	return s.sent()[before:]
+}
+
+// drain lets one region work alone, until something is so or for long enough.
+func (s simScript) drain(r *simRegion, until func() bool) {
+	for i := 0; i < 200 && (until == nil || !until()); i++ {
+		r.feed(s.v1.id)
+		r.send(s.v1)
+		r.send(s.v2)
+		r.send(s.versions[len(s.versions)-1])
+		r.survey()
+	}
+}
+
+// half has both regions take the first half of their logs.
+func (s simScript) half() {
+	for range simRecords / 2 {
+		s.a.take(s.v1, s.a)
+		s.b.take(s.v1, s.b)
+	}
+	s.level(s.a, s.v1)
+}
+
+func (s simScript) outbox(r *simRegion) *outbox.State {
+	return &r.State().Generation(s.v1.id).For(s.outlet).Outbox
+}
+
+func TestASinkThatIsRightGetsNothingAgain(t *testing.T) {
+	t.Parallel()
+	for _, job := range []string{"having", "session", "global", "stages", "stages global"} {
+		for _, sink := range []simSink{topics, oneTable} {
+			s := newScript(t, job, sink)
+			s.settle()
+			for name, event := range map[string]func(){
+				"a flip":    s.flip,
+				"a request": func() { s.owner.request(s.v1) },
+				"a takeover": func() {
+					s.takeOver()
+					s.owner.other.send(s.v1)
+				},
+			} {
+				if again := s.sentBy(event); len(again) > 0 {
+					t.Errorf("%s into %s, after %s: %v", job, sink, name, again)
+				}
+			}
+		}
+	}
+}
+
+func TestNewWindowsGoFirstAfterATakeover(t *testing.T) {
+	t.Parallel()
+	for _, sink := range []simSink{topics, oneTable, writeOnlyTopics} {
+		s := newScript(t, "partial", sink)
+		s.half()
+		s.drain(s.a, nil)
+		old, last := len(s.sent()), s.outbox(s.a).Full
+		s.takeOver()
+		for s.b.take(s.v1, s.b) {
+		}
+		s.hurry(s.b, s.v1)
+		s.drain(s.b, nil)
+		if sent := s.sent(); old == 0 || sent[old].row.end <= last {
+			t.Errorf("%s: windows up to %d were sent, and the new owner begins with %v", sink, last, sent[old])
+		}
+		if want := map[simSink]string{topics: Waiting, writeOnlyTopics: Unreadable}[sink]; repairState(s.outbox(s.b)) != want {
+			t.Errorf("%s: the repair is %q while the region is away, want %q", sink, repairState(s.outbox(s.b)), want)
+		}
+		s.settle()
+		s.check()
+	}
+}
+
+func TestNewWindowsOvertakeThoseThatAreBeingCompleted(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, "partial", topics)
+	for range simRecords * 2 / 3 {
+		s.a.take(s.v1, s.a)
+	}
+	s.hurry(s.a, s.v1)
+	s.drain(s.a, nil)
+	last := s.outbox(s.a).Partial
+	sent := s.sentBy(func() { s.read(s.v1) })
+	fresh := slices.IndexFunc(sent, func(x simSent) bool { return x.row.end > last })
+	if !slices.ContainsFunc(sent[fresh:], func(x simSent) bool { return x.row.end < last && x.held.Complete }) {
+		t.Errorf("the windows after %d wait for all that are completed: %v", last, sent)
+	}
+}
+
+func TestANewLeaderRepairsWhatIsLeftOfALoss(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, "tumbling", oneTable)
+	s.settle()
+	rows := len(s.table())
+	s.loseCommits(len(s.commits))
+	s.a.lead()
+	s.drain(s.a, func() bool { return len(s.table()) > rows/2 })
+	has := len(s.table())
+	if sent := s.sentBy(s.a.restart); has == rows || len(sent) != rows-has {
+		t.Errorf("the table had %d of %d rows, and gets %d", has, rows, len(sent))
+	}
+}
+
+func TestARepairOutranksAWrongRowAndWritesNoOther(t *testing.T) {
+	t.Parallel()
+	for _, job := range []string{"tumbling", "session", "stages", "every region"} {
+		s := newScript(t, job, oneTable)
+		s.settle()
+		for _, x := range s.table() {
+			x.held.Sum++
+			break
+		}
+		if got := s.a.runners[s.v1.id].dryRun(t.Context(), &order{}); got.Different != 1 || len(got.Examples) != 1 {
+			t.Errorf("%s: a dry run finds %+v", job, got)
+		}
+		if sent := s.sentBy(func() { s.a.request(s.v1) }); len(sent) != 1 {
+			t.Errorf("%s: the repair writes %v", job, sent)
+		}
+	}
+}
+
+func TestASinkThatIsAddedAgainGetsWhatHasChanged(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, "tumbling", oneTable)
+	s.half()
+	s.drain(s.a, nil)
+	had := s.table()
+	update := func(file string) {
+		s.a.must(&shard.UpdateGeneration{ID: s.v1.id, File: []byte(file), Meaning: s.v1.job.Meaning()})
+	}
+	update(strings.Replace(string(s.v1.job.File), tableSink, kafkaSink, 1))
+	s.read(s.v1)
+	update(string(s.v1.job.File))
+	for _, x := range s.sentBy(s.a.lead) {
+		if old, ok := had[x.row]; ok && old.held.Sum == x.held.Sum {
+			t.Errorf("it gets again: %v", x)
+		}
+	}
+}
+
+func TestALostOwnersRowsAreRetractedAlsoByALaterOwner(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, "tumbling", topics)
+	s.settle()
+	s.takeOver()
+	stale := s.sent()[0]
+	stale.row.key = `"stale"`
+	stale.held = &emit.Held{Row: stale.held.Row, Epoch: stale.held.Epoch, Sum: stale.held.Sum}
+	stale.held.Key = crdt.Text("stale").AppendKey(nil)
+	s.commits = append(s.commits, simCommit{s.a.name, s.v1.id, s.cursor(s.a.name, s.v1.id), []simSent{stale}})
+	s.drain(s.b, nil)
+	s.setCut(false)
+	if sent := s.sentBy(s.flip); len(sent) != 1 || !sent[0].retracted || sent[0].region != s.a.name {
+		t.Errorf("the next owner sends %v, want one retraction", sent)
+	}
+}
+
+func TestARepairLeavesOutWhatABatchHasSentSinceItsRead(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, "global", topics)
+	s.half()
+	s.drain(s.a, nil)
+	s.a.request(s.v1)
+	s.work(s.a)
+	for s.a.take(s.v1, s.a) {
+		s.work(s.a)
+	}
+	before := len(s.sent())
+	if s.drain(s.a, nil); len(s.sent()) > before || s.outbox(s.a).Debt.Owed() {
+		t.Errorf("the repair repeats %v, or has not ended", s.sent()[before:])
+	}
+}
+
+func TestARowThatATopicHasDroppedIsStillRetractedByACorrection(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, "tumbling", topics)
+	s.settle()
+	dropped := s.commits
+	s.commits = lists.Map(dropped, func(c simCommit) simCommit { return simCommit{c.region, c.by, c.cursor, nil} })
+	s.correct(s.a, s.v2)
+	s.settle()
+	copy(s.commits, dropped) // a consumer has them
+	s.check()
+}

@@ -1,0 +1,120 @@
+package emission
+
+import (
+	"cmp"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/region/internal/repair"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// The states of a repair, as the API and the metrics name them.
+const (
+	Running    = "running"
+	Waiting    = "waiting"    // for another region's target
+	Open       = "open"       // only for windows that have not closed here
+	Unreadable = "unreadable" // the sink gets all rows again instead
+	Failed     = "failed"
+	Done       = "done"
+)
+
+// Report is the state of one outlet's repair.
+type Report struct {
+	Sink, State string
+	Causes      []string
+	Detail      string // what it waits for, or why it can't read
+
+	Read, Equal, Missing, Different, Extra, Written uint64
+	Examples                                        []string
+
+	of *survey // which goes on reading, or nil
+}
+
+// current returns the report with the latest count of its survey.
+func (r Report) current() Report {
+	if r.of != nil {
+		r.Read = r.of.read.Load()
+	}
+	return r
+}
+
+// take adds the results of a survey that has ended.
+func (r *Report) take(s *survey) {
+	r.Read = s.read.Load()
+	r.Equal = s.tally[repair.Equal]
+	r.Missing = s.tally[repair.Missing]
+	r.Different = s.tally[repair.Different]
+	r.Extra = s.tally[repair.Extra]
+	r.Examples = s.examples
+	r.of = nil
+}
+
+// repairState returns the state of an outbox's repair, or "" if there is nothing to say.
+func repairState(o *outbox.State) string {
+	switch {
+	case o.PassDue():
+		return Running
+	case o.Away:
+		return Waiting
+	case o.Debt.Owed():
+		return Open
+	case o.Unreadable && sinks.KindOf(o.Outlet).Readable:
+		return Unreadable
+	}
+	return ""
+}
+
+func (r *runner) describeRepair(g *shard.Generation) Report {
+	report := Report{Sink: r.sink, State: repairState(&g.Outbox), Causes: g.Outbox.Debt.Causes.Names(), Detail: r.attempts.why()}
+	if report.State != Running {
+		report.Detail = cmp.Or(report.Detail, r.lastWhy)
+	}
+	switch p := r.pass; {
+	case p == nil:
+	case p.phase() == surveying:
+		report.of = p.survey
+	case p.unread: // it knows of no row whether it differs
+		report.Written = p.written
+	default:
+		report.take(p.survey)
+		report.Written = p.written
+	}
+	return report
+}
+
+// publish shows the state of the repair to the metrics and to Repairs. g is nil if the region does not send.
+func (r *runner) publish(g *shard.Generation) {
+	was := r.report.Load()
+	now := &noReport
+	if g != nil && repairState(&g.Outbox) != "" {
+		now = new(r.describeRepair(g))
+	}
+	r.report.Store(now)
+	r.e.c.Metrics.setOwed(r.job, r.sink, was.State, now.State)
+}
+
+var noReport Report
+
+// Repairs lists the repairs that a generation's outlets owe, and the sinks that may not be read.
+func (e *Emission) Repairs(id crdt.GenerationID) (list []Report) {
+	st := e.c.Replica.State()
+	g := st.Generation(id)
+	if g == nil || !st.Emits(g) {
+		return nil
+	}
+	for outlet, box := range g.Outboxes() {
+		var report Report
+		if r, runs := e.runners.Runner(outletID{id, outlet}); runs {
+			report = r.report.Load().current()
+		}
+		report.Sink = outlet
+		report.State = repairState(box)
+		report.Causes = box.Debt.Causes.Names()
+		if report.State != "" {
+			list = append(list, report)
+		}
+	}
+	return list
+}

@@ -1,0 +1,213 @@
+package emission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// evidence is what a leader knows of a sink when it has fenced it.
+type evidence struct {
+	found  []string // the region's own cursors
+	last   *cursor  // the highest of them, or nil
+	others []cursor // of the regions that share the target
+	stored cursor   // the last one that this runner has committed
+	told   int64    // how far other regions say that they have sent
+	alone  bool     // there are none
+}
+
+// diagnose returns the repair that a sink needs; without Causes it needs none. It is a pure function.
+func diagnose(st *shard.State, g *shard.Generation, e evidence) *outbox.Repair {
+	o := &g.Outbox
+	c := &outbox.Repair{Step: outbox.RepairAsk, UpTo: o.Partial, Shown: crdt.MinTime}
+	sent, shared := e.sent(g)
+	if e.lost(st, g) {
+		c.Causes |= outbox.LostCommits
+	}
+	if len(e.found) == 0 { // it may have the open batch
+		c.UpTo = o.Planned()
+	}
+	if (sent > o.MayHaveShown() && !o.Debt.Unsure) || e.forgotten(st, o) {
+		c.Causes |= outbox.OldState
+	}
+	if o.Debt.Unsure {
+		c.Causes |= outbox.NewOwner
+		c.Shown = e.told
+	}
+	first := g.Stage(0)
+	complete := outbox.LastEnd(g.Job, first.WatermarkOf(g.Number(), first.Watermark))
+	switch {
+	case shared:
+	case o.Debt.Unsure && e.told > crdt.MinTime:
+		sent = max(sent, outbox.LastEnd(g.Job, min(e.told, first.WatermarkOf(g.Number(), first.Partial))))
+	case (o.Debt.Unsure && !e.alone) || (c.Causes.Has(outbox.OldState) && e.last != nil && !e.last.Tells):
+		sent = max(sent, complete)
+	}
+	c.UpTo = max(c.UpTo, sent)
+
+	sameEpoch := e.last != nil && e.last.Epoch == uint64(st.Epoch())
+	if sameEpoch {
+		c.Count = e.last.Count
+	}
+	if c.Causes == 0 && !sameEpoch && !g.Job.Emit.EveryRegion && sinks.KindOf(o.Outlet).FailsOver && o.Partial > crdt.MinTime {
+		c.Causes = outbox.Flipped
+	}
+	return c
+}
+
+// sent returns the window end up to which the cursors say that rows were sent, and whether other owners' cursors are among them.
+func (e *evidence) sent(g *shard.Generation) (end int64, shared bool) {
+	end = crdt.MinTime
+	if e.last != nil && e.last.Tells {
+		end = e.last.Sent
+	}
+	for _, c := range e.others {
+		if c.Tells && !g.Job.Emit.EveryRegion {
+			end = max(end, c.Sent)
+			shared = true
+		}
+	}
+	return end, shared
+}
+
+// lost reports whether the sink may lack a commit.
+func (e *evidence) lost(st *shard.State, g *shard.Generation) bool {
+	o := &g.Outbox
+	switch {
+	case sinks.KindOf(o.Outlet).Volatile && mayLack(st, g, e.found):
+		return true
+	case slices.Contains(e.found, ""): // it keeps no cursor, or an operator has set it back
+		return false
+	case e.last == nil:
+		return o.Written > 0 || e.stored.Epoch > 0 || (o.Open != nil && !o.Void)
+	}
+	return e.last.N < max(o.Written, e.stored.N) || e.last.Epoch < e.stored.Epoch
+}
+
+// forgotten reports whether the region has written a cursor of which its outbox knows nothing.
+func (e *evidence) forgotten(st *shard.State, o *outbox.State) bool {
+	if e.last == nil {
+		return false
+	}
+	addedAgain := !e.last.Tells && e.last.N < o.Last && o.MayHaveShown() == crdt.MinTime
+	return addedAgain || e.last.Behind || e.last.Member != st.Ownership().Incarnation || e.last.N > o.Last || e.last.Index > st.Index
+}
+
+// resumeRepairing is resume from format.Repair on. The debt is recorded before the cursor is written, so a crash between the two asks again.
+func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.Generation, found []string, c cursor, begin bool) error {
+	others, err := r.otherCursors(ctx)
+	if err != nil {
+		return err
+	}
+	last, _ := lastCursor(found) // resumePoint has read them
+	e := evidence{found: found, last: last, others: others, stored: r.stored, told: r.e.c.Others.Shown(g), alone: len(r.e.otherRegions(st)) == 0}
+	ask := diagnose(st, g, e)
+	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, r.e.now()) {
+		return errReplaying
+	}
+	if ask.Causes.Has(outbox.LostCommits) {
+		r.e.c.Metrics.bySink.refills.WithLabelValues(r.job, r.sink).Inc()
+		r.logger.Warn("the sink has lost rows that it had committed, or may have; it is repaired", "job", g.Name)
+	}
+	if ask.Causes != 0 {
+		if err := r.proposeRepair(ctx, st, ask); err != nil {
+			return fmt.Errorf("ask for a repair: %w", err)
+		}
+	}
+	if ask.Causes.Has(^outbox.Flipped) { // the open batch is cancelled
+		c.N, c.Index, c.Bounded = g.Outbox.Last, st.Index, false
+		r.own = sent{end: crdt.MinTime}
+		r.last = lastBatch{}
+		begin = true
+	}
+	c.Behind = false
+	if !begin {
+		r.continueFrom(c)
+		r.stored = c
+		return nil
+	}
+	end, _ := e.sent(g)
+	c.tell(g, max(end, g.Outbox.Partial))
+	c.Count = max(c.Count, ask.Count)
+	return r.write(ctx, c)
+}
+
+// otherCursors returns the cursors of the regions that share the target, as far as this build can read them.
+func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
+	neighbors, ok := r.outlet.Sink().(emit.Neighbors)
+	if !ok {
+		return nil, nil
+	}
+	texts, err := neighbors.OtherCursors(ctx)
+	if err != nil {
+		r.outlet.Close()
+		return nil, fmt.Errorf("read the other regions' cursors: %w", err)
+	}
+	for _, text := range texts {
+		if c, err := parseCursor(text); err == nil {
+			list = append(list, c)
+		}
+	}
+	r.sharesTarget.Store(len(texts) > 0)
+	return list, nil
+}
+
+// probe writes the cursor again, which fails if the sink has lost it. Where all regions write the same rows to one target, it also takes
+// over a rank that another region's repair has raised, or the target would ignore this region from then on.
+func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.Generation) error {
+	if err := r.write(ctx, r.cursor); err != nil || !g.Job.Emit.EveryRegion || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
+		return err
+	}
+	others, err := r.otherCursors(ctx)
+	for _, c := range others {
+		if c.Count > g.Outbox.Count {
+			return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAsk, Causes: outbox.Returned, Count: c.Count})
+		}
+	}
+	return err
+}
+
+// errReplaying says that a region sends nothing while it reads records again whose rows the sink has.
+var errReplaying = errors.New("the sink is ahead of this region's state, which is catching up")
+
+// A region whose state is older than its sink waits until it has caught up, for at most replayWithin, and replayIdle without a record.
+const (
+	replayIdle   = 3 * time.Second
+	replayWithin = time.Minute
+)
+
+// replay is the progress of such a region. A repair before its end would take rows back to older values.
+type replay struct {
+	read         uint64
+	began, moved time.Time
+}
+
+// goesOn takes the records that the shard has read and those that the sink reflects, and reports whether to wait.
+func (p *replay) goesOn(read, goal uint64, now time.Time) bool {
+	if p.began.IsZero() {
+		p.began = now
+	}
+	if read != p.read || p.moved.IsZero() {
+		p.read = read
+		p.moved = now
+	}
+	return read < goal && now.Sub(p.moved) < replayIdle && now.Sub(p.began) < replayWithin
+}
+
+// recordsRead adds up the offsets of a generation's sources.
+func recordsRead(g *shard.Generation) (sum uint64) {
+	for _, region := range g.Origins() {
+		for s := range g.Sources(region) {
+			sum += uint64(max(s.Point.Offset, 0))
+		}
+	}
+	return sum
+}

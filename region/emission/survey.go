@@ -1,0 +1,389 @@
+package emission
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/repair"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+const (
+	// maxExamples bounds the differences that a survey describes.
+	maxExamples = 3
+	// absentWithin is how long missing rows wait for the target of a region whose sources can't be read either.
+	absentWithin = 3 * time.Second
+)
+
+// survey reads an outlet's targets and compares them with the shard, while batches go on. It takes its view of the shard after the read,
+// so that a target is never ahead of it. Where the view is ahead, the row is dirty or in sent.
+type survey struct {
+	r *runner // of which it uses only what never changes
+
+	// These are fixed when it begins.
+	g       *shard.Generation
+	epoch   uint64
+	base    uint64          // see cursor.Base
+	after   int64           // it compares the windows that end later
+	regions []crdt.RegionID // whose targets it reads too, if they keep history
+	leftOut []crdt.RegionID // those of them that an operator has left out
+	beside  bool            // see repair.Rules
+	blind   bool            // some target is left out, and its rows are replaced
+	unread  bool            // that is so of the region's own
+	dry     bool            // nothing will be written
+	sent    *nameSet
+
+	read atomic.Uint64             // versions, so far
+	keep func(*repair.Entry) error // takes a difference
+
+	// These are its results.
+	tally       [repair.Verdicts]uint64
+	examples    []string
+	corrections uint64 // see repair.Comparison
+	ahead       int64  // the last window that a target has and the cursors have not passed; crdt.MinTime for none
+	differences repair.Spool
+}
+
+// newSurvey begins to note what batches send. The survey must be closed.
+func (r *runner) newSurvey(st *shard.State, g *shard.Generation, without []crdt.RegionID) *survey {
+	s := &survey{r: r, g: g, epoch: uint64(st.Epoch()), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
+	s.differences.Dir = r.e.c.Scans.Dir
+	others := r.e.otherRegions(st)
+	if g.Job.Emit.EveryRegion {
+		s.beside = r.sharesTarget.Load() && len(others) > 0
+	} else if !r.sharesTarget.Load() {
+		s.regions = slices.DeleteFunc(others, func(region crdt.RegionID) bool { return slices.Contains(without, region) })
+	}
+	return s
+}
+
+func (s *survey) close() {
+	s.r.watchers.remove(s.sent)
+	s.differences.Close()
+}
+
+// regionError says that another region's target was not read.
+type regionError struct {
+	region crdt.RegionID
+	error
+}
+
+func (e *regionError) Error() string { return fmt.Sprintf("the target in %s: %v", e.region, e.error) }
+func (e *regionError) Unwrap() error { return e.error }
+
+// errSilent says that a region is not worth waiting for.
+var errSilent = errors.New("the region does not answer")
+
+// bySessions reports whether the survey relates the sessions of a key to each other.
+func (s *survey) bySessions() bool { return s.g.Job.Window.Kind == keyspace.Session && !s.unread }
+
+func (s *survey) newSorter() *repair.Sorter {
+	if s.bySessions() {
+		return repair.NewSorter(s.differences.Dir, repair.ByKey)
+	}
+	return repair.NewSorter(s.differences.Dir, repair.ByWindow)
+}
+
+// run fills in the results. The topics of an outlet get the same rows in one transaction, so the first stands for all. Only people make
+// them differ, so only their requests read the others.
+func (s *survey) run(ctx context.Context) error {
+	sinks := uint32(len(s.g.Job.Emit.SinksOf(s.r.sink)))
+	if sinks == 1 || s.unread || !(s.dry || s.g.Outbox.Debt.Causes.Has(outbox.Requested)) {
+		s.keep = s.differences.Add
+		return s.runSink(ctx, 0)
+	}
+	union := s.newSorter()
+	defer union.Close()
+	s.keep = union.Add
+	for place := range sinks {
+		if err := s.runSink(ctx, place); err != nil {
+			return err
+		}
+	}
+	return union.Drain(s.differences.Add)
+}
+
+// runSink is run for one of the outlet's sinks.
+func (s *survey) runSink(ctx context.Context, place uint32) error {
+	scans := s.r.e.c.Scans
+	entries := s.newSorter()
+	defer entries.Close()
+	if s.unread {
+		return s.compare(ctx, entries, nil)
+	}
+	take := func(e *repair.Entry) error {
+		s.read.Add(1)
+		if e.Kind == repair.Version {
+			if !s.g.Outbox.Share.Serves(e.End) {
+				return nil
+			}
+			s.ahead = max(s.ahead, min(e.End, outbox.GlobalEnd))
+		}
+		return entries.Add(e)
+	}
+	spec := s.r.e.readSpec(s.g, place)
+	target, err := scans.Open(ctx, spec)
+	if err != nil {
+		return err
+	}
+	history := target.History()
+	target.Close()
+	for i := 0; history && i < len(s.regions); i++ {
+		if err := s.readRegion(ctx, s.regions[i], place, take); err != nil {
+			return &regionError{s.regions[i], err}
+		}
+	}
+	return scans.Read(ctx, spec, s.after, take, func(target emit.Target) error { return s.compare(ctx, entries, target) })
+}
+
+// readRegion reads the target of another region through that region.
+func (s *survey) readRegion(ctx context.Context, region crdt.RegionID, place uint32, take func(*repair.Entry) error) error {
+	if slices.Contains(s.leftOut, region) {
+		return errLeftOut
+	}
+	others := s.r.e.c.Others
+	if slices.Contains(others.Silent(silentAfter), region) {
+		return errSilent
+	}
+	began := time.Now()
+	q := shard.SinkRead{Generation: s.g.ID, Outlet: s.r.sink, Place: place, Epoch: s.epoch, After: s.after}
+	return others.Held(ctx, region, q, func(chunk []byte) error {
+		if s.read.Load() == 0 && len(chunk) == 0 && s.g.Outbox.Debt.Lacks() && s.g.AbsentSources(region) > 0 && time.Since(began) > absentWithin {
+			return errSilent
+		}
+		return repair.DecodeHeld(chunk, take)
+	})
+}
+
+// compare adds the shard's rows to what the targets hold, and judges them. target is nil if it can't be read.
+func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emit.Target) error {
+	end, err := s.r.e.c.Scans.Turn(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	var c *repair.Comparison
+	err = s.r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) error {
+		if !g.Fed() {
+			return nil
+		}
+		upTo := max(s.g.Outbox.Partial, g.Outbox.Planned())
+		if s.ahead <= upTo || s.beside {
+			s.ahead = crdt.MinTime
+		}
+		c = &repair.Comparison{Rules: s.rules(snap, g, upTo), Found: s.found}
+		if s.dry {
+			if err := s.sent.addDirty(snap, g); err != nil {
+				return err
+			}
+		}
+		if s.blind || (target.History() && g.Outbox.Debt.Causes.Has(outbox.Corrected)) {
+			if err := s.addRivals(snap, g, entries); err != nil {
+				return err
+			}
+		}
+		return s.addOwn(ctx, snap, g, spanOf(s.after, upTo), &c.Rules, entries, target)
+	})
+	if err != nil {
+		return err
+	}
+	if c == nil {
+		return errors.New("the job's rows can't be read now")
+	}
+	err = entries.Drain(func(e *repair.Entry) error { return cmp.Or(ctx.Err(), c.Add(e)) })
+	if err == nil {
+		err = c.Flush()
+	}
+	for verdict, rows := range c.Tally {
+		s.tally[verdict] += rows
+	}
+	s.corrections = max(s.corrections, c.Corrections)
+	return err
+}
+
+func (s *survey) rules(snap *shard.Snapshot, g *shard.Generation, upTo int64) repair.Rules {
+	o := &g.Outbox
+	rules := repair.Rules{
+		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Job), Every: g.Job.Trigger.Count,
+		Sessions: s.bySessions(), Blind: s.blind, Beside: s.beside, Strict: s.dry || o.Debt.Causes.Has(outbox.Requested|outbox.Removed),
+		Sent: s.sent.has,
+		Covers: func(n *repair.Name) bool {
+			return n.End > s.after && min(n.End, outbox.GlobalEnd) <= upTo && holds(g, n)
+		},
+	}
+	if !rules.Counts {
+		rules.Revision += s.base + snap.Index + 1
+	}
+	return rules
+}
+
+// holds reports whether an outlet's generation can tell what a row is to be.
+func holds(g *shard.Generation, n *repair.Name) bool {
+	return n.End > g.Horizon && g.Outbox.Share.Serves(n.End) && !g.Job.Window.HeadLost(n.Start, g.Horizon)
+}
+
+// belowCount reports whether a row has too few records for its trigger.
+func belowCount(j *job.Job, row *job.Row) bool {
+	return !outbox.Sweeps(j) && row.Revision < j.Trigger.Count
+}
+
+// addOwn adds the shard's rows, each with the sum that the target would have.
+func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Generation, span job.Span, rules *repair.Rules,
+	entries *repair.Sorter, target emit.Target) error {
+	page := spareRows.Get().(*rowBuffer)
+	defer page.free()
+	flush := func() error {
+		if len(page.rows) == 0 {
+			return nil
+		}
+		defer page.reset()
+		expected, err := target.Expect(ctx, page.rows)
+		for i := 0; i < len(expected) && err == nil; i++ {
+			e := s.entryOf(&page.rows[i], rules)
+			e.Sum = expected[i].Sum
+			if s.mayLack(expected[i]) {
+				e.Flags |= repair.Optional
+			}
+			err = entries.Add(&e)
+		}
+		return err
+	}
+	span.Hidden = rules.Counts
+	if rules.Sessions { // an open one may have swallowed some that were sent
+		span.To = crdt.MaxTime
+	}
+	err := snap.Rows(g, span, func(row *job.Row) error {
+		switch e := s.entryOf(row, rules); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case s.blind && belowCount(g.Job, row):
+			return nil
+		case e.Kind == repair.Hidden || target == nil:
+			return entries.Add(&e)
+		}
+		if page.keep(*row); len(page.rows) < batchRows {
+			return nil
+		}
+		return flush()
+	})
+	if err != nil {
+		return err
+	}
+	return flush()
+}
+
+// mayLack reports whether a row that the target lacks is left alone. One that it would reject is written if it may never have been sent,
+// so that it is counted and put aside. And a sweep must find every row sent again.
+func (s *survey) mayLack(e emit.Expected) bool {
+	unsentReject := e.Sum == 0 && !s.dry && s.g.Outbox.Debt.Lacks()
+	return !e.Kept && !unsentReject && !s.sweeps()
+}
+
+// sweeps reports whether pages end with a sweep, for rows that nobody can name.
+func (s *survey) sweeps() bool { return s.blind && outbox.Sweeps(s.g.Job) }
+
+// entryOf returns a row of the shard without its sum.
+func (s *survey) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
+	e := repair.Entry{Name: nameOf(row), Kind: repair.Shown, Epoch: s.epoch, Revision: rules.Revision}
+	if rules.Counts {
+		e.Revision += row.Revision
+	}
+	if row.Hidden || belowCount(s.g.Job, row) {
+		e.Kind = repair.Hidden
+		e.Flags = repair.Final
+		return e
+	}
+	if row.Complete {
+		e.Flags = repair.Final
+	}
+	o := &s.g.Outbox
+	end := min(row.End, outbox.GlobalEnd)
+	if end > o.Partial || (row.Complete && end > o.Full) || (s.unread && end > o.Debt.UpTo) {
+		e.Flags |= repair.Coming
+	}
+	return e
+}
+
+func nameOf(row *job.Row) repair.Name {
+	return repair.Name{Start: row.Start, End: row.End, Key: row.Key}
+}
+
+// addRivals adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
+// the part of a topic that its retention has dropped, which consumers still have.
+func (s *survey) addRivals(snap *shard.Snapshot, g *shard.Generation, entries *repair.Sorter) error {
+	contested := g.Outbox.Contested
+	if outbox.Sweeps(g.Job) {
+		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.Debt.Skipped()}
+	}
+	for _, rival := range snap.Rivals(g) {
+		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(rival.Job), Hidden: s.blind}
+		if contested.Empty() || span.From >= span.To || !retractable(rival.Job, g.Job) {
+			continue
+		}
+		err := snap.Rows(rival, span, func(row *job.Row) error {
+			if row.Start >= contested.UpTo {
+				return nil
+			}
+			return entries.Add(&repair.Entry{Name: nameOf(row), Kind: repair.Version})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var verdictNames = [repair.Verdicts]string{repair.Missing: "missing", repair.Different: "different", repair.Extra: "extra"}
+
+// found takes a difference.
+func (s *survey) found(n *repair.Name, v repair.Verdict) error {
+	if len(s.examples) < maxExamples {
+		s.examples = append(s.examples, verdictNames[v]+": "+describe(s.g.Job, n))
+	}
+	if s.dry {
+		return nil
+	}
+	return s.keep(&repair.Entry{Name: *n})
+}
+
+// describe names a row for a person.
+func describe(j *job.Job, n *repair.Name) string {
+	values, _ := j.DecodeKey(n.Key) // a key that is none is shown empty
+	text := fmt.Sprintf("%.200s", j.AppendKey(nil, values))
+	if n.End == crdt.MaxTime {
+		return text
+	}
+	return text + " in the window that ends at " + time.UnixMilli(n.End).UTC().Format(time.RFC3339Nano)
+}
+
+// Held serves another region's survey: it calls see with what this region's target holds of the shard.
+// It fails until this region has yielded to the caller's epoch and has no batch in flight. Any replica can answer.
+func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.Entry) error) error {
+	st := e.c.Replica.State()
+	g := st.Generation(q.Generation).For(q.Outlet)
+	if g == nil || int(q.Place) >= len(g.Job.Emit.SinksOf(q.Outlet)) {
+		return errors.New("the region does not know the sink")
+	}
+	writes := func(g *shard.Generation) bool { return g.Outbox.Open != nil }
+	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Rivals(g), writes) {
+		return errors.New("the region may still write there")
+	}
+	return e.c.Scans.Read(ctx, e.readSpec(g, q.Place), q.After, see, nil)
+}
+
+// readSpec describes one of an outlet's sinks for reading.
+func (e *Emission) readSpec(g *shard.Generation, place uint32) emit.Spec {
+	spec := e.spec(g, g.Outbox.Outlet, 0)
+	spec.Sinks = spec.Sinks[place : place+1]
+	return spec
+}

@@ -1,0 +1,143 @@
+package repair
+
+import (
+	"container/heap"
+	"slices"
+)
+
+const (
+	// runEntries and runKeyBytes bound what a Sorter sorts in memory.
+	runEntries  = 1 << 15
+	runKeyBytes = 2 << 20
+	// maxRuns bounds the runs that it merges, each with up to two blocks in memory.
+	maxRuns = 128
+)
+
+// Sorter sorts any number of entries in about 12 MiB. Of those with one name and kind it keeps the highest, so its file grows with the
+// names of a target and not with their versions. It must be closed.
+type Sorter struct {
+	order   Order
+	most    int // runEntries, less in tests
+	entries []Entry
+	keys    []byte // what entries point into
+	spool   *Spool
+	runs    []*Run
+}
+
+// NewSorter returns a Sorter that spills into a directory.
+func NewSorter(dir string, order Order) *Sorter {
+	return &Sorter{order: order, most: runEntries, spool: &Spool{Dir: dir}}
+}
+
+// Add adds a copy of an entry.
+func (s *Sorter) Add(e *Entry) error {
+	s.keys = append(s.keys, e.Key...)
+	s.entries = append(s.entries, *e)
+	s.entries[len(s.entries)-1].Key = s.keys[len(s.keys)-len(e.Key):]
+	switch {
+	case len(s.entries) < s.most && len(s.keys) < runKeyBytes:
+		return nil
+	case len(s.runs) < maxRuns:
+		return s.spill()
+	}
+	merged := &Spool{Dir: s.spool.Dir}
+	err := s.Drain(merged.Add)
+	s.spool.Close()
+	s.spool = merged
+	s.runs = []*Run{merged.Cut()}
+	return err
+}
+
+// spill makes a run of the entries in memory.
+func (s *Sorter) spill() error {
+	if len(s.entries) == 0 {
+		return nil
+	}
+	sorted := make([]*Entry, len(s.entries))
+	for i := range sorted {
+		sorted[i] = &s.entries[i]
+	}
+	slices.SortFunc(sorted, s.order)
+	for _, e := range sorted {
+		if err := s.spool.Add(e); err != nil {
+			return err
+		}
+	}
+	s.runs = append(s.runs, s.spool.Cut())
+	s.entries = s.entries[:0]
+	s.keys = s.keys[:0]
+	return nil
+}
+
+// Drain calls see with the entries in order, and forgets them. see may keep a copy of its argument.
+func (s *Sorter) Drain(see func(*Entry) error) error {
+	if err := s.spill(); err != nil {
+		return err
+	}
+	m := &merge{order: s.order}
+	for _, run := range s.runs {
+		first, err := run.Next()
+		if err != nil {
+			return err
+		}
+		heap.Push(m, &head{first, run})
+	}
+	s.runs = nil
+	for best := new(Entry); m.Len() > 0; {
+		if err := m.next(best); err != nil {
+			return err
+		}
+		if err := see(best); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close frees the Sorter's file.
+func (s *Sorter) Close() { s.spool.Close() }
+
+// head is a run with its next entry.
+type head struct {
+	Entry
+	rest *Run
+}
+
+// merge is a heap of the runs that have entries left.
+type merge struct {
+	order Order
+	heads []*head
+}
+
+// next takes all entries of the least name and kind, and sets best to the highest.
+func (m *merge) next(best *Entry) (err error) {
+	*best = m.heads[0].Entry
+	for m.Len() > 0 && m.order(best, &m.heads[0].Entry) == 0 {
+		h := m.heads[0]
+		switch rank := byRank(&h.Entry, best); {
+		case rank > 0:
+			*best = h.Entry
+		case rank == 0 && h.Sum != best.Sum: // a consumer may have kept either
+			best.Sum = 0
+		}
+		if !h.rest.More() {
+			heap.Pop(m)
+			continue
+		}
+		if h.Entry, err = h.rest.Next(); err != nil {
+			return err
+		}
+		heap.Fix(m, 0)
+	}
+	return nil
+}
+
+func (m *merge) Len() int           { return len(m.heads) }
+func (m *merge) Less(i, j int) bool { return m.order(&m.heads[i].Entry, &m.heads[j].Entry) < 0 }
+func (m *merge) Swap(i, j int)      { m.heads[i], m.heads[j] = m.heads[j], m.heads[i] }
+func (m *merge) Push(h any)         { m.heads = append(m.heads, h.(*head)) }
+
+func (m *merge) Pop() any {
+	m.heads = m.heads[:len(m.heads)-1]
+	return nil
+}

@@ -1,0 +1,392 @@
+package outbox
+
+import (
+	"encoding/binary"
+	"math/bits"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Causes is a set of reasons for a repair.
+type Causes uint32
+
+// The causes. The numbers are stored on disk.
+const (
+	NewOwner    Causes = 1 << iota // who has no account of what was sent
+	LostCommits                    // the sink's cursor is behind the outbox
+	OldState                       // the sink's cursor is ahead of the outbox: a restore, or a sink that was added again
+	Corrected                      // windows that were sent have gone to another generation
+	Rewritten                      // any row may have changed: a state join, a seal, or another trigger
+	Requested                      // by an operator
+	Flipped                        // the sink may have lost the former owner's last commits
+	Returned                       // a region is back whose target could not be read
+	Removed                        // a region's target counts as empty from now on
+	Overflowed                     // there were too many dirty rows to remember those that are gone
+	Remainder                      // the sink has rows of windows that were open during the last pass
+	Upgraded                       // before format.Repair, rows were voided without a retraction
+
+	// lacking are the causes after which rows are missing unless a repair sends them.
+	lacking = NewOwner | LostCommits | OldState | Corrected | Rewritten
+)
+
+var causeNames = []string{"new owner", "lost commits", "older state", "correction", "replaced state", "request", "flip",
+	"returned region", "removed region", "too many changes", "open windows", "upgrade"}
+
+// Has reports whether any of some causes is in the set.
+func (c Causes) Has(some Causes) bool { return c&some != 0 }
+
+// Names lists the causes in words.
+func (c Causes) Names() (names []string) {
+	for ; c != 0; c &= c - 1 {
+		names = append(names, causeNames[bits.TrailingZeros32(uint32(c))])
+	}
+	return names
+}
+
+// Debt is a repair that an outbox owes its sink. It names windows, never rows: a leader finds those by a pass over the target.
+// The zero value owes nothing.
+type Debt struct {
+	// Asked is the index of the last command that added to the debt. A pass that began before it pays nothing.
+	Asked  uint64
+	Causes Causes
+	// The windows that end in (After, UpTo] are to be compared, each once the cursors have passed it. The last pass came up to Seen.
+	After, UpTo, Seen int64
+	// Skip is the window end up to which batches move the cursors without sending, so that new windows go first. It is at most UpTo.
+	Skip int64
+	// Again is where one more pass has to begin after the present one; crdt.MaxTime for none.
+	Again int64
+	// Fresh says that a pass is due wherever the cursors are.
+	Fresh bool
+	// Unsure says that a new owner has yet to learn its Skip, and plans nothing.
+	Unsure bool
+}
+
+// Owed reports whether there is a debt.
+func (d *Debt) Owed() bool { return d.Causes != 0 }
+
+// Lacks reports whether the sink may lack rows that no batch will send.
+func (d *Debt) Lacks() bool { return d.Causes.Has(lacking) }
+
+// Skipped returns Skip, or crdt.MinTime without a debt.
+func (d *Debt) Skipped() int64 {
+	if !d.Owed() {
+		return crdt.MinTime
+	}
+	return d.Skip
+}
+
+// Repairs is what an outbox has from format.Repair on.
+type Repairs struct {
+	Debt Debt
+	// Away says that another region's target is yet to be read. It changes hands with the cursors.
+	Away bool
+	// Unreadable says that the last pass could not read the region's own target.
+	Unreadable bool
+	// Written is the number of the last batch that this owner has committed to the sink. An older cursor shows a loss.
+	Written uint64
+}
+
+// PassDue reports whether any of the debt can be paid now. The rest is for windows that are still open.
+func (o *State) PassDue() bool {
+	d := &o.Debt
+	return d.Owed() && (d.Fresh || min(o.Partial, d.UpTo) > d.Seen || min(o.Full, d.Skip) > d.After)
+}
+
+// Repaired returns the window end up to which no repair needs the rows any more.
+func (o *State) Repaired() int64 {
+	switch {
+	case o.Away:
+		return crdt.MinTime
+	case o.Debt.Owed():
+		return o.Share.Skip(min(o.Debt.After, o.Debt.Again))
+	}
+	return crdt.MaxTime
+}
+
+// Compares reports whether the sink gets only differences under a format. Otherwise it gets all rows that may have changed.
+func (o *State) Compares(inForce uint32) bool {
+	return inForce >= format.Repair && sinks.KindOf(o.Outlet).Readable && !o.Unreadable
+}
+
+// Serves reports whether the outbox sends any windows at all.
+func (o *State) Serves() bool { return o.Share.Skip(crdt.MinTime) < crdt.MaxTime }
+
+// compares reports whether this command may leave rows to a repair.
+func (s *Step) compares() bool { return s.Compares(s.Format) && s.Emits && s.From == "" }
+
+// owe adds the windows after a time to the debt. Batches skip those up to skip.
+func (s *Step) owe(causes Causes, after, skip int64) {
+	if !s.Serves() {
+		return
+	}
+	d := &s.Debt
+	if !d.Owed() {
+		*d = Debt{After: after, UpTo: crdt.MinTime, Skip: crdt.MinTime, Again: crdt.MaxTime}
+	}
+	if s.Away {
+		after = crdt.MinTime
+	}
+	d.Asked = s.Index
+	d.Causes |= causes
+	d.After = min(d.After, d.Again, after)
+	d.Skip = max(d.Skip, skip)
+	d.UpTo = max(d.UpTo, d.Skip, s.Planned())
+	d.Seen = crdt.MinTime
+	d.Again = crdt.MaxTime
+	d.Fresh = true
+}
+
+// Revise notes that any row above the horizon may have changed. A repair finds which, or else all are sent again.
+func (s *Step) Revise() {
+	sent := max(s.Planned(), s.Debt.Skipped())
+	s.Rewind(s.Horizon)
+	if s.compares() && sent > s.Horizon {
+		s.owe(Rewritten, crdt.MinTime, sent)
+	}
+}
+
+// LoseRegion notes that another region was removed.
+func (s *Step) LoseRegion() {
+	if s.compares() {
+		s.owe(Removed, crdt.MinTime, crdt.MinTime)
+	}
+}
+
+// BeginRepairs notes that format.Repair is in force. A repair then retracts what only sweeps or the rules for sessions have voided.
+func (s *Step) BeginRepairs() {
+	if s.compares() && s.rowsVanish() && s.Planned() > crdt.MinTime {
+		s.owe(Upgraded, crdt.MinTime, crdt.MinTime)
+	}
+}
+
+// rowsVanish reports whether a row can go without leaving a cell that names it.
+func (s *Step) rowsVanish() bool { return Sweeps(s.Job) || s.Job.Window.Kind == keyspace.Session }
+
+// overflow sends the windows after t again, since the dirty rows have no room. That names no row that is gone, so a repair follows
+// where rows can go. It lets a pass end that is under way, or a busy job would never finish one.
+func (s *Step) overflow(t int64) {
+	if s.compares() && s.rowsVanish() {
+		if s.Debt.Owed() {
+			s.Debt.Again = min(s.Debt.Again, t)
+			s.Debt.UpTo = max(s.Debt.UpTo, s.Planned())
+		} else {
+			s.owe(Overflowed, t, crdt.MinTime)
+		}
+	}
+	s.Rewind(t)
+}
+
+// succeedUnsure makes a new owner without an account owe all windows.
+func (s *Step) succeedUnsure() {
+	s.Rewind(s.Horizon)
+	s.From, s.Since, s.Until = "", 0, 0
+	s.owe(NewOwner, crdt.MinTime, crdt.MinTime)
+	s.Debt.Unsure = s.Debt.Owed()
+}
+
+// followDebts is the part of Follow that is about repairs. skip and count are the outbox's from before the edit.
+func (s *Step) followDebts(e Edit, skip int64, count uint64) {
+	if !s.Serves() {
+		s.Debt = Debt{}
+		s.Away = false
+		return
+	}
+	if s.Share.Skip(e.After) == crdt.MaxTime && !s.Debt.Owed() { // it has only lost windows
+		return
+	}
+	s.Away = s.Away || e.Away
+	causes := e.Causes
+	if s.compares() && (e.Shown > e.After || s.Count > count) {
+		causes |= Corrected
+		skip = max(skip, LastEnd(s.Job, min(e.Shown, s.PartialWatermark)))
+	}
+	if causes != 0 && s.Emits {
+		s.owe(causes, e.After, skip)
+	}
+}
+
+// RepairStep says what a Repair does.
+type RepairStep uint8
+
+// The steps. The numbers are stored on disk.
+const (
+	// RepairAsk owes all windows, for Causes. If the sink may then lack rows, it forgets the dirty rows and the open plan, and batches
+	// skip the windows up to UpTo.
+	RepairAsk RepairStep = iota + 1
+	// RepairAway notes that other regions have sent rows up to Shown which this one does not know.
+	RepairAway
+	// RepairRaise raises the number of corrections to Count, so that rows outrank what the sink holds.
+	RepairRaise
+	// RepairReplace notes that a target can't be read, so that all rows are sent again.
+	RepairReplace
+	// RepairProgress notes that the windows up to Full were sent again.
+	RepairProgress
+	// RepairEnd ends a pass that began at the cursors Full and Partial, and has seen rows up to UpTo.
+	RepairEnd
+)
+
+// Repair changes what an outbox owes its sink. It belongs to format.Repair.
+type Repair struct {
+	Generation crdt.GenerationID
+	Epoch      election.Epoch // the sender's, which must still be current
+	Step       RepairStep
+	Asked      uint64 // from RepairReplace on: the Debt's, which must still be current
+	Causes     Causes
+	Count      uint64
+
+	Full, Partial, UpTo, Shown int64
+	// Away and Unreadable say which targets a pass could not read. Whole says that it has read all.
+	Away, Unreadable, Whole bool
+}
+
+// Repair applies the command of that name.
+func (s *Step) Repair(c *Repair) {
+	switch {
+	case !s.Emits || s.Epoch != c.Epoch:
+		s.Refuse("the region does not send under epoch %v", c.Epoch)
+		return
+	case s.From != "" && c.Step != RepairAway:
+		s.Refuse("what region %s has sent is not known yet", s.From)
+		return
+	case c.Step >= RepairReplace && (!s.Debt.Owed() || c.Asked != s.Debt.Asked):
+		s.Duplicate("the pass is out of date")
+		return
+	case c.Step >= RepairReplace && s.Open != nil: // what a plan skips must not change
+		s.Refuse("plan %d is open", s.Last)
+		return
+	}
+	s.Changed = true
+	s.Count = max(s.Count, c.Count)
+	switch c.Step {
+	case RepairAsk:
+		s.ask(c)
+	case RepairAway:
+		s.Theirs = max(s.Theirs, c.Shown)
+		s.Away = s.Serves()
+		s.restartPass()
+	case RepairRaise:
+		s.restartPass()
+	case RepairReplace:
+		s.replace(c)
+	case RepairProgress:
+		s.Debt.After = max(s.Debt.After, c.Full)
+	case RepairEnd:
+		s.endPass(c)
+	}
+}
+
+func (s *Step) restartPass() {
+	if s.Debt.Owed() {
+		s.owe(0, s.Debt.After, crdt.MinTime)
+	}
+}
+
+func (s *Step) ask(c *Repair) {
+	skip := s.Debt.Skipped()
+	if c.Causes.Has(lacking) {
+		skip = max(skip, c.UpTo)
+		s.Rewind(s.Horizon)
+		s.Shown = max(s.Shown, skip)
+		s.Theirs = max(s.Theirs, c.Shown)
+		s.Debt.Unsure = false
+	}
+	s.owe(c.Causes, crdt.MinTime, skip)
+}
+
+// replace leaves the windows beyond the cursors to the batches, which retract and sweep there whatever a lost owner may have sent.
+func (s *Step) replace(c *Repair) {
+	s.Unreadable = c.Unreadable
+	s.Debt.Skip = crdt.MinTime
+	s.Debt.UpTo = min(s.Debt.UpTo, s.Partial)
+	s.Shown = max(s.Shown, s.Theirs)
+	switch {
+	case !s.Debt.Causes.Has(NewOwner) || s.Job.Emit.EveryRegion:
+	case Sweeps(s.Job):
+		s.Doubt = uint64(s.Epoch)
+	default:
+		s.suspect(s.Theirs)
+	}
+}
+
+func (s *Step) endPass(c *Repair) {
+	d := &s.Debt
+	if c.Whole && d.After == crdt.MinTime {
+		s.Doubt, s.Rescan = 0, 0
+	}
+	s.Unreadable = c.Unreadable
+	s.Away = c.Away || (s.Away && d.After > crdt.MinTime && !c.Unreadable)
+	d.After = max(d.After, c.Full)
+	d.UpTo = max(d.UpTo, c.UpTo)
+	d.Seen = c.Partial
+	d.Fresh = false
+	if s.Share.Skip(d.After) >= d.Skip {
+		d.Causes = Remainder
+	}
+	switch {
+	case d.Again < crdt.MaxTime:
+		s.owe(Overflowed, d.Again, crdt.MinTime)
+	case !d.Lacks() && s.Share.Skip(max(d.After, d.Seen)) >= d.UpTo:
+		*d = Debt{}
+	}
+}
+
+// Of returns the generation that the command is about.
+func (c *Repair) Of() crdt.GenerationID { return c.Generation }
+
+func (c *Repair) AppendBody(b []byte) []byte {
+	b = append(append(b, c.Generation[:]...), byte(c.Step))
+	b = wire.AppendNumbers(b, uint64(c.Epoch), c.Asked, uint64(c.Causes), c.Count)
+	b = appendTimes(b, c.Full, c.Partial, c.UpTo, c.Shown)
+	return appendBools(b, c.Away, c.Unreadable, c.Whole)
+}
+
+func (c *Repair) ReadBody(r *registry.Reader) {
+	*c = Repair{
+		Generation: r.Take16(), Step: RepairStep(r.Byte()),
+		Epoch: election.Epoch(r.Uvarint()), Asked: r.Uvarint(), Causes: readCauses(r), Count: r.Uvarint(),
+		Full: r.Varint(), Partial: r.Varint(), UpTo: r.Varint(), Shown: r.Varint(),
+		Away: r.Bool(), Unreadable: r.Bool(), Whole: r.Bool(),
+	}
+	if c.Step < RepairAsk || c.Step > RepairEnd || (c.Step == RepairAsk) != (c.Causes != 0) {
+		r.Fail("step %d of a repair, with causes %b", c.Step, c.Causes)
+	}
+}
+
+func (x *Repairs) append(b []byte) []byte {
+	d := &x.Debt
+	b = wire.AppendNumbers(b, d.Asked, uint64(d.Causes))
+	b = appendTimes(b, d.After, d.UpTo, d.Seen, d.Skip, d.Again)
+	b = appendBools(b, d.Fresh, d.Unsure, x.Away, x.Unreadable)
+	return binary.AppendUvarint(b, x.Written)
+}
+
+func readRepairs(r *registry.Reader) Repairs {
+	debt := Debt{
+		Asked: r.Uvarint(), Causes: readCauses(r),
+		After: r.Varint(), UpTo: r.Varint(), Seen: r.Varint(), Skip: r.Varint(), Again: r.Varint(),
+		Fresh: r.Bool(), Unsure: r.Bool(),
+	}
+	return Repairs{Debt: debt, Away: r.Bool(), Unreadable: r.Bool(), Written: r.Uvarint()}
+}
+
+func readCauses(r *registry.Reader) Causes { return Causes(r.UvarintTo(1<<len(causeNames) - 1)) }
+
+func appendTimes(b []byte, times ...int64) []byte {
+	for _, t := range times {
+		b = binary.AppendVarint(b, t)
+	}
+	return b
+}
+
+func appendBools(b []byte, flags ...bool) []byte {
+	for _, f := range flags {
+		b = wire.AppendBool(b, f)
+	}
+	return b
+}
