@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,10 +14,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/player"
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/proto/client"
+	"github.com/watershed-db/watershed/region/config"
 )
 
 // errDrill says that a drill's expectation was not met. The report is on standard output.
@@ -36,6 +40,8 @@ type drillRun struct {
 	data      string
 	json      string
 	page      string
+	config    string
+	skipCheck bool
 }
 
 func newDrillRun() *cobra.Command {
@@ -45,11 +51,13 @@ func newDrillRun() *cobra.Command {
 		Short: "Run a drill and check its expectations",
 		Long: "Run a drill's steps while clients write, then read everything back and print a report. The drill runs in the\n" +
 			"deployment that --endpoint or $WATERSHED_ENDPOINT names, in the one that a `watershed dev` runs on --data, or\n" +
-			"else in one that it starts itself. In a deployment named by endpoints it can hand shards over and take them\n" +
-			"over, and it affects nodes and links with the commands that the file gives. In the end it repairs whatever it\n" +
-			"has left broken, even if it is interrupted. The exit status is 1 if an expectation is not met.",
+			"else in one that it starts itself. It begins only if each region could take over. With events, a canary job\n" +
+			"shows how long results stood still (RTO), and what they lacked (RPO).\n" +
+			"For a deployment of your own, --config names a login for Kafka, and the commands that stop nodes and cut links.\n" +
+			"In the end the drill repairs whatever it has left broken, even if it is interrupted. The exit status is 1 if an\n" +
+			"expectation is not met.",
 		Example: "  watershed drill run examples/drills/region-loss.yaml --page drill.html\n" +
-			"  watershed drill run flip.yaml --endpoint 10.1.0.1:7401",
+			"  watershed drill run examples/drills/planned-flip.yaml --endpoint 10.1.0.1:7401 --config drill.yaml",
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := o.endpoints.format(cmd)
@@ -58,6 +66,9 @@ func newDrillRun() *cobra.Command {
 			}
 			if len(o.endpoints.endpoints) > 0 && o.data != "" {
 				return usagef("give only one of --endpoint and --data")
+			}
+			if o.config != "" && (o.data != "" || len(o.endpoints.addresses()) == 0) {
+				return usagef("--config is for the deployment that --endpoint names")
 			}
 			if o.endpoints.timeout <= 0 {
 				return usagef("--timeout %s: want more than 0", o.endpoints.timeout)
@@ -75,6 +86,8 @@ func newDrillRun() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.data, "data", "", "the `folder` of a running watershed dev")
+	f.StringVar(&o.config, "config", "", "a `FILE` with your deployment's Kafka and commands; see deploy/drill.yaml")
+	f.BoolVar(&o.skipCheck, "skip-check", false, "begin although a region could not take over")
 	f.StringVar(&o.json, "json", "", "also write the report as JSON to this file")
 	f.StringVar(&o.page, "page", "", "also write the report as an HTML page with a timeline to this file")
 	o.endpoints.flags(cmd, 20*time.Second, "how long to try to reach the deployment")
@@ -92,6 +105,7 @@ func (o *drillRun) run(ctx context.Context, file string, d *drill.Drill, f outpu
 	}
 	var r *drill.Report
 	defer func() { err = errors.Join(err, end(r != nil && !r.OK)) }()
+	d = d.Cast(t.Place)
 	if err := d.Check(file, t.Place); err != nil {
 		return usageError{err}
 	}
@@ -99,7 +113,8 @@ func (o *drillRun) run(ctx context.Context, file string, d *drill.Drill, f outpu
 	if addresses := o.endpoints.addresses(); o.data == "" && len(addresses) > 0 {
 		say("running in the deployment of %s", strings.Join(addresses, ", "))
 	}
-	p := player.New(t, d, player.Options{Say: say, Forsaken: o.data == "" && len(o.endpoints.addresses()) == 0})
+	forsaken := o.data == "" && len(o.endpoints.addresses()) == 0
+	p := player.New(t, d, player.Options{Say: say, Forsaken: forsaken, CheckReady: !o.skipCheck})
 	if err := p.Play(ctx); ctx.Err() != nil {
 		return errors.Join(err, p.Close())
 	}
@@ -132,14 +147,44 @@ func (o *drillRun) target(ctx context.Context, file string, d *drill.Drill, say 
 		return reached(player.Running(reaching, o.data))
 	}
 	if addresses := o.endpoints.addresses(); len(addresses) > 0 {
-		return reached(player.Connect(reaching, addresses, player.Commands(d.Commands)))
+		clusters, err := o.configure(d)
+		if err != nil {
+			return nil, nil, usageError{err}
+		}
+		return reached(player.Connect(reaching, addresses, d.Commands, clusters))
 	}
 	options, place := player.Planned(d.Deployment)
-	if err := d.Check(file, place); err != nil {
+	if err := d.Cast(place).Check(file, place); err != nil {
 		return nil, nil, usageError{err}
 	}
 	say("starting %s, %d nodes each", strings.Join(options.Regions, ", "), options.Nodes)
 	return startDrill(ctx, options, say)
+}
+
+// configure reads --config. It gives the drill the commands that it lacks, and returns the regions' clusters.
+func (o *drillRun) configure(d *drill.Drill) (map[string]kafka.Config, error) {
+	if o.config == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(o.config)
+	if err != nil {
+		return nil, fmt.Errorf("--config: %w", err)
+	}
+	c, err := config.ParseDrill(o.config, text)
+	if err != nil {
+		return nil, err
+	}
+	commands := map[drill.Verb]string{
+		drill.Kill: c.Commands.Kill, drill.Restart: c.Commands.Restart, drill.Pause: c.Commands.Pause,
+		drill.Resume: c.Commands.Resume, drill.Cut: c.Commands.Cut, drill.Heal: c.Commands.Heal,
+	}
+	maps.Copy(commands, d.Commands)
+	d.Commands = commands
+	clusters := map[string]kafka.Config{}
+	for _, r := range c.Regions {
+		clusters[r.Region] = parts.KafkaConfig(r.Kafka)
+	}
+	return clusters, nil
 }
 
 // startDrill starts a deployment in a temporary folder, which is kept if something goes wrong.
@@ -215,6 +260,9 @@ func printDrill(w io.Writer, f output.Format, r *drill.Report) error {
 	}
 	if err := checks.Flush(); err != nil {
 		return err
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", output.Printable(warning))
 	}
 	for _, p := range r.Problems {
 		fmt.Fprintf(w, "problem: %s\n", output.Printable(p))

@@ -7,9 +7,9 @@ steps:
   - wait: 2s
   - repeat: 5
     steps:
-      - cut: [us-east, eu-west]
+      - cut: [$owner, $standby]
       - wait: 700ms
-      - heal: [us-east, eu-west]
+      - heal: [$owner, $standby]
       - wait: 300ms
   - wait: {until: joined}
   - wait: {until: written}

@@ -6,14 +6,14 @@ deployment: {regions: [us-east, eu-west], nodes: 1, shards: 4}
 steps:
   - load: {values: region, counters: true, rate: 100}
   - wait: 2s
-  - cut: [us-east, eu-west]
+  - cut: [$owner, $standby]
   - wait: 300ms
-  - kill: us-east
-  - heal: [us-east, eu-west]
-  - force: eu-west
+  - kill: $owner
+  - heal: [$owner, $standby]
+  - force: $standby
   - wait: {until: written}
-  - restart: us-east
+  - restart: $owner
   - wait: {until: joined}
-  - flip: us-east
+  - flip: $owner
   - wait: {until: written}
 expect: {recover: 30s, lost: 0, doubled: 0, divergence: 1000, complete: 30s}

@@ -4,11 +4,12 @@ name: job-switch
 deployment: {regions: [us-east, eu-west], nodes: 1, shards: 4}
 steps:
   - load: {events: true}
-  - wait: 12s
+  - wait: 2s
   - switch: next
-  - flip: eu-west
+  - flip: $standby
   - switch: undo
   - wait: 2s
   - switch: next
   - switch: earliest
+  - flip: $owner
 expect: {recover: 5s, lost: 0, doubled: 0, complete: 30s}

@@ -5,7 +5,7 @@ deployment: {regions: [us-east, eu-west], nodes: 3, shards: 4}
 steps:
   - load: {values: region, counters: true}
   - wait: 2s
-  - restart: us-east
-  - restart: eu-west
+  - restart: $owner
+  - restart: $standby
   - wait: {until: written}
 expect: {recover: 15s, lost: 0, doubled: 0, divergence: 0, complete: 30s}

@@ -13,8 +13,20 @@ type Drill struct {
 	Deployment Deployment
 	Steps      []Step // in order; a repetition is written out
 	Expect     Expect
+	// Emit is what the load says of the canary job's emit, as in a job file.
+	Emit map[string]any
 	// Commands are the operator's shell commands for verbs that act on the processes and links of an existing deployment.
 	Commands map[Verb]string
+}
+
+// Has reports whether a step has one of some verbs.
+func (d *Drill) Has(verbs ...Verb) bool {
+	return slices.ContainsFunc(d.Steps, func(s Step) bool { return slices.Contains(verbs, s.Verb) })
+}
+
+// HasCanary reports whether the load has events, which the canary job counts.
+func (d *Drill) HasCanary() bool {
+	return slices.ContainsFunc(d.Steps, func(s Step) bool { return s.Load.Events })
 }
 
 // Deployment is what is started for a drill that is given none. Zero fields are left to whoever starts it.
@@ -51,6 +63,9 @@ var verbs = []string{string(Flip), string(Force), string(Kill), string(Pause), s
 // handy lists the verbs that act on processes or links.
 var handy = []string{string(Kill), string(Pause), string(Resume), string(Restart), string(Cut), string(Heal)}
 
+// repairs has the verb that repairs each fault.
+var repairs = map[Verb]Verb{Kill: Restart, Pause: Resume, Cut: Heal}
+
 // Manual reports whether a verb acts on processes or links, which no API can do.
 func (v Verb) Manual() bool { return slices.Contains(handy, string(v)) }
 
@@ -67,9 +82,10 @@ const (
 	Owned   Condition = "owned"   // every shard has an owner that answers; By names it
 	Joined  Condition = "joined"  // every region is a full member of every shard, and they agree on its owner
 	Agreed  Condition = "agreed"  // every region holds all records that any had when the step began
+	Sent    Condition = "sent"    // the canary's sink has windows that were open when the step began
 )
 
-var conditions = []string{string(Written), string(Led), string(Owned), string(Joined), string(Agreed)}
+var conditions = []string{string(Written), string(Led), string(Owned), string(Joined), string(Agreed), string(Sent)}
 
 // The kinds of a switch.
 const (
@@ -114,6 +130,10 @@ type Expect struct {
 	Doubled    int            // counted twice
 	Divergence *int           // in ledgers
 	Complete   time.Duration  // after the last step, until every region holds everything
+
+	RTO, RPO *time.Duration // of the canary's results; see Results
+	Repeats  *int           // of its rows
+	Jobs     []string       // whose sinks must equal their rows in the end
 }
 
 // String says what a step does, as its file does.

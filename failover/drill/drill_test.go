@@ -9,7 +9,7 @@ import (
 
 func place(hands bool) Topology {
 	return Topology{Regions: []Region{{"us-east", []string{"us-east-1", "us-east-2"}}, {"eu-west", []string{"eu-west-1"}}, {"arbiter", []string{"arbiter-1"}}},
-		Witness: "arbiter", Shards: 4, Hands: hands}
+		Witness: "arbiter", Shards: 4, Hands: hands, Owner: "eu-west", NoKafka: []string{"eu-west"}}
 }
 
 // What can't be played in a deployment is refused before the first step, by its place in the file.
@@ -24,19 +24,22 @@ func TestAnUnplayableStepIsRefusedWithItsPlaceInTheFile(t *testing.T) {
 		{"flip: eu-wset", false, `there is no region "eu-wset" (did you mean "eu-west"?); expected one of us-east, eu-west`},
 		{"force: arbiter", true, `there is no region "arbiter"`},
 		{"kill: us-east", true, ""},
-		{"kill: us-east", false, "d.yaml:3:5: kill us-east: this takes a hand on the deployment, and an API has none; expected a command under commands.kill"},
+		{"kill: us-east", false, "d.yaml:3:5: kill us-east: no API can do this to your deployment; expected a command under commands.kill"},
 		{"pause: us-east-3", true, `there is no node or region "us-east-3" (did you mean "us-east-1"?)`},
 		{"restart: {leader: mars}", true, `there is no region "mars"`},
 		{"cut: [us-east, arbiter]", true, ""},
 		{"cut: [us-east, us-east-1]", true, `there is no region "us-east-1"`},
 		{"wait: {until: owned, by: arbiter}", true, `there is no region "arbiter"`},
-		{"load: {events: true}", false, "its producers need the brokers"},
+		{"load: {events: true}", false, "no login for a Kafka of eu-west; expected --config"},
+		{"cut: [$owner, $standby]", true, ""},
+		{"kill: $owner", false, "kill eu-west:"},
+		{"kill: $standby", false, "kill us-east:"},
 	} {
 		d, err := Parse("d.yaml", []byte("name: x\nsteps:\n  - "+c.step+"\n"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = d.Check("d.yaml", place(c.hands))
+		err = d.Cast(place(c.hands)).Check("d.yaml", place(c.hands))
 		if got := fmt.Sprint(err); (err != nil) != (c.want != "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s, want %q", c.step, got, c.want)
 		}
@@ -174,6 +177,7 @@ func TestAnUnmetExpectationOrAFailedStepFailsTheDrill(t *testing.T) {
 		"complete":        func(_ *History, f *Findings) { f.Complete = -1 },
 		"time to recover": func(h *History, _ *Findings) { h.Wait(2*second, 5*second) },
 		"line 4":          func(h *History, _ *Findings) { h.Steps[1].Err = "it lives" },
+		"did nothing":     func(h *History, _ *Findings) { h.Steps[1].Idle = true },
 		"1 steps were":    func(h *History, _ *Findings) { h.Steps = h.Steps[:1] },
 		"can't read":      func(_ *History, f *Findings) { f.Problems = []string{"can't read"} },
 	} {

@@ -50,17 +50,24 @@ type Played struct {
 	Err          string // why it failed
 	// Waited is the longest that a writer waited for an acknowledgement from this step on.
 	Waited time.Duration
+	// Idle says that a flip had no shard to move.
+	Idle bool
+
+	stalls  map[string]time.Duration // the longest time without a new row of a writer, by its region
+	exposed *Exposure                // of a fault that has ended
 }
 
 // History is what happened while a drill played. It is used by one goroutine at a time.
 type History struct {
 	Steps   []Played
 	Writers []*Writers
+	Canary  *Canary // nil without events
 }
 
 // Begin adds a step that begins, and returns its place in Steps.
 func (h *History) Begin(s Step, at time.Duration) int {
-	h.Steps = append(h.Steps, Played{Step: s, Began: at})
+	h.Repairing(s.Verb)
+	h.Steps = append(h.Steps, Played{Step: s, Began: at, stalls: map[string]time.Duration{}})
 	return len(h.Steps) - 1
 }
 

@@ -128,7 +128,8 @@ func (p *parser) duration(n *yaml.Node, what string, missing time.Duration) time
 
 func (p *parser) expect(n *yaml.Node) {
 	e := &p.out.Expect
-	m := p.Fields(n, "expect", "recover", "lost", "doubled", "divergence", "complete")
+	m := p.Fields(n, "expect", "recover", "lost", "doubled", "divergence", "complete", "rto", "rpo", "repeats", "jobs")
+	p.expectResults(m)
 	if r := m["recover"]; r.Given() {
 		e.Recover = new(p.duration(r.Value, "expect.recover", 0))
 	}
@@ -142,6 +143,42 @@ func (p *parser) expect(n *yaml.Node) {
 		if f := m[name]; f.Given() && p.load == nil {
 			p.Fail(f.Key, "a load among the steps", "expect.%s can't be told: nothing is written", name)
 		}
+	}
+}
+
+func (p *parser) expectResults(m map[string]strict.Pair) {
+	e := &p.out.Expect
+	if f := m["rto"]; f.Given() {
+		e.RTO = new(p.duration(f.Value, "expect.rto", 0))
+	}
+	if f := m["rpo"]; f.Given() {
+		e.RPO = new(p.duration(f.Value, "expect.rpo", 0))
+	}
+	if f := m["repeats"]; f.Given() {
+		e.Repeats = new(p.whole(f, "expect.repeats", 0, math.MaxInt32, 0))
+	}
+	if f := m["jobs"]; f.Given() {
+		for _, item := range p.Items(f.Value, "expect.jobs", "a list of names") {
+			e.Jobs = append(e.Jobs, p.Name(item, "a job"))
+		}
+	}
+	for _, name := range []string{"rto", "rpo", "repeats"} {
+		if f := m[name]; f.Given() && !p.out.HasCanary() {
+			p.Fail(f.Key, "a load with events: true", "expect.%s can't be told: there is no canary job", name)
+		}
+	}
+}
+
+// emit reads the canary's emit. The nodes check its values, as they do for any job.
+func (p *parser) emit(f strict.Pair, load Load) {
+	if !load.Events {
+		p.Fail(f.Key, "events: true beside it", "load.emit is that of the canary job, and there is none")
+	}
+	if sinks := p.Fields(f.Value, "load.emit", "from", "unreachable", "sinks")["sinks"]; sinks.Given() {
+		p.Items(sinks.Value, "load.emit.sinks", "a list of sinks")
+	}
+	if len(p.Errs) == 0 && f.Value.Decode(&p.out.Emit) != nil {
+		p.Fail(f.Value, "what emit has in a job file", "load.emit can't be read")
 	}
 }
 
@@ -306,6 +343,9 @@ func (p *parser) wait(s *Step, n *yaml.Node) {
 	if u, ok := p.Need(n, m, "wait", "until", strings.Join(conditions, " | ")); ok {
 		until, _ := p.Choice(u, "wait.until", conditions...)
 		s.Until = Condition(until)
+		if s.Until == Sent && (p.load == nil || !p.load.Events) {
+			p.Fail(u, "a load with events: true before it", "nothing is sent yet")
+		}
 		if s.Until == Written && p.load == nil {
 			p.Fail(u, "a load before it", "nothing is written yet")
 		}
@@ -320,7 +360,7 @@ func (p *parser) wait(s *Step, n *yaml.Node) {
 }
 
 func (p *parser) begin(s *Step, step, n *yaml.Node) {
-	m := p.Fields(n, "load", "values", "counters", "events", "rate")
+	m := p.Fields(n, "load", "values", "counters", "events", "rate", "emit")
 	if n.Kind != yaml.MappingNode {
 		return
 	}
@@ -333,6 +373,9 @@ func (p *parser) begin(s *Step, step, n *yaml.Node) {
 				p.Fail(f.Value, "true or false", "load.%s is %s", name, strict.KindOf(f.Value))
 			}
 		}
+	}
+	if f := m["emit"]; f.Given() {
+		p.emit(f, s.Load)
 	}
 	s.Load.Rate = p.whole(m["rate"], "load.rate", 1, MaxRate, defaultRate)
 	if len(s.Load.kinds()) == 0 {

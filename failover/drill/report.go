@@ -18,6 +18,12 @@ type Findings struct {
 	Complete time.Duration
 	// Problems are what went wrong beside the steps, such as what could not be read back.
 	Problems []string
+	// Warnings are what the reader should know, and that fails no drill.
+	Warnings []string
+	// Sink counts the events by the rows that consumers hold.
+	Sink Count
+	// Jobs says for each job that was compared with its sinks whether they are equal.
+	Jobs []Check
 }
 
 // Report is a drill, judged. Times are milliseconds since it began.
@@ -30,6 +36,8 @@ type Report struct {
 	Steps    []ReportedStep    `json:"steps"`
 	Counts   []Count           `json:"writes"`
 	Timeline []ReportedWriters `json:"timeline"`
+	Results  *Results          `json:"results,omitempty"`
+	Warnings []string          `json:"warnings,omitempty"`
 }
 
 // Check is an expectation and what was found.
@@ -46,7 +54,8 @@ type ReportedStep struct {
 	Step   string  `json:"step"`
 	Began  float64 `json:"began_ms"`
 	Took   float64 `json:"took_ms"`
-	Waited float64 `json:"longest_wait_ms"` // of a writer for an acknowledgement, from the step on
+	Waited float64 `json:"longest_wait_ms"`  // of a writer for an acknowledgement, from the step on
+	RTO    float64 `json:"rto_ms,omitempty"` // the longest time without new rows, from the step on
 	Note   string  `json:"note,omitempty"`
 	Error  string  `json:"error,omitempty"`
 }
@@ -63,13 +72,17 @@ func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 // Judge checks what happened against the expectations.
 func (d *Drill) Judge(started time.Time, h *History, f Findings) *Report {
-	r := &Report{Drill: d.Name, Started: started.UTC(), Problems: append([]string{}, f.Problems...), Counts: f.Counts}
+	r := &Report{Drill: d.Name, Started: started.UTC(), Problems: append([]string{}, f.Problems...), Counts: f.Counts, Warnings: f.Warnings}
 	loaded := false
 	for _, s := range h.Steps {
 		r.Steps = append(r.Steps, ReportedStep{Line: s.Line, Step: s.String(), Began: millis(s.Began), Took: millis(s.Ended - s.Began),
-			Waited: millis(s.Waited), Note: s.Note, Error: s.Err})
+			Waited: millis(s.Waited), RTO: millis(s.rto()), Note: s.Note, Error: s.Err})
 		if s.Err != "" {
 			r.Problems = append(r.Problems, fmt.Sprintf("line %d: %s: %s", s.Line, s, s.Err))
+		}
+		if s.Idle {
+			r.Problems = append(r.Problems, fmt.Sprintf("line %d: %s did nothing, since that region was the owner: flip to %s, and back to %s",
+				s.Line, s, Standby, Owner))
 		}
 		loaded = loaded || s.Verb == Begin
 	}
@@ -84,6 +97,12 @@ func (d *Drill) Judge(started time.Time, h *History, f Findings) *Report {
 	if loaded {
 		r.Checks = d.Expect.checks(h, f)
 	}
+	if h.Canary != nil {
+		var checks []Check
+		r.Results, checks = d.Expect.results(h, f.Sink)
+		r.Checks = append(r.Checks, checks...)
+	}
+	r.Checks = append(r.Checks, f.Jobs...)
 	r.OK = len(r.Problems) == 0 && lists.All(r.Checks, func(c Check) bool { return c.OK })
 	return r
 }
@@ -96,14 +115,10 @@ func (e Expect) checks(h *History, f Findings) (out []Check) {
 		sum.Doubled += c.Doubled
 		sum.Diverged += c.Diverged
 	}
-	atMost := func(what string, most, got int) {
-		out = append(out, Check{what, atMostText(most), strconv.Itoa(got), got <= most})
-	}
 	out = append(out, Check{"acknowledged", "some", strconv.Itoa(sum.Acknowledged), sum.Acknowledged > 0})
-	atMost("lost", e.Lost, sum.Lost)
-	atMost("doubled", e.Doubled, sum.Doubled)
+	out = append(out, atMost("lost", e.Lost, sum.Lost), atMost("doubled", e.Doubled, sum.Doubled))
 	if e.Divergence != nil {
-		atMost("divergence", *e.Divergence, sum.Diverged)
+		out = append(out, atMost("divergence", *e.Divergence, sum.Diverged))
 	}
 	if e.Recover != nil {
 		wait, step := h.longest()
@@ -120,11 +135,12 @@ func (e Expect) checks(h *History, f Findings) (out []Check) {
 	return append(out, complete)
 }
 
-func atMostText(n int) string {
-	if n == 0 {
-		return "none"
+func atMost(what string, most, got int) Check {
+	want := "none"
+	if most > 0 {
+		want = fmt.Sprintf("at most %d", most)
 	}
-	return fmt.Sprintf("at most %d", n)
+	return Check{what, want, strconv.Itoa(got), got <= most}
 }
 
 // round formats a duration with a useful precision.

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,6 +19,30 @@ type Topology struct {
 	Shards  int
 	// Hands says that the drill can control its processes and links directly.
 	Hands bool
+	// Owner is the region that owns most shards.
+	Owner string
+	// NoKafka lists the regions that the drill can't write events to.
+	NoKafka []string
+}
+
+// The roles by which a file may name regions, so that it fits any deployment. They are cast when the drill begins.
+const (
+	Owner   = "$owner"   // the region that owns most shards
+	Standby = "$standby" // the first other one that holds data
+)
+
+// Cast returns the drill with the regions of a place for its roles.
+func (d *Drill) Cast(p Topology) *Drill {
+	standby, _ := lists.Find(p.Data(), func(region string) bool { return region != p.Owner })
+	regions := map[string]string{Owner: p.Owner, Standby: standby}
+	cast := *d
+	cast.Steps = lists.Map(d.Steps, func(s Step) Step {
+		for _, name := range []*string{&s.Target, &s.Other, &s.By} {
+			*name = cmp.Or(regions[*name], *name)
+		}
+		return s
+	})
+	return &cast
 }
 
 // Region is a region and its nodes.
@@ -69,8 +94,8 @@ func (d *Drill) Check(filename string, p Topology) error {
 		}
 		switch {
 		case !p.Hands && d.missingCommand(s.Verb) != "":
-			r.FailAt(s.Line, s.Column, fmt.Sprintf("a command under commands.%s, or a deployment of watershed dev", d.missingCommand(s.Verb)),
-				"%s: this takes a hand on the deployment, and an API has none", s)
+			r.FailAt(s.Line, s.Column, fmt.Sprintf("a command under commands.%s, here or in the file of --config", d.missingCommand(s.Verb)),
+				"%s: no API can do this to your deployment", s)
 		case s.Verb == Flip, s.Verb == Force:
 			region(s.Target, data)
 			if s.Shard >= p.Shards {
@@ -83,8 +108,9 @@ func (d *Drill) Check(filename string, p Topology) error {
 			region(s.Target, data)
 		case s.Verb == Wait && s.By != "":
 			region(s.By, data)
-		case s.Verb == Begin && s.Load.Events && !p.Hands:
-			r.FailAt(s.Line, s.Column, "values or counters", "%s: its producers need the brokers of watershed dev", s)
+		case s.Load.Events && len(p.NoKafka) > 0:
+			r.FailAt(s.Line, s.Column, "--config FILE with brokers, and a login that may create, write and read the topics drill-*",
+				"%s: the drill has no login for a Kafka of %s", s, strings.Join(p.NoKafka, ", "))
 		case s.Verb.Manual() && p.Nodes(s.Target) == nil:
 			known := append(slices.Clone(regions), nodes...)
 			r.FailAt(s.Line, s.Column, "one of "+strings.Join(known, ", "), "%s: there is no node or region %q%s", s,
@@ -99,7 +125,7 @@ func (d *Drill) Check(filename string, p Topology) error {
 
 // missingCommand returns the first verb that a step or its repair needs and that has no operator's command, or "".
 func (d *Drill) missingCommand(v Verb) Verb {
-	mends := map[Verb]Verb{Kill: Restart, Pause: Resume, Cut: Heal}[v]
+	mends := repairs[v]
 	switch {
 	case v.Manual() && d.Commands[v] == "":
 		return v

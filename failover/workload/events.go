@@ -40,20 +40,28 @@ type Logs map[string]Log
 func DialLogs(ctx context.Context, brokers map[string][]string, logger hclog.Logger) (Logs, error) {
 	logs := Logs{}
 	for region, addresses := range brokers {
-		c, err := kafka.Dial(ctx, kafka.Config{Brokers: addresses}, logger)
+		log, err := DialLog(ctx, kafka.Config{Brokers: addresses}, logger)
 		if err != nil {
 			logs.Close()
 			return nil, fmt.Errorf("region %s: %w", region, err)
 		}
-		p, err := kafka.NewProducer(c, kafka.ProducerConfig{}, logger)
-		if err != nil {
-			c.Close()
-			logs.Close()
-			return nil, fmt.Errorf("region %s: %w", region, err)
-		}
-		logs[region] = Log{c, p}
+		logs[region] = log
 	}
 	return logs, nil
+}
+
+// DialLog connects to one cluster.
+func DialLog(ctx context.Context, config kafka.Config, logger hclog.Logger) (Log, error) {
+	c, err := kafka.Dial(ctx, config, logger)
+	if err != nil {
+		return Log{}, err
+	}
+	p, err := kafka.NewProducer(c, kafka.ProducerConfig{}, logger)
+	if err != nil {
+		c.Close()
+		return Log{}, err
+	}
+	return Log{c, p}, nil
 }
 
 // Close closes all connections.

@@ -28,14 +28,19 @@ func writeDrill(t testing.TB, steps, expect string) string {
 func TestADrillReportsWhatFailsAndMendsWhatItBroke(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--nodes", "1", "--shards", "2")
-	flip := writeDrill(t, "  - load: {values: quorum, counters: true}\n  - wait: {until: written}\n  - flip: "+west+"\n  - wait: {until: written}\n",
+	flip := writeDrill(t, "  - load: {values: quorum, counters: true, events: true}\n  - wait: {until: written}\n  - flip: "+west+"\n  - wait: {until: written}\n",
 		"{lost: 0, doubled: 0, divergence: 0}")
 	if r := watershed(t, nil, append([]string{"drill", "run", flip, "--output", "table"}, d.endpoint(east)...)...); r.status != 0 ||
-		!strings.Contains(string(r.stdout), "short: passed") || !strings.Contains(string(r.stdout), "2 shards from "+east) {
+		!strings.Contains(string(r.stdout), "short: passed") || !strings.Contains(string(r.stdout), "RTO of results") ||
+		!strings.Contains(string(r.stdout), "2 shards from "+east) {
 		t.Errorf("status %d:\n%s%s", r.status, r.stdout, r.stderr)
 	}
 	watershed(t, nil, append([]string{"drill", "run", "../../examples/drills/region-loss.yaml"}, d.endpoint(east)...)...).
-		refused(t, 2, ":9:5: kill us-east: this takes a hand on the deployment", "commands.kill")
+		refused(t, 2, ":9:5: kill "+west+": no API can do this", "commands.kill")
+	idle := writeDrill(t, "  - flip: "+west+"\n", "{}")
+	if r := watershed(t, nil, "drill", "run", idle, "--data", d.dir); r.status != 1 || !strings.Contains(string(r.stderr), "did nothing") {
+		t.Errorf("status %d:\n%s%s", r.status, r.stdout, r.stderr)
+	}
 
 	folder := t.TempDir()
 	report, page := filepath.Join(folder, "r.json"), filepath.Join(folder, "r.html")

@@ -1,10 +1,14 @@
 package player
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -16,8 +20,9 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// eventsJob counts the events of each writer, and their distinct numbers. An event may be as late as a log may be down.
-const eventsJob = `name: %[1]s
+// canaryJob counts the events of each writer, and their distinct numbers. An event may be as late as a log may be down. Its windows are
+// short, since each is a chance to see that results go on.
+const canaryJob = `name: %[1]s
 sources:
   - topic: %[1]s
     format: json
@@ -25,53 +30,113 @@ sources:
     idle_after: 3s
     key: [writer]
     aggregates: {events: count(), numbers: distinct(number)}
-window: {tumbling: %[2]ds}
+window: {tumbling: %[2]dms}
 allowed_lateness: 1d
+emit: %[3]s
 `
 
-// stream is a topic in every region, and the job that reads it.
+// stream is the canary job, with a topic of events and one of rows in every region.
 type stream struct {
-	name    string
+	name    string // of the job, and of the events' topic
+	rows    string
+	emit    []byte
 	logs    workload.Logs
+	applied bool
 	replays int // so far
+
+	stop      context.CancelFunc // ends the consumers
+	consuming sync.WaitGroup
 }
 
 // file returns the job's current file. Its windows get another length each time, so a wrong boundary loses or doubles events.
 func (s *stream) file() []byte {
-	return fmt.Appendf(nil, eventsJob, s.name, []int{10, 5, 2}[s.replays%3])
+	return fmt.Appendf(nil, canaryJob, s.name, []int{200, 500, 100}[s.replays%3], s.emit)
 }
 
-// openStream creates the topics and the job.
-func (l *load) openStream(ctx context.Context) error {
-	brokers := map[string][]string{}
-	for _, region := range l.player.target.Place.Data() {
-		brokers[region] = l.player.target.brokers[region]
-	}
-	logs, err := workload.DialLogs(ctx, brokers, hclog.NewNullLogger())
+// openStream creates the topics and the job, and begins to consume its rows.
+func (l *load) openStream(ctx context.Context) (err error) {
+	p := l.player
+	consuming, stop := context.WithCancel(ctx)
+	s := &stream{name: l.prefix + "-events", rows: l.prefix + "-rows", logs: workload.Logs{}, stop: stop}
+	l.stream = s
+	s.emit, err = emitTo(s.rows, p.drill.Emit)
 	if err != nil {
 		return err
 	}
-	s := &stream{name: l.prefix + "-events", logs: logs}
-	if err := s.create(ctx, l.player); err != nil {
-		logs.Close()
-		return err
-	}
-	l.stream = s
-	return nil
-}
-
-func (s *stream) create(ctx context.Context, p *Player) error {
-	for region, log := range s.logs {
-		if _, err := log.Admin.CreateTopic(ctx, s.name, 2, 0, nil); err != nil {
-			return fmt.Errorf("region %s: %w", region, err)
+	regions := p.target.Place.Data()
+	for _, region := range regions {
+		if err := s.createTopics(ctx, p.target, region); err != nil {
+			return fmt.Errorf("the Kafka of %s: %w; the login that --config names must create, write and read the topics drill-*", region, err)
 		}
 	}
 	c, err := p.any()
 	if err != nil {
 		return err
 	}
-	if _, err := c.ApplyJob(ctx, p.drill.Name, s.file()); err != nil {
-		return fmt.Errorf("make a job: %w", err)
+	if _, err := c.ApplyJob(ctx, "the canary job", s.file()); err != nil {
+		return fmt.Errorf("make a job: %w; %s", err, nodesNeed)
+	}
+	s.applied = true
+	p.record(func(h *drill.History) { h.Follow(regions, p.drill.Emit["from"] == "every-region") })
+	for _, region := range regions {
+		s.consuming.Go(func() { s.consume(consuming, p, region) })
+	}
+	return nil
+}
+
+const nodesNeed = "the nodes need Read, Write and DescribeConfigs on the topics drill-*"
+
+// emitTo returns the canary's emit: that of the drill, with a topic as its first sink.
+func emitTo(topic string, chosen map[string]any) ([]byte, error) {
+	emit := map[string]any{}
+	maps.Copy(emit, chosen)
+	others, _ := emit["sinks"].([]any)
+	emit["sinks"] = append([]any{map[string]any{"kafka": map[string]any{"topic": topic}}}, others...)
+	return json.Marshal(emit)
+}
+
+func (s *stream) createTopics(ctx context.Context, t *Target, region string) error {
+	ctx, cancel := context.WithTimeout(ctx, writeWithin)
+	defer cancel()
+	log, err := workload.DialLog(ctx, t.kafka[region], hclog.NewNullLogger())
+	if err != nil {
+		return err
+	}
+	s.logs[region] = log
+	for _, topic := range []string{s.name, s.rows} {
+		if _, err := log.Admin.CreateTopic(ctx, topic, 1, 0, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drop deletes the job and its topics.
+func (s *stream) drop(ctx context.Context, c *client.Client) (err error) {
+	s.stop()
+	if s.applied {
+		if _, err := c.DeleteJob(ctx, s.name); err != nil {
+			return err
+		}
+	}
+	for _, log := range s.logs {
+		err = cmp.Or(err, log.Admin.DeleteTopic(ctx, s.name), log.Admin.DeleteTopic(ctx, s.rows))
+	}
+	return err
+}
+
+func (s *stream) close() {
+	s.stop()
+	s.consuming.Wait()
+	s.logs.Close()
+}
+
+// closeWindows writes an event of no writer in every region, so that time passes after the load has ended.
+func (s *stream) closeWindows(ctx context.Context) error {
+	for region := range s.logs {
+		if err := s.writer(region, -1)(ctx, 0); err != nil {
+			return fmt.Errorf("the Kafka of %s: %w", region, err)
+		}
 	}
 	return nil
 }
@@ -79,9 +144,11 @@ func (s *stream) create(ctx context.Context, p *Player) error {
 // writer returns the function that writes a writer's events.
 func (s *stream) writer(region string, writer int) func(context.Context, int) error {
 	return func(ctx context.Context, n int) error {
+		ctx, cancel := context.WithTimeout(ctx, writeWithin)
+		defer cancel()
 		now := time.Now().UnixMilli()
 		err := s.logs[region].Produce(ctx, []log.Message{{
-			Topic: s.name, Partition: int32(writer % 2), Timestamp: now,
+			Topic: s.name, Timestamp: now,
 			Value: fmt.Appendf(nil, `{"ts":%d,"writer":"%d","number":%d}`, now, writer, n),
 		}})
 		if err != nil {

@@ -42,6 +42,7 @@ type load struct {
 
 // writer makes numbered writes, one after another.
 type writer struct {
+	number  int
 	kind    string
 	region  string
 	write   func(ctx context.Context, n int) error
@@ -85,6 +86,9 @@ func (p *Player) begin(ctx context.Context, wants drill.Load) (*load, error) {
 	}
 	for _, w := range l.writers {
 		l.running.Go(func() { l.run(ctx, writing, w, every) })
+	}
+	if wants.Events {
+		return l, l.awaitFirstRows(ctx)
 	}
 	return l, nil
 }
@@ -139,10 +143,13 @@ func (l *load) warm(ctx context.Context, region string) error {
 }
 
 func (l *load) add(kind, region string, write func(context.Context, int) error) {
-	l.player.mu.Lock()
-	l.player.mu.history.WritersOf(kind, region)
-	l.player.mu.Unlock()
-	w := &writer{kind: kind, region: region, write: write}
+	w := &writer{number: len(l.writers), kind: kind, region: region, write: write}
+	l.player.record(func(h *drill.History) {
+		h.WritersOf(kind, region)
+		if kind == eventsKind {
+			h.Canary.AddWriter(w.number, region)
+		}
+	})
 	w.latest.Store(-1)
 	l.writers = append(l.writers, w)
 }
@@ -222,6 +229,9 @@ func (p *Player) wrote(w *writer, since time.Duration, acknowledged bool) {
 	if acknowledged {
 		p.mu.history.WritersOf(w.kind, w.region).Add(now)
 	}
+	if acknowledged && w.kind == eventsKind {
+		p.mu.history.Canary.Acknowledged(w.number, now)
+	}
 }
 
 // after returns a function that reports whether every writer has begun a write after this call and had it acknowledged.
@@ -253,7 +263,7 @@ func (l *load) end() {
 func (l *load) close() error {
 	l.end()
 	if l.stream != nil {
-		l.stream.logs.Close()
+		l.stream.close()
 	}
 	return errors.Join(lists.Map(l.clients, (*client.Client).Close)...)
 }

@@ -13,7 +13,7 @@ func Planned(d drill.Deployment) (dev.Options, drill.Topology) {
 		d.Regions = []string{"us-east", "eu-west"}
 	}
 	o := dev.Options{Regions: d.Regions, Nodes: cmp.Or(d.Nodes, 1), Shards: cmp.Or(d.Shards, 4), Witness: d.Witness, Delay: d.Delay}
-	place := drill.Topology{Shards: o.Shards, Witness: o.Witness, Hands: true}
+	place := drill.Topology{Shards: o.Shards, Witness: o.Witness, Hands: true, Owner: o.Regions[0]}
 	for _, name := range o.Regions {
 		r := drill.Region{Name: name}
 		for i := range o.Nodes {

@@ -26,6 +26,8 @@ type Options struct {
 	OnStep func(s drill.Played, done bool)
 	// Forsaken says that the deployment ends with the drill, so that nothing has to be repaired after an interruption.
 	Forsaken bool
+	// CheckReady says that the drill begins only if each region could take over.
+	CheckReady bool
 }
 
 // Player runs one drill once.
@@ -36,6 +38,7 @@ type Player struct {
 	load   *load
 	// unmended says what is still broken after Play.
 	unmended error
+	found    drill.Findings
 
 	mu struct {
 		sync.Mutex
@@ -59,10 +62,25 @@ func New(t *Target, d *drill.Drill, o Options) *Player {
 // now is the time since the drill began.
 func (p *Player) now() time.Duration { return time.Since(p.mu.started) }
 
+// record calls do with the history.
+func (p *Player) record(do func(*drill.History)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	do(&p.mu.history)
+}
+
 // Play runs the steps, and repairs what they have left broken. A failed step ends the drill, and Report says so. Play returns
 // ctx's error, or an error that says what is still broken.
 func (p *Player) Play(ctx context.Context) error {
+	var unready error
+	if p.o.CheckReady {
+		unready = p.checkReady(ctx)
+	}
 	p.mu.started = time.Now()
+	if unready != nil {
+		p.found.Problems = append(p.found.Problems, unready.Error())
+		return ctx.Err()
+	}
 	for _, s := range p.drill.Steps {
 		if !p.step(ctx, s) {
 			break
@@ -71,6 +89,7 @@ func (p *Player) Play(ctx context.Context) error {
 	if ctx.Err() != nil && p.o.Forsaken {
 		return ctx.Err()
 	}
+	p.record(func(h *drill.History) { h.Repairing(drill.Restart, drill.Resume, drill.Heal) })
 	p.unmended = p.repair(ctx)
 	return errors.Join(ctx.Err(), p.unmended)
 }
@@ -191,7 +210,7 @@ func (p *Player) Close() error {
 	}
 	p.load.end()
 	if !p.o.Forsaken {
-		p.load.drop(context.Background(), nil)
+		p.load.drop(context.Background())
 	}
 	return p.load.close()
 }

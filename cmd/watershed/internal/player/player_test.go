@@ -94,14 +94,15 @@ func TestAFailedStepEndsTheDrillAndFailedRepairsAreReported(t *testing.T) {
 func TestFaultCommandsGetTheirTargetsAsVariablesAndReportErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said")
 	t.Setenv("FILE", file)
-	inject := Commands(map[drill.Verb]string{drill.Kill: `echo "$NODE" >> "$FILE"`, drill.Cut: `echo "$REGION-$OTHER" >> "$FILE"; echo no way >&2; exit 3`})
+	target := &Target{addresses: map[string]string{"a-1; rm": "a1.example.org:7401"}}
+	inject := target.shell(map[drill.Verb]string{drill.Kill: `echo "$NODE $HOST" >> "$FILE"`, drill.Cut: `echo "$REGION-$OTHER" >> "$FILE"; echo no way >&2; exit 3`})
 	if err := inject(t.Context(), "kill", "a-1; rm"); err != nil {
 		t.Error(err)
 	}
 	if err := inject(t.Context(), "cut", "a", "b"); err == nil || !strings.Contains(err.Error(), "no way") {
 		t.Error(err)
 	}
-	if text, err := os.ReadFile(file); string(text) != "a-1; rm\na-b\n" {
+	if text, err := os.ReadFile(file); string(text) != "a-1; rm a1.example.org\na-b\n" {
 		t.Errorf("%q, %v", text, err)
 	}
 }

@@ -27,23 +27,49 @@ func (p *Player) Report(ctx context.Context) (*drill.Report, error) {
 		last = p.mu.history.Steps[n-1].Ended
 	}
 	p.mu.Unlock()
-	var f drill.Findings
+	f := p.found
 	if p.unmended != nil {
 		f.Problems = append(f.Problems, p.unmended.Error())
 	}
 	if p.load != nil {
 		defer p.load.close()
 		p.o.Say("waiting for the last writes")
+		p.endEvents(ctx)
 		p.load.end()
 		p.o.Say("reading everything back")
 		p.readBack(ctx, last, &f)
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
+	}
+	// p.compareSinks(ctx, &f)
+	switch {
+	case p.load == nil:
+	case ctx.Err() == nil && hasEvidence(f):
+		p.o.Say("keeping %s-* as evidence of what is wrong", p.load.prefix)
+	default:
+		p.load.drop(context.WithoutCancel(ctx))
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.drill.Judge(p.mu.started, &p.mu.history, f), nil
+}
+
+// endEvents lets the events go on until results come, so that a stall after the last step is measured whole.
+func (p *Player) endEvents(ctx context.Context) {
+	if !p.load.hasCanary() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.drill.Expect.Complete)
+	defer cancel()
+	_ = workload.Await(ctx, "", p.sent()) // the stall shows in the report
+	p.record(func(h *drill.History) { h.Canary.End(p.now()) })
+}
+
+func (l *load) hasCanary() bool { return l != nil && l.stream != nil && l.stream.applied }
+
+func hasEvidence(f drill.Findings) bool {
+	return slices.ContainsFunc(f.Counts, wrong) || wrong(f.Sink) || !lists.All(f.Jobs, func(c drill.Check) bool { return c.OK })
 }
 
 // readBack reads until nothing is missing, or until that takes too long.
@@ -53,21 +79,25 @@ func (p *Player) readBack(ctx context.Context, last time.Duration, f *drill.Find
 	ledger := map[string]bool{}
 	f.Complete = -1
 	err := workload.Await(ctx, "read everything back", func() (bool, error) {
+		var delivered bool
+		f.Sink, delivered = p.load.countSink()
 		counts, err := p.load.count(ctx, ledger)
 		if err != nil {
 			return false, err
 		}
 		f.Counts = counts
+		if !delivered {
+			return false, p.load.stream.closeWindows(ctx)
+		}
 		if slices.ContainsFunc(counts, wrong) {
 			return false, nil
 		}
 		f.Complete = p.now() - last
 		return true, nil
 	})
-	if err != nil && !errors.Is(err, context.DeadlineExceeded) || f.Counts == nil {
+	if err != nil && (!errors.Is(err, context.DeadlineExceeded) || f.Counts == nil) {
 		f.Problems = append(f.Problems, err.Error())
 	}
-	p.load.drop(context.WithoutCancel(ctx), f.Counts)
 }
 
 // count reads the results of all writes in every region. It adds the keys in divergence ledgers to ledger.
@@ -97,7 +127,7 @@ func (l *load) count(ctx context.Context, ledger map[string]bool) (out []drill.C
 		}
 		out = append(out, c)
 	}
-	if l.stream == nil {
+	if !l.hasCanary() {
 		return out, nil
 	}
 	found, err := everywhere(l, func(c *client.Client) (map[int]drill.Total, error) { return l.stream.read(ctx, c) })
@@ -187,14 +217,10 @@ func (l *load) readLedgers(ctx context.Context, table string, keys map[string]bo
 	}
 }
 
-// drop drops the load's tables and topics, unless something is wrong with them: then they are kept as evidence.
-func (l *load) drop(ctx context.Context, counts []drill.Count) {
+// drop drops the load's tables and topics.
+func (l *load) drop(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*callWithin)
 	defer cancel()
-	if slices.ContainsFunc(counts, wrong) {
-		l.player.o.Say("keeping %s-* as evidence of what is wrong", l.prefix)
-		return
-	}
 	c, err := l.player.any()
 	for _, t := range l.tables() {
 		if err == nil {
@@ -202,7 +228,7 @@ func (l *load) drop(ctx context.Context, counts []drill.Count) {
 		}
 	}
 	if l.stream != nil && err == nil {
-		_, err = c.DeleteJob(ctx, l.stream.name)
+		err = l.stream.drop(ctx, c)
 	}
 	if err != nil {
 		l.player.o.Say("%s-* could not be dropped: %v", l.prefix, err)

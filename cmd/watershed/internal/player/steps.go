@@ -146,6 +146,7 @@ func (p *Player) owner(ctx context.Context, s drill.Step, do func(context.Contex
 		}
 	}
 	notes := map[string]int{}
+	asked := false
 	for _, shard := range shards {
 		err := workload.Await(ctx, fmt.Sprintf("shard %d", shard), func() (bool, error) {
 			c, err := p.client(s.Target)
@@ -156,6 +157,7 @@ func (p *Player) owner(ctx context.Context, s drill.Step, do func(context.Contex
 				return true, nil
 			}
 			note, err := do(ctx, c, shard, s.Target)
+			asked = true
 			if err == nil && note != "" {
 				notes[note]++
 			}
@@ -164,6 +166,10 @@ func (p *Player) owner(ctx context.Context, s drill.Step, do func(context.Contex
 		if err != nil {
 			return "", err
 		}
+	}
+	if !asked {
+		p.record(func(h *drill.History) { h.Steps[len(h.Steps)-1].Idle = s.Verb == drill.Flip })
+		return "it was the owner", nil
 	}
 	return summary(notes), nil
 }

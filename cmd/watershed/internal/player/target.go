@@ -1,9 +1,12 @@
 package player
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"net"
 	"os"
 	"os/exec"
 	"slices"
@@ -14,7 +17,9 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 // FaultInjector carries out an order that has no API, on a node or on both ends of a link, and returns when it is done.
@@ -32,16 +37,18 @@ type Target struct {
 	Place drill.Topology
 
 	injector  FaultInjector
-	brokers   map[string][]string // of regions whose Kafka is known
-	addresses map[string]string   // gRPC, by node
+	kafka     map[string]kafka.Config // by region
+	addresses map[string]string       // gRPC, by node
 	mu        sync.Mutex
 	clients   map[string]*client.Client // by the addresses of their nodes
 }
 
-// Connect returns the deployment of the given nodes when all its regions have answered. injector may be nil or lack some orders:
-// the drill's Check says which ones it needs.
-func Connect(ctx context.Context, endpoints []string, injector FaultInjector) (*Target, error) {
-	t := &Target{injector: injector, addresses: map[string]string{}, clients: map[string]*client.Client{}}
+// Connect returns the deployment of the given nodes when all its regions have answered. commands may lack some verbs, and clusters
+// some regions: the drill's Check says which ones it needs.
+func Connect(ctx context.Context, endpoints []string, commands map[drill.Verb]string, clusters map[string]kafka.Config) (*Target, error) {
+	t := &Target{kafka: map[string]kafka.Config{}, addresses: map[string]string{}, clients: map[string]*client.Client{}}
+	t.injector = t.shell(commands)
+	maps.Copy(t.kafka, clusters)
 	c, err := t.client(endpoints)
 	if err != nil {
 		return nil, err
@@ -73,9 +80,38 @@ func (t *Target) awaitTopology(ctx context.Context, c *client.Client) error {
 				return false, fmt.Errorf("region %s does not answer, and a drill needs all regions to begin: %s", r.GetName(), r.GetNote())
 			}
 			t.Place.Regions = append(t.Place.Regions, region)
+			if !r.GetWitness() {
+				t.noteKafka(r)
+				t.Place.Owner = cmp.Or(t.Place.Owner, mainOwner(r.GetShards()))
+			}
 		}
 		return true, nil
 	})
+}
+
+// noteKafka takes the brokers that a region names, unless the operator has named some.
+func (t *Target) noteKafka(r *watershedv1.Region) {
+	switch {
+	case len(t.kafka[r.GetName()].Brokers) > 0:
+	case len(r.GetBrokers()) > 0:
+		t.kafka[r.GetName()] = kafka.Config{Brokers: r.GetBrokers()}
+	default:
+		t.Place.NoKafka = append(t.Place.NoKafka, r.GetName())
+	}
+}
+
+// mainOwner returns the region that owns most shards.
+func mainOwner(shards []*watershedv1.Shard) (owner string) {
+	owns := map[string]int{}
+	for _, s := range shards {
+		if region := s.GetOwner(); region != "" {
+			owns[region]++
+			if owns[region] > owns[owner] {
+				owner = region
+			}
+		}
+	}
+	return owner
 }
 
 // Running returns the deployment that a `watershed dev` runs on a folder.
@@ -96,16 +132,17 @@ func Of(ctx context.Context, d *dev.Deployment) (*Target, error) {
 
 func local(ctx context.Context, e dev.Endpoints, injector FaultInjector) (*Target, error) {
 	var endpoints []string
-	for _, r := range e.Regions {
+	clusters := map[string]kafka.Config{}
+	for name, r := range e.Regions {
+		clusters[name] = kafka.Config{Brokers: r.Kafka}
 		endpoints = append(endpoints, r.GRPC...)
 	}
-	t, err := Connect(ctx, endpoints, injector)
+	t, err := Connect(ctx, endpoints, nil, clusters)
 	if err != nil {
 		return nil, err
 	}
-	t.Place.Hands, t.brokers = true, map[string][]string{}
+	t.Place.Hands, t.injector = true, injector
 	for name, r := range e.Regions {
-		t.brokers[name] = r.Kafka
 		region, _ := t.Place.Region(name)
 		for i, node := range region.Nodes[:min(len(region.Nodes), len(r.GRPC))] {
 			t.addresses[node] = r.GRPC[i] // direct addresses, not links that may be cut
@@ -114,15 +151,13 @@ func local(ctx context.Context, e dev.Endpoints, injector FaultInjector) (*Targe
 	return t, nil
 }
 
-// Commands returns a FaultInjector that runs an operator's own commands in a shell. The commands get the node in $NODE, or the ends of
-// the link in $REGION and $OTHER.
-func Commands(commands map[drill.Verb]string) FaultInjector {
-	if len(commands) == 0 {
-		return nil
-	}
+// shell returns a FaultInjector that runs an operator's own commands. They get a node in $NODE and the host of its address in $HOST, or
+// the ends of a link in $REGION and $OTHER.
+func (t *Target) shell(commands map[drill.Verb]string) FaultInjector {
 	return func(ctx context.Context, order string, to ...string) error {
 		cmd := exec.CommandContext(ctx, "sh", "-c", commands[drill.Verb(order)])
-		cmd.Env = append(os.Environ(), "NODE="+to[0])
+		host, _, _ := net.SplitHostPort(t.addresses[to[0]])
+		cmd.Env = append(os.Environ(), "NODE="+to[0], "HOST="+host)
 		if len(to) == 2 {
 			cmd.Env = append(os.Environ(), "REGION="+to[0], "OTHER="+to[1])
 		}
