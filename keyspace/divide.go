@@ -23,6 +23,9 @@ func ReadCheckpoint(fsys vfs.FS, dir string, look func(*View) error) error {
 	return err
 }
 
+// AllParts stands for the number of a part, where each one gets a row.
+const AllParts = -1
+
 // Divider says where the rows of a checkpoint go. Parts are numbered from 0.
 type Divider interface {
 	// Small puts what the parts get of a small value. Its arguments are valid during the call, and put copies its own.
@@ -56,8 +59,12 @@ func (v *View) Divide(fsys vfs.FS, dirs []string, d Divider) (err error) {
 	defer func() { err = errors.Join(err, it.Close()) }()
 	var failed error
 	put := func(part int, key, value []byte) {
-		if failed == nil {
-			failed = parts[part].put(key, value)
+		to := parts
+		if part != AllParts {
+			to = parts[part : part+1]
+		}
+		for i := 0; i < len(to) && failed == nil; i++ {
+			failed = to[i].put(key, value)
 		}
 	}
 	for ok := it.First(); ok; ok = it.Next() {

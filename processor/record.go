@@ -232,6 +232,10 @@ func (r Reader) keep(offset int64, first bool) (expired bool) {
 	s, f := r.fed, r.feed
 	var kept keptRecord
 	s.op.kept(&kept)
+	if s.op.version.sweeps {
+		r.broadcast(offset, &kept)
+		return false
+	}
 	shard := keyspace.ShardOfHash(kept.keyHash, len(f.batches))
 	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
 		return false

@@ -46,6 +46,7 @@ type version struct {
 	// logged says that since is when a delete was written, because its own time is missing or may be that of the row before it.
 	logged bool
 	nulled bool // see Decision.Nulled
+	sweeping
 }
 
 // oldKeyRank is the rank of the delete that an update of the primary key makes beside its own version.
@@ -78,6 +79,9 @@ func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.
 		}
 	case plan.JobRows:
 		t.ranked, read.Fields = len(read.Fields), append(read.Fields, rowMembers[:]...)
+		if k.input.FollowsSweeps {
+			read.Fields = append(read.Fields, plan.Field{Name: "shard"})
+		}
 		t.inKey, read.Fields = withKeyMembers(k.input, read.Fields)
 	}
 	k.table, k.row = t, decode.NewRow(len(read.Fields))
@@ -90,9 +94,13 @@ func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.
 
 // judgeVersion is judge for a table. A job's start does not apply: a row counts however long ago it was written.
 func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
+	l.version.sweeping = sweeping{}
 	deletes, err := k.seeVersion(r, l)
 	if err != nil {
 		return undecoded(err)
+	}
+	if l.version.sweeps {
+		return Decision{Outcome: crdt.Counted, Time: crdt.MinTime}
 	}
 	if r.Value != nil {
 		l.states = k.row.States[:len(k.input.Fields)]
@@ -317,6 +325,9 @@ func (o *Operator) override(r *keptRecord) bool {
 // nameVersion returns the slot of a version, and the hash that chooses its shard.
 func (o *Operator) nameVersion() (slot crdt.Slot, hash uint64) {
 	k, join, key := o.keeper, o.table.join, o.slot.Key
+	if o.version.sweeps {
+		return crdt.Slot{Time: rows.SweepsTime, Key: key}, 0
+	}
 	var id []byte
 	if o.input.Envelope == plan.JobRows {
 		key, id = key[:len(key)-record.HashSize], key[len(key)-record.HashSize:]
@@ -347,11 +358,15 @@ func (o *Operator) nameVersion() (slot crdt.Slot, hash uint64) {
 // versionCell returns the cell of a version.
 func (o *Operator) versionCell() []byte {
 	k, deletes := o.keeper, o.version.deletes || o.rank == oldKeyRank
-	k.values = k.values[:0]
-	if !deletes {
-		k.values = crdt.AppendValues(k.values, o.args...)
+	c := rows.VersionCell(o.version.major, o.version.minor, deletes, k.values[:0])
+	switch {
+	case deletes:
+	case o.version.sweepable:
+		o.version.Mark(&c, o.args)
+	default:
+		c.Values = crdt.AppendValues(c.Values, o.args...)
 	}
-	c := rows.VersionCell(o.version.major, o.version.minor, deletes, k.values)
+	k.values = c.Values
 	c.Since = o.version.since
 	k.cell = c.AppendTo(k.cell[:0], k.schema)
 	return k.cell

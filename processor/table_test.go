@@ -307,7 +307,7 @@ func TestAnotherJobsRowsGoByTheirRank(t *testing.T) {
 			row(4, 9, 1, `"revision":4,"retracted":true`), row(4, 9, 1, `"n":5,"revision":5,"complete":true`),
 			row(5, 9, 1, `"revision":9,"retracted":true,"shard":"3/8","sweep":"2026-03-01T09:00:00Z"`), row(6, 9, 1, `"n":9`))
 		v.read("b", row(2, 9, 1, `"n":9,"revision":70,"complete":true`), row(3, 9, 1, `"n":9,"revision":3,"complete":true`))
-		v.want(want, "invalid the record is a sweep", "invalid the record has no revision")
+		v.want(want, "invalid the record has no revision")
 	}
 }
 

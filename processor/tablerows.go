@@ -21,6 +21,7 @@ const (
 	rowComplete
 	rowRetracted
 	rowSweep
+	rowShard // only where sweeps are followed
 )
 
 var rowMembers = [...]plan.Field{rowStart: {Name: "window_start"}, rowEnd: {Name: "window_end"}, rowName: {Name: "key." + plan.RowMember},
@@ -30,7 +31,7 @@ var rowMembers = [...]plan.Field{rowStart: {Name: "window_start"}, rowEnd: {Name
 const maxRevision = 1<<61 - 1
 
 var (
-	errSweep      = errors.New("the record is a sweep, which a table does not follow: a row that only a former owner has sent may stay")
+	errSweep      = errors.New("the record is a sweep, and a row that it voids stays until it is retracted: a replay of this job follows sweeps")
 	errNoRevision = errors.New("the record has no revision, as a job's rows have")
 	errNoEpoch    = errors.New("the record's epoch is no whole number")
 	errNoRowKey   = errors.New("the record has no key, as a job's rows have")
@@ -42,8 +43,9 @@ func (k *looker) seeRank(r *log.Record, l *look) (retracted bool, err error) {
 	m := k.row.Values[k.table.ranked:]
 	revision := m[rowRevision]
 	is := func(flag int) bool { return m[flag].Kind() == crdt.KindBool && m[flag].Bool() }
+	sweeps := is(rowRetracted) && !m[rowSweep].IsNull()
 	switch {
-	case is(rowRetracted) && !m[rowSweep].IsNull():
+	case sweeps && !k.input.FollowsSweeps:
 		return false, errSweep
 	case revision.Kind() != crdt.KindInt || revision.Int() < 0 || revision.Int() > maxRevision:
 		return false, errNoRevision
@@ -53,8 +55,11 @@ func (k *looker) seeRank(r *log.Record, l *look) (retracted bool, err error) {
 		l.version.minor++
 	}
 	l.version.major, err = epochOf(r, m[rowEpoch])
-	if err != nil {
-		return false, err
+	if err == nil && k.input.FollowsSweeps {
+		err = k.seeSweeping(m, sweeps, l)
+	}
+	if err != nil || sweeps {
+		return sweeps, err
 	}
 	return is(rowRetracted), k.identifyRow(r, m)
 }

@@ -43,6 +43,7 @@ func (p *parser) pinRecord(in *Input) {
 	in.CountsItems = v.of("explode") > 1 && countsOnly(in)
 	in.FollowsNotes = v.has("notes") && in.NotesMatter()
 	in.Time.Integers = v.has("time_digits") && hasTimeInDigits(*in)
+	in.FollowsSweeps = v.has("sweeps") && in.Envelope == plan.JobRows
 	in.PlainRows = v.has("plain_rows") && in.Envelope == plan.JobRows
 	in.OrdersRows = v.has("row_order") && needsRowOrder(in, aggregates)
 	in.Connect = v.has("connect") && (in.Format == JSON || in.Encoding != nil && in.Encoding.JSON) &&

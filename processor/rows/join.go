@@ -76,6 +76,9 @@ type pass struct {
 // NewJoinReader returns a reader of the slots of a stage whose Join is not nil.
 func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	body := stage.Body.(*plan.Select)
+	if FollowsSweeps(stage.Inputs) {
+		store = sweptStore(store)
+	}
 	r := &JoinReader{body: body, columns: stage.KeyColumns(), passes: passesOf(body.Join), store: store, lanes: make([]lane, 1)}
 	r.pair = make([]crdt.Value, len(body.Kept[0])+len(body.Kept[1]))
 	r.row = Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(body.Join.Values)), Revision: 1}

@@ -25,6 +25,9 @@ type selection struct {
 func (m *Maker) selected(span Span, s Stream, emit func(*Row) error) error {
 	b := selection{Maker: m, record: make([]crdt.Value, m.Keys, len(m.Columns))}
 	b.table = len(m.Inputs) > 0 && m.Inputs[0].Table
+	if FollowsSweeps(m.Inputs) {
+		s = &swept{Stream: s, sweeps: new(Sweeps)}
+	}
 	var r Records
 	for r.Reset(m.Cells(s)); r.Next(); {
 		if r.Slot.Time <= max(span.From, span.Horizon) || r.Slot.Time > span.To || !span.Hidden && b.deleted(&r) {

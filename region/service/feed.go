@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/replica"
@@ -267,6 +268,7 @@ func (f *feed) observe(c shard.Change) {
 	f.mu.look, f.mu.all, f.mu.restored = f.mu.look || c.Whole, f.mu.all || c.Restored, f.mu.restored || c.Restored
 	for i := range c.Added {
 		slot, deleted := c.Added[i].Slot, c.Added[i].Cell == nil
+		f.mu.all = f.mu.all || slot.Time == rows.SweepsTime // it may void any row
 		if f.mu.all && !deleted {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // GrewFrom reports whether a stage is a first one with a global window, and has only been added to since it was before. Then
@@ -20,17 +21,21 @@ func (g *Generation) GrewFrom(before *Generation) bool {
 		(!slices.ContainsFunc(slices.Concat(g.Origins(), before.Origins()), replaced) || mutant.On("install-counts-as-growth"))
 }
 
-// ChangedKeys calls each with the keys whose slots were added to after an applied index: as dirty rows name them, in order, and at most
+// ChangedKeys calls each with the keys whose slots were added to or swept after an applied index: as dirty rows name them, in order, and at most
 // n at a time. It walks over all slots of a global window, which costs far less than making their rows.
 func (s *Snapshot) ChangedKeys(g *Generation, after uint64, n int, each func(keys [][]byte) error) (err error) {
+	sweeps, err := s.sweepsAfter(g, after)
+	if err != nil {
+		return err
+	}
 	var streams []job.Stream
 	for _, c := range g.copies() {
-		it, failed := s.view.Iter(c, crdt.MinTime, crdt.MaxTime)
+		it, failed := s.view.Iter(c, crdt.MaxTime, crdt.MaxTime)
 		if failed != nil {
 			return fmt.Errorf("find the changed rows of %s: %w", g.Name, failed)
 		}
 		defer func() { err = errors.Join(err, it.Close()) }()
-		streams = append(streams, changedSlots{it, after})
+		streams = append(streams, changedSlots{it, after, sweeps})
 	}
 	var keys [][]byte
 	slots, suffixes := job.MergeStreams(streams...), g.Job.Stage().Keys()
@@ -53,16 +58,17 @@ func (s *Snapshot) ChangedKeys(g *Generation, after uint64, n int, each func(key
 	return each(keys)
 }
 
-// changedSlots is the stream of the slots that were written after an applied index.
+// changedSlots is the stream of the slots that were written or swept after an applied index.
 type changedSlots struct {
 	*keyspace.Iter
-	after uint64
+	after  uint64
+	sweeps *rows.Sweeps // nil for none
 }
 
 // Next implements job.Stream.
 func (c changedSlots) Next() bool {
 	for c.Iter.Next() {
-		if c.Changed() > c.after {
+		if c.Changed() > c.after || (c.sweeps != nil && c.sweeps.Void(c.Cell())) {
 			return true
 		}
 	}

@@ -174,7 +174,8 @@ func (c *Config) validateDeltas(s *State, x *crdt.Advance) error {
 	}
 	keys := g.Job.Stage().Keys()
 	for i, d := range x.Deltas {
-		if len(d.Slot.Key) > keyspace.MaxUserKey || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) != c.Shard {
+		belongs := g.isSweep(d.Slot) || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) == c.Shard
+		if len(d.Slot.Key) > keyspace.MaxUserKey || !belongs {
 			return fmt.Errorf("%w: delta %d: its key is not of shard %d", ErrInvalid, i, c.Shard)
 		}
 		if first, last := g.Job.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {

@@ -58,6 +58,16 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 		return nil
 	}
 	var streams []job.Stream
+	if rows.FollowsSweeps(g.Job.Inputs) { // the rows of any key need them all
+		var sweeps []*keyspace.Iter
+		sweeps, err = s.openSweeps(g)
+		defer func() { err = errors.Join(err, closeAll(sweeps)) }()
+		if err != nil || to < rows.VersionsTime {
+			return err
+		}
+		streams = lists.Map(sweeps, func(it *keyspace.Iter) job.Stream { return it })
+		from = rows.VersionsTime
+	}
 	for _, c := range g.copies() {
 		it, err := s.view.Iter(c, from, to)
 		if err != nil {
@@ -140,7 +150,7 @@ func (f *finder) fold(slot crdt.Slot) (cells [][]byte, err error) {
 
 // close closes the iterators. A later lookup opens new ones.
 func (f *finder) close() error {
-	err := errors.Join(lists.Map(f.iters, (*keyspace.Iter).Close)...)
+	err := closeAll(f.iters)
 	f.iters = nil
 	return err
 }

@@ -121,6 +121,9 @@ func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err er
 	if c.Origin == fedOrigin {
 		return 0, false, nil
 	}
+	if g.isSweep(slot) {
+		return keyspace.AllParts, true, nil
+	}
 	part, err = s.partOfKey(g.Job.Stage().Keys().ShardKey(slot.Key))
 	return part, true, err
 }

@@ -205,14 +205,22 @@ func (c *recount) keep(source crdt.Source, at crdt.Point, deltas []crdt.Delta) e
 		return err
 	}
 	byShard, keys := map[keyspace.ShardID][]crdt.Delta{}, c.job.First().Stage().Keys()
-	for _, d := range deltas {
-		id := keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.router.Shards())
+	give := func(id keyspace.ShardID, d crdt.Delta) {
 		x := c.copies[id]
 		if x == nil || at.Offset > x.head.Points[source].Offset && !mutant.On("recount-beyond-the-point") {
-			continue
+			return
 		}
 		if r := c.rangeOf(x); r.Above < d.Slot.Time && d.Slot.Time <= r.Through {
 			byShard[id] = append(byShard[id], d)
+		}
+	}
+	for _, d := range deltas {
+		if d.Slot.Time != rows.SweepsTime {
+			give(keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.router.Shards()), d)
+			continue
+		}
+		for id := range c.copies {
+			give(id, d)
 		}
 	}
 	c.writes++

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // GlobalEnd stands for the end of a global window with a trigger, in cursors and dirty rows. A cursor below it says that all rows are to
@@ -57,6 +58,12 @@ func (m DirtyRow) Session() (key []byte, start int64, ok bool) {
 // Touch marks the rows that deltas change and that were planned or sent already. stored finds the cells before the change; only
 // sessions and global windows ask it, and its errors are the only ones.
 func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
+	if len(deltas) > 0 && deltas[0].Slot.Time == rows.SweepsTime { // any row of the table may be void now
+		if s.Planned() >= GlobalEnd {
+			s.Rewind(below(GlobalEnd))
+		}
+		return nil
+	}
 	if s.Job.Needs().Pairs {
 		s.touchJoin(deltas)
 		return nil

@@ -1,0 +1,189 @@
+package rows
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// SweepsTime is the time of the slots in which a table keeps the sweeps of another job. The rows that one voids may be on any shard, so
+// every shard has all of these slots. They are applied when rows are read, which keeps the state a function of log prefixes.
+const SweepsTime = VersionsTime - 1
+
+// Sweepable is what sweeps know a row by.
+type Sweepable struct {
+	Sender int64 // stands for an input, and the other job's shard
+	End    int64 // of the row's window there
+}
+
+// sweepableSource marks the cell of such a row, in place of anySource. Its values begin with Sender and End.
+var sweepableSource = crdt.AppendSource(nil, crdt.Source{Region: "-", Topic: "s"})
+
+// Mark gives the empty cell of a version its values, and makes it one that sweeps can void.
+func (s Sweepable) Mark(c *record.Cell, values []crdt.Value) {
+	c.Values = crdt.AppendValues(crdt.AppendValues(c.Values, crdt.Int(s.Sender), crdt.Int(s.End)), values...)
+	c.Source = sweepableSource
+}
+
+// AppendSweepKey appends the key of the slot of a sweep, which covers the windows that end after a time and up to End. Its cell is a
+// VersionCell, so the highest sweep of these windows stays.
+func (s Sweepable) AppendSweepKey(key []byte, after int64) []byte {
+	for _, n := range [...]int64{s.Sender, s.End, after} {
+		key = crdt.Int(n).AppendKey(key)
+	}
+	return key
+}
+
+// FollowsSweeps reports whether a stage with these inputs may have slots at SweepsTime.
+func FollowsSweeps(inputs []plan.Input) bool {
+	for i := range inputs {
+		if inputs[i].FollowsSweeps {
+			return true
+		}
+	}
+	return false
+}
+
+// rank is the epoch and revision of another job's row or sweep.
+type rank struct{ epoch, revision int64 }
+
+func rankOf(c *record.Cell) rank { return rank{^c.Time, ^c.Offset >> 2} } // two flags lie below the revision
+
+func (r rank) below(o rank) bool {
+	return r.epoch < o.epoch || (r.epoch == o.epoch && r.revision < o.revision)
+}
+
+// stretch has the highest sweep of the windows that end after the stretch before it, and up to its own end.
+type stretch struct {
+	end int64
+	rank
+}
+
+func findStretch(list []stretch, end int64) (int, bool) {
+	return slices.BinarySearchFunc(list, end, func(s stretch, end int64) int { return cmp.Compare(s.end, end) })
+}
+
+// cutAt makes one of the stretches end at a time, and returns its place.
+func cutAt(list []stretch, end int64) ([]stretch, int) {
+	i, found := findStretch(list, end)
+	if found {
+		return list, i
+	}
+	cut := stretch{end: end}
+	if i < len(list) {
+		cut.rank = list[i].rank
+	}
+	return slices.Insert(list, i, cut), i
+}
+
+// Sweeps are those that a shard has. The zero value has none. It is not safe for concurrent use.
+type Sweeps struct {
+	bySender map[int64][]stretch
+	values   []crdt.Value // of the last cell that was read
+}
+
+// Add takes a slot at SweepsTime.
+func (s *Sweeps) Add(slot crdt.Slot, cell []byte) error {
+	var key [3]crdt.Value
+	var c record.Cell
+	if err := cmp.Or(cutKey(key[:], slot.Key), c.Read(cell)); err != nil {
+		return fmt.Errorf("read a sweep: %w", err)
+	}
+	sender, upTo, after := key[0].Int(), key[1].Int(), key[2].Int()
+	list, first := cutAt(s.bySender[sender], after)
+	list, last := cutAt(list, upTo)
+	for i := first + 1; i <= last; i++ {
+		if list[i].below(rankOf(&c)) {
+			list[i].rank = rankOf(&c)
+		}
+	}
+	if s.bySender == nil {
+		s.bySender = map[int64][]stretch{}
+	}
+	s.bySender[sender] = list
+	return nil
+}
+
+// read decodes a cell, and reports whether it was marked. A damaged one is left to those who make its row.
+func (s *Sweeps) read(c *record.Cell, cell []byte) (marked bool) {
+	err := c.Read(cell)
+	if err != nil || !c.IsVersion() || !slices.Equal(c.Source, sweepableSource) {
+		return false
+	}
+	s.values, err = c.AppendValues(s.values[:0])
+	return err == nil && len(s.values) >= 2
+}
+
+// voids reports whether a sweep outranks the marked cell that was read last.
+func (s *Sweeps) voids(c *record.Cell) bool {
+	list := s.bySender[s.values[0].Int()]
+	i, _ := findStretch(list, s.values[1].Int())
+	return i < len(list) && rankOf(c).below(list[i].rank)
+}
+
+// Void reports whether a cell has a version that a sweep voids.
+func (s *Sweeps) Void(cell []byte) bool {
+	var c record.Cell
+	return s.read(&c, cell) && s.voids(&c)
+}
+
+// swept gives a table's slots without their marks, and a version that is void as its delete. It takes the sweeps that it passes.
+type swept struct {
+	Stream
+	sweeps       *Sweeps
+	values, cell []byte
+	err          error
+}
+
+var sweptSchema = record.Schema(true)
+
+// Next implements Stream.
+func (s *swept) Next() bool { return s.pass(s.Stream.Next()) }
+
+func (s *swept) pass(live bool) bool {
+	for ; live && s.err == nil && s.Slot().Time == SweepsTime; live = s.Stream.Next() {
+		s.err = s.sweeps.Add(s.Slot(), s.Stream.Cell())
+	}
+	return live && s.err == nil
+}
+
+// SeekGE implements Cursor, if the Stream is one.
+func (s *swept) SeekGE(to crdt.Slot) bool { return s.pass(s.Stream.(Cursor).SeekGE(to)) }
+
+// Cell implements Stream.
+func (s *swept) Cell() []byte {
+	var c record.Cell
+	if cell := s.Stream.Cell(); !s.sweeps.read(&c, cell) {
+		return cell
+	}
+	s.values = s.values[:0]
+	if s.sweeps.voids(&c) {
+		c.Offset &^= 1 // see Deletes
+	} else {
+		s.values = crdt.AppendValues(s.values, s.sweeps.values[2:]...)
+	}
+	c.Values, c.Source = s.values, anySource
+	s.cell = c.AppendTo(s.cell[:0], sweptSchema)
+	return s.cell
+}
+
+// Err implements Stream.
+func (s *swept) Err() error { return cmp.Or(s.err, s.Stream.Err()) }
+
+// sweptStore returns a Store whose cursors apply the sweeps of all origins.
+func sweptStore(store Store) Store {
+	return func() ([]Cursor, error) {
+		cursors, err := store()
+		sweeps := new(Sweeps)
+		for i, c := range cursors {
+			cursors[i] = &swept{Stream: c, sweeps: sweeps}
+			cursors[i].SeekGE(crdt.Slot{Time: SweepsTime})
+			err = cmp.Or(err, cursors[i].Err())
+		}
+		return cursors, err
+	}
+}
