@@ -63,9 +63,3 @@ var (
 	// ErrLost says that the target's cursor is not the one that the outlet has last read or written, so it has lost commits.
 	ErrLost = errors.New("the target has lost what it had committed")
 )
-
-// Trimmed is a Target that drops its oldest versions, as a topic does. Its consumers may hold rows that no Scan shows.
-type Trimmed interface {
-	// Trimmed reports whether the last Scan has found that some may be gone.
-	Trimmed() bool
-}

@@ -51,9 +51,6 @@ func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 	return t, nil
 }
 
-// Trimmed implements emit.Trimmed.
-func (t *target) Trimmed() bool { return t.Topic.Trimmed() || t.newest != nil }
-
 // Scan implements emit.Target.
 func (t *target) Scan(ctx context.Context, after int64, see func(*emit.Held) error) error {
 	see = stored.After(after, see)

@@ -86,3 +86,15 @@ func TestATargetThatCannotWorkIsNamedWithoutItsSecret(t *testing.T) {
 	}
 	wantError(t, New(nil).Check(sink), "no targets.valkey")
 }
+
+func TestSentinelsMayWantAUser(t *testing.T) {
+	primary := valkey.Serve(t)
+	host, port := primary.HostAndPort()
+	sentinel := valkey.Serve(t, "sentinel monitor main "+host+" "+port+" 1", "sentinel auth-pass main "+valkey.Password)
+	sentinel.Do(t, "ACL", "SETUSER", "watcher", "on", ">hush", "allchannels", "+@all")
+	opener := New(sinks.Targets{"cache": {
+		"url": secret(t, sentinel.URL()+"?master_set=main"), "sentinel_user": secret(t, "watcher"), "sentinel_password": secret(t, "hush"),
+	}})
+	must(t, emittest.Send(t, opener, specOf(t, minutes, ""), "1", row(0, "x", 1)))
+	want(t, primary, "p:x=1")
+}

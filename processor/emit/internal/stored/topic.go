@@ -25,15 +25,10 @@ const (
 type Topic struct {
 	Cluster log.Cluster
 	Name    string
-
-	trimmed bool
 }
 
 // History implements emit.Target.
 func (*Topic) History() bool { return true }
-
-// Trimmed implements emit.Trimmed.
-func (t *Topic) Trimmed() bool { return t.trimmed }
 
 // Close implements emit.Target. The cluster is the opener's.
 func (*Topic) Close() {}
@@ -65,7 +60,6 @@ func (t *Topic) records(ctx context.Context, see func(*log.Record) error) error 
 		if !ok {
 			return fmt.Errorf("%s does not say where it ends", p)
 		}
-		t.trimmed = t.trimmed || span.Start > 0
 		for at := span.Start; at < max(end.Committed, end.Written); {
 			records, next, err := t.fetch(ctx, p, at)
 			for i := 0; i < len(records) && err == nil; i++ {
@@ -96,7 +90,6 @@ func (t *Topic) fetch(ctx context.Context, p log.Partition, at int64) ([]log.Rec
 	for {
 		records, next, err := t.Cluster.Fetch(ctx, p, at, fetchBytes)
 		if errors.Is(err, log.ErrRecordsGone) {
-			t.trimmed = true
 			spans, err := t.Cluster.Spans(ctx, t.Name)
 			return nil, max(spans[p].Start, at+1), err
 		}
