@@ -61,7 +61,7 @@ var may = map[string][]string{
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
 	"processor/bounded": {"crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
 	"processor/worker":  {"internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
-	"processor/emit":    {"processor/record", "internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
+	"processor/emit":    {"processor/record", "processor/times", "internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
 
 	"internal/schema":   {},
 	"processor/catalog": {"internal/secure", "log", "internal/schema"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -225,7 +226,9 @@ func (p *Player) wrote(w *writer, since time.Duration, acknowledged bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.now()
-	p.mu.history.Wait(since, now)
+	if !p.needsOneOf(w, p.mu.stopped) {
+		p.mu.history.Wait(since, now)
+	}
 	if acknowledged {
 		p.mu.history.WritersOf(w.kind, w.region).Add(now)
 	}
@@ -234,12 +237,18 @@ func (p *Player) wrote(w *writer, since time.Duration, acknowledged bool) {
 	}
 }
 
+// needsOneOf reports whether a writer has only the Kafka beside one of some nodes. The command that stops them may stop that too, and
+// no other region can take its events.
+func (p *Player) needsOneOf(w *writer, nodes []string) bool {
+	return w.kind == eventsKind && slices.ContainsFunc(p.target.Place.Nodes(w.region), func(n string) bool { return slices.Contains(nodes, n) })
+}
+
 // after returns a function that reports whether every writer has begun a write after this call and had it acknowledged.
 func (l *load) after() func() (bool, error) {
 	now := int64(l.player.now())
 	return func() (bool, error) {
 		for _, w := range l.writers {
-			if w.latest.Load() < now && !w.ended.Load() {
+			if w.latest.Load() < now && !w.ended.Load() && !l.player.needsOneOf(w, l.player.down()) {
 				why := errors.New("there is no answer")
 				if last := w.lastErr.Load(); last != nil {
 					why = *last

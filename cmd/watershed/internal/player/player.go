@@ -45,6 +45,7 @@ type Player struct {
 		started time.Time
 		history drill.History
 		broken  drill.Faults
+		stopped []string // the nodes that were ever killed or paused
 	}
 }
 
@@ -161,6 +162,9 @@ func (p *Player) note(v drill.Verb, to ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.broken.Note(v, to...)
+	if (v == drill.Kill || v == drill.Pause) && !slices.Contains(p.mu.stopped, to[0]) {
+		p.mu.stopped = append(p.mu.stopped, to[0])
+	}
 }
 
 // down lists the killed or paused nodes. With mends, it lists only those that these verbs repair.

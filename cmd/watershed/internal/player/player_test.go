@@ -130,3 +130,27 @@ func TestRegionsHaveJoinedOnlyWhenAllAgreeOnOwnerAndMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheEventsOfAStoppedRegionMayWait(t *testing.T) {
+	for _, c := range []struct {
+		kind, region string
+		excused      bool
+	}{{eventsKind, "b", true}, {eventsKind, "a", false}, {valuesKind, "b", false}} {
+		p, _, _ := play(t, &stage{}, "  - kill: b\n  - wait: 1h\n", Options{Forsaken: true})
+		l := &load{player: p, writers: []*writer{{kind: c.kind, region: c.region}}}
+		p.wrote(l.writers[0], 0, false)
+		if written, _ := l.after()(); written != c.excused || (p.Steps()[0].Waited == 0) != c.excused {
+			t.Errorf("%+v: all have written: %t, after %v", c, written, p.Steps()[0].Waited)
+		}
+	}
+}
+
+func TestOnlyAWarningKeepsADrillFromBeginning(t *testing.T) {
+	for _, level := range []string{"note", "unknown", "warning"} {
+		unknown, err := obstacles(&watershedv1.ReadinessResponse{Regions: []*watershedv1.RegionReadiness{
+			{Region: "a"}, {Region: "b", Obstacles: []*watershedv1.Obstacle{{Level: level}}}}})
+		if (err != nil) != (level == "warning") || (unknown != nil) != (level == "unknown") {
+			t.Errorf("%s: %q, %v", level, unknown, err)
+		}
+	}
+}

@@ -3,11 +3,11 @@ package stored
 import (
 	"encoding/json"
 	"strings"
-	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // AddMember adds a member to a version's key.
@@ -57,13 +57,7 @@ func Spellings(text string, of job.RowType) []crdt.Value {
 }
 
 // Time returns an instant as a job.RowTime.
-func Time(micros int64) crdt.Value {
-	layout := "2006-01-02T15:04:05.000Z"
-	if micros%1000 != 0 {
-		layout = "2006-01-02T15:04:05.000000Z"
-	}
-	return crdt.Text(time.UnixMicro(micros).UTC().Format(layout))
-}
+func Time(micros int64) crdt.Value { return crdt.Text(times.MicroText(micros)) }
 
 // maxGuesses bounds the keys that one version is shown under.
 const maxGuesses = 64
