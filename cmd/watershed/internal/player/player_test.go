@@ -154,3 +154,21 @@ func TestOnlyAWarningKeepsADrillFromBeginning(t *testing.T) {
 		}
 	}
 }
+
+func TestSinksPassOnlyIfTheyWereComparedAndAreEqual(t *testing.T) {
+	type sinks = []*watershedv1.SinkRepair
+	done := &watershedv1.SinkRepair{State: "done", Equal: 3}
+	if rows, err := equalRows(&watershedv1.RepairResponse{Sinks: sinks{done, {State: "unreadable"}}}); rows != 3 || err != nil {
+		t.Errorf("%d equal rows, %v", rows, err)
+	}
+	for _, answer := range []*watershedv1.RepairResponse{
+		{Sinks: sinks{{State: "unreadable"}}},
+		{Sinks: sinks{done, {State: "done", Extra: 1}}},
+		{Sinks: sinks{done, {State: "waiting"}}},
+		{Sinks: sinks{done}, Unchecked: []string{"shard 1"}},
+	} {
+		if _, err := equalRows(answer); err == nil {
+			t.Errorf("%v passes", answer)
+		}
+	}
+}

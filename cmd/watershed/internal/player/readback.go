@@ -39,7 +39,7 @@ func (p *Player) Report(ctx context.Context) (*drill.Report, error) {
 		p.o.Say("reading everything back")
 		p.readBack(ctx, last, &f)
 	}
-	// p.compareSinks(ctx, &f)
+	p.compareSinks(ctx, &f)
 	switch {
 	case p.load == nil:
 	case ctx.Err() == nil && hasEvidence(f):
