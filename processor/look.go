@@ -128,10 +128,10 @@ func (k *looker) width() int {
 func (k *looker) look(r *log.Record, l *look) {
 	l.moves, l.states, l.taken, l.made = false, nil, 0, nil
 	if k.unhashed {
-		l.decision = k.judge(r, l)
+		l.decision = k.judgeAsMeant(r, l)
 	} else {
 		k.hasher.Load(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers)
-		l.decision = k.judge(r, l)
+		l.decision = k.judgeAsMeant(r, l)
 		k.hasher.Sum(&l.hash)
 	}
 	if k.row.Remark != nil || l.remark != nil {
@@ -139,15 +139,16 @@ func (k *looker) look(r *log.Record, l *look) {
 	}
 }
 
-func (k *looker) judge(r *log.Record, l *look) Decision {
+// judgeAsMeant is judge, by the notes that a record may have.
+func (k *looker) judgeAsMeant(r *log.Record, l *look) Decision {
 	l.noted = false
 	if k.view != nil && r.Noted() && k.input.NotesMatter() {
 		return k.judgeNoted(r, l)
 	}
-	return k.judgeBytes(r, l)
+	return k.judge(r, l)
 }
 
-func (k *looker) judgeBytes(r *log.Record, l *look) (v Decision) {
+func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	v = Decision{Outcome: crdt.Invalid, Time: crdt.MinTime}
 	var err error
 	switch {

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -71,7 +72,7 @@ func (k *looker) judgeNoted(r *log.Record, l *look) Decision {
 	otherValue := len(meant.Value) != len(r.Value) || (meant.Value == nil) != (r.Value == nil)
 	differs := written.foreign || otherValue || (in.ReadsRecordKey() && !bytes.Equal(meant.Key, r.Key))
 	if !in.FollowsNotes {
-		v := k.judgeBytes(r, l)
+		v := k.judge(r, l)
 		if differs {
 			k.row.Doubt(notesIgnored)
 		}
@@ -82,15 +83,15 @@ func (k *looker) judgeNoted(r *log.Record, l *look) Decision {
 		l.written = crdt.Hash{}
 		return undecoded(written.err)
 	}
-	if k.table != nil && k.table.keys != nil {
-		keys := k.table.keys.view
+	if t := k.table; t != nil && t.keys != nil {
+		keys := cmp.Or(t.framedKeys, t.keys).view
 		keys.notes.writer = keys.notes.schema(keys.input, meant.KeySchema).root // without one, the key is invalid
 		defer func() { keys.notes.writer = nil }()
 	}
 	n.record = *r
 	n.record.Key, n.record.Value = meant.Key, meant.Value
 	n.writer = written.root
-	v := k.judgeBytes(&n.record, l)
+	v := k.judge(&n.record, l)
 	n.record, n.writer = log.Record{}, nil
 	if meant.Schema != nil && len(meant.Schema) == 0 && in.IsAvro() {
 		k.row.Doubt(schemaLost)

@@ -46,11 +46,13 @@ func TestARecordIsReadByTheSchemaThatItsLogTells(t *testing.T) {
 }
 
 func TestATableFollowsTheKeysAndDeletesThatItsLogTells(t *testing.T) {
+	inAvro := noted("AA4=", "", log.KeyNote, "\x00\x0e", log.KeySchemaNote, twoLongs("x", "id"), log.DeleteNote, "")
 	for members, r := range map[string]*log.Record{
-		"format: json, key: {id: int($key)}": noted("Nw==", "", log.KeyNote, "7", log.DeleteNote, ""),
-		"format: avro, key: [id]":            noted("AA4=", "", log.KeyNote, "\x00\x0e", log.KeySchemaNote, twoLongs("x", "id"), log.DeleteNote, ""),
+		"upsert, format: json, key: {id: int($key)}":          noted("Nw==", "", log.KeyNote, "7", log.DeleteNote, ""),
+		"debezium, format: avro, time: $timestamp, key: [id]": inAvro,
+		"upsert, format: avro, key: [id]":                     inAvro,
 	} {
-		o := newOperator(t, "{name: t, sources: [{topic: rides, table: true, envelope: upsert, "+members+"}], select: {n: n}}")
+		o := newOperator(t, "{name: t, sources: [{topic: rides, table: true, envelope: "+members+"}], select: {n: n}}")
 		v, err := o.Judge(r)
 		if err != nil || v.Outcome != crdt.Counted || !o.version.deletes || string(o.slot.Key) != string(crdt.Int(7).AppendKey(nil)) {
 			t.Errorf("%s: %+v, %v, the key %q", members, v, err, o.slot.Key)

@@ -42,7 +42,7 @@ func (t *table) openKeys(in *plan.Input, layout decode.Layout) (err error) {
 // tell, it fails with errNoRow.
 func (t *table) readTombstone(key []byte, to *decode.Row, l *look) error {
 	keys := t.keys
-	if _, framed := schema.IDOf(key); framed && t.framedKeys != nil {
+	if _, framed := schema.IDOf(key); t.framedKeys != nil && (framed || t.framedKeys.view.notes.writer != nil) {
 		keys = t.framedKeys
 	}
 	switch err := keys.read(key, to, l); {

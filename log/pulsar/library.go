@@ -32,7 +32,8 @@ func connect(e endpoint, logger hclog.Logger) (brokers, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.aside, err = newLibrary(e, logger); err != nil {
+	l.aside, err = newLibrary(e, logger)
+	if err != nil {
 		l.client.Close()
 		return nil, err
 	}

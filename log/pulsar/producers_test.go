@@ -16,7 +16,7 @@ import (
 func TestEachMessageHasItsOwnSchemaAndKey(t *testing.T) {
 	f := withRides(t)
 	send := func(schema pulsar.Schema, m pulsar.ProducerMessage) {
-		_, err := f.producer(t, rides.Topic, pulsar.ProducerOptions{Schema: schema, DisableBatching: true}).Send(t.Context(), &m)
+		_, err := f.producer(t, rides.Topic, pulsar.ProducerOptions{Schema: schema, DisableBatching: schema == nil}).Send(t.Context(), &m)
 		must(t, err)
 	}
 	for _, field := range []string{"fare", "tip"} {

@@ -352,6 +352,7 @@ func (f *feeder) shrink() bool {
 func (f *feeder) report(out []Report) []Report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.forgetSightsLocked()
 	for s := range f.mu.sources {
 		r := Report{Generation: f.id, Source: s, LogEnd: -1, Reads: f.mu.reads[s], Stopped: f.mu.stopped[s],
 			Expired: f.mu.expired[s].records, Omitted: f.omittedLocked(s), Answered: f.mu.answered[key{int(s.Input), partition(s)}]}

@@ -33,6 +33,15 @@ func (f *feeder) keepSight(s crdt.Source, sight *processor.Sight) {
 	f.mu.sights[s].CopyFrom(sight)
 }
 
+// forgetSightsLocked drops those of sources that have gone to another worker, which may see what disproves them.
+func (f *feeder) forgetSightsLocked() {
+	for s := range f.mu.sights {
+		if _, assigned := f.mu.sources[s]; !assigned {
+			delete(f.mu.sights, s)
+		}
+	}
+}
+
 func (f *feeder) sightLocked(s crdt.Source) Sight {
 	sight := f.mu.sights[s]
 	if sight == nil || !sight.Readable() {

@@ -17,6 +17,7 @@ func (d *Deployment) shareRegistries() (err error) {
 	for _, r := range d.options.SchemaRegistries {
 		regions = slices.DeleteFunc(regions, func(name string) bool { return slices.Contains(r.Regions, name) })
 	}
+	regions = slices.DeleteFunc(regions, func(name string) bool { return d.options.Pulsar[name] != nil }) // it has the schemas itself
 	for _, f := range d.jobs {
 		if len(regions) > 0 && f.job.NeedsRegistry() {
 			return fmt.Errorf("%w: %s needs a schema registry, and region %s has none: name it with --schema-registry URL", ErrOptions, f.Name, regions[0])

@@ -16,6 +16,9 @@ import tools.jackson.databind.ser.Serializers;
 
 /** Stores a record that is a map's key as its JSON. Jackson would store its toString. */
 final class RecordKeys extends JacksonModule {
+  /** Tells these keys from those that Jackson has stored, which a constructor may read. */
+  private static final String MARK = "record:";
+
   @Override
   public String getModuleName() {
     return "RecordKeys";
@@ -49,9 +52,6 @@ final class RecordKeys extends JacksonModule {
       out.writeName(MARK + States.JSON.writeValueAsString(key));
     }
   }
-
-  /** Tells these keys from those that Jackson has stored, which a constructor may read. */
-  private static final String MARK = "record:";
 
   private static final class Reading extends KeyDeserializer {
     private final JavaType type;
