@@ -51,7 +51,7 @@ var may = map[string][]string{
 	"log/internal/logtest": {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"processor/rows", "processor/record", "processor/times", "processor/decimal", "processor/expr", "internal/recordformat", "processor/plan", "internal/schema", "crdt", "crdt/wire", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone"},
+	"processor":         {"processor/rows", "processor/record", "processor/times", "processor/decimal", "processor/expr", "internal/recordformat", "processor/plan", "internal/schema", "crdt", "crdt/wire", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone", "internal/strict"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
 	"processor/job":     {"processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
@@ -164,7 +164,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/replays":  {"processor/job", "processor/jobview", "processor/sqljob", "proto", "proto/client"},
 	"cmd/watershed/internal/dev":      {"cmd/watershed/internal/replays", "proto/client", "processor/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
-	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor/decode", "processor/job"},
+	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor", "processor/decode", "processor/job"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
 	"processor/sqljob":                {"processor/sql", "processor/sql/scalar", "internal/strict", "processor/job"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "processor/sql/scalar", "internal/strict", "processor/output"},
