@@ -41,7 +41,7 @@ func TestTheDemoEndsWithEqualRowsDespiteItsFaults(t *testing.T) {
 	}
 	if !v.OK || !v.Alike || !v.Sink.Equal || v.Windows < 3 || v.Rows < 50 || v.Events.Late == 0 || v.Events.Implausible == 0 ||
 		v.Drill.Killed == "" || v.Drill.Heal <= 0 || v.Drill.Restart <= 0 || v.Drill.Flipped != "eu-west" || v.Drill.Lost != "eu-west" ||
-		v.Drill.Takeover <= 0 || v.Drill.Rejoined <= 0 {
+		v.Drill.Takeover <= 0 || v.Drill.Rejoined <= 0 || v.FirstNewRow <= 0 {
 		t.Errorf("%s%s", out, stderr)
 	}
 	left, err := os.ReadDir(os.Getenv("TMPDIR"))

@@ -108,7 +108,7 @@ func TestOnlyAWholeKeySparesShards(t *testing.T) {
 
 // A request bounds the starts of windows, and the store is read by their ends. Both must select the same windows.
 func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
-	g := &shard.Generation{Partial: 180_000}
+	g := &shard.Generation{Job: &job.Job{Emit: job.Emit{Partial: true}}, Partial: 180_000}
 	for _, c := range []struct {
 		from, to int64
 		closed   bool

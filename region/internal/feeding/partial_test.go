@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
@@ -35,7 +34,6 @@ func TestStagesGoOnWithoutASourceWhileTheirSinksWait(t *testing.T) {
 					return g.Fed() && (g.Job.Window.Kind == keyspace.Global || g.Partial >= 2000)
 				})
 			}
-			tell(&shard.Raise{Format: format.Repair})
 			tell(&shard.AddSources{Generation: r.id, Origin: "a", Sources: []crdt.SourcePoint{{Source: silent, Point: first}}})
 			r.put(0, 1000, 1, 1, 5)
 			r.put(0, 60_000, 1, 1, 5)
