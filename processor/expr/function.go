@@ -106,6 +106,7 @@ var functions = map[string]function{
 	"parse_time":    {usage: `parse_time(text, "2006-01-02", "zone")`, takes: []Type{Text, Text, Text}, optional: 1, gives: Text, time: true, prepare: prepareParse},
 
 	"timestamp_us":  {usage: `timestamp_us(x) or timestamp_us(x, "us")`, takes: []Type{moment, Text}, optional: 1, gives: Text, time: true, micros: true, evaluate: fnMicros, prepare: checkUnit},
+	"fit_time":      {usage: `fit_time(x, "us")`, takes: []Type{moment, Text}, gives: Text, time: true, micros: true, evaluate: fnMicros, prepare: checkFineUnit},
 	"micros":        {usage: "micros(time)", takes: []Type{moment}, gives: Number, numbers: Integers, micros: true, evaluate: fnMicros},
 	"parse_time_us": {usage: `parse_time_us(text, "2006-01-02", "zone")`, takes: []Type{Text, Text, Text}, optional: 1, gives: Text, time: true, prepare: prepareParse},
 

@@ -45,7 +45,7 @@ func (c *check) takesTime(call, arg *Node) {
 
 // unitOf returns the unit of the numbers that a call takes as times, or "".
 func unitOf(call *Node) string {
-	if (call.Name == "timestamp" || call.Name == "timestamp_us") && len(call.Args) > 1 {
+	if (call.Name == "timestamp" || call.Name == "timestamp_us" || call.Name == "fit_time") && len(call.Args) > 1 {
 		return call.Args[1].Value.Text()
 	}
 	return ""
@@ -88,6 +88,7 @@ func (c *compiler) micros(call, arg *Node, eval evalFn) evalFn {
 	unitless := c.fault(call, `%s of a number without a unit, as timestamp(x, "ms") has,`, call.Name)
 	timed := arg.timed && !mutant.On("time-of-a-field-ignored")
 	fine := arg.Time || functions[call.Name].micros
+	fits := call.Name == "fit_time"
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		if timed && !rec[arg.timeSlot].IsNull() {
 			us := slotMicros(rec[arg.timeSlot])
@@ -99,6 +100,11 @@ func (c *compiler) micros(call, arg *Node, eval evalFn) evalFn {
 		v, err := eval(rec)
 		if err != nil || v.IsNull() {
 			return v, err
+		}
+		if fits && v.Kind() == crdt.KindInt {
+			if us, ok := times.Fit(v.Int(), unit); ok {
+				return crdt.Int(us), nil
+			}
 		}
 		ms, err := texts.Parse(v)
 		if err != nil && unit != "" {
@@ -154,6 +160,11 @@ func (c *check) choice(call *Node, argument int, words ...string) string {
 		c.fail(call.Args[argument].At, expected, "%s has the unit %s", call.Name, strconv.Quote(strict.Shorten(v.Text())))
 	}
 	return v.Text()
+}
+
+func checkFineUnit(c *check, call *Node) evaluator {
+	c.choice(call, 1, "ms", "us", "ns")
+	return nil
 }
 
 func checkUnit(c *check, call *Node) evaluator {

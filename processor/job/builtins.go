@@ -46,6 +46,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"function.decimal", 1, 8},
 	{"function.div", 1, 8},
 	{"function.extract", 1, 8},
+	{"function.fit_time", 1, format.Repair},
 	{"function.float", 1, 1},
 	{"function.floor", 1, 1},
 	{"function.format_time", 1, 8},

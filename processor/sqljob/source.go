@@ -205,7 +205,11 @@ func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 	c := &column{Expr: scalar.Expr{Type: scalar.Type{Kind: scalar.Time}}, field: field}
 	function, arguments := "timestamp", []string{s.reference(field)}
 	unit, layout, zone := s.clock.part("unit"), s.clock.part("layout"), s.clock.part("zone")
-	switch {
+	switch own, sure := s.debeziumUnit(def); {
+	case sure:
+		arguments = append(arguments, strconv.Quote(own))
+	case own != "":
+		arguments[0] = fmt.Sprintf("fit_time(%s, %q)", arguments[0], own)
 	case unit != nil:
 		arguments = append(arguments, strconv.Quote(unit.value))
 	case def.Name.Text == s.watermarked: // timestamp() reads the event time as the source does
@@ -223,6 +227,28 @@ func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 	}
 	c.Text = function + "(" + strings.Join(arguments, ", ") + ")"
 	return c
+}
+
+// debeziumUnit returns the unit in which Debezium's JSON most likely has a column of times, or "" for any other column and for the event
+// time. It is sure of a precision finer than milliseconds that time.unit does not contradict: a coarser column may be one of days.
+func (s *source) debeziumUnit(def sql.ColumnDef) (unit string, sure bool) {
+	option := func(of *node, name string) string { return cmp.Or(of.part(name), new(node)).value }
+	declared := option(s.clock, "unit")
+	switch {
+	case s.version < scalar.Corrected, s.format != "json", !strings.HasPrefix(option(s.node, "envelope"), "debezium"):
+		return "", false
+	case def.Name.Text == s.watermarked, declared == "s", option(s.clock, "layout") != "", option(s.clock, "zone") != "":
+		return "", false
+	case len(def.Type.Args) == 0:
+		return cmp.Or(declared, "us"), false
+	case def.Type.Args[0] <= 3:
+		return "ms", false
+	case def.Type.Args[0] <= 6:
+		unit = "us"
+	default:
+		unit = "ns"
+	}
+	return unit, declared == "" || declared == unit
 }
 
 // keepsMicros reports whether a column of times has microseconds. Without a precision it does, unless it is the event time, a window's
