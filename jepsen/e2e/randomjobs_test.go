@@ -21,6 +21,8 @@ var (
 			{due|due + INTERVAL '1' HOUR|greatest(due, '2026-03-01 00:00:00.0002')} AS due, ts FROM events WHERE id >= $least`,
 	}
 	otherBases = []string{
+		`SELECT min(id) AS id, k, first(n) AS n, last(big) AS big, {first|last}(d) AS d, last(s) AS s, first(due) AS due
+			FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY id % 25 ORDER BY ts {ASC|DESC}) AS latest FROM events WHERE id >= $least) r WHERE latest = 1 GROUP BY k`,
 		"SELECT * FROM accounts WHERE id >= $least{| AND n <> 1| AND due > '2026-03-01'}",
 		`SELECT e.id, {e|a}.k, {e|a}.n, {e|a}.big, {e.d * a.d|coalesce(a.d, e.big)} AS d, a.s, {e|a}.due FROM events e
 			{LEFT|} JOIN (SELECT id, k, coalesce(n, 5) AS n, big, d, s, due FROM accounts) a ON e.id % 20 = a.id WHERE e.id >= $least`,
