@@ -128,7 +128,7 @@ var may = map[string][]string{
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"region/internal/absence", "region/internal/logwatch", "internal/objects", "region/internal/standby", "region/workflow", "region/access", "internal/secure", "internal/strict"},
 
-	"region/internal/pgwire":  {"crdt", "processor/expr", "processor/sql/...", "region/limit"},
+	"region/internal/pgwire":  {"crdt", "processor/expr", "processor/sql/...", "region/limit", "processor/times"},
 	"region/internal/httpapi": {"processor/output", "processor/rowquery", "internal/secure", "proto", "proto/client", "region/access", "region/limit"},
 	"region/internal/datadir": {"region/config"},
 	"region/internal/console": {"crdt", "processor/apivalue", "processor/jobview", "processor/sql", "processor/sql/query", "processor/sql/remote", "processor/job", "processor/sqljob",
@@ -191,10 +191,10 @@ var may = map[string][]string{
 	"internal/sinks":        {"internal/recordformat"},
 
 	"processor/sql":        {"internal/strict"},
-	"processor/sql/query":  {"crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar"},
+	"processor/sql/query":  {"crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
 	"processor/sql/remote": {"crdt", "processor/apivalue", "processor/sql/query", "processor/sql/scalar", "proto"},
 	"processor/sql/scalar": {"processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
-	"processor/rows":       {"internal/strict", "processor/record", "crdt", "keyspace", "processor/plan"},
+	"processor/rows":       {"internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
 	"processor/decimal":    {"crdt"},
 	"processor/expr":       {"processor/times", "internal/zone", "crdt", "processor/decimal", "internal/strict"},
 	"processor/record":     {"crdt", "crdt/wire", "keyspace"},

@@ -64,13 +64,13 @@ func (j *Job) corrections() (has, lacks []correction) {
 	return has, lacks
 }
 
-// correctionWarnings says what the job gets wrong by the versions that it has pinned, and how to correct that.
-func (j *Job) correctionWarnings() []string {
+// CorrectionWarnings returns those of the Warnings that say what the job gets wrong by the versions that it has pinned, and how to correct that.
+func (j *Job) CorrectionWarnings() []string {
 	_, lacks := j.corrections()
 	if lacks == nil {
 		return nil
 	}
-	how := "a replay corrects that: watershed job replay " + j.Name + " --job FILE, and then watershed job switch " + j.Name
+	how := "a replay corrects that: watershed job replay " + j.Name + " --job FILE, and then watershed job switch " + j.Name + " --to REPLAY"
 	if j.Pipe != nil {
 		how = "a pipe under a new name gets the corrections"
 	}

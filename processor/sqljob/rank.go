@@ -176,7 +176,8 @@ func (r *ranking) addTo(row *row) error {
 		return err
 	}
 	if row.counts != nil {
-		if r.where, err = row.version.Translate(row.counts, scalar.Type{Kind: scalar.Bool}, row.in.scope); err != nil {
+		r.where, err = row.version.Translate(row.counts, scalar.Type{Kind: scalar.Bool}, row.in.scope)
+		if err != nil {
 			return err
 		}
 	}

@@ -316,6 +316,10 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
 		out.Warnings = append(out.Warnings, g.Job.Warnings()...)
+		if e.Generation != ref.lineage.Serving().ID { // only the generation that serves is worth a replay
+			advice := g.Job.CorrectionWarnings()
+			out.Warnings = lists.Filter(out.Warnings, func(w string) bool { return !slices.Contains(advice, w) })
+		}
 		out.Outage = outageOf(states[0], g)
 	}
 	for i, st := range states {

@@ -132,7 +132,8 @@ const retryPause = 200 * time.Millisecond
 // applyJob applies a file, and reports whether it has replaced a running job or pipe. If the file has another meaning, a job is replayed.
 // With anew it is deleted instead, and so is a pipe.
 func (d *Deployment) applyJob(ctx context.Context, f jobFile, anew bool) (replaced bool, err error) {
-	if f.File, err = d.translation(ctx, f); err != nil {
+	f.File, err = d.translation(ctx, f)
+	if err != nil {
 		return false, fmt.Errorf("apply %s: %w", f.job.Name, err)
 	}
 	for _, w := range f.Warnings {

@@ -70,7 +70,7 @@ func TestParametersAreReadOrRefused(t *testing.T) {
 		{pgtype.TextOID, false, "\xff", refused},
 		{pgtype.DateOID, true, "\x00\x00\x00\x1f", `"2000-02-01T00:00:00.000Z"`},
 		{pgtype.DateOID, false, "2026-03-05 +01", `"2026-03-04T23:00:00.000Z"`},
-		{pgtype.TimestamptzOID, false, "2026-03-05T09:00:00.1239+05:30", `"2026-03-05T03:30:00.123Z"`},
+		{pgtype.TimestamptzOID, false, "2026-03-05T09:00:00.1239+05:30", `"2026-03-05T03:30:00.123900Z"`},
 		{pgtype.TimestamptzOID, true, "\x7f\xff\xff\xff\xff\xff\xff\xff", refused}, // infinity
 		{pgtype.JSONBOID, false, "Oslo", `"Oslo"`},
 		{pgtype.JSONBOID, false, "[1]", refused},
