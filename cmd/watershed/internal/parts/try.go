@@ -44,9 +44,6 @@ func (k *cluster) TrySource(ctx context.Context, topic string) error {
 
 // TryCopy implements standby.Logs.
 func (k *cluster) TryCopy(ctx context.Context, of crdt.RegionID, topic string, partitions int32) (found bool, err error) {
-	if k.pulsar != nil { // a mirror writes only to Kafka
-		return false, nil
-	}
 	client, err := k.now()
 	if err != nil {
 		return false, err
