@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -135,7 +134,7 @@ func TestASplitDeploymentHasTheSameRowsAndTablesAndGoesOn(t *testing.T) {
 		m.round(round, east, west)
 	}
 	early := m.sameAsRun(3, "00:00:16")["sums"]
-	old := m.rowsIn(east, early, 0)
+	m.rowsIn(east, early)
 	m.shownTo(east, 15_000)
 	before := tables(east)
 
@@ -167,7 +166,6 @@ func TestASplitDeploymentHasTheSameRowsAndTablesAndGoesOn(t *testing.T) {
 		})
 	}
 	m.sameAsRun(3, "00:00:16")
-	m.rowsIn(east, early, old)
 
 	if !m.retry(east, once).GetAgain() {
 		t.Error("a retry of a write before the split counts again")
@@ -185,7 +183,7 @@ func TestASplitDeploymentHasTheSameRowsAndTablesAndGoesOn(t *testing.T) {
 	for round := 3; round < mixRounds; round++ {
 		m.round(round, east, west)
 	}
-	m.rowsIn(east, m.sameAsRun(mixRounds, "00:01:00")["sums"], old)
+	m.rowsIn(east, m.sameAsRun(mixRounds, "00:01:00")["sums"])
 	m.oncePerEpoch()
 	m.folded(east, 2*(mixRounds*mixRound-1))
 	m.until(east, "audit", "sums", "--recount")
@@ -212,23 +210,20 @@ func (m *foldDeployment) shownTo(region string, ms int64) {
 	})
 }
 
-// rowsIn waits until the topic rows has all of some rows, above an epoch, and returns the highest epoch. No version may come twice.
-func (m *foldDeployment) rowsIn(region string, want []string, above uint64) (highest uint64) {
+// rowsIn waits until the topic rows has all of some rows. No version may come twice in an epoch.
+func (m *foldDeployment) rowsIn(region string, want []string) {
 	m.t.Helper()
 	seen, missing := map[string]bool{}, map[string]bool{}
 	for _, row := range want {
 		missing[row] = true
 	}
-	m.tr.consume(region, settleWithin, fmt.Sprint("rows above epoch ", above), func(rec *kgo.Record) (bool, string) {
-		epoch, _ := strconv.ParseUint(header(rec, "epoch"), 10, 64)
-		version := fmt.Sprint(epoch, " ", string(rec.Value))
+	m.tr.consume(region, settleWithin, "the rows", func(rec *kgo.Record) (bool, string) {
+		version := header(rec, "epoch") + " " + string(rec.Value)
 		if seen[version] {
 			m.t.Errorf("%s comes twice", version)
 		}
-		if seen[version], highest = true, max(highest, epoch); epoch > above {
-			delete(missing, rowRank.ReplaceAllString(string(rec.Value), "}"))
-		}
+		seen[version] = true
+		delete(missing, rowRank.ReplaceAllString(string(rec.Value), "}"))
 		return len(missing) == 0, fmt.Sprint("these are missing: ", missing)
 	}, "rows")
-	return highest
 }

@@ -47,7 +47,7 @@ func (r Repair) Line() string {
 			what = fmt.Sprintf("repairing, %d of %d rows written", r.Written, max(r.Written, r.Differences()))
 		}
 		if len(r.Causes) > 0 {
-			what += " (" + strings.Join(r.Causes, ", ") + ")"
+			what += "; cause: " + strings.Join(r.Causes, ", ")
 		}
 	case "waiting":
 		what = "a repair waits until every other region's target can be read, or that region is removed"
@@ -59,7 +59,7 @@ func (r Repair) Line() string {
 		what = fmt.Sprintf("%d rows equal, %d missing, %d different, %d extra; %d written", r.Equal, r.Missing, r.Different, r.Extra, r.Written)
 	}
 	if r.Detail != "" {
-		what += ": " + r.Detail
+		what += " (" + r.Detail + ")"
 	}
 	return output.Printable(fmt.Sprintf("sink %s in %s, %s: %s", r.Sink, r.Region, shardsText(r.Shards), what))
 }

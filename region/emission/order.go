@@ -48,6 +48,8 @@ func (e *Emission) Order(o Order) (list []Report) {
 			report.State = Done
 		case !o.DryRun && st.Format < format.Repair:
 			report = Report{State: Failed, Detail: fmt.Sprintf("a repair needs format %d, in force is %d: run `watershed upgrade`", format.Repair, st.Format)}
+		case !g.Fed():
+			report.Detail = errUnfed.Error()
 		case runs:
 			report = r.order(o)
 		}

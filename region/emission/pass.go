@@ -218,6 +218,9 @@ func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.Gener
 
 // surveyFailed decides whether the next pass tries a target again, or leaves it out.
 func (r *runner) surveyFailed(ctx context.Context, g *shard.Generation, err error) error {
+	if errors.Is(err, errUnfed) { // no target is to blame
+		return nil
+	}
 	a := &r.attempts
 	var there *regionError
 	elsewhere := errors.As(err, &there)

@@ -206,3 +206,19 @@ func TestARowThatATopicHasDroppedIsStillRetractedByACorrection(t *testing.T) {
 	copy(s.commits, dropped) // a consumer has them
 	s.check()
 }
+
+func TestAReplacementGoesOnAfterARestartUnderAHigherEpoch(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, "tumbling", topics)
+	s.settle()
+	before, rows := len(s.sent()), len(s.query())
+	s.takeOver()
+	s.drain(s.b, func() bool { return len(s.sent()) > before+rows/2 })
+	s.b.restart()
+	if err := s.b.Raise(t.Context(), s.b.State().Epoch()); err != nil {
+		t.Fatal(err)
+	}
+	if s.drain(s.b, nil); len(s.sent()) != before+rows {
+		t.Errorf("the new owner has sent %d versions of %d rows", len(s.sent())-before, rows)
+	}
+}

@@ -2,6 +2,7 @@ package emission
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
@@ -68,8 +69,13 @@ func repairState(o *outbox.State) string {
 
 func (r *runner) describeRepair(g *shard.Generation) Report {
 	report := Report{Sink: r.sink, State: repairState(&g.Outbox), Causes: g.Outbox.Debt.Causes.Names(), Detail: r.attempts.why()}
-	if report.State != Running {
+	switch {
+	case report.State != Running:
 		report.Detail = cmp.Or(report.Detail, r.lastWhy)
+	case !g.Fed():
+		report.Detail = errUnfed.Error()
+	case slices.ContainsFunc(g.Origins(), g.Discarded):
+		report.Detail = "it waits for the state of a sealed source"
 	}
 	switch p := r.pass; {
 	case p == nil:

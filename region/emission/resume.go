@@ -57,7 +57,8 @@ func diagnose(st *shard.State, g *shard.Generation, e evidence) *outbox.Repair {
 	if sameEpoch {
 		c.Count = e.last.Count
 	}
-	if c.Causes == 0 && !sameEpoch && !g.Job.Emit.EveryRegion && sinks.KindOf(o.Outlet).FailsOver && o.Partial > crdt.MinTime {
+	inherited := !sameEpoch && o.Written == 0 && o.Partial > crdt.MinTime && !g.Job.Emit.EveryRegion
+	if c.Causes == 0 && inherited && sinks.KindOf(o.Outlet).FailsOver {
 		c.Causes = outbox.Flipped
 	}
 	return c
@@ -115,7 +116,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	}
 	if ask.Causes.Has(outbox.LostCommits) {
 		r.e.c.Metrics.bySink.refills.WithLabelValues(r.job, r.sink).Inc()
-		r.logger.Warn("the sink has lost rows that it had committed, or may have; it is repaired", "job", g.Name)
+		r.logger.Warn("the sink has lost rows that it had committed, or may have, and is filled again", "job", g.Name)
 	}
 	if ask.Causes != 0 {
 		if err := r.proposeRepair(ctx, st, ask); err != nil {
@@ -156,7 +157,9 @@ func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
 			list = append(list, c)
 		}
 	}
-	r.sharesTarget.Store(len(texts) > 0)
+	if len(texts) > 0 { // it stays so if the target loses their cursors
+		r.sharesTarget.Store(true)
+	}
 	return list, nil
 }
 

@@ -146,7 +146,7 @@ func (r *runner) recordDone(ctx context.Context) error {
 		return err
 	})
 	if err == nil && done != nil {
-		done.Written = r.stored.Tells && r.stored.N == done.N
+		done.Written = r.stored.N == done.N && r.e.c.Replica.State().Format >= format.Repair
 		err = r.propose(withBurst(ctx), done)
 	}
 	if err != nil {

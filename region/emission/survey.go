@@ -81,6 +81,9 @@ type regionError struct {
 func (e *regionError) Error() string { return fmt.Sprintf("the target in %s: %v", e.region, e.error) }
 func (e *regionError) Unwrap() error { return e.error }
 
+// errUnfed says that the shard has no rows to compare.
+var errUnfed = errors.New("the last stage is not fed yet, or waits for a region")
+
 // errSilent says that a region is not worth waiting for.
 var errSilent = errors.New("the region does not answer")
 
@@ -198,7 +201,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 		return err
 	}
 	if c == nil {
-		return errors.New("the job's rows can't be read now")
+		return errUnfed
 	}
 	err = entries.Drain(func(e *repair.Entry) error { return cmp.Or(ctx.Err(), c.Add(e)) })
 	if err == nil {
@@ -215,7 +218,7 @@ func (s *survey) rules(snap *shard.Snapshot, g *shard.Generation, upTo int64) re
 	o := &g.Outbox
 	rules := repair.Rules{
 		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Job), Every: g.Job.Trigger.Count,
-		Sessions: s.bySessions(), Blind: s.blind, Beside: s.beside, Strict: s.dry || o.Debt.Causes.Has(outbox.Requested|outbox.Removed),
+		Sessions: s.bySessions(), Beside: s.beside, Strict: s.dry || o.Debt.Causes.Has(outbox.Requested|outbox.Removed),
 		Sent: s.sent.has,
 		Covers: func(n *repair.Name) bool {
 			return n.End > s.after && min(n.End, outbox.GlobalEnd) <= upTo && holds(g, n)
@@ -223,6 +226,12 @@ func (s *survey) rules(snap *shard.Snapshot, g *shard.Generation, upTo int64) re
 	}
 	if !rules.Counts {
 		rules.Revision += s.base + snap.Index + 1
+	}
+	switch {
+	case s.sweeps(): // a sweep voids all earlier epochs
+		rules.KnownFrom = s.epoch
+	case s.blind:
+		rules.KnownFrom = cmp.Or(o.Began, s.epoch)
 	}
 	return rules
 }

@@ -35,8 +35,8 @@ type Rules struct {
 	Every uint64
 	// Sessions says that the entries are sessions, in the order ByKey. Otherwise they are ByWindow.
 	Sessions bool
-	// Blind says that a target was not read. Only versions of this Epoch are then known to stand.
-	Blind bool
+	// KnownFrom is 0 if all targets were read. Otherwise only versions from this epoch on are known to stand.
+	KnownFrom uint64
 	// Beside says that another region writes the same rows to the target, and may be ahead. What it may know better stays.
 	Beside bool
 	// Strict says that, even so, rows go which the shard does not have.
@@ -147,7 +147,7 @@ func (c *Comparison) Flush() error {
 func (c *Comparison) verdict(r *row) Verdict {
 	held := r.held()
 	stands := held == &r.version
-	unknown := c.Blind && (held == nil || held.Epoch < c.Epoch)
+	unknown := c.KnownFrom > 0 && (held == nil || held.Epoch < c.KnownFrom)
 	switch {
 	case !c.Covers(&r.Name):
 		return unjudged
@@ -189,7 +189,7 @@ func (c *Comparison) equal(r *row) bool {
 // notOurs reports whether a version is not this region's to replace.
 func (c *Comparison) notOurs(r *row, held *Entry) bool {
 	switch {
-	case held.Epoch > c.Epoch || (held.is(Guessed) && !r.exists()):
+	case (c.Beside && held.Epoch > c.Epoch) || (held.is(Guessed) && !r.exists()):
 		return true
 	case !c.Beside || corrections(held) < corrections(&r.own):
 		return false
@@ -202,7 +202,7 @@ func (c *Comparison) notOurs(r *row, held *Entry) bool {
 // checkRank notes if the target would ignore the row's repair, or its next change.
 func (c *Comparison) checkRank(r *row, v Verdict) {
 	held := r.held()
-	if held == nil || held.is(Guessed) || !c.Covers(&r.Name) || c.notOurs(r, held) {
+	if held == nil || held.is(Guessed) || held.Epoch > c.Epoch || !c.Covers(&r.Name) || c.notOurs(r, held) {
 		return
 	}
 	// A retracted session keeps the revision of what it had become, and retention may have taken that.

@@ -90,6 +90,8 @@ type Repairs struct {
 	Unreadable bool
 	// Written is the number of the last batch that this owner has committed to the sink. An older cursor shows a loss.
 	Written uint64
+	// Began is the epoch at which this owner began without an account, or 0. It may have raised its epoch since.
+	Began uint64
 }
 
 // PassDue reports whether any of the debt can be paid now. The rest is for windows that are still open.
@@ -184,10 +186,12 @@ func (s *Step) overflow(t int64) {
 
 // succeedUnsure makes a new owner without an account owe all windows.
 func (s *Step) succeedUnsure() {
+	skip := s.Debt.Skipped()
 	s.Rewind(s.Horizon)
 	s.From, s.Since, s.Until = "", 0, 0
-	s.owe(NewOwner, crdt.MinTime, crdt.MinTime)
+	s.owe(NewOwner, crdt.MinTime, skip)
 	s.Debt.Unsure = s.Debt.Owed()
+	s.Began = uint64(s.Epoch)
 }
 
 // followDebts is the part of Follow that is about repairs. skip and count are the outbox's from before the edit.
@@ -363,7 +367,7 @@ func (x *Repairs) append(b []byte) []byte {
 	b = wire.AppendNumbers(b, d.Asked, uint64(d.Causes))
 	b = appendTimes(b, d.After, d.UpTo, d.Seen, d.Skip, d.Again)
 	b = appendBools(b, d.Fresh, d.Unsure, x.Away, x.Unreadable)
-	return binary.AppendUvarint(b, x.Written)
+	return wire.AppendNumbers(b, x.Written, x.Began)
 }
 
 func readRepairs(r *registry.Reader) Repairs {
@@ -372,7 +376,7 @@ func readRepairs(r *registry.Reader) Repairs {
 		After: r.Varint(), UpTo: r.Varint(), Seen: r.Varint(), Skip: r.Varint(), Again: r.Varint(),
 		Fresh: r.Bool(), Unsure: r.Bool(),
 	}
-	return Repairs{Debt: debt, Away: r.Bool(), Unreadable: r.Bool(), Written: r.Uvarint()}
+	return Repairs{Debt: debt, Away: r.Bool(), Unreadable: r.Bool(), Written: r.Uvarint(), Began: r.Uvarint()}
 }
 
 func readCauses(r *registry.Reader) Causes { return Causes(r.UvarintTo(1<<len(causeNames) - 1)) }

@@ -100,18 +100,15 @@ func (s *Step) Rewind(t int64) {
 	s.Note()
 }
 
-// Divide makes the outbox one that each part of a split shard can begin with. Everything above the horizon is sent again. No plan stays open
+// Divide makes the outbox one that each part of a split shard can begin with. All rows are repaired or sent again. No plan stays open
 // and no account is kept or awaited, since a sink's cursor and another region's account are of other keys from here on.
 func (s *Step) Divide() {
 	if s.Feeds > 0 {
 		s.Restart()
 		return
 	}
-	s.Rewind(s.Horizon)
+	s.Revise()
 	s.Open, s.Void, s.From, s.Since, s.Until = nil, false, "", 0, 0
-	if s.compares() { // rows of a later stage name a shard that is gone
-		s.owe(Rewritten, crdt.MinTime, crdt.MinTime)
-	}
 }
 
 // wipe removes all stored dirty rows.
