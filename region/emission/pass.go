@@ -235,7 +235,8 @@ func (r *runner) surveyFailed(ctx context.Context, g *shard.Generation, err erro
 	if elsewhere && !healthy {
 		tries /= 2
 	}
-	if a.tries++; (!final && a.tries < tries) || a.unread != nil {
+	a.tries++
+	if (!final && a.tries < tries) || a.unread != nil {
 		a.failure = err
 		r.nextPass = r.e.now().Add(a.backoff.Next())
 		return nil
@@ -249,7 +250,8 @@ func (r *runner) surveyFailed(ctx context.Context, g *shard.Generation, err erro
 	if !final && healthy {
 		r.returns++
 	}
-	if a.without[there.region] = there.error; r.returns > maxReturns {
+	a.without[there.region] = there.error
+	if r.returns > maxReturns {
 		a.without[there.region] = fmt.Errorf("%w: %w", emit.ErrUnreadable, there.error)
 	}
 	return nil

@@ -218,7 +218,15 @@ func TestAReplacementGoesOnAfterARestartUnderAHigherEpoch(t *testing.T) {
 	if err := s.b.Raise(t.Context(), s.b.State().Epoch()); err != nil {
 		t.Fatal(err)
 	}
-	if s.drain(s.b, nil); len(s.sent()) != before+rows {
-		t.Errorf("the new owner has sent %d versions of %d rows", len(s.sent())-before, rows)
+	s.drain(s.b, nil)
+	if again := lists.Count(s.sent()[before:], func(x simSent) bool { return !x.retracted }); again != rows {
+		t.Errorf("the new owner has sent %d versions of %d rows", again, rows)
 	}
+}
+
+// Of a thousand runs, only these have these orders.
+func TestSinksEqualTheQueryAfterRareHistories(t *testing.T) {
+	t.Parallel()
+	t.Run("the epoch rises before a sweep", func(t *testing.T) { runSeed(t, "stages every region", takeovers, writeOnlyTopics, 4) })
+	t.Run("a generation is corrected above its cursor", func(t *testing.T) { runSeed(t, "stages every region", takeovers, topics, 10) })
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/transaction"
@@ -110,9 +108,6 @@ type trouble struct {
 	fenced     int       // how often the right to write was taken from a leader that led on
 	fencedAt   time.Time // the last time
 }
-
-// lostBatches is logged when a sink's cursor has gone back, before format.Repair.
-const lostBatches = "the sink has lost rows that it had committed, and they are not sent again: has it failed over to an old copy?"
 
 // sent is the window end up to which the region has sent everything, and where the shard stood then. It is void under other terms:
 // another region or generation may have sent rows in between that rank above.
@@ -406,93 +401,6 @@ func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
 			return ctx.Err()
 		}
 	}
-}
-
-// claim fences all other writers, and finds out what the sinks have.
-func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation) error {
-	if err := r.fence(ctx, g, st.Epoch()); err != nil {
-		if newer := new(emit.EpochError); errors.As(err, &newer) {
-			return r.raise(ctx, st, election.Epoch(newer.Epoch), election.Epoch(newer.Epoch).Owner())
-		}
-		return err
-	}
-	emits := func(ctx context.Context) error {
-		if err := r.e.c.Replica.Linearizable(ctx); err != nil {
-			return err
-		}
-		st = r.e.c.Replica.State()
-		g = r.in(st)
-		if g == nil || !st.Emits(g) {
-			return errors.New("the region does not emit the job any more")
-		}
-		return nil
-	}
-	return r.outlet.Resume(ctx, emits, func(found []string) error { return r.resume(ctx, st, g, found) })
-}
-
-// resume continues from the cursors that were found in the sink.
-func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generation, found []string) error {
-	if g.Outbox.Open != nil && (r.volatile || slices.Contains(found, "")) && !mutant.On("exposed-row-stays") {
-		r.exposed = g.Outbox.Last
-	}
-	c, begin, err := resumePoint(st, g, found)
-	if errors.Is(err, ErrNewerEpoch) {
-		r.outlet.Close()
-		return r.raise(ctx, st, election.Epoch(c.Epoch), c.Member)
-	}
-	if err != nil {
-		return err
-	}
-	last := lastEpoch(found)
-	if last < uint64(st.Epoch()) {
-		r.retracted = &sinkContents{rows: map[rowID]rank{}, most: maxRetracted, after: crdt.MinTime}
-	}
-	switch {
-	case st.Format >= format.Repair:
-		return r.resumeRepairing(ctx, st, g, found, c, begin)
-	case c.Behind && c.Staged: // all rows come again, under higher revisions
-		c.Behind, err = false, r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: c.Shown})
-	case c.Behind && r.contents == nil:
-		c.Behind, err = r.readBack(ctx, st, g, last)
-	}
-	if err != nil {
-		return err
-	}
-	if r.volatile && mayLack(st, g, found) {
-		return r.refill(ctx, st, g, c)
-	}
-	if begin {
-		return r.write(ctx, c)
-	}
-	if c.Epoch == r.stored.Epoch && c.N < r.stored.N && !c.Behind {
-		r.logger.Error(lostBatches, "job", g.Name, "last batch there", c.N, "last one committed", r.stored.N)
-		r.stored = c
-	}
-	r.continueFrom(c)
-	return nil
-}
-
-// continueFrom takes a cursor that the sink has.
-func (r *runner) continueFrom(c cursor) {
-	r.cursor = c
-	if r.committed.IsZero() { // nobody says how old it is
-		r.committed = r.e.now().Add(min(time.Hour-r.e.renew, 0))
-	}
-}
-
-// raise makes the region own the shard above the epoch that a member left in the sink: one of its own that it has forgotten,
-// or one that nobody can own any more. If the region left it there as another member of the owned log, its state is an old copy,
-// and it must hear from the other regions first.
-func (r *runner) raise(ctx context.Context, st *shard.State, found election.Epoch, by election.MemberID) error {
-	newer := fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, found, st.Epoch())
-	own := st.Ownership()
-	if r.e.owner == nil || by == own.Incarnation && found.Owner() != own.Record.Self {
-		return newer
-	}
-	if err := r.e.owner.Raise(ctx, found); err != nil {
-		return fmt.Errorf("%w: %w", newer, err)
-	}
-	return nil
 }
 
 // write writes a cursor without rows to the sinks. A leader that was deposed meanwhile must not continue.

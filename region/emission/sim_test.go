@@ -78,7 +78,6 @@ func TestSinksEqualTheQueryAfterAnySimulatedHistory(t *testing.T) {
 
 func simulate(t *testing.T, sink simSink, seeds uint64) {
 	for _, name := range slices.Sorted(maps.Keys(simJobs)) {
-		j := simJobs[name]
 		for _, day := range []simDay{forward, rewrites, takeovers} {
 			if strings.HasSuffix(name, "global") && day == forward { // it has no next window
 				continue
@@ -89,12 +88,16 @@ func simulate(t *testing.T, sink simSink, seeds uint64) {
 			t.Run(fmt.Sprintf("%s/%s", day, name), func(t *testing.T) {
 				for seed := range seeds {
 					t.Run(fmt.Sprint(seed), func(t *testing.T) {
-						newSimWorld(t, j, day, sink, seed<<32|uint64(crc32.ChecksumIEEE([]byte(name)))).run()
+						runSeed(t, name, day, sink, seed)
 					})
 				}
 			})
 		}
 	}
+}
+
+func runSeed(t *testing.T, job string, day simDay, sink simSink, seed uint64) {
+	newSimWorld(t, simJobs[job], day, sink, seed<<32|uint64(crc32.ChecksumIEEE([]byte(job)))).run()
 }
 
 // simWorld is two regions, and a registry that the shard's owner edits.

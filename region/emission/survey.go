@@ -317,7 +317,9 @@ func (s *survey) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
 	}
 	o := &s.g.Outbox
 	end := min(row.End, outbox.GlobalEnd)
-	if end > o.Partial || (row.Complete && end > o.Full) || (s.unread && end > o.Debt.UpTo) {
+	// Batches have sent the windows beyond the debt since it began. A sweep would void them if the epoch has risen meanwhile.
+	sentSince := s.unread && end > o.Debt.UpTo && (!s.sweeps() || o.Began == s.epoch)
+	if end > o.Partial || (row.Complete && end > o.Full) || sentSince {
 		e.Flags |= repair.Coming
 	}
 	return e

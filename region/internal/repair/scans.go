@@ -126,7 +126,8 @@ func (s *Scans) leave(x *scan, r *reader) {
 	r.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if x.users--; x.users == 0 {
+	x.users--
+	if x.users == 0 {
 		x.cancel()
 	}
 }

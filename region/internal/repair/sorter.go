@@ -124,7 +124,8 @@ func (m *merge) next(best *Entry) (err error) {
 			heap.Pop(m)
 			continue
 		}
-		if h.Entry, err = h.rest.Next(); err != nil {
+		h.Entry, err = h.rest.Next()
+		if err != nil {
 			return err
 		}
 		heap.Fix(m, 0)

@@ -44,7 +44,8 @@ func (s *Spool) Add(e *Entry) error {
 
 func (s *Spool) flush() (err error) {
 	if s.file == nil {
-		if s.file, err = os.CreateTemp(s.Dir, "repair-*.tmp"); err != nil {
+		s.file, err = os.CreateTemp(s.Dir, "repair-*.tmp")
+		if err != nil {
 			return err
 		}
 		if err := os.Remove(s.file.Name()); err != nil {

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 func TestRunnersFollowTheStateAndRestDuringAHold(t *testing.T) {
@@ -42,7 +41,6 @@ func TestRunnersFollowTheStateAndRestDuringAHold(t *testing.T) {
 			synctest.Wait()
 			wanted = keys
 			changed <- struct{}{}
-			time.Sleep(time.Second)
 		}
 		check := func(when string, a, b int) {
 			t.Helper()

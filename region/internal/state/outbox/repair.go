@@ -134,6 +134,9 @@ func (s *Step) owe(causes Causes, after, skip int64) {
 	if s.Away {
 		after = crdt.MinTime
 	}
+	if skip > s.Full { // all that batches skip is the repair's
+		after = min(after, s.Full)
+	}
 	d.Asked = s.Index
 	d.Causes |= causes
 	d.After = min(d.After, d.Again, after)
