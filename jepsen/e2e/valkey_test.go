@@ -89,6 +89,15 @@ func TestTheValkeyPageRunsAsPrinted(t *testing.T) {
 	server.Kill()
 	noError(t, server.Run(t.Context()))
 	awaitRow()
+
+	firstMinute := writeJob(t, `{name: rides, window: {tumbling: 1m}, emit: {sinks: [{valkey: {target: cache}}]},
+  sources: [{topic: ride-requests, format: json, time: {field: ts, unit: ms}, where: "ts < 1780300860000",
+    key: {area: "geohash(lat, lon, 3)"}, aggregates: {rides: count(), fares: sum(fare)}}]}`)
+	must(t, append([]string{"job", "apply", firstMinute, "--replace", "--at", "earliest"}, d.endpoint("local")...)...)
+	await(t, settleWithin, "the row before the one that a correction retracts", func() (bool, string) {
+		said := read()
+		return strings.Contains(said, `"window_end":"2026-06-01T08:01:00Z"`), said
+	})
 }
 
 // The primary is full for a while. Then it is cut off from its replica and killed, and a sentinel promotes the replica.

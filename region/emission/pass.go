@@ -74,6 +74,7 @@ type attempts struct {
 	tries    int                     // that have failed in a row
 	backoff  clock.Backoff
 	failure  error // of the last of them
+	first    *pass // one that has ended, and whose retractions may have made room; else nil
 }
 
 // errLeftOut says that an operator has left a region out.
@@ -164,6 +165,11 @@ func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Genera
 		s.after = max(s.after, o.Debt.After)
 	}
 	p := &pass{survey: s, surveyed: make(chan struct{}), reached: s.after, recorded: s.after}
+	if a.first != nil { // both are reported as one
+		p.written = a.first.written
+		p.tally = a.first.tally
+		p.tally[repair.Equal] = 0
+	}
 	r.pass = p
 	p.cancel = r.e.beside(ctx, func(ctx context.Context) {
 		began := r.e.now()
@@ -211,6 +217,11 @@ func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.Gener
 	case p.reached < crdt.MaxTime: // the next leader can't read how far this one has come
 		p.recorded = p.reached
 		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairProgress, Asked: g.Outbox.Debt.Asked, Full: p.reached})
+	case p.excused && p.tally[repair.Extra] > 0 && r.attempts.first == nil:
+		// A target that keeps each key's latest row takes an earlier one only after the later one is retracted.
+		r.attempts.first = p
+		r.dropPass()
+		return nil
 	}
 	was := &p.g.Outbox
 	return r.endPass(ctx, st, g, &outbox.Repair{Full: was.Full, Partial: was.Partial, UpTo: p.ahead, Whole: !p.blind})

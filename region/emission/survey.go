@@ -49,6 +49,7 @@ type survey struct {
 	// These are its results.
 	tally       [repair.Verdicts]uint64
 	examples    []string
+	excused     bool   // a target of current rows was right to lack some
 	corrections uint64 // see repair.Comparison
 	ahead       int64  // the last window that a target has and the cursors have not passed; crdt.MinTime for none
 	differences repair.Spool
@@ -262,6 +263,7 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Gene
 			e.Sum = expected[i].Sum
 			if s.mayLack(expected[i]) {
 				e.Flags |= repair.Optional
+				s.excused = !target.History()
 			}
 			err = entries.Add(&e)
 		}
