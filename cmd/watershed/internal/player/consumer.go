@@ -105,7 +105,7 @@ func (l *load) countSink() (c drill.Count, right bool) {
 	l.player.record(func(h *drill.History) {
 		for i, w := range l.writers {
 			if w.kind == eventsKind {
-				c.Sum(w.acks, h.Canary.Totals(i))
+				c.Sum(w.acks, l.stream.copies.without(i, h.Canary.Totals(i)))
 			}
 		}
 		right = !wrong(c) && (h.Canary == nil || h.Canary.Partial() == 0)

@@ -41,6 +41,7 @@ type stream struct {
 	rows    string
 	emit    []byte
 	logs    workload.Logs
+	copies  *copies
 	applied bool
 	replays int // so far
 
@@ -57,7 +58,7 @@ func (s *stream) file() []byte {
 func (l *load) openStream(ctx context.Context) (err error) {
 	p := l.player
 	consuming, stop := context.WithCancel(ctx)
-	s := &stream{name: l.prefix + "-events", rows: l.prefix + "-rows", logs: workload.Logs{}, stop: stop}
+	s := &stream{name: l.prefix + "-events", rows: l.prefix + "-rows", logs: workload.Logs{}, copies: newCopies(), stop: stop}
 	l.stream = s
 	s.emit, err = emitTo(s.rows, p.drill.Emit)
 	if err != nil {

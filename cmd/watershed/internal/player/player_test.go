@@ -172,3 +172,17 @@ func TestSinksPassOnlyIfTheyWereComparedAndAreEqual(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyKafkasOwnCopiesAreExcused(t *testing.T) {
+	c := newCopies()
+	for _, value := range []string{`{"writer":"1","number":0}`, `{"writer":"2","number":0}`, `{"writer":"1","number":0}`} {
+		c.add([]byte(value))
+	}
+	for writer, doubled := range map[int]int{1: 0, 2: 1} {
+		var count drill.Count
+		count.Sum([]drill.Ack{drill.Acknowledged}, c.without(writer, []drill.Total{{All: 2, Distinct: 1}}))
+		if count.Doubled != doubled {
+			t.Errorf("writer %d: %+v", writer, count)
+		}
+	}
+}

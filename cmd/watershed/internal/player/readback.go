@@ -79,6 +79,11 @@ func (p *Player) readBack(ctx context.Context, last time.Duration, f *drill.Find
 	ledger := map[string]bool{}
 	f.Complete = -1
 	err := workload.Await(ctx, "read everything back", func() (bool, error) {
+		if p.load.hasCanary() {
+			if err := p.load.stream.findCopies(ctx); err != nil {
+				return false, err
+			}
+		}
 		var delivered bool
 		f.Sink, delivered = p.load.countSink()
 		counts, err := p.load.count(ctx, ledger)
@@ -95,6 +100,9 @@ func (p *Player) readBack(ctx context.Context, last time.Duration, f *drill.Find
 		f.Complete = p.now() - last
 		return true, nil
 	})
+	if p.load.hasCanary() && p.load.stream.copies.all > 0 {
+		f.Warnings = append(f.Warnings, fmt.Sprintf("events that Kafka itself has stored twice, and that don't count as doubled: %d", p.load.stream.copies.all))
+	}
 	if err != nil && (!errors.Is(err, context.DeadlineExceeded) || f.Counts == nil) {
 		f.Problems = append(f.Problems, err.Error())
 	}
@@ -134,7 +142,8 @@ func (l *load) count(ctx context.Context, ledger map[string]bool) (out []drill.C
 	c := drill.Count{Kind: eventsKind}
 	for i, w := range l.writers {
 		if w.kind == eventsKind {
-			c.Sum(w.acks, lists.Map(found, func(totals map[int]drill.Total) drill.Total { return totals[i] }))
+			totals := lists.Map(found, func(totals map[int]drill.Total) drill.Total { return totals[i] })
+			c.Sum(w.acks, l.stream.copies.without(i, totals))
 		}
 	}
 	return append(out, c), err
