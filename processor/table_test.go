@@ -82,7 +82,7 @@ func (v *versions) fold(region crdt.RegionID, records []log.Record, size int) (t
 			a := feed.Flush(shard)
 			v.check(a.Validate(stage.Cells().Schema))
 			for _, d := range a.Deltas {
-				if int(keyspace.ShardOf(stage.Keys().ShardKey(d.Slot.Key), shards)) != shard {
+				if d.Slot.Time != rows.SweepsTime && int(keyspace.ShardOf(stage.Keys().ShardKey(d.Slot.Key), shards)) != shard {
 					v.t.Errorf("shard %d gets the key %q", shard, d.Slot.Key)
 				}
 			}

@@ -20,7 +20,7 @@ func TestSinksParseToTheirTargetsOrAreRefusedWithoutSecrets(t *testing.T) {
 		"{files: {target: lake}}":                                                  "lake/j {Store:lake Path:j Parquet:true Every:10000 Types:map[]}",
 		"{files: {target: lake, path: a/b, every: 1m, types: {top: int}}}":         "lake/a/b {Store:lake Path:a/b Parquet:true Every:60000 Types:map[top:int]}",
 		"{pulsar: {target: bus, topic: rows}}":                                     "bus/rows {Namespace:bus Topic:rows}",
-		"{valkey: {target: cache, prefix: 'a:b', keep: windows, ttl: 1h}}":         "cache/a:b/windows {Server:cache Prefix:a:b Windows:true TTL:3600000}",
+		"{valkey: {target: cache, prefix: 'a:b', keep: windows, ttl: 1h}}":         "cache/a:b/windows {Server:cache Prefix:a:b Windows:true TTL:3600000 Addressed:true}",
 		"{webhook: {target: hook}}":                                                "hook {Endpoint:hook DeadLetters: Attempts:0}",
 		"{webhook: {target: hook, dead_letters: {topic: dead}}}":                   "hook {Endpoint:hook DeadLetters:dead Attempts:10}",
 		"{postgres: {dsn: 'postgres://u:hush@h/d', table: t}}":                     "is not the name of a secret",

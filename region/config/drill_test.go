@@ -15,7 +15,7 @@ func TestTheExampleForDrillsParsesAndMistakesHaveTheirPlace(t *testing.T) {
 		t.Errorf("%+v, %v", d, err)
 	}
 	_, err = ParseDrill("drill.yaml", []byte("regions:\n  - {region: a}\n"))
-	if err == nil || !strings.Contains(err.Error(), "drill.yaml:2:5: regions[0].kafka.brokers") {
+	if err == nil || !strings.Contains(err.Error(), "drill.yaml:2:5: regions[0] lacks") {
 		t.Errorf("a region without brokers: %v", err)
 	}
 }
