@@ -50,7 +50,7 @@ func TestAnArchivesSnapshotsExpireAndItsFilesStay(t *testing.T) {
 	w.put(key, parquetFile(w, "timestamp", schema.TimeUnitMicros, fmt.Sprintf(`{"version":2,"log":%q,"from":2,"next":3}`, folder), noon.UnixMicro()))
 	w.want = append(w.want, w.place.URL(key))
 	w.commits()
-	metadata, _ := filepath.Glob(strings.TrimPrefix(w.table().Location(), "file:") + "/metadata/*.json")
+	metadata, _ := filepath.Glob(strings.TrimPrefix(w.table().Location(), "file:") + "/metadata/0000[1-9]-*.json")
 	if n := len(w.table().Metadata().Snapshots()); n != 1 || len(metadata) != 2 || len(w.keys(folder)) != 3 {
 		t.Errorf("%d snapshots, the metadata %q, and the files %q", n, metadata, w.keys(folder))
 	}

@@ -55,6 +55,14 @@ func (s syncedFolder) WriteFile(name string, content []byte) error {
 	return errors.Join(err, w.Close())
 }
 
+// Remove implements iceio.IO. As in a bucket, a file may be gone already: both the catalog and the library delete old metadata.
+func (s syncedFolder) Remove(name string) error {
+	if err := s.LocalFS.Remove(name); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
 type syncedFile struct{ *os.File }
 
 // Close makes the file durable, and its folder, which may be new.
