@@ -40,7 +40,8 @@ func newFlags() *flags {
 	f.StringSliceVar(&f.topologies, "topology", nil, "`REGIONSxNODES`, with w for a witness, or a list (default "+strings.Join(lists.Strings(schedule.Topologies), ",")+")")
 	f.StringSliceVar(&o.Choices.Workloads, "workload", nil, "a `list` of workloads that all run, or all (default two or three, by the seed)")
 	f.StringSliceVar(&f.faults, "nemesis", nil, "a `list` of faults to choose from, or none (default all that this machine allows)")
-	f.StringSliceVar(&f.servers, "servers", nil, "a `list` of real servers for all schedules: kafka, postgres, s3, valkey, pulsar, iceberg, or none (default by the seed, those of the first four that are installed)")
+	f.StringSliceVar(&f.servers, "servers", nil, "a `list` of real servers for all schedules: kafka, postgres, s3, valkey, pulsar, iceberg, mirror, archive, or none "+
+		"(default by the seed: those that are installed, but not pulsar and iceberg)")
 	f.DurationVar(&o.Choices.Length, "length", schedule.UsualLength, "how long the faults of each schedule go on")
 	f.IntVar(&o.Choices.Rate, "rate", schedule.Usual.Rate, "the `number` of records or calls a second, in each workload")
 	f.IntVar(&o.Choices.Jobs, "jobs", 0, "the `number` of jobs in the workload windows (default by the seed)")
@@ -86,6 +87,7 @@ Flags:
 	fmt.Fprint(w, `
 Hosts, in the steps of a file:
   us-east, us-east/2, us-east/leader, us-east/kafka    a region's nodes, one of them, the leader of shard 0, its broker
+  us-east/mirror                                       its mirror, with the server mirror or archive
   owner, follower                                      as a region: the one that owns shard 0, and the next one
   all, postgres, s3, valkey, iceberg, webhook, clients all nodes, a server, the workloads' clients
   peers, rest                                          in "to": the other nodes of the same region, or of all regions

@@ -33,6 +33,12 @@ type Rank struct {
 	Complete        bool
 }
 
+// CorrectionStep is what a correction or a repair adds to revisions.
+const CorrectionStep = 1_000_000_000_000
+
+// Records returns how many records a version of a job without stages has.
+func (r Rank) Records() uint64 { return r.Revision % CorrectionStep }
+
 // Compare is positive if r replaces o.
 func (r Rank) Compare(o Rank) int {
 	if c := r.compareAcrossSessions(o); c != 0 || r.Complete == o.Complete {
@@ -120,6 +126,11 @@ func (h Highest) Add(v Version) {
 	if old, ok := h[v.ID]; !ok || v.Rank.Compare(old.Rank) >= 0 {
 		h[v.ID] = v
 	}
+}
+
+// ByOneRule returns the rows of a consumer that only keeps the highest version of each, in the order of their IDs.
+func ByOneRule(versions []Version) []Version {
+	return Current(slices.DeleteFunc(slices.Clone(versions), func(v Version) bool { return v.Sweep }), false)
 }
 
 // Current returns the rows that a consumer has after these versions, in the order of their IDs. With sessions, it also follows the two

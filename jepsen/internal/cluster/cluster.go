@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
@@ -16,7 +17,7 @@ import (
 )
 
 // Cluster is a deployment. Set its fields, add regions and nodes, and start them. A node's configuration is written at each of its
-// starts, from the fields as they are then. Only the methods of Node are safe for concurrent use.
+// starts, from the fields as they are then. The methods of Node, and changes of a region's Standing, are safe for concurrent use.
 type Cluster struct {
 	Name    string           // of the deployment
 	Dir     string           // has a folder for each node, with its configuration, log and data
@@ -41,8 +42,25 @@ type Region struct {
 	More    string   // further YAML for the configuration of each of its nodes
 	Nodes   Nodes
 
-	cluster *Cluster
+	cluster  *Cluster
+	standing atomic.Int32
 }
+
+// Standing says whether a region is a part of its deployment.
+type Standing int32
+
+// The standings.
+const (
+	Present Standing = iota
+	Spare            // it has yet to be added, so no file names it
+	Removed          // files still name it
+)
+
+// Standing returns whether the region is a part of the deployment now.
+func (r *Region) Standing() Standing { return Standing(r.standing.Load()) }
+
+// SetStanding changes it. No node is started or stopped.
+func (r *Region) SetStanding(s Standing) { r.standing.Store(int32(s)) }
 
 // AddRegion adds a region with nodes that are named after it, from 1. A region without brokers is a witness.
 func (c *Cluster) AddRegion(name string, nodes int, kafka ...string) (*Region, error) {
@@ -62,14 +80,29 @@ func (c *Cluster) Region(name string) *Region {
 	return r
 }
 
-// DataRegions returns the regions that are no witnesses.
+// With returns the regions that have a standing now.
+func (c *Cluster) With(s Standing) []*Region {
+	return lists.Filter(c.Regions, func(r *Region) bool { return r.Standing() == s })
+}
+
+// DataRegions returns the present regions that are no witnesses.
 func (c *Cluster) DataRegions() []*Region {
+	return lists.Filter(c.With(Present), func(r *Region) bool { return !r.Witness })
+}
+
+// LogRegions returns all regions that have a broker, spare and removed ones too.
+func (c *Cluster) LogRegions() []*Region {
 	return lists.Filter(c.Regions, func(r *Region) bool { return !r.Witness })
 }
 
-// Nodes returns the nodes of all regions.
+// Names returns the names of regions.
+func Names(regions []*Region) []string {
+	return lists.Map(regions, func(r *Region) string { return r.Name })
+}
+
+// Nodes returns the nodes of all present regions.
 func (c *Cluster) Nodes() Nodes {
-	return slices.Concat(lists.Map(c.Regions, func(r *Region) Nodes { return r.Nodes })...)
+	return slices.Concat(lists.Map(c.With(Present), func(r *Region) Nodes { return r.Nodes })...)
 }
 
 // Node returns a node by its id, or nil.

@@ -21,6 +21,9 @@ func (n *Node) WriteConfig() (string, error) {
 	fmt.Fprintf(&b, "deployment: %s\nregion: %s\nnode: %s\ndata: %q\nshards: %d\n", c.Name, r.Name, n.ID, n.Data, c.Shards)
 	b.WriteString("regions:\n")
 	for _, x := range c.Regions {
+		if x.Standing() == Spare {
+			continue
+		}
 		fmt.Fprintf(&b, "  - {name: %s, member: %d%s%s%s}\n", x.Name, x.Member, when(x != r, ", grpc: "+list(x.Nodes.Endpoints())),
 			when(x.Witness, ", witness: true"), when(x.Added, ", added: true"))
 	}

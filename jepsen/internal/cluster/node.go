@@ -226,11 +226,25 @@ var pages = http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{Dis
 
 // Get fetches one of the node's pages, such as /readyz. It fails unless the status is 200.
 func (n *Node) Get(ctx context.Context, path string) (body string, header http.Header, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+path, nil)
+	return get(ctx, &pages, "http://"+n.HTTP+path)
+}
+
+// Metrics fetches the node's metrics.
+func (n *Node) Metrics(ctx context.Context) (string, error) {
+	client, scheme, err := n.Region.cluster.scraper()
+	if err != nil {
+		return "", err
+	}
+	page, _, err := get(ctx, client, scheme+"://"+n.HTTP+"/metrics?old=no")
+	return page, err
+}
+
+func get(ctx context.Context, with *http.Client, url string) (body string, header http.Header, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", nil, err
 	}
-	answer, err := pages.Do(request)
+	answer, err := with.Do(request)
 	if err != nil {
 		return "", nil, err
 	}

@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -34,6 +37,27 @@ func (c *Cluster) Access() string {
 	return when(c.authority != nil, filepath.Join(c.Dir, "access"))
 }
 
+// scraper returns a client that may read the nodes' metrics, and the scheme of their URLs.
+func (c *Cluster) scraper() (_ *http.Client, scheme string, _ error) {
+	if c.authority == nil {
+		return &pages, "http", nil
+	}
+	own, err := tls.LoadX509KeyPair(filepath.Join(c.Access(), secure.CertFile), filepath.Join(c.Access(), secure.KeyFile))
+	if err != nil {
+		return nil, "", err
+	}
+	ca, err := os.ReadFile(filepath.Join(c.Access(), secure.CAFile))
+	if err != nil {
+		return nil, "", err
+	}
+	config := &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: x509.NewCertPool(), ServerName: hostName}
+	config.RootCAs.AppendCertsFromPEM(ca)
+	return &http.Client{Timeout: pages.Timeout, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: config}}, "https", nil
+}
+
+// hostName is in the certificate of every node.
+const hostName = "localhost"
+
 // certify gives a node its certificate unless it has one, and returns the section of its configuration. A nil authority gives none.
 func (a *authority) certify(n *Node) (string, error) {
 	if a == nil {
@@ -42,7 +66,7 @@ func (a *authority) certify(n *Node) (string, error) {
 	dir := filepath.Join(n.Dir(), "tls")
 	if _, err := os.Stat(dir); err != nil {
 		name := secure.Name{Deployment: n.Region.cluster.Name, Region: n.Region.Name, Role: secure.Node, Name: n.ID}
-		if _, err := a.Issue(dir, name, nil, validity()); err != nil {
+		if _, err := a.Issue(dir, name, []string{hostName}, validity()); err != nil {
 			return "", fmt.Errorf("certify %s: %w", n.ID, err)
 		}
 	}

@@ -3,6 +3,7 @@ package journal
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -42,7 +43,8 @@ func Gaps(ops []Op, least time.Duration) (gaps []Gap) {
 	return gaps
 }
 
-// Unexcused returns the longest part of a gap in which service was promised: no fault lasted, or only one that is tolerated.
+// Unexcused returns the longest part of a gap in which service was promised: no fault lasted, or only one that its series
+// must outlast.
 func (g Gap) Unexcused(faults []Fault) (longest Gap) {
 	edges := []time.Duration{g.From, g.To}
 	for _, f := range faults {
@@ -53,7 +55,7 @@ func (g Gap) Unexcused(faults []Fault) (longest Gap) {
 	for i := 1; i < len(edges); i++ {
 		switch a, b := edges[i-1], edges[i]; {
 		case a < g.From || b > g.To || a == b:
-		case excused(faults, a):
+		case g.excused(faults, a):
 			from = b
 		case b-from > longest.Length():
 			longest = Gap{g.Series, from, b}
@@ -62,7 +64,11 @@ func (g Gap) Unexcused(faults []Fault) (longest Gap) {
 	return longest
 }
 
-func excused(faults []Fault, at time.Duration) bool {
+func (g Gap) excused(faults []Fault, at time.Duration) bool {
 	lasting := slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool { return at < f.Begin || f.End != 0 && at >= f.End })
-	return len(lasting) > 1 || len(lasting) == 1 && !lasting[0].Tolerated
+	if len(lasting) != 1 {
+		return len(lasting) > 1
+	}
+	promised := lasting[0].Tolerated || (lasting[0].Lost != "" && strings.HasPrefix(g.Series, NewRows))
+	return !promised
 }

@@ -34,3 +34,14 @@ func TestOnlyASingleToleratedFaultExcusesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestALostRegionExcusesAllButNewRows(t *testing.T) {
+	lost := []Fault{{Begin: 5, End: 200, Lost: "east"}}
+	rows := Gap{NewRows + "Kafka", 10, 100}
+	if got := rows.Unexcused(lost); got != rows {
+		t.Errorf("of the gap in rows, %v is not excused", got)
+	}
+	if got := (Gap{"queries in east", 10, 100}).Unexcused(lost); got.Length() > 0 {
+		t.Errorf("of the gap in queries, %v is not excused", got)
+	}
+}

@@ -27,6 +27,9 @@ type Op struct {
 	Outcome Outcome       `json:"outcome"`
 }
 
+// NewRows begins the name of each series that waits for the rows of a job with `partial`. These outlast a lost region.
+const NewRows = "new rows in "
+
 // Fault is a step of a schedule, as it was played.
 type Fault struct {
 	Name  string        `json:"name"`
@@ -38,8 +41,10 @@ type Fault struct {
 
 	// Tolerated says that the deployment promises full service through this fault, if it meets no other.
 	Tolerated bool `json:"tolerated,omitempty"`
-	// Planned says that it moves no shard to another region, other than by a flip. A slow machine still may.
-	Planned bool `json:"planned,omitempty"`
+	// Lost names the region whose nodes or broker it takes away, if the others promise to go on sending rows.
+	Lost string `json:"lost,omitempty"`
+	// Abandoned says that a region was removed by force, so nobody has read what it sent last.
+	Abandoned bool `json:"abandoned,omitempty"`
 	// Forced says that a takeover was forced, and Lacking that the command said that confirmed writes may be lost.
 	Forced  bool `json:"forced,omitempty"`
 	Lacking bool `json:"lacking,omitempty"`

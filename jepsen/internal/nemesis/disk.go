@@ -40,7 +40,7 @@ var diskFaults = []Kind{
 }
 
 func powerLoss(a *act) (err error) {
-	a.tolerated(minority(a.hit()))
+	a.promiseWithout(a.hit())
 	start := a.keepDown(a.hit())
 	hung := lists.Filter(a.hit(), func(node *cluster.Node) bool { return !a.machine(node).diskTaken.Swap(true) })
 	for _, node := range hung { // syncs take no time here, so without this none would be under way

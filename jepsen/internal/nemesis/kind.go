@@ -20,6 +20,8 @@ type Kind struct {
 	Name  string
 	About string // half a line, for --help
 	Needs Need
+	// Reshapes says that it changes the regions or the shards, which only an elastic workload can follow.
+	Reshapes bool
 
 	// alone says that it begins when all is well, and meets no other fault: it uses up what the deployment can bear.
 	alone bool
@@ -46,13 +48,19 @@ const (
 	Mounts    Need = "the right to mount a FUSE file system"
 	Clocks    Need = "the right to set a process's clocks, on Linux with amd64"
 	Bucket    Need = "an S3 server"
+	Copies    Need = "mirror among the servers"
+	Archives  Need = "archive among the servers"
 	OldBuild  Need = "an old build, by --from"
 	Processor Need = "a workload with functions, on Linux"
 	Files     Need = "a workload that writes files, on Linux"
 )
 
+// Servers has the server that meets each need for one.
+var Servers = map[Need]string{Bucket: schedule.S3, Copies: schedule.Mirror, Archives: schedule.Archive}
+
 // Kinds lists all faults.
-var Kinds = slices.Concat(processFaults, networkFaults, diskFaults, clockFaults, operatorFaults, []Kind{upgrade})
+var Kinds = slices.Concat(processFaults, networkFaults, diskFaults, clockFaults, operatorFaults, regionFaults,
+	[]Kind{splitShards, trim, upgrade})
 
 // Find returns a kind by its name.
 func Find(name string) (Kind, error) {
@@ -71,8 +79,19 @@ func Wants(s schedule.Schedule, need Need) bool {
 	})
 }
 
+// Reshapes reports whether a step of a schedule changes the regions or the shards.
+func Reshapes(s schedule.Schedule) bool {
+	return slices.ContainsFunc(s.Steps, func(step schedule.Step) bool {
+		k, _ := Find(step.Fault)
+		return k.Reshapes
+	})
+}
+
 // Check refuses a schedule with a step that can't be played.
 func Check(s schedule.Schedule) error {
+	if most := len(s.Topology.Unused()); Spares(s) > most {
+		return fmt.Errorf("its steps add %d regions: topology %s has room for %d", Spares(s), s.Topology, most)
+	}
 	for _, step := range s.Steps {
 		k, err := Find(step.Fault)
 		if err == nil {
@@ -84,8 +103,8 @@ func Check(s schedule.Schedule) error {
 		if err == nil && k.alone && !k.Fits(s) {
 			err = fmt.Errorf("it does not fit topology %s", s.Topology)
 		}
-		for _, server := range []string{schedule.Postgres, schedule.S3, schedule.Valkey} {
-			needed := slices.Contains(step.On, server) || slices.Contains(step.To, server) || k.Needs == Bucket && server == schedule.S3
+		for _, server := range []string{schedule.Postgres, schedule.S3, schedule.Valkey, schedule.Mirror, schedule.Archive} {
+			needed := slices.Contains(step.On, server) || slices.Contains(step.To, server) || Servers[k.Needs] == server
 			if needed && !slices.Contains(s.Servers, server) {
 				err = cmp.Or(err, fmt.Errorf("it needs %s in `servers`", server))
 			}

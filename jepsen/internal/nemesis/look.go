@@ -93,7 +93,7 @@ func (n *Nemesis) served(ctx context.Context, by []*cluster.Region, whole bool) 
 		switch {
 		case !view.GetServes():
 			return fmt.Errorf("no region serves shard %d", shard)
-		case whole && members < len(n.stage.Cluster.Regions):
+		case whole && members < len(n.stage.Cluster.With(cluster.Present)):
 			return fmt.Errorf("a region is behind in shard %d, or is no member: %v", shard, view.GetMembers())
 		}
 	}

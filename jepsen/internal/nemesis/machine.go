@@ -74,7 +74,7 @@ func (m *machine) change(f func()) error {
 	}
 	f()
 	var err error
-	if m.down == 0 && !m.broken && !m.node.Crashed() {
+	if m.down == 0 && m.node.Region.Standing() == cluster.Present && !m.broken && !m.node.Crashed() {
 		err = m.node.Start()
 	}
 	m.signalLocked()
@@ -99,6 +99,9 @@ func (m *machine) onDisk(f func() error) error {
 }
 
 func (m *machine) signalLocked() {
+	if !m.node.Runs() {
+		return
+	}
 	if m.frozen > 0 {
 		m.node.Process().Signal(syscall.SIGSTOP)
 	} else {

@@ -32,12 +32,19 @@ type Nemesis struct {
 }
 
 // Builds are the binaries of an upgrade.
-type Builds struct{ Old, New string }
+type Builds struct {
+	Old, New         string
+	OldName, NewName string // for people
+}
 
 // New returns the nemesis of a stage whose nodes don't run yet. If a step needs it, each node gets a disk that can fail.
 func New(s *stage.Stage, builds Builds) (*Nemesis, error) {
 	n := &Nemesis{stage: s, builds: builds, machines: map[*cluster.Node]*machine{}, lastOwner: s.Cluster.Regions[0]}
-	for _, node := range s.Cluster.Nodes() {
+	nodes := s.Cluster.Nodes()
+	for _, spare := range s.Cluster.With(cluster.Spare) {
+		nodes = append(nodes, spare.Nodes...)
+	}
+	for _, node := range nodes {
 		m := &machine{node: node, verdicts: s.Verdicts}
 		n.machines[node] = m
 		if Wants(s.Schedule, Mounts) {

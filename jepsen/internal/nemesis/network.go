@@ -56,7 +56,9 @@ func impair(link func(by float64) network.Link) func(*act) error {
 }
 
 func partition(a *act) error {
-	a.tolerated(minority(a.hit()) && slices.Equal(a.step.To, []string{rest}))
+	if slices.Equal(a.step.To, []string{rest}) {
+		a.promiseWithout(a.hit())
+	}
 	return impair(func(float64) network.Link { return cut })(a)
 }
 

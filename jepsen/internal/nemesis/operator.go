@@ -41,7 +41,7 @@ func planFlip(p *planner, s *schedule.Step) bool {
 }
 
 func flip(a *act) error {
-	a.update(func(f *journal.Fault) { f.Tolerated, f.Planned = true, true })
+	a.tolerated(true)
 	ctx, cancel := context.WithTimeout(a.ctx, operateWithin)
 	defer cancel()
 	to, shards := a.hit()[0].Region, a.random.Perm(a.stage.Cluster.Shards)
@@ -72,6 +72,7 @@ func (a *act) isolate() (mend func() int64) {
 }
 
 func takeover(a *act) error {
+	a.promiseRows(a.hit()[0].Region)
 	mend, start := a.isolate(), a.keepDown(a.hit())
 	a.hit().Kill()
 	mend()
@@ -81,6 +82,7 @@ func takeover(a *act) error {
 }
 
 func split(a *act) error {
+	a.promiseRows(a.hit()[0].Region)
 	defer a.isolate()()
 	err := a.replaceOwner()
 	a.last()
@@ -95,7 +97,7 @@ func (a *act) replaceOwner() error {
 	if len(others) == 0 {
 		return errors.New("there is no other region")
 	}
-	forced := !a.stage.Schedule.Topology.TakesOver()
+	forced := !a.takesOver()
 	a.update(func(f *journal.Fault) { f.Forced = forced })
 	left := make([]uint32, a.stage.Cluster.Shards)
 	for i := range left {
@@ -126,7 +128,7 @@ func (a *act) force(ctx context.Context, to *cluster.Region, shard uint32) error
 
 // drain needs one node more, which takes the replicas. That one is removed in the end.
 func drain(a *act) error {
-	a.update(func(f *journal.Fault) { f.Tolerated, f.Planned = true, true })
+	a.tolerated(true)
 	node := a.hit()[0]
 	guest, err := node.Region.NewNode(fmt.Sprintf("%s-guest-%d", node.Region.Name, a.stage.Journal.Now().Milliseconds()))
 	if err != nil {
@@ -189,25 +191,31 @@ func restore(a *act) error {
 	lost.Nodes.Kill()
 	forgot.To = a.stage.Journal.Now()
 	a.update(func(f *journal.Fault) { f.Forgot = &forgot })
-	for _, step := range []func() error{a.replaceOwner, a.renumber, a.fetchCheckpoint, start} {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	if !a.Settle(a.ctx, "after restore") {
-		return errAbandoned
+	fetch := func() error { return a.fetchCheckpoint(lost, "latest") }
+	if err := inOrder(a.replaceOwner, a.renumber, fetch, start, a.settle); err != nil {
+		return err
 	}
 	a.saw(true, "%s is back as member %d", lost.Name, lost.Member)
 	return nil
 }
 
-// renumber gives the lost region a number that no region has had, and restarts the others with it.
+// renumber gives the lost region a new number, and restarts the others with it.
 func (a *act) renumber() error {
 	lost := a.hit()[0].Region
+	lost.Member = a.unusedMember()
+	return a.rollBeside(lost)
+}
+
+// unusedMember returns a number that no region has had.
+func (a *act) unusedMember() int {
 	const forces = 100 // each force uses up a number
-	lost.Member = forces + slices.Max(lists.Map(a.stage.Cluster.Regions, func(r *cluster.Region) int { return r.Member }))
+	return forces + slices.Max(lists.Map(a.stage.Cluster.Regions, func(r *cluster.Region) int { return r.Member }))
+}
+
+// rollBeside restarts the nodes of all regions but one, so that they read their files again.
+func (a *act) rollBeside(r *cluster.Region) error {
 	for _, node := range a.stage.Cluster.Nodes() {
-		if node.Region == lost {
+		if node.Region == r {
 			continue
 		}
 		if err := a.roll(verdict.Drain, node, func() {}); err != nil {
@@ -217,17 +225,19 @@ func (a *act) renumber() error {
 	return nil
 }
 
-func (a *act) fetchCheckpoint() error {
-	if err := a.erase(a.hit()...); err != nil {
+// fetchCheckpoint replaces the data of a region that is down, by `checkpoint restore` with some arguments.
+func (a *act) fetchCheckpoint(r *cluster.Region, args ...string) error {
+	if err := a.erase(r.Nodes...); err != nil {
 		return err
 	}
-	for _, node := range a.hit() {
+	for _, node := range r.Nodes {
 		config, err := node.WriteConfig()
 		if err != nil {
 			return err
 		}
 		err = a.await(verdict.Durable, node.ID+" is to be restored", func(ctx context.Context) error {
-			cmd := exec.CommandContext(ctx, node.Binary(), "checkpoint", "restore", "latest", "--config", config)
+			cmd := exec.CommandContext(ctx, node.Binary(), "checkpoint", "restore", "--config", config)
+			cmd.Args = append(cmd.Args, args...)
 			cmd.Env = append(cluster.Environment(), a.stage.Cluster.Env...)
 			if out, err := cmd.CombinedOutput(); err != nil {
 				return fmt.Errorf("%w: %s", err, out)

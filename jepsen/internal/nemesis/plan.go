@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
 
 // Times of a plan.
@@ -21,8 +22,9 @@ const (
 // planner makes the choices of a seed.
 type planner struct {
 	schedule.Schedule
-	random *rand.Rand
-	final  time.Duration // when the last step of a final kind has ended
+	random   *rand.Rand
+	final    time.Duration // when the last step of a final kind has ended
+	reshaped bool          // a step changes the regions or the shards. Seeds choose one such step at most, since each takes long
 }
 
 // Fits reports whether a kind of fault can be played in a schedule's topology.
@@ -63,9 +65,10 @@ func (p *planner) round(kinds []Kind, at time.Duration) (steps []schedule.Step) 
 		if k.alone {
 			step.For = min(step.For, 5*time.Second)
 		}
-		if k.alone && len(steps) > 0 || !k.plan(p, &step) {
+		if (k.alone && len(steps) > 0) || (k.Reshapes && p.reshaped) || !k.plan(p, &step) {
 			continue
 		}
+		p.reshaped = p.reshaped || k.Reshapes
 		if k.final {
 			p.final = step.At + step.For + grain
 		}
@@ -122,7 +125,11 @@ func (p *planner) node() string {
 }
 
 func (p *planner) server(region string) string {
-	return p.pick(append(schedule.OwnHosts(p.Servers), region+"/"+schedule.Kafka)...)
+	servers := append(schedule.OwnHosts(p.Servers), stage.Broker(region))
+	if p.RunsMirrors() {
+		servers = append(servers, stage.Mirror(region))
+	}
+	return p.pick(servers...)
 }
 
 func (p *planner) oneNode(s *schedule.Step) bool {

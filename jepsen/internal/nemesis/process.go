@@ -27,11 +27,11 @@ var processFaults = []Kind{
 	{Name: "freeze", About: "SIGSTOP, and SIGCONT", weight: 3, plan: (*planner).anyNodes, play: freeze},
 	{Name: "freeze-writer", About: "a node freezes while it writes to a folder of files", Needs: Files, plan: planFreezeWriter, play: freezeWriter},
 	{Name: "kill-processor", About: "SIGKILL of the program that runs a node's functions", Needs: Processor, plan: (*planner).oneRegion, play: killProcessor},
-	{Name: "kill-server", About: "SIGKILL of a broker, or of the server of a sink", weight: 2, takes: someServers, plan: (*planner).oneServer, play: killServer},
+	{Name: "kill-server", About: "SIGKILL of a broker, a mirror, or the server of a sink", weight: 2, takes: someServers, plan: (*planner).oneServer, play: killServer},
 }
 
 func kill(a *act) error {
-	a.tolerated(minority(a.hit()))
+	a.promiseWithout(a.hit())
 	start := a.keepDown(a.hit())
 	killed := a.hit().Kill()
 	a.saw(killed > 0, "%d processes have ended", killed)
@@ -53,7 +53,7 @@ func crashLoop(a *act) (err error) {
 }
 
 func restart(a *act) error {
-	a.tolerated(minority(a.hit()))
+	a.promiseWithout(a.hit())
 	start := a.keepDown(a.hit())
 	for _, node := range a.hit() {
 		a.saw(node.Runs(), "%s has stopped", node.ID)
@@ -72,7 +72,7 @@ func (a *act) stop(node *cluster.Node) {
 }
 
 func freeze(a *act) error {
-	a.tolerated(minority(a.hit()))
+	a.promiseWithout(a.hit())
 	thaw := a.freeze(a.hit())
 	a.last()
 	still := lists.Count(a.hit(), standsStill)
@@ -159,6 +159,9 @@ func killProcessor(a *act) error {
 }
 
 func killServer(a *act) error {
+	if len(a.on) == 1 {
+		a.promiseWithoutServer(a.on[0])
+	}
 	return errors.Join(lists.Concurrently(a.on, func(name string) error {
 		server := a.stage.Servers[name]
 		if _, down := a.servers.LoadOrStore(name, true); down || server == nil {

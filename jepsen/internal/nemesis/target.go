@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
 
-// A step names hosts as REGION, REGION/NUMBER, REGION/leader or REGION/kafka, or by one of these words. They are resolved when it
-// begins.
+// A step names hosts as REGION, REGION/NUMBER, REGION/leader, REGION/kafka or REGION/mirror, or by one of these words. They are
+// resolved when it begins.
 const (
 	owner    = "owner"    // as a region: the one that owns shard 0
 	follower = "follower" // as a region: the next one with data
@@ -54,7 +54,8 @@ func (h hosts) check(t schedule.Topology, step schedule.Step) error {
 		region, part, _ := strings.Cut(name, "/")
 		number, _ := strconv.Atoi(part)
 		node := name == all || isRegion(t, region) && (part == "" || part == leader || number == 1 || region != schedule.Witness && number > 0 && number <= t.Nodes())
-		server := slices.Contains(schedule.OwnHosts(schedule.Servers), name) || isRegion(t, region) && region != schedule.Witness && part == schedule.Kafka
+		regional := isRegion(t, region) && region != schedule.Witness && (part == schedule.Kafka || part == schedule.Mirror)
+		server := regional || slices.Contains(schedule.OwnHosts(schedule.Servers), name)
 		other := name == network.Clients || name == webhook || i >= len(step.On) && (name == peers || name == rest)
 		if anything := h == twoSides || i >= len(step.On); !(node && h != someServers || server && (anything || h == someServers) || other && anything) {
 			return fmt.Errorf("it can't hit %.32q in topology %s, whose regions are %s; --help lists the names of hosts", name, t,
@@ -89,6 +90,8 @@ func (n *Nemesis) resolve(ctx context.Context, names, on []string) (found []stri
 			found = append(found, n.leader(ctx, r))
 		case part == schedule.Kafka:
 			found = append(found, stage.Broker(r.Name))
+		case part == schedule.Mirror:
+			found = append(found, stage.Mirror(r.Name))
 		default:
 			number, _ := strconv.Atoi(part) // Check has seen it
 			found = append(found, r.Nodes[number-1].ID)
@@ -98,7 +101,7 @@ func (n *Nemesis) resolve(ctx context.Context, names, on []string) (found []stri
 	return slices.DeleteFunc(slices.Compact(found), func(host string) bool { return slices.Contains(on, host) })
 }
 
-// region returns the region that a name stands for now, or nil.
+// region returns the region that a name stands for now, or nil. The last region stands in for a removed one.
 func (n *Nemesis) region(ctx context.Context, name string) *cluster.Region {
 	switch name {
 	case owner:
@@ -106,7 +109,12 @@ func (n *Nemesis) region(ctx context.Context, name string) *cluster.Region {
 	case follower:
 		return n.next(n.owner(ctx))
 	}
-	return n.stage.Cluster.Region(name)
+	r := n.stage.Cluster.Region(name)
+	if r != nil && r.Standing() == cluster.Removed {
+		present := n.stage.Cluster.DataRegions()
+		return present[len(present)-1]
+	}
+	return r
 }
 
 // next returns the region with data that comes after r.

@@ -3,7 +3,10 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"time"
 
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 	"github.com/watershed-db/watershed/proto/client"
@@ -29,7 +32,7 @@ func playUpgrade(a *act) error {
 	}
 	format := uint32(a.stage.Formats[1])
 	err := a.await(verdict.Upgrade, "the format is to rise in all regions", func(ctx context.Context) error {
-		err := a.operate(a.stage.Cluster.Regions[0], func(c *client.Client) error { return c.Raise(ctx, format) })
+		err := a.operate(a.stage.Cluster.DataRegions()[0], func(c *client.Client) error { return c.Raise(ctx, format) })
 		if err != nil {
 			return err
 		}
@@ -40,6 +43,24 @@ func playUpgrade(a *act) error {
 		a.saw(true, "format %d is in force", format)
 	}
 	return err
+}
+
+// At names the builds that nodes ran at a time, given the faults so far.
+func (b Builds) At(at time.Duration, faults []journal.Fault) string {
+	f, begun := lists.Find(faults, func(f journal.Fault) bool { return f.Name == upgrade.Name })
+	switch {
+	case !begun || at < f.Begin:
+		return "the old build, " + b.OldName
+	case !f.Seen || at < f.End:
+		return "both builds side by side"
+	}
+	return "the new build, " + b.NewName
+}
+
+// WithoutUpgrade returns a schedule that one build plays alone.
+func WithoutUpgrade(s schedule.Schedule) schedule.Schedule {
+	s.Steps = lists.Filter(s.Steps, func(step schedule.Step) bool { return step.Fault != upgrade.Name })
+	return s
 }
 
 // InForce returns why a format is not in force in all regions with data, or nil.

@@ -1,27 +1,50 @@
 package outlet
 
 import (
+	"fmt"
 	"reflect"
 	"testing"
 
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 )
 
-func TestNeitherFlipsNorCrashesAloneCostAnything(t *testing.T) {
-	flip, crash := journal.Fault{Planned: true}, journal.Fault{}
+func TestOnlyAForceOrALostStateCostsAnythingUnseen(t *testing.T) {
+	flip, crash := journal.Fault{Tolerated: true}, journal.Fault{}
 	for _, c := range []struct {
 		faults []journal.Fault
 		want   Costs
 	}{
 		{[]journal.Fault{flip, flip}, Costs{}},
 		{[]journal.Fault{crash, crash}, Costs{}},
-		{[]journal.Fault{flip, crash}, Costs{Takeover: true}},
+		{[]journal.Fault{flip, crash}, Costs{}},
 		{[]journal.Fault{{Forced: true}}, Costs{Takeover: true, Forced: true}},
 		{[]journal.Fault{{Forgot: &journal.Amnesia{}}}, Costs{Takeover: true, OldDisks: true}},
 		{[]journal.Fault{{Forgot: &journal.Amnesia{Restored: true}}}, Costs{Takeover: true, Restored: true}},
 	} {
 		if got := costsOfFaults(c.faults); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%+v cost %+v, want %+v", c.faults, got, c.want)
+		}
+	}
+}
+
+func TestATakeoverCountsOnlyIfALogShowsIt(t *testing.T) {
+	line := func(shard int, what, epoch string) string {
+		return fmt.Sprintf("[INFO]  owner: ownership: shard=%d what=%s epoch=%s at=1\n", shard, what, epoch)
+	}
+	flip := line(0, "began", "2@2") + line(0, "flip-done", "2@2")
+	for name, c := range map[string]struct {
+		logs string
+		want bool
+	}{
+		"the founder begins":            {line(0, "began", "1@1"), false},
+		"a flip":                        {flip, false},
+		"the heir renews its epoch":     {line(0, "began", "10@2") + flip, false},
+		"another shard is taken over":   {flip + line(1, "began", "2@2"), true},
+		"the founder takes it back":     {line(0, "began", "3@1") + flip, true},
+		"a flip loses what it has sent": {flip + "but its sinks did not confirm that", true},
+	} {
+		if got := showsTakeover(c.logs); got != c.want {
+			t.Errorf("%s: a takeover is seen: %t", name, got)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package outlet
 
 import (
 	"context"
+	"strings"
 
 	"github.com/watershed-db/watershed/bench/nexmark"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -11,28 +12,35 @@ import (
 	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
-// Current returns the JSON of the rows that a consumer of the sink has now. A flaw is a *stream.Violation.
-func (o Outlet) Current(ctx context.Context, sessions bool) ([]string, error) {
-	contents, err := o.Read(ctx)
-	if len(contents.Flaws) > 0 {
-		return nil, stream.Violates(verdict.Output, contents.Flaws[0], contents.Flaws...)
-	}
-	sent := lists.Map(contents.Versions, func(v Version) versions.Version { return v.Version })
-	return lists.Map(versions.Current(sent, sessions), func(v versions.Version) string { return v.Text }), err
-}
-
-// SettleCurrent waits until read gives the wanted rows of a job, as JSON.
-func SettleCurrent(ctx context.Context, s *stage.Stage, job string, read func(context.Context) ([]string, error), want nexmark.Answer) {
-	stream.Settle(ctx, s, verdict.Output, "the rows of "+job, func(ctx context.Context) (int, error) {
-		rows, err := read(ctx)
-		if err != nil {
+// SettleRows waits until every consumer of a job's sink has the wanted rows. Call it as Settle.
+func (o Outlet) SettleRows(ctx context.Context, s *stage.Stage, job string, sessions bool, want nexmark.Answer) bool {
+	costs := CostsOf(s)
+	var contents Contents
+	what := job + " in " + o.Kind
+	right := o.Settle(ctx, s, verdict.Output, job, what, func(ctx context.Context) (_ int, err error) {
+		if contents, err = o.Read(ctx); err != nil {
 			return 0, err
 		}
-		return len(rows), compare(rows, want)
+		if len(contents.Flaws) > 0 {
+			return 0, stream.Violates(verdict.Output, contents.Flaws[0], contents.Flaws...)
+		}
+		return len(want.Rows), costs.JudgeConsumers(o, contents.Versions, sessions, func(rows []versions.Version) error {
+			return Compare(lists.Map(rows, func(v versions.Version) string { return v.Text }), want)
+		})
 	})
+	if !right {
+		contents.Keep(s, what)
+	}
+	return right
 }
 
-func compare(rows []string, want nexmark.Answer) error {
+// Keep saves all versions beside the report.
+func (c Contents) Keep(s *stage.Stage, name string) {
+	_ = s.Keep(name+".txt", []byte(strings.Join(lists.Map(c.Versions, Version.String), "\n")+"\n")) // a verdict stands without it
+}
+
+// Compare returns nil if rows, as JSON, are the wanted ones.
+func Compare(rows []string, want nexmark.Answer) error {
 	got, err := want.Print(rows)
 	if err != nil {
 		return stream.Violates(verdict.Output, err.Error())

@@ -9,7 +9,7 @@ import (
 func TestRowsThatAreWrongMissingOrRepeatedAreFound(t *testing.T) {
 	want := nexmark.Answer{Columns: []string{"auction", "price"}, Rows: []string{"1|5|", "2|7|"}}
 	one, two := `{"key":{"auction":1},"price":5}`, `{"key":{"auction":2},"price":7}`
-	if err := compare([]string{two, one}, want); err != nil {
+	if err := Compare([]string{two, one}, want); err != nil {
 		t.Fatalf("the right rows: %v", err)
 	}
 	for name, rows := range map[string][]string{
@@ -18,7 +18,7 @@ func TestRowsThatAreWrongMissingOrRepeatedAreFound(t *testing.T) {
 		"wrong":    {one, `{"key":{"auction":2},"price":8}`},
 		"short":    {one, `{"key":{"auction":2}}`},
 	} {
-		if compare(rows, want) == nil {
+		if Compare(rows, want) == nil {
 			t.Errorf("a %s row passes", name)
 		}
 	}

@@ -28,7 +28,7 @@ func Iceberg(s *stage.Stage, job Job) (Outlet, error) {
 	if err := os.MkdirAll(filepath.Join(dir, name), 0o755); err != nil {
 		return Outlet{}, err
 	}
-	o := Outlet{Kind: "Iceberg", Entry: fmt.Sprintf("{files: {target: lake, path: %s, every: 1s}}", name),
+	o := Outlet{Kind: "Iceberg", Relayed: true, Entry: fmt.Sprintf("{files: {target: lake, path: %s, every: 1s}}", name),
 		Reader: &icebergTable{lake: s.Lake, name: name, job: job, manifests: map[string][]string{}, read: map[string]bool{}}}
 	return o, s.Lake.Commit(filepath.Join(dir, name), namespace+"."+name)
 }

@@ -26,7 +26,7 @@ func Kafka(ctx context.Context, s *stage.Stage, job Job) (Outlet, error) {
 
 // OfTopic returns a Kafka sink in a topic that exists.
 func OfTopic(t *stream.Topic) Outlet {
-	return Outlet{Kind: "Kafka", Entry: "{kafka: {topic: " + t.Name + "}}", Reader: &topic{Topic: t}}
+	return Outlet{Kind: "Kafka", Entry: "{kafka: {topic: " + t.Name + "}}", Regional: true, Reader: &topic{Topic: t}}
 }
 
 // rowMember ends the key of a selected row. Its record's key lacks it, unless the key has nothing else.
@@ -51,10 +51,14 @@ func (t *topic) Read(ctx context.Context) (Contents, error) {
 	if err := t.CatchUp(ctx); err != nil {
 		return Contents{}, err
 	}
+	return t.arrived(), nil
+}
+
+func (t *topic) arrived() Contents {
 	for _, r := range t.Records()[t.taken:] {
 		t.take(r)
 	}
-	return t.contents, nil
+	return t.contents
 }
 
 func (t *topic) take(r stream.Record) {
@@ -69,6 +73,6 @@ func (t *topic) take(r stream.Record) {
 	case !isKeyOf(v, string(r.Key)):
 		t.contents.flaw("%s has the key %s, and the row %s", place, r.Key, r.Value)
 	default:
-		t.contents.Versions = append(t.contents.Versions, Version{Version: v, Place: place, Region: r.Region, Ordered: true})
+		t.contents.Versions = append(t.contents.Versions, Version{Version: v, Place: place, Region: r.Region, Ordered: true, Arrived: r.Arrived})
 	}
 }

@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
@@ -24,9 +26,22 @@ type Job struct {
 type Outlet struct {
 	Kind  string // completes "rows in ..."
 	Entry string // of the job's emit.sinks, as YAML on one line
-	// AtLeastOnce says that any crash may repeat a version. InPlace says that the sink holds only the current rows.
+	// AtLeastOnce says that any crash may repeat a version, and that nodes can't read the sink back. InPlace says that it holds only
+	// the current rows.
 	AtLeastOnce, InPlace bool
+	// Regional says that each region has its own. Relayed says that another program carries the rows on from where nodes put them.
+	Regional, Relayed bool
+	// Fenced says that it refuses a former owner's rows, and keeps every version.
+	Fenced bool
 	Reader
+}
+
+// Peek is Read, but does not wait for any broker. So it may lack rows, and it works while a region is lost.
+func (o Outlet) Peek(ctx context.Context) (Contents, error) {
+	if t, ok := o.Reader.(*topic); ok {
+		return t.arrived(), nil
+	}
+	return o.Read(ctx)
 }
 
 // Reader reads a sink. It is not safe for concurrent use.
@@ -51,10 +66,20 @@ type Version struct {
 	Region string // that has sent it, or "" if the sink does not say
 	// Ordered says that a region's versions of a key are read in the order in which they were sent.
 	Ordered bool
+	Arrived time.Duration // on the journal's clock, or 0 if that is not known
 }
 
 func (v Version) String() string {
 	return fmt.Sprintf("%s, epoch %d: %s", v.Place, v.Rank.Epoch, v.Text)
+}
+
+// Violated records that some versions should never have been sent. The first one's arrival tells which build has sent it.
+func Violated(book *verdict.Book, first Version, p verdict.Promise, summary string, records ...string) {
+	if first.Arrived == 0 {
+		book.Violated(p, summary, records...)
+	} else {
+		book.ViolatedAt(first.Arrived, p, summary, records...)
+	}
 }
 
 // Entries returns a job's emit.sinks, as YAML on one line.

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -31,7 +33,7 @@ func Postgres(s *stage.Stage, job Job, mode Mode) (Outlet, error) {
 	}
 	s.Cleanup(func() { go pool.Close() }) // it would wait for a server that is frozen or cut off
 	name := strings.ReplaceAll(job.Name, "-", "_") + "_" + string(mode)
-	return Outlet{Kind: "PostgreSQL", InPlace: mode == Upsert, Reader: &table{pool: pool, job: job, name: name},
+	return Outlet{Kind: "PostgreSQL", InPlace: mode == Upsert, Fenced: mode == Append, Reader: &table{pool: pool, job: job, name: name},
 		Entry: fmt.Sprintf(`{postgres: {dsn: "env:%s", table: %s, mode: %s}}`, stage.PostgresEnv, name, mode)}, nil
 }
 
@@ -70,6 +72,8 @@ func (t *table) parse(text string) (c Contents) {
 	var row []byte
 	err := json.Unmarshal([]byte(text), &columns)
 	if err == nil {
+		inUTC(columns, "window_start", "window_end")
+		asNumbers(columns, t.job.Key...)
 		row, err = t.job.nest(columns)
 	}
 	if err != nil {
@@ -78,6 +82,25 @@ func (t *table) parse(text string) (c Contents) {
 	}
 	c.add(t.name, row)
 	return c
+}
+
+// inUTC writes the times of some columns as other sinks do.
+func inUTC(columns map[string]json.RawMessage, names ...string) {
+	for _, name := range names {
+		var at *time.Time
+		if json.Unmarshal(columns[name], &at) == nil && at != nil {
+			columns[name] = strconv.AppendQuote(nil, at.UTC().Format(time.RFC3339Nano))
+		}
+	}
+}
+
+// asNumbers turns the digits in some columns into numbers. A table has a key from JSON as text.
+func asNumbers(columns map[string]json.RawMessage, names ...string) {
+	for _, name := range names {
+		if n, err := strconv.Atoi(strings.Trim(string(columns[name]), `"`)); err == nil {
+			columns[name] = json.RawMessage(strconv.Itoa(n))
+		}
+	}
 }
 
 // texts runs a query of one column. A table that the nodes have yet to create is empty.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
@@ -48,9 +49,15 @@ func (p *Play) build(ctx context.Context) (err error) {
 	return s.Cluster.Nodes().Start()
 }
 
+// regionNames returns the regions that have a broker: those of the topology, and then those that steps add.
+func (p *Play) regionNames() []string {
+	t := p.o.Schedule.Topology
+	return append(t.Regions(), t.Unused()[:nemesis.Spares(p.o.Schedule)]...)
+}
+
 func (p *Play) addRegions(brokers []string) error {
 	s, t := p.stage, p.stage.Schedule.Topology
-	for i, name := range t.Regions() {
+	for i, name := range p.regionNames() {
 		if _, err := s.Cluster.AddRegion(name, t.Nodes(), brokers[i]); err != nil {
 			return err
 		}
@@ -66,6 +73,11 @@ func (p *Play) addRegions(brokers []string) error {
 		if s.Schedule.Latency > 0 {
 			s.Network.Impair(r.Nodes.IDs(), others.IDs(), network.Link{Delay: s.Schedule.Latency})
 		}
+	}
+	for _, r := range s.Cluster.LogRegions()[len(t.Regions()):] {
+		r.Added = true
+		r.SetStanding(cluster.Spare)
+		s.Divert(r.Name, true)
 	}
 	return nil
 }
@@ -85,7 +97,14 @@ func (p *Play) configure() (err error) {
 		set("raft", map[string]any{"log_bytes": "64KiB"})
 	}
 	if s.Bucket != "" {
-		set("checkpoints", map[string]any{"url": p.checkpoints, "interval": "5s", "keep": 3})
+		s.ConfigureCheckpoints(nil)
+	}
+	if s.Schedule.Has(schedule.Mirror) {
+		set("peers", map[string]any{"takeover_after": "4s"}) // so that short faults reach it
+	}
+	if s.Schedule.Has(schedule.Archive) {
+		set("archive", map[string]any{"url": p.archive()})
+		err = errors.Join(err, os.MkdirAll(p.archive(), 0o755))
 	}
 	if len(s.Targets) > 0 {
 		set("targets", s.Targets)

@@ -53,7 +53,7 @@ func judgeService(book *verdict.Book, ops []journal.Op, faults []journal.Fault, 
 			return fmt.Sprintf("%.1f s to %.1f s: %s of %s: %s", f.Begin.Seconds(), f.End.Seconds(), f.Name, f.On, f.Note)
 		})
 		if machine.Idled(g.From, g.To, serviceWithin) {
-			book.Violated(verdict.Service, summary, during...)
+			book.ViolatedAt(g.From, verdict.Service, summary, during...)
 		} else {
 			book.Undecided(verdict.Service, summary+", but the machine was busy", during...)
 		}
@@ -64,6 +64,9 @@ func judgeService(book *verdict.Book, ops []journal.Op, faults []journal.Fault, 
 func (p *Play) watchMemory(ctx context.Context) {
 	for !p.o.Race && clock.Sleep(ctx, 2*time.Second) {
 		for _, n := range p.stage.Cluster.Nodes() {
+			if !n.Runs() {
+				continue
+			}
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Process().Pid())) // the node may be down
 			_, line, _ := strings.Cut(string(status), "RssAnon:")
 			var kib int64

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,8 +45,7 @@ type Play struct {
 	nemesis   *nemesis.Nemesis
 	workloads []stage.Workload
 
-	checkpoints string // the URL of their prefix, if there is S3
-	pulsar      string // the first region's configuration of it, if there is Pulsar
+	pulsar string // the first region's configuration of it, if there is Pulsar
 
 	mu     sync.Mutex
 	result report.Play
@@ -87,6 +87,9 @@ func (p *Play) Run(ctx context.Context, say func(phase string)) error {
 	defer s.Close()
 	defer clock.Beside(ctx, func(ctx context.Context) { s.Machine.Watch(ctx, s.Journal.Now) })()
 	s.Say = say
+	if p.o.Builds.Old != "" {
+		s.Verdicts.Build = func(at time.Duration) string { return p.o.Builds.At(at, s.Journal.Faults()) }
+	}
 	starting, cancel := context.WithTimeout(ctx, setupWithin)
 	defer cancel()
 	if err := p.build(starting); err != nil {
@@ -129,6 +132,10 @@ func (p *Play) newWorkloads() error {
 		if kind.NeedsKafka && p.stage.Pulsar != nil {
 			return fmt.Errorf("workload %s needs Kafka in every region: leave it out, or the server pulsar", name)
 		}
+		if !kind.Elastic && (p.o.Schedule.RunsMirrors() || nemesis.Reshapes(p.o.Schedule)) {
+			return fmt.Errorf("workload %s can't follow mirrors, or changes of regions and shards: take %s", name,
+				strings.Join(workload.Elastic(), ", "))
+		}
 		switch w, err := kind.New(p.stage); {
 		case errors.Is(err, errors.ErrUnsupported):
 			p.note(func(r *report.Play) { r.LeftOut = append(r.LeftOut, fmt.Sprintf("workload %s: %v", name, err)) })
@@ -154,7 +161,7 @@ func (p *Play) setUp(ctx context.Context) error {
 	if err := errors.Join(lists.Concurrently(p.workloads, func(w stage.Workload) error { return w.Setup(ctx) })...); err != nil {
 		return fmt.Errorf("set up the workloads: %w", err)
 	}
-	return nil
+	return p.startMirrors(ctx)
 }
 
 // load runs the workloads through the faults, until the deployment has recovered. It reports whether it has.

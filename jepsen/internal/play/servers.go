@@ -40,7 +40,7 @@ func (p *Play) startServers(ctx context.Context) ([]string, error) {
 	s := p.stage
 	var mu sync.Mutex
 	public := map[string]string{}
-	names := lists.Map(s.Schedule.Topology.Regions(), stage.Broker)
+	names := lists.Map(p.regionNames(), stage.Broker)
 	errs := lists.Concurrently(slices.Concat(names, schedule.OwnHosts(s.Schedule.Servers)), func(name string) error {
 		server, err := p.startServer(ctx, name, func(target string) (address string, err error) {
 			address, err = s.Network.AddServer(name, target)
@@ -101,7 +101,8 @@ func (p *Play) startServer(ctx context.Context, name string, expose func(target 
 		at := func(prefix string) string {
 			return fmt.Sprintf("s3://%s/%s?endpoint=http://%s", s3.Bucket, prefix, public)
 		}
-		s.Bucket, p.checkpoints = at("rows"), at("checkpoints")
+		s.Bucket = at("rows")
+		s.Checkpoints = func(shards int) string { return at(fmt.Sprint("checkpoints-", shards)) }
 		return server, errors.Join(err, s3.SetCredentials()) // nodes inherit them
 	case name == schedule.Iceberg:
 		return p.startLake(ctx, dir, expose)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 )
 
@@ -48,6 +49,9 @@ func (s *summary) Facts() []fact {
 			number(s.Plays[verdict.Held]), number(s.Plays[verdict.Violated]), number(s.Plays[verdict.Undecided]))},
 		{"Faults", fmt.Sprintf("%s played, %s with an effect that was seen", number(s.Played), number(s.Seen))},
 		{"Operations", number(s.Ops)},
+	}
+	if seen := lists.Filter(s.Faults, func(f faultCount) bool { return f.Seen > 0 }); len(seen) > 0 {
+		facts = append(facts, fact{"Seen", strings.Join(lists.Map(seen, func(f faultCount) string { return f.Name }), ", ")})
 	}
 	if s.Ops > 0 {
 		facts = append(facts, fact{"No service", s.withoutService()})

@@ -33,12 +33,28 @@ const (
 	Iceberg  = "iceberg"
 )
 
-// Servers lists them.
-var Servers = []string{Kafka, Postgres, S3, Valkey, Pulsar, Iceberg}
+// With either of these, each region runs `watershed mirror`.
+const (
+	Mirror  = "mirror"  // it copies the other regions' events
+	Archive = "archive" // it archives its own region's events
+)
 
-// OwnHosts returns those of some servers that are no region's broker. Each is a host of that name.
+// Servers lists them all.
+var Servers = []string{Kafka, Postgres, S3, Valkey, Pulsar, Iceberg, Mirror, Archive}
+
+// Has reports whether the schedule has one of Servers.
+func (s Schedule) Has(server string) bool { return slices.Contains(s.Servers, server) }
+
+// RunsMirrors reports whether each region has a mirror, for copies or for an archive.
+func (s Schedule) RunsMirrors() bool {
+	return s.Has(Archive) || (s.Has(Mirror) && len(s.Topology.Regions()) > 1)
+}
+
+// OwnHosts returns those of some servers that belong to no region. Each is a host of that name.
 func OwnHosts(servers []string) []string {
-	return slices.DeleteFunc(slices.Clone(servers), func(name string) bool { return name == Kafka || name == Pulsar })
+	return slices.DeleteFunc(slices.Clone(servers), func(name string) bool {
+		return slices.Contains([]string{Kafka, Pulsar, Mirror, Archive}, name)
+	})
 }
 
 // Size says how large a deployment and its load are.
@@ -93,7 +109,10 @@ func (t Topology) Regions() []string {
 	return regionNames[:n:n]
 }
 
-// Nodes returns how many nodes each of these regions has. A witness has one.
+// Unused returns the names that regions get when they are added.
+func (t Topology) Unused() []string { return regionNames[len(t.Regions()):] }
+
+// Nodes returns how many nodes each region with data has. A witness has one.
 func (t Topology) Nodes() int {
 	n, _ := strconv.Atoi(string(t[2:3]))
 	return n

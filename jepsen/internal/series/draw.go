@@ -46,28 +46,59 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	if len(s.Topology.Regions()) > 1 {
 		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]
 	}
-	if r, all := random(4), workload.Fitting(c.Servers); len(s.Workloads) == 0 {
-		chosen := r.Perm(len(all))[:min(2+r.IntN(2), len(all))]
-		slices.Sort(chosen)
-		s.Workloads = lists.Map(chosen, func(i int) string { return all[i] })
+	if len(s.Workloads) == 0 {
+		s.Workloads = c.drawWorkloads(random(4), random(8).IntN(5) == 0)
 	}
+	// An old build may lack what the procedures need, and they count offsets as Kafka does.
+	elastic := workload.AreElastic(s.Workloads) && !c.Upgrade && !slices.Contains(c.Servers, schedule.Pulsar)
+	s.Servers = c.drawServers(random(5), s.Workloads, elastic)
 	has := offeredBy(s.Workloads)
-	r := random(5)
-	wanted := map[string]bool{schedule.Kafka: r.IntN(10) == 0, schedule.Postgres: r.IntN(2) == 0 && slices.Contains(s.Workloads, "sinks"), schedule.S3: r.IntN(4) == 0,
-		schedule.Valkey: r.IntN(2) == 0 && slices.Contains(s.Workloads, "sinks")}
-	only := len(c.Faults) > 0 && lists.All(c.Faults, func(k nemesis.Kind) bool { return k.Needs == nemesis.Bucket })
-	s.Servers = lists.Filter(c.Servers, func(name string) bool { return c.AllServers || wanted[name] || only && name == schedule.S3 })
-	has[nemesis.Bucket] = slices.Contains(s.Servers, schedule.S3)
+	for need, server := range nemesis.Servers {
+		has[need] = s.Has(server)
+	}
 	fitting := lists.Filter(c.Faults, func(k nemesis.Kind) bool {
 		is, depends := has[k.Needs]
-		return (is || !depends) && k.Fits(s)
+		return (is || !depends) && (elastic || !k.Reshapes) && k.Fits(s)
 	})
-	r = random(6)
+	r := random(6)
 	s.Steps = nemesis.Plan(r, s, nemesis.Choose(r, fitting, 3+r.IntN(4)))
 	if c.Upgrade {
 		return nemesis.WithUpgrade(s)
 	}
 	return s
+}
+
+// allFaults reports whether there are faults to choose from, and all of them match.
+func (c Choices) allFaults(match func(nemesis.Kind) bool) bool {
+	return len(c.Faults) > 0 && lists.All(c.Faults, match)
+}
+
+// drawWorkloads chooses two or three. They are elastic if that is wished, or if the named servers or faults need it.
+func (c Choices) drawWorkloads(r *rand.Rand, elastic bool) []string {
+	all := workload.Fitting(c.Servers)
+	mirrors := c.AllServers && (slices.Contains(c.Servers, schedule.Mirror) || slices.Contains(c.Servers, schedule.Archive))
+	if elastic || mirrors || c.allFaults(func(k nemesis.Kind) bool { return k.Reshapes || k.Needs == nemesis.Archives }) {
+		all = lists.Filter(workload.Elastic(), func(name string) bool { return slices.Contains(all, name) })
+	}
+	chosen := r.Perm(len(all))[:min(2+r.IntN(2), len(all))]
+	slices.Sort(chosen)
+	return lists.Map(chosen, func(i int) string { return all[i] })
+}
+
+// drawServers chooses servers that the workloads use, and one without which no fault could be played.
+func (c Choices) drawServers(r *rand.Rand, workloads []string, elastic bool) []string {
+	runs := func(name string) bool { return slices.Contains(workloads, name) }
+	wanted := map[string]bool{
+		schedule.Kafka:    r.IntN(10) == 0,
+		schedule.Postgres: r.IntN(2) == 0 && (runs("sinks") || runs("stages") || runs("chains")),
+		schedule.S3:       r.IntN(4) == 0,
+		schedule.Valkey:   r.IntN(2) == 0 && runs("sinks"),
+		schedule.Mirror:   r.IntN(2) == 0 && elastic,
+		schedule.Archive:  r.IntN(3) == 0 && elastic,
+	}
+	return lists.Filter(c.Servers, func(name string) bool {
+		return c.AllServers || wanted[name] || c.allFaults(func(k nemesis.Kind) bool { return nemesis.Servers[k.Needs] == name })
+	})
 }
 
 // Narrow keeps the topologies in which one of the faults can be played. It fails for a fault that fits none.

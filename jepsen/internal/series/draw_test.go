@@ -14,7 +14,8 @@ func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Length: 20 * time.Second, Rate: 40}
 	drawn := map[string]bool{}
 	for seed := range uint64(500) {
-		c.Upgrade, c.AllServers, c.Servers = seed%10 == 0, seed%10 == 1, []string{schedule.Kafka, schedule.Postgres, schedule.S3, schedule.Valkey}
+		c.Upgrade, c.AllServers, c.Servers = seed%10 == 0, seed%10 == 1, []string{schedule.Kafka, schedule.Postgres, schedule.S3, schedule.Valkey,
+			schedule.Mirror, schedule.Archive}
 		if c.AllServers {
 			c.Servers = schedule.Servers
 		}
@@ -30,6 +31,9 @@ func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 			if k.NeedsKafka && slices.Contains(s.Workloads, k.Name) && slices.Contains(s.Servers, schedule.Pulsar) {
 				t.Errorf("seed %d draws %s beside Pulsar", seed, k.Name)
 			}
+		}
+		if (s.RunsMirrors() || nemesis.Reshapes(s)) && !workload.AreElastic(s.Workloads) {
+			t.Errorf("a workload can't follow this:\n%s", s)
 		}
 		for _, name := range append(s.Workloads, append(s.Servers, string(s.Topology))...) {
 			drawn[name] = true

@@ -1,6 +1,7 @@
 package series
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,7 +77,7 @@ func (s *series) shrink(ctx context.Context, p *report.Play) {
 			return false
 		}
 		for try := 0; try < shrinkTries && !fails && ctx.Err() == nil; try++ {
-			s.playOnce(ctx, c, fmt.Sprintf("%d steps", len(c.Steps)), func(again *report.Play, _ string) {
+			s.playOnce(ctx, s.play, c, fmt.Sprintf("%d steps", len(c.Steps)), func(again *report.Play, _ string) {
 				fails = slices.ContainsFunc(violated(again), func(name string) bool { return slices.Contains(broken, name) })
 			})
 		}
@@ -90,6 +91,28 @@ func (s *series) shrink(ctx context.Context, p *report.Play) {
 		s.o.Progress.Say("no smaller schedule has failed")
 	} else if err := s.save(p, "shrunk.yaml", *p.Shrunk); err != nil {
 		s.o.Progress.Say(err.Error())
+	}
+}
+
+// blame plays a schedule with an upgrade once on each build alone, and notes the outcome in its violations. A wrong row that is found
+// in the end may be the work of either.
+func (s *series) blame(ctx context.Context, p *report.Play) {
+	if s.o.From == "" || s.o.Shrink == 0 {
+		return
+	}
+	alone := nemesis.WithoutUpgrade(*cmp.Or(p.Shrunk, &p.Schedule))
+	names := []string{"the old build", "the new build"}
+	for i, binary := range []string{s.play.Builds.Old, s.play.Builds.New} {
+		o := s.play
+		o.Builds = nemesis.Builds{New: binary}
+		o.Formats = [2]int{o.Formats[i], o.Formats[i]}
+		s.playOnce(ctx, o, alone, names[i]+" alone", func(again *report.Play, _ string) {
+			for _, v := range p.Verdicts {
+				if v.Status == verdict.Violated && slices.Contains(violated(again), v.Name) {
+					v.Findings[0].Summary = names[i] + " violates this alone too; " + v.Findings[0].Summary
+				}
+			}
+		})
 	}
 }
 

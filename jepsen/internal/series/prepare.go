@@ -10,12 +10,14 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/iceberg"
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/workload"
 	"github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/jepsen/pulsar"
@@ -34,12 +36,12 @@ func (s *series) prepareBuilds(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	var old string
 	s.report.Build, p.Formats[1], err = identify(ctx, &p.Builds.New)
+	p.Builds.NewName = s.report.Build
 	p.Formats[0] = p.Formats[1]
 	if err == nil && p.Builds.Old != "" {
-		old, p.Formats[0], err = identify(ctx, &p.Builds.Old)
-		s.report.Options = append(s.report.Options, "upgrade from "+old)
+		p.Builds.OldName, p.Formats[0], err = identify(ctx, &p.Builds.Old)
+		s.report.Options = append(s.report.Options, "upgrade from "+p.Builds.OldName)
 	}
 	if err == nil && p.Formats[0] > p.Formats[1] {
 		return fmt.Errorf("--from names the newer build: it has format %d, and the other one %d", p.Formats[0], p.Formats[1])
@@ -121,7 +123,7 @@ func (s *series) prepareServers(ctx context.Context, asked []string) error {
 		return nil
 	}
 	installed := map[string]bool{schedule.Kafka: kafka.Fetched(ctx), schedule.Postgres: postgres.Available(), schedule.S3: s3.Installed(),
-		schedule.Valkey: valkey.Program() != ""}
+		schedule.Valkey: valkey.Program() != "", schedule.Mirror: true, schedule.Archive: true}
 	s.o.Choices.Servers = lists.Filter(schedule.Servers, func(name string) bool { return installed[name] })
 	for _, name := range schedule.Servers {
 		if is, bySeed := installed[name]; bySeed && !is {
@@ -148,8 +150,10 @@ func (s *series) prepareFaults() error {
 			lacking[need] = unchosen
 		}
 	}
-	if !slices.Contains(servers, schedule.S3) {
-		lacking[nemesis.Bucket] = "there is none"
+	for need, server := range nemesis.Servers {
+		if !slices.Contains(servers, server) {
+			lacking[need] = "there is none"
+		}
 	}
 	if s.o.From == "" {
 		lacking[nemesis.OldBuild] = "there is none"
@@ -163,6 +167,8 @@ func (s *series) prepareFaults() error {
 	s.o.Choices.Faults = nil
 	for _, k := range asked {
 		switch why := lacking[k.Needs]; {
+		case k.Reshapes && s.o.NamedFaults && (!workload.AreElastic(workloads) || s.o.From != ""):
+			return fmt.Errorf("fault %s goes only with the workloads %s, and without --from", k.Name, strings.Join(workload.Elastic(), ", "))
 		case why == "":
 			s.o.Choices.Faults = append(s.o.Choices.Faults, k)
 		case s.o.NamedFaults || s.o.Schedule != nil:

@@ -78,6 +78,7 @@ func Run(ctx context.Context, o Options) (_ *report.Run, err error) {
 	s.playAll(ctx)
 	if s.first != nil {
 		s.shrink(ctx, s.first)
+		s.blame(ctx, s.first)
 		s.report.Add(s.first)
 	}
 	s.report.Interrupted = ctx.Err() != nil
@@ -178,8 +179,7 @@ func (s *series) next() (schedule.Schedule, bool) {
 }
 
 // playOnce plays a schedule, and calls use with its result and its folder, which is removed afterwards.
-func (s *series) playOnce(ctx context.Context, c schedule.Schedule, label string, use func(p *report.Play, dir string)) {
-	o := s.play
+func (s *series) playOnce(ctx context.Context, o play.Options, c schedule.Schedule, label string, use func(p *report.Play, dir string)) {
 	dir, err := os.MkdirTemp(s.box.Dir, "")
 	if err = errors.Join(err, os.Chmod(dir, 0o755)); err != nil {
 		use(&report.Play{Schedule: c, Trouble: err.Error()}, dir)
@@ -195,7 +195,7 @@ func (s *series) playOnce(ctx context.Context, c schedule.Schedule, label string
 }
 
 func (s *series) playAndCount(ctx context.Context, c schedule.Schedule) {
-	s.playOnce(ctx, c, fmt.Sprintf("seed %d", c.Seed), func(p *report.Play, dir string) {
+	s.playOnce(ctx, s.play, c, fmt.Sprintf("seed %d", c.Seed), func(p *report.Play, dir string) {
 		p.LeftOut = slices.Concat(s.leftOut, p.LeftOut)
 		if p.Status() != verdict.Held {
 			s.keep(p, dir)

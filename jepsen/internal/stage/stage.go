@@ -4,6 +4,7 @@ package stage
 
 import (
 	"context"
+	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
 	"os"
@@ -36,6 +37,8 @@ type Stage struct {
 	// Postgres is the connection string of a superuser, and Bucket the URL of a prefix in S3. Each is "" if the schedule has no such
 	// server. Nodes find the first in the variable PostgresEnv. They and this process have the bucket's credentials.
 	Postgres, Bucket string
+	// Checkpoints returns the URL of their prefix for a number of shards. It is nil without a Bucket.
+	Checkpoints func(shards int) string
 	// Valkey is the URL of a server that is empty after each kill, or "". Nodes find it in the variable ValkeyEnv.
 	Valkey string
 	// Pulsar is the broker of the first region, if that is one of Pulsar. All nodes find its URL in the variable PulsarEnv.
@@ -51,6 +54,8 @@ type Stage struct {
 
 	mu       sync.Mutex
 	cleanups []func()
+	inputs   map[string]Input
+	diverted sync.Map // by region: whether its producers are away
 }
 
 // Server is a process beside the nodes, such as a broker.
@@ -63,6 +68,19 @@ type Server interface {
 
 // Broker returns the name of the host that is a region's broker.
 func Broker(region string) string { return region + "/" + schedule.Kafka }
+
+// Mirror returns the name of the host that is a region's mirror.
+func Mirror(region string) string { return region + "/" + schedule.Mirror }
+
+// ConfigureCheckpoints has all regions keep checkpoints from their next start. alone, if any, is restored without the others.
+func (s *Stage) ConfigureCheckpoints(alone *cluster.Region) {
+	for _, r := range s.Cluster.LogRegions() {
+		r.More = fmt.Sprintf("checkpoints:\n  url: %q\n  interval: 5s\n  keep: 3\n", s.Checkpoints(s.Cluster.Shards))
+		if r == alone {
+			r.More += "  alone: true\n"
+		}
+	}
+}
 
 // PostgresEnv is the variable in which nodes find Stage.Postgres.
 const PostgresEnv = "JEPSEN_POSTGRES"
@@ -107,7 +125,9 @@ func (s *Stage) Client(of cluster.Nodes, options ...client.Option) (*client.Clie
 }
 
 // Logged reports whether any node has logged a text so far.
-func (s *Stage) Logged(text string) bool { return s.Cluster.Nodes().Logged(text) }
+func (s *Stage) Logged(text string) bool {
+	return slices.ContainsFunc(s.Cluster.Regions, func(r *cluster.Region) bool { return r.Nodes.Logged(text) })
+}
 
 // Keep saves a file that helps to understand a violation. It stays beside the report if the schedule fails.
 func (s *Stage) Keep(name string, content []byte) error {
@@ -120,6 +140,9 @@ func (s *Stage) Keep(name string, content []byte) error {
 
 // LakeFolder is where workloads have nodes write files, below Stage.Dir.
 const LakeFolder = "lake"
+
+// ArchiveFolder is where mirrors archive the inputs, below Stage.Dir.
+const ArchiveFolder = "archive"
 
 // KeptFolder is where Keep saves files, below Stage.Dir.
 const KeptFolder = "kept"

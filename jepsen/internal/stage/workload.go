@@ -27,6 +27,8 @@ type Kind struct {
 	About string // half a line, for --help
 	// NeedsKafka says that it has nodes write to their region's log, which Pulsar does not take.
 	NeedsKafka bool
+	// Elastic says that its checkers follow mirrors, archives, and changes of the regions and shards. It calls AddInput.
+	Elastic bool
 	// Functions are what its jobs call. The command itself is the processor that offers them.
 	Functions []processor.Function
 	// New makes the workload before any node runs, so it may add to their configuration.

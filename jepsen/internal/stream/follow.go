@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -31,17 +32,21 @@ type Shown func(context.Context) bool
 // that Source passes, and returns nil for one that need not show.
 func (s *Stream) Follow(ctx context.Context, series, region string, await func(Record, Event) Shown) {
 	for clock.Sleep(ctx, followEvery) {
-		shown := s.pick(region, await)
-		// After a failure it stays with its event, so that an output that is only slow succeeds in the end.
-		for outcome := journal.Unknown; outcome != journal.OK; {
-			begin := s.stage.Journal.Now()
-			if poll(ctx, shown) {
-				outcome = journal.OK
-			} else if ctx.Err() != nil {
-				return
-			}
-			s.stage.Journal.Record(series, begin, outcome)
+		AwaitShown(ctx, s.stage, series, s.pick(region, await))
+	}
+}
+
+// AwaitShown records in a series how long something takes to show. After a failure it waits on, so that an output that is only slow
+// succeeds in the end.
+func AwaitShown(ctx context.Context, s *stage.Stage, series string, shown Shown) {
+	for outcome := journal.Unknown; outcome != journal.OK; {
+		begin := s.Journal.Now()
+		if poll(ctx, shown) {
+			outcome = journal.OK
+		} else if ctx.Err() != nil {
+			return
 		}
+		s.Journal.Record(series, begin, outcome)
 	}
 }
 

@@ -69,3 +69,10 @@ func (l kafkaLog) ends(ctx context.Context) (map[int]int64, error) {
 	listed.Each(func(o kadm.ListedOffset) { ends[int(o.Partition)] = o.Offset })
 	return ends, errors.Join(err, listed.Error())
 }
+
+func (l kafkaLog) trim(ctx context.Context, partition int, below int64) error {
+	var offsets kadm.Offsets
+	offsets.AddOffset(l.name, int32(partition), below, -1)
+	deleted, err := kadm.NewClient(l.client).DeleteRecords(ctx, offsets)
+	return errors.Join(err, deleted.Error())
+}

@@ -21,8 +21,11 @@ type place struct {
 }
 
 // Produce writes a record with a timestamp, or with the clock's if that is zero. It does not wait. A record that fails is no loss: only
-// what the logs hold is judged.
+// what the logs hold is judged. Nor is one that is left out because the region's producers are away.
 func (t *Topic) Produce(region string, partition int, value []byte, at time.Time) {
+	if t.stage.Diverted(region) {
+		return
+	}
 	t.logs[region].produce(partition, value, at, func(offset int64, err error) {
 		if err == nil && offset != unknownOffset {
 			t.ackMu.Lock()
@@ -46,6 +49,9 @@ func (t *Topic) EndWith(ctx context.Context, last func(region string, partition 
 
 func (t *Topic) end(ctx context.Context, last func(string, int) []byte, at time.Time) error {
 	for region, l := range t.logs {
+		if t.stage.Diverted(region) {
+			continue
+		}
 		answers := make(chan error, t.partitions)
 		for p := range t.partitions {
 			l.produce(p, last(region, p), at, func(_ int64, err error) { answers <- err })

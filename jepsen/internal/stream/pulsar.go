@@ -2,6 +2,7 @@ package stream
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -96,3 +97,5 @@ func (l *pulsarLog) ends(ctx context.Context) (ends map[int]int64, err error) {
 	}
 	return ends, err
 }
+
+func (*pulsarLog) trim(context.Context, int, int64) error { return errors.ErrUnsupported }

@@ -2,10 +2,13 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 	"github.com/watershed-db/watershed/jepsen/oracle"
@@ -102,7 +105,7 @@ func Origin(region, topic string, partition int, offset int64) string {
 func (r Record) Origin() string { return r.Headers["source"] + "@" + r.Headers["offset"] }
 
 // CheckCopies judges a side output as Settle asks. It must have each wanted record once, unchanged, and with a reason. want has
-// the values by their Origin. No region of a test continues another one's source, so docs/guides/sinks.md allows no repeat.
+// the values by their Origin.
 func CheckCopies(got []Record, want map[string][]byte) (int, error) {
 	seen := map[string]Record{}
 	for _, r := range got {
@@ -135,6 +138,19 @@ func (t *Topic) SettleCopies(ctx context.Context, want map[string][]byte) bool {
 		if err := t.CatchUp(ctx); err != nil {
 			return 0, err
 		}
+		if t.stage.Schedule.Has(schedule.Mirror) {
+			return CheckCopies(fromOneRegion(t.Records()), want)
+		}
 		return CheckCopies(t.Records(), want)
+	})
+}
+
+// fromOneRegion keeps the copies of each record from the first region that has one. A region that continues another one's source
+// may copy a record too (docs/guides/sinks.md).
+func fromOneRegion(copies []Record) []Record {
+	first := map[string]string{}
+	return lists.Filter(copies, func(r Record) bool {
+		first[r.Origin()] = cmp.Or(first[r.Origin()], r.Region)
+		return first[r.Origin()] == r.Region
 	})
 }

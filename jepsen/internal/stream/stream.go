@@ -55,8 +55,11 @@ func New(ctx context.Context, s *stage.Stage, topic string, o Options) (*Stream,
 }
 
 // Now returns the event time in milliseconds.
-func (s *Stream) Now() int64 {
-	return s.start.UnixMilli() + int64(time.Since(s.start).Seconds()*float64(s.Unit.Milliseconds()))
+func (s *Stream) Now() int64 { return s.At(time.Now()) }
+
+// At returns the event time at a time of the clock.
+func (s *Stream) At(t time.Time) int64 {
+	return s.start.UnixMilli() + int64(t.Sub(s.start).Seconds()*float64(s.Unit.Milliseconds()))
 }
 
 // Span returns some units as a duration of a job file.

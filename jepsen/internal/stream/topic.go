@@ -45,6 +45,8 @@ type log interface {
 	tail(ctx context.Context, take func(r Record, marker bool))
 	// ends returns how far each partition is committed.
 	ends(ctx context.Context) (map[int]int64, error)
+	// trim deletes the records below an offset.
+	trim(ctx context.Context, partition int, below int64) error
 	close()
 }
 
@@ -69,9 +71,9 @@ type Topic struct {
 	acked map[place][]byte
 }
 
-// NewTopic creates a topic in all regions that hold data, and tails it until the stage closes.
+// NewTopic creates a topic in all regions that have a broker, and tails it until the stage closes.
 func NewTopic(ctx context.Context, s *stage.Stage, name string, partitions int) (*Topic, error) {
-	return NewTopicIn(ctx, s, s.Cluster.DataRegions(), name, partitions)
+	return NewTopicIn(ctx, s, s.Cluster.LogRegions(), name, partitions)
 }
 
 // NewTopicIn is NewTopic for some regions.
@@ -152,6 +154,20 @@ func (t *Topic) Ends() Offsets {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return maps.Clone(t.read)
+}
+
+// EndOf implements stage.Input.
+func (t *Topic) EndOf(ctx context.Context, region string, partition int) (int64, error) {
+	ends, err := t.logs[region].ends(ctx)
+	return ends[partition], err
+}
+
+// Trim implements stage.Input.
+func (t *Topic) Trim(ctx context.Context, region string, partition int, below int64) error {
+	if err := t.Await(ctx, Offsets{t.source(region, partition): below}); err != nil {
+		return err
+	}
+	return t.logs[region].trim(ctx, partition, below)
 }
 
 // Await waits until the tail has reached offsets.

@@ -1,8 +1,10 @@
 package verdict
 
 import (
+	"math"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Status is what is known of a promise.
@@ -47,6 +49,9 @@ const (
 
 // Book collects verdicts. Its zero value is empty. It is safe for concurrent use.
 type Book struct {
+	// Build, if set before the first finding, names the builds that ran at a time. Each violation then begins with that.
+	Build func(at time.Duration) string
+
 	mu       sync.Mutex
 	verdicts map[Promise]Verdict
 }
@@ -60,6 +65,17 @@ func (b *Book) Held(p Promise, n int) {
 
 // Violated records a violation, with the records that show it.
 func (b *Book) Violated(p Promise, summary string, records ...string) {
+	if b.Build != nil {
+		summary = "found under " + b.Build(math.MaxInt64) + ": " + summary
+	}
+	b.found(p, Finding{Violated, summary, records})
+}
+
+// ViolatedAt is Violated for what has happened at an earlier time of the journal.
+func (b *Book) ViolatedAt(at time.Duration, p Promise, summary string, records ...string) {
+	if b.Build != nil {
+		summary = "under " + b.Build(at) + ": " + summary
+	}
 	b.found(p, Finding{Violated, summary, records})
 }
 

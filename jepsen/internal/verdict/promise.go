@@ -24,7 +24,7 @@ var (
 	Retries      = Promise{"retries", "a write counts once, in whichever region it is retried"}
 	CRDTs        = Promise{"crdts", "counters, sets and registers end as their writes say"}
 	Processes    = Promise{"processes", "no node crashes, races, or outgrows its memory"}
-	Service      = Promise{"service", "service continues while a majority is well"}
+	Service      = Promise{"service", "service continues while a majority is well, and new rows come while a region or broker is lost"}
 	Drain        = Promise{"drain", "when the faults end, everything catches up by itself"}
 	Upgrade      = Promise{"upgrade", "nodes change builds one by one, and the format rises, under load"}
 )

@@ -26,7 +26,8 @@ import (
 )
 
 // Kinds lists all workloads.
-var Kinds = []stage.Kind{windows.Kind, aggregates.Kind, sinks.Kind, switches.Kind, stages.Kind, auctions.Kind, functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind}
+var Kinds = []stage.Kind{windows.Kind, aggregates.Kind, sinks.Kind, switches.Kind, stages.Kind, stages.Chains, auctions.Kind,
+	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind}
 
 // Find returns a workload by its name.
 func Find(name string) (stage.Kind, error) {
@@ -44,6 +45,16 @@ func Names() []string { return Fitting(nil) }
 func Fitting(servers []string) []string {
 	fits := func(k stage.Kind) bool { return !k.NeedsKafka || !slices.Contains(servers, schedule.Pulsar) }
 	return lists.Map(lists.Filter(Kinds, fits), func(k stage.Kind) string { return k.Name })
+}
+
+// Elastic returns the names of the workloads that follow mirrors, archives, and changes of the regions and shards.
+func Elastic() []string {
+	return lists.Map(lists.Filter(Kinds, func(k stage.Kind) bool { return k.Elastic }), func(k stage.Kind) string { return k.Name })
+}
+
+// AreElastic reports whether all named workloads are among them.
+func AreElastic(names []string) bool {
+	return lists.All(names, func(name string) bool { return slices.Contains(Elastic(), name) })
 }
 
 // HaveFunctions reports whether one of the named workloads needs a processor.

@@ -131,7 +131,7 @@ func (w *workload) Check(ctx context.Context) {
 	}
 	var all sync.WaitGroup
 	for i, q := range w.queries {
-		all.Go(func() { outlet.SettleCurrent(ctx, w.stage, q.Name, w.reader(q), answers[i]) })
+		all.Go(func() { w.settle(ctx, q, answers[i]) })
 	}
 	all.Wait()
 }
@@ -155,15 +155,17 @@ func eventsOf(topic *stream.Topic) []nexmark.Event {
 	})
 }
 
-// reader returns what reads the current rows of a query from its topics.
-func (w *workload) reader(q nexmark.Query) func(context.Context) ([]string, error) {
+// settle waits until a query's topics have the wanted rows.
+func (w *workload) settle(ctx context.Context, q nexmark.Query, want nexmark.Answer) {
 	topic := w.topics[q.Name]
-	sink := outlet.OfTopic(topic)
-	return func(ctx context.Context) ([]string, error) {
-		if !q.Pipe() {
-			return sink.Current(ctx, q.Sessions())
-		}
-		err := topic.CatchUp(ctx)
-		return lists.Map(topic.Records(), func(r stream.Record) string { return string(r.Value) }), err
+	if !q.Pipe() {
+		outlet.OfTopic(topic).SettleRows(ctx, w.stage, q.Name, q.Sessions(), want)
+		return
 	}
+	stream.Settle(ctx, w.stage, verdict.Output, "the rows of "+q.Name, func(ctx context.Context) (int, error) {
+		if err := topic.CatchUp(ctx); err != nil {
+			return 0, err
+		}
+		return len(want.Rows), outlet.Compare(lists.Map(topic.Records(), func(r stream.Record) string { return string(r.Value) }), want)
+	})
 }

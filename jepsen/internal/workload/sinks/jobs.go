@@ -50,7 +50,7 @@ func named(name string) outlet.Job { return outlet.Job{Name: "sinks-" + name, Ke
 // second, so the seed chooses among the jobs beyond the first two.
 func newJobs(s *stage.Stage) ([]*job, error) {
 	plain := &job{Job: named("tumbling"), partial: true, sideOutputs: s.Pulsar == nil}
-	everywhere := &job{Job: named("everywhere"), everyRegion: true}
+	everywhere := &job{Job: named("everywhere"), everyRegion: true, partial: true}
 	if s.Formats[0] < sinksFormat {
 		return []*job{plain, everywhere}, nil
 	}

@@ -27,6 +27,7 @@ type breach struct {
 var (
 	twice      = breach{verdict.Output, "is there twice"}
 	sentAgain  = breach{verdict.Output, "is sent again under another epoch, though nobody has taken over"}
+	needless   = breach{verdict.Output, "is sent again, though the sink had it and can be read"}
 	goesBack   = breach{verdict.Output, "comes after a higher one"}
 	impossible = breach{verdict.Output, "has other values than any first records of the logs give"}
 	hidden     = breach{verdict.Output, "is sent although `having` hides it"}
@@ -38,9 +39,10 @@ var (
 // versions records a verdict on each version that a consumer reads.
 func (j judge) versions(view []outlet.Version, what string, book *verdict.Book) {
 	found := j.breaches(view)
-	for _, b := range []breach{twice, sentAgain, goesBack, impossible, hidden, unfounded, early, lacking} {
-		if records := found[b]; len(records) > 0 {
-			book.Violated(b.promise, fmt.Sprintf("%s: a version %s (%d of %d)", what, b.says, len(records), len(view)), records...)
+	for _, b := range []breach{twice, sentAgain, needless, goesBack, impossible, hidden, unfounded, early, lacking} {
+		if wrong := found[b]; len(wrong) > 0 {
+			summary := fmt.Sprintf("%s: a version %s (%d of %d)", what, b.says, len(wrong), len(view))
+			outlet.Violated(book, wrong[0].Version, b.promise, summary, lists.Map(wrong, offence.String)...)
 		}
 	}
 	if len(found) == 0 {
@@ -49,8 +51,21 @@ func (j judge) versions(view []outlet.Version, what string, book *verdict.Book) 
 	}
 }
 
+// offence is a version that breaks a rule, perhaps together with an earlier one.
+type offence struct {
+	outlet.Version
+	earlier *outlet.Version
+}
+
+func (o offence) String() string {
+	if o.earlier == nil {
+		return o.Version.String()
+	}
+	return fmt.Sprintf("%s THEN %s", o.earlier, o.Version)
+}
+
 // breaches returns the versions that break each rule.
-func (j judge) breaches(view []outlet.Version) map[breach][]string {
+func (j judge) breaches(view []outlet.Version) map[breach][]offence {
 	type logged struct {
 		region string
 		id     versions.ID
@@ -60,23 +75,50 @@ func (j judge) breaches(view []outlet.Version) map[breach][]string {
 		rank      versions.Rank
 		retracted bool
 	}
-	found, last := map[breach][]string{}, map[logged]outlet.Version{}
+	found, last := map[breach][]offence{}, map[logged]outlet.Version{}
 	inEpoch, ever := map[sent]outlet.Version{}, map[sent]outlet.Version{}
 	for _, v := range view {
 		if b, broken := j.contents(v.Version); broken {
-			found[b] = append(found[b], v.String())
+			found[b] = append(found[b], offence{v, nil})
 		}
 		same := sent{v.ID, v.Rank, v.Retracted}
-		alike := sent{v.ID, versions.Rank{Revision: v.Rank.Revision, Complete: v.Rank.Complete}, v.Retracted}
+		alike := sent{v.ID, versions.Rank{Revision: v.Rank.Records(), Complete: v.Rank.Complete}, v.Retracted}
 		if before, ok := inEpoch[same]; ok && !j.mayRepeat(v.Region) {
-			found[twice] = append(found[twice], fmt.Sprintf("%s AND %s", before, v))
-		} else if before, ok := ever[alike]; ok && !j.mayRepeat("") && !j.costs.Takeover {
-			found[sentAgain] = append(found[sentAgain], fmt.Sprintf("%s AND %s", before, v))
+			found[twice] = append(found[twice], offence{v, &before})
+		} else if before, ok := ever[alike]; ok && !j.mayRepeat("") && !j.costs.Takeover && !j.lost(before) {
+			found[sentAgain] = append(found[sentAgain], offence{v, &before})
 		}
 		if before, ok := last[logged{v.Region, v.ID}]; ok && v.Ordered && v.Rank.Compare(before.Rank) < 0 && !j.startsOver() {
-			found[goesBack] = append(found[goesBack], fmt.Sprintf("%s THEN %s", before, v))
+			found[goesBack] = append(found[goesBack], offence{v, &before})
 		}
 		inEpoch[same], ever[alike], last[logged{v.Region, v.ID}] = v, v, v
+	}
+	if again := j.needless(view); len(again) > 0 {
+		found[needless] = again
+	}
+	return found
+}
+
+// lost reports whether a version is in the topic of a removed region, which counts as empty.
+func (j judge) lost(v outlet.Version) bool {
+	return j.sink.Regional && slices.Contains(j.costs.Removed, v.Region)
+}
+
+// needless returns the complete rows that repeat the version which they replace. No takeover excuses that where all regions write
+// to one fenced sink, and repairs write only differences. A region that has forgotten may.
+func (j judge) needless(view []outlet.Version) (found []offence) {
+	if !j.sink.Fenced || !j.costs.AlwaysRepairs || j.costs.OldDisks || j.costs.Restored {
+		return nil
+	}
+	held := map[versions.ID]outlet.Version{}
+	for _, v := range slices.SortedFunc(slices.Values(view), func(a, b outlet.Version) int { return a.Rank.Compare(b.Rank) }) {
+		before := held[v.ID]
+		held[v.ID] = v
+		was, _ := rowOf(before.Version) // contents reports values that can't be read
+		is, _ := rowOf(v.Version)
+		if was == is && before.Rank.Complete && v.Rank.Complete && !v.Retracted {
+			found = append(found, offence{v, &before})
+		}
 	}
 	return found
 }
@@ -96,12 +138,15 @@ func (j judge) startsOver() bool {
 // contents judges a version by itself.
 func (j judge) contents(v versions.Version) (b breach, broken bool) {
 	r, err := rowOf(v)
+	records := v.Rank.Records()
 	switch {
+	case v.Retracted && j.costs.Repaired(j.sink) && j.costs.Takeover: // the new owner may lack the row's records as yet
+		return unfounded, len(j.within(v.ID)) == 0
 	case v.Retracted && j.window == session: // it has the revision of what the session has become
-		return unfounded, v.Rank.Revision > uint64(len(j.events[v.ID.Key])) || len(j.within(v.ID)) == 0
+		return unfounded, records > uint64(len(j.events[v.ID.Key])) || len(j.within(v.ID)) == 0
 	case v.Retracted:
-		return unfounded, j.shows(int64(v.Rank.Revision)) || v.Rank.Revision > uint64(len(j.within(v.ID)))
-	case err != nil || uint64(r.count) != v.Rank.Revision || !j.possible(r, false):
+		return unfounded, j.shows(int64(records)) || records > uint64(len(j.within(v.ID)))
+	case err != nil || uint64(r.count) != records || !j.possible(r, false):
 		return impossible, true
 	case !j.shows(r.count):
 		return hidden, true
@@ -111,15 +156,23 @@ func (j judge) contents(v versions.Version) (b breach, broken bool) {
 	return early, !j.partial
 }
 
-// ending returns nil if a consumer ends with the oracle's rows.
+// ending returns nil if every consumer ends with the oracle's rows.
 func (j judge) ending(view []outlet.Version) error {
+	if err := j.costs.JudgeConsumers(j.sink, view, j.window == session, j.compare); err != nil {
+		return err
+	}
+	if j.costs.Takeover || j.mayRepeat("") {
+		return nil
+	}
+	return j.compare(versions.ByOneRule(outlet.Plain(view))) // retractions are exact until versions repeat, also without repairs
+}
+
+func (j judge) compare(current []versions.Version) error {
 	line := func(r row, complete bool) string {
 		return fmt.Sprintf("%s from %d to %d: n %d, s %d, complete %t", r.id.Key, r.id.Start, r.id.End, r.count, r.sum, complete)
 	}
-	// Retractions are exact until versions repeat. Only then a consumer needs the two rules for sessions, which upsert follows itself.
-	twoRules := j.window == session && !j.sink.InPlace && (j.costs.Takeover || j.mayRepeat(""))
 	var got []string
-	for _, v := range versions.Current(lists.Map(view, func(v outlet.Version) versions.Version { return v.Version }), twoRules) {
+	for _, v := range current {
 		if r, _ := rowOf(v); !j.mayStay(r) { // values that can't be read match no row
 			got = append(got, line(r, v.Rank.Complete))
 		}
@@ -130,10 +183,11 @@ func (j judge) ending(view []outlet.Version) error {
 	return stream.CompareLines(got, want)
 }
 
-// mayStay reports whether `having` hides a row in the end, and the manual lets a version of it stay in a sink: one that a region has
-// forgotten (docs/operations/restore.md), or a lost owner's of a global window (docs/guides/sinks.md).
+// mayStay reports whether `having` hides a row in the end, and the manual lets a version of it stay in a sink that is not repaired:
+// one that a region has forgotten, or a lost owner's of a global window.
 func (j judge) mayStay(r row) bool {
-	if !j.having || !j.costs.OldDisks && !j.costs.Restored && (j.window != global || !j.costs.Takeover) {
+	unknown := j.costs.OldDisks || j.costs.Restored || (j.window == global && j.costs.Takeover)
+	if !j.having || !unknown || j.costs.Repaired(j.sink) {
 		return false
 	}
 	return !slices.ContainsFunc(j.rows, func(shown row) bool {

@@ -30,7 +30,7 @@ var sessionLogs = []oracle.Partition{logOf("east", [2]int{100, 1}, [2]int{400, 2
 
 func modelOf(t *testing.T, j job, logs []oracle.Partition) *model {
 	t.Helper()
-	m, err := newModel(&j, &stream.Stream{Topic: &stream.Topic{Name: "events"}, Unit: time.Second}, logs)
+	m, err := newModel(&j, &stream.Stream{Topic: &stream.Topic{Name: "events"}, Unit: time.Second}, logs, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,6 +56,11 @@ func inWest(v *outlet.Version)     { v.Region = "west" }
 func bounds(start, end int64) func(*outlet.Version) {
 	return func(v *outlet.Version) { v.ID.Start, v.ID.End = start, end }
 }
+
+func repaired(v *outlet.Version) { v.Rank.Revision += versions.CorrectionStep }
+
+// repairs are the costs of a takeover under a format with repairs.
+var repairs = outlet.Costs{Takeover: true, Repairs: true, AlwaysRepairs: true}
 
 type history = []outlet.Version
 
@@ -90,6 +95,9 @@ func TestEachWrongVersionBreaksItsRuleUnlessTheManualAllowsIt(t *testing.T) {
 		"a revision that is not the size":   {got: history{sent(3, 7, func(v *outlet.Version) { v.Rank.Revision-- })}, want: []breach{impossible}},
 		"complete without a region":         {got: history{sent(3, 11)}, want: []breach{lacking}},
 		"partial though the job waits":      {got: history{sent(2, 3, incomplete)}, want: []breach{early}},
+		"again by a repair for no reason":   {got: history{sent(3, 7), sent(3, 7, repaired)}, want: []breach{sentAgain}},
+		"again in a shared table":           {sink: outlet.Outlet{Fenced: true}, costs: repairs, got: history{sent(3, 7), sent(3, 7, nextEpoch)}, want: []breach{needless}},
+		"a difference in a shared table":    {sink: outlet.Outlet{Fenced: true}, costs: repairs, got: history{sent(3, 7), sent(4, 15, nextEpoch, repaired)}},
 		"a hidden row":                      {job: hiding, got: history{sent(4, 15)}, want: []breach{hidden}},
 		"a shown row retracted":             {job: hiding, got: history{sent(3, 0, retracted)}, want: []breach{unfounded}},
 	} {
@@ -125,6 +133,8 @@ func TestASinkMustEndWithTheOraclesRows(t *testing.T) {
 		"a hidden total stays":            {job: job{window: global, having: true}, logs: hides, got: history{total}},
 		"it stays after a takeover":       {job: job{window: global, having: true}, logs: hides, costs: outlet.Costs{Takeover: true}, got: history{total}, right: true},
 		"a bridged session is retracted":  {job: sessions, logs: sessionLogs, got: history{part, sent(4, 0, bounds(100, 300), retracted), bridged, alone}, right: true},
+		"a total stays despite repairs":   {job: job{window: global, having: true}, logs: hides, costs: repairs, got: history{total}},
+		"a session stays despite repairs": {job: sessions, logs: sessionLogs, costs: repairs, got: history{part, bridged, alone}},
 		"a bridged session stays":         {job: sessions, logs: sessionLogs, got: history{part, bridged, alone}},
 		"it is replaced after a takeover": {job: sessions, logs: sessionLogs, costs: outlet.Costs{Takeover: true}, got: history{part, bridged, alone}, right: true},
 	} {

@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/oracle"
@@ -43,7 +44,8 @@ func rowOf(v versions.Version) (row, error) {
 	return row{v.ID, values.N, values.S}, err
 }
 
-func newModel(j *job, s *stream.Stream, logs []oracle.Partition) (*model, error) {
+// newModel reads whole logs. added are the regions that the deployment has not had from the start.
+func newModel(j *job, s *stream.Stream, logs []oracle.Partition, added []string) (*model, error) {
 	o, err := j.oracle(s)
 	if err != nil {
 		return nil, err
@@ -52,7 +54,7 @@ func newModel(j *job, s *stream.Stream, logs []oracle.Partition) (*model, error)
 	if err != nil {
 		return nil, err
 	}
-	m := &model{job: j, result: result, events: counted(logs, result, span(s, stream.OutOfOrderness)), choices: map[choice]sums{}}
+	m := &model{job: j, result: result, events: counted(s, logs, result, added), choices: map[choice]sums{}}
 	for _, printed := range result.Rows {
 		v, err := versions.Parse(printed.Line, "", 0)
 		if err != nil {
@@ -86,10 +88,14 @@ func leftOut(result oracle.Result) map[string]string {
 }
 
 // counted returns the events that the oracle has not left out, by key.
-func counted(logs []oracle.Partition, result oracle.Result, outOfOrder int64) map[string][]event {
+func counted(s *stream.Stream, logs []oracle.Partition, result oracle.Result, added []string) map[string][]event {
+	outOfOrder := span(s, stream.OutOfOrderness)
 	reasons, events := leftOut(result), map[string][]event{}
 	for source, log := range logs {
 		watermark := int64(math.MinInt64)
+		if slices.Contains(added, log.Region) && len(log.Records) > 0 { // earlier windows were complete without it
+			watermark = s.At(time.UnixMilli(log.Records[0].LogTime))
+		}
 		for _, r := range log.Records {
 			e, timed := stream.Timed(r.Value, r.LogTime)
 			if !timed {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
@@ -17,7 +18,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "sinks", About: "rows in every kind of sink, and side outputs", New: newWorkload}
+var Kind = stage.Kind{Name: "sinks", About: "rows in every kind of sink, and side outputs", Elastic: true, New: newWorkload}
 
 type workload struct {
 	stage  *stage.Stage
@@ -40,6 +41,7 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	s.AddInput(w.events.Name, w.events)
 	for _, reason := range []string{"late", "invalid"} {
 		w.aside[reason], err = stream.NewTopic(ctx, s, "sinks-"+reason, 1)
 		if err != nil {
@@ -87,7 +89,7 @@ func (w *workload) Check(ctx context.Context) {
 }
 
 func (w *workload) checkJob(ctx context.Context, j *job, logs []oracle.Partition) {
-	m, err := newModel(j, w.events, logs)
+	m, err := newModel(j, w.events, logs, w.stage.Schedule.Topology.Unused())
 	if err != nil {
 		w.stage.Verdicts.Undecided(verdict.Output, fmt.Sprintf("the rows of %s are not known: %v", j.Name, err))
 		return
@@ -107,10 +109,10 @@ func (w *workload) checkJob(ctx context.Context, j *job, logs []oracle.Partition
 
 // checkSink waits for the last rows, and then judges every version. It judges those of a job that is stuck too.
 func (w *workload) checkSink(ctx context.Context, m *model, o outlet.Outlet, drained bool) {
-	what, book, regions := m.Name+" in "+o.Kind, w.stage.Verdicts, w.stage.Schedule.Topology.Regions()
+	what, book, regions := m.Name+" in "+o.Kind, w.stage.Verdicts, cluster.Names(w.stage.Cluster.DataRegions())
 	judge := judge{m, o, outlet.CostsOf(w.stage)}
 	var contents outlet.Contents
-	stream.Settle(ctx, w.stage, verdict.Output, what, func(ctx context.Context) (int, error) {
+	o.Settle(ctx, w.stage, verdict.Output, m.Name, what, func(ctx context.Context) (int, error) {
 		read, err := o.Read(ctx)
 		if err != nil {
 			return 0, err
@@ -131,6 +133,7 @@ func (w *workload) checkSink(ctx context.Context, m *model, o outlet.Outlet, dra
 	for _, view := range m.views(contents.Versions, regions) {
 		judge.versions(view, what, book)
 	}
+	contents.Keep(w.stage, what)
 }
 
 // setAside returns the values of the records that the oracle leaves out for a reason, by their origins.

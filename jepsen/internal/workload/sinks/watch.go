@@ -3,16 +3,17 @@ package sinks
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
-	"github.com/watershed-db/watershed/jepsen/oracle"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 )
 
 // watch is the series of one kind of sink. An operation waits until all sinks of the kind have the rows that were due at its begin,
-// for every key. So one shard that is stuck stops the series.
+// for every key. So one shard that is stuck stops the series. Its jobs have `partial`, so a lost region must not.
 type watch struct {
 	stage  *stage.Stage
 	events *stream.Stream
@@ -44,7 +45,7 @@ func (w *workload) watches() (watches []*watch) {
 }
 
 func (w *watch) run(ctx context.Context) {
-	closing := newClosing(len(w.events.Ends()), span(w.events, stream.OutOfOrderness+length))
+	closing := newClosing(w.stage.Schedule.Size.Partitions, span(w.events, stream.OutOfOrderness+length))
 	for clock.Sleep(ctx, pollEvery) {
 		due := closing.due(w.events.Records())
 		// What was due stays the aim after a failure: a sink that is only behind must be able to reach it.
@@ -53,7 +54,7 @@ func (w *watch) run(ctx context.Context) {
 			if outcome = w.await(ctx, due); ctx.Err() != nil {
 				return
 			}
-			w.stage.Journal.Record("rows in "+w.kind, begin, outcome)
+			w.stage.Journal.Record(journal.NewRows+w.kind, begin, outcome)
 		}
 	}
 }
@@ -74,8 +75,15 @@ func (w *watch) await(ctx context.Context, due times) journal.Outcome {
 }
 
 func (w *watch) arrived(ctx context.Context, j *job, o outlet.Outlet, due times) bool {
-	contents, err := o.Read(ctx)
-	return err == nil && lists.All(j.views(contents.Versions, w.stage.Schedule.Topology.Regions()), due.reachedBy)
+	contents, err := o.Peek(ctx)
+	return err == nil && lists.All(j.views(contents.Versions, w.sending()), due.reachedBy)
+}
+
+// sending returns the regions that are not lost now.
+func (w *watch) sending() []string {
+	return lists.Filter(cluster.Names(w.stage.Cluster.DataRegions()), func(region string) bool {
+		return !w.stage.Journal.Any(func(f journal.Fault) bool { return f.End == 0 && f.Lost == region })
+	})
 }
 
 // times has an event time for each key.
@@ -94,35 +102,42 @@ func (t times) reachedBy(view []outlet.Version) bool {
 	return len(waiting) == 0
 }
 
-// closing follows the logs, to know which events are in windows that have closed.
+// closing follows the logs, to know which events are in windows that the partitions of some region have closed.
 type closing struct {
-	sources int
-	after   int64 // how far all sources must be beyond an event
-	read    int   // records
-	latest  map[oracle.Source]int64
+	sources int                      // of each region
+	after   int64                    // how far all of them must be beyond an event
+	read    int                      // records
+	latest  map[string]map[int]int64 // by region and partition
 	open    []stream.Event
 }
 
 func newClosing(sources int, after int64) *closing {
-	return &closing{sources: sources, after: after, latest: map[oracle.Source]int64{}}
+	return &closing{sources: sources, after: after, latest: map[string]map[int]int64{}}
 }
 
 // due returns the time of each key's last event whose window has closed since the last call. records begin with those of that call.
 func (c *closing) due(records []stream.Record) times {
 	for _, r := range records[c.read:] {
-		source := oracle.Source{Region: r.Region, Partition: r.Partition}
-		if e, timed := stream.Timed(r.Value, r.Time.UnixMilli()); timed && e.TS > c.latest[source] { // so it is not late
-			c.latest[source], e.Pad = e.TS, ""
+		if c.latest[r.Region] == nil {
+			c.latest[r.Region] = map[int]int64{}
+		}
+		latest := c.latest[r.Region]
+		if e, timed := stream.Timed(r.Value, r.Time.UnixMilli()); timed && e.TS > latest[r.Partition] { // so it is not late
+			latest[r.Partition] = e.TS
+			e.Pad = ""
 			if e.K != stream.Skipped {
 				c.open = append(c.open, e)
 			}
 		}
 	}
 	c.read = len(records)
-	if len(c.latest) < c.sources {
-		return nil
+	closed := int64(math.MinInt64)
+	for _, latest := range c.latest {
+		if len(latest) == c.sources {
+			closed = max(closed, slices.Min(slices.Collect(maps.Values(latest)))-c.after)
+		}
 	}
-	due, closed := times{}, slices.Min(slices.Collect(maps.Values(c.latest)))-c.after
+	due := times{}
 	c.open = slices.DeleteFunc(c.open, func(e stream.Event) bool {
 		if e.TS <= closed {
 			due[keyOf(e.U)] = max(due[keyOf(e.U)], e.TS)

@@ -9,22 +9,26 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 )
 
-func TestARowIsDueOnceAllSourcesHavePassedItsWindow(t *testing.T) {
+func TestARowIsDueOnceAllSourcesOfOneRegionHavePassedItsWindow(t *testing.T) {
 	var records []stream.Record
 	closing := newClosing(2, 1000)
 	for i, step := range []struct {
-		region, user string
-		at           int64
-		want         times
+		region    string
+		partition int
+		user      string
+		at        int64
+		want      times
 	}{
-		{"east", "a", 100, nil},
-		{"east", "b", 5000, nil},
-		{"west", "b", 200, nil},
-		{"west", "b", 1 << 50, nil}, // implausible
-		{"west", "c", 1200, times{keyOf("a"): 100, keyOf("b"): 200}},
-		{"west", "c", 1300, nil},
+		{"lost", 0, "a", 50, nil},
+		{"lost", 1, "a", 60, nil},
+		{"east", 0, "a", 100, nil},
+		{"east", 0, "b", 5000, nil},
+		{"east", 1, "b", 200, nil},
+		{"east", 1, "b", 1 << 50, nil}, // implausible
+		{"east", 1, "c", 1200, times{keyOf("a"): 100, keyOf("b"): 200}},
+		{"east", 1, "c", 1300, nil},
 	} {
-		records = append(records, stream.Record{Region: step.region, Time: time.Unix(0, 0), Value: fmt.Appendf(nil, `{"u":%q,"ts":%d}`, step.user, step.at)})
+		records = append(records, stream.Record{Region: step.region, Partition: step.partition, Time: time.Unix(0, 0), Value: fmt.Appendf(nil, `{"u":%q,"ts":%d}`, step.user, step.at)})
 		if got := closing.due(records); !maps.Equal(got, step.want) {
 			t.Errorf("step %d: %v is due, want %v", i, got, step.want)
 		}

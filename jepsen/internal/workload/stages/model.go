@@ -93,15 +93,15 @@ func endOf(o order) int64 { return (o.TS/window + 1) * window }
 
 // The sources, without their keys, and what keeps every order from being late.
 const (
-	orderSource   = `topic: stages-orders, format: json, time: {field: ts, unit: ms}, idle_after: 5s, where: "account >= 0", unique: id`
-	accountSource = `topic: stages-accounts, format: json, table: true, envelope: debezium, time: {field: $envelope.ts_ms, unit: ms}, key: [id]`
+	orderSource   = `topic: ORDERS, format: json, time: {field: ts, unit: ms}, idle_after: 5s, where: "account >= 0", unique: id`
+	accountSource = `topic: ACCOUNTS, format: json, table: true, envelope: debezium, time: {field: $envelope.ts_ms, unit: ms}, key: [id]`
 	patient       = "\nallowed_lateness: 1h\nretention: 1d"
 )
 
 type job struct {
-	name, file string
-	columns    []string
-	rows       func(m *model, add func(values ...any))
+	name, file   string
+	key, columns []string
+	rows         func(m *model, add func(values ...any))
 }
 
 var jobs = []job{
@@ -109,14 +109,14 @@ var jobs = []job{
 stages:
   accounts: {sources: [{` + accountSource + `}], select: {branch: branch, balance: balance}}
 sources: [{stage: accounts, key: [branch], aggregates: {n: count(), total: sum(balance)}}]`,
-		[]string{"branch", "n", "total"}, (*model).branches},
+		[]string{"branch"}, []string{"branch", "n", "total"}, (*model).branches},
 	{"leaders", `
 stages:
   totals: {sources: [{` + orderSource + `, key: [account], aggregates: {total: sum(amount)}}], window: {tumbling: 2s}}
   ranked: {sources: [{stage: totals, aggregates: {best: "topn(row(account, total), row(total, account), 3)"}}]}
 sources: [{stage: ranked, explode: best}]
 select: {rank: $rank, account: "best[0]", total: "best[1]"}` + patient,
-		[]string{"window_end", "rank", "account", "total"}, (*model).leaders},
+		[]string{"row"}, []string{"window_end", "rank", "account", "total"}, (*model).leaders},
 	{"enriched", `
 stages:
   found:
@@ -125,8 +125,11 @@ stages:
     select: {branch: a.branch, amount: o.amount}
 sources: [{stage: found, key: [branch], aggregates: {n: count(), most: max(amount)}}]
 window: {tumbling: 2s}` + patient,
-		[]string{"window_end", "branch", "n", "most"}, (*model).enriched},
+		[]string{"branch"}, []string{"window_end", "branch", "n", "most"}, (*model).enriched},
 }
+
+// windowed reports whether the job has windows. Their end is its first column then.
+func (j job) windowed() bool { return j.columns[0] == "window_end" }
 
 // answer returns the rows that a job must end with.
 func (j job) answer(m *model) nexmark.Answer {

@@ -24,3 +24,15 @@ func TestTheModelCountsAnOrderOnceAndFollowsTheTable(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobBehindASwitchedOneSumsEachWindowFromItsVersion(t *testing.T) {
+	m := &model{orders: map[int]order{1: {1, 100, 0, 1}, 2: {2, 100, 1, 2}, 3: {3, 2100, 0, 4}, 4: {4, 2100, 1, 8}, 5: {5, 100, 9, 16}},
+		changes: []change{{After: &account{0, 3, 0}}, {After: &account{1, 3, 0}}}}
+	first := timeline{{0, 0}, {2000, 1}}.of(spent)
+	if got, want := first.answer(m).Rows, []string{"2000|1|3|2|", "4000|0|3|4|"}; !slices.Equal(got, want) {
+		t.Errorf("the first job has %q, want %q", got, want)
+	}
+	if got, want := behind(first).answer(m).Rows, []string{"3|2|6|"}; !slices.Equal(got, want) {
+		t.Errorf("the job behind it has %q, want %q", got, want)
+	}
+}

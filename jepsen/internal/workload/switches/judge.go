@@ -61,9 +61,6 @@ func sortedLines[R any](rows []R, line func(R) string) []string {
 	return slices.Sorted(slices.Values(lists.Map(rows, line)))
 }
 
-// correctionStep is what a correction adds to revisions.
-const correctionStep = 1_000_000_000_000
-
 // judge judges what one sink holds.
 type judge struct {
 	window   window
@@ -82,7 +79,7 @@ func content(v versions.Version) string {
 	return fmt.Sprintf("%s from %d to %d: %+v", v.ID.Key, v.ID.Start, v.ID.End, values)
 }
 
-// ending returns nil if a consumer that goes by rank ends with the rows of the timeline.
+// ending returns nil if every consumer ends with the rows of the timeline.
 func (j judge) ending(view []outlet.Version) error {
 	var want []versions.Version
 	wanted := map[versions.ID]bool{}
@@ -93,19 +90,21 @@ func (j judge) ending(view []outlet.Version) error {
 		}
 		want, wanted[v.ID] = append(want, v), true
 	}
-	got := versions.Current(lists.Map(view, func(v outlet.Version) versions.Version { return v.Version }), j.window == session && !j.sink.InPlace)
-	// The manual lets a row stay that a region has forgotten, or that a lost owner has sent of a global window with `having`.
-	if j.costs.OldDisks || j.costs.Restored || j.window == global && j.having && j.costs.Takeover {
-		got = lists.Filter(got, func(v versions.Version) bool {
-			v.ID.Generation = ""
-			return wanted[v.ID]
-		})
-	}
-	return stream.CompareLines(sortedLines(got, content), sortedLines(want, content))
+	// Without a repair, a row may stay that a region has forgotten, or that a lost owner has sent of a global window with `having`.
+	unknown := j.costs.OldDisks || j.costs.Restored || (j.window == global && j.having && j.costs.Takeover)
+	return j.costs.JudgeConsumers(j.sink, view, j.window == session, func(got []versions.Version) error {
+		if unknown && !j.costs.Repaired(j.sink) {
+			got = lists.Filter(got, func(v versions.Version) bool {
+				v.ID.Generation = ""
+				return wanted[v.ID]
+			})
+		}
+		return stream.CompareLines(sortedLines(got, content), sortedLines(want, content))
+	})
 }
 
 // breaches returns the versions that should never have been sent, by what is wrong with them.
-func (j judge) breaches(view []outlet.Version) map[string][]string {
+func (j judge) breaches(view []outlet.Version) map[string][]outlet.Version {
 	type sent struct {
 		id        versions.ID
 		rank      versions.Rank
@@ -114,11 +113,11 @@ func (j judge) breaches(view []outlet.Version) map[string][]string {
 	// A takeover of the registry, or a region that forgets, can turn any switch into a correction.
 	atomic := j.forward && j.window != global && !j.costs.Takeover
 	mayRepeat := j.sink.AtLeastOnce || len(j.costs.Copied) > 0 || j.costs.OldDisks && j.costs.Forced
-	found, seen := map[string][]string{}, map[sent]outlet.Version{}
+	found, seen := map[string][]outlet.Version{}, map[sent]outlet.Version{}
 	for _, v := range view {
 		add := func(wrong bool, why string) {
 			if wrong {
-				found[why] = append(found[why], v.String())
+				found[why] = append(found[why], v)
 			}
 		}
 		same := sent{v.ID, v.Rank, v.Retracted}
@@ -131,7 +130,8 @@ func (j judge) breaches(view []outlet.Version) map[string][]string {
 		add(twice && !mayRepeat && !rescanned, "is there twice")
 		add(v.ID.Generation != view[0].ID.Generation, "names another generation than the sink's first row")
 		add(atomic && !v.Retracted && numberOf(v.Text) != j.timeline.at(v.ID.End).number, "is of a generation that does not serve its window")
-		add(atomic && v.Rank.Revision >= correctionStep, "has the revision of a correction, though there was none")
+		raised := v.Rank.Revision >= versions.CorrectionStep && !j.costs.Repaired(j.sink) // a repair raises it too
+		add(atomic && raised, "has the revision of a correction, though there was none")
 		add(atomic && v.Retracted && !j.having && j.window != session, "retracts a row, though there was no correction")
 	}
 	return found

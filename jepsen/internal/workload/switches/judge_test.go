@@ -46,7 +46,7 @@ func TestASinkIsWrongUnlessEachWindowHasTheRowsOfItsVersion(t *testing.T) {
 		return outlet.Version{Version: v}
 	}
 	old, stale, next := sent(line(1, "a", 1), 1, false), sent(line(2, "a", 1), 1, false), sent(line(2, "b", 2), 1, false)
-	corrected, retraction := sent(line(2, "b", 2), correctionStep+1, false), sent(line(2, "a", 1), correctionStep, true)
+	corrected, retraction := sent(line(2, "b", 2), versions.CorrectionStep+1, false), sent(line(2, "a", 1), versions.CorrectionStep, true)
 	renamed := next
 	renamed.ID.Generation = "second"
 	for name, c := range map[string]struct {

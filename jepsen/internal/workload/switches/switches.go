@@ -193,7 +193,7 @@ func (w *workload) timeline(ctx context.Context, c *client.Client) (map[string]t
 
 func (w *workload) checkRows(ctx context.Context, c tables.Caller, j judge) bool {
 	what := fmt.Sprintf("the rows in %s of %s", c.Place, j.timeline)
-	return stream.Settle(ctx, w.stage, verdict.Switches, what, func(ctx context.Context) (int, error) {
+	return outlet.SettleJob(ctx, w.stage, verdict.Switches, w.job.Name, what, func(ctx context.Context) (int, error) {
 		a, err := stream.Scan(ctx, c.Client, &watershedv1.Selection{Job: w.job.Name})
 		if err != nil {
 			return 0, err
@@ -207,7 +207,7 @@ func (w *workload) checkSink(ctx context.Context, sink outlet.Outlet, j judge) b
 	what, book := fmt.Sprintf("the rows in %s of %s", sink.Kind, j.timeline), w.stage.Verdicts
 	j.sink = sink
 	var contents outlet.Contents
-	right := stream.Settle(ctx, w.stage, verdict.Switches, what, func(ctx context.Context) (int, error) {
+	right := sink.Settle(ctx, w.stage, verdict.Switches, w.job.Name, what, func(ctx context.Context) (int, error) {
 		read, err := sink.Read(ctx)
 		if err != nil {
 			return 0, err
@@ -219,12 +219,10 @@ func (w *workload) checkSink(ctx context.Context, sink outlet.Outlet, j judge) b
 		book.Violated(verdict.Output, what+": "+contents.Flaws[0], contents.Flaws...)
 	}
 	j.costs = outlet.CostsOf(w.stage) // a region may have taken a copy meanwhile
-	for why, records := range j.breaches(contents.Versions) {
-		book.Violated(verdict.Switches, fmt.Sprintf("%s: a version %s (%d of %d)", what, why, len(records), len(contents.Versions)), records...)
+	for why, wrong := range j.breaches(contents.Versions) {
+		summary := fmt.Sprintf("%s: a version %s (%d of %d)", what, why, len(wrong), len(contents.Versions))
+		outlet.Violated(book, wrong[0], verdict.Switches, summary, lists.Map(wrong, outlet.Version.String)...)
 	}
-	if !right {
-		sent := lists.Map(contents.Versions, outlet.Version.String)
-		_ = w.stage.Keep("switches in "+sink.Kind+".txt", []byte(strings.Join(sent, "\n")+"\n")) // the verdict stands without it
-	}
+	contents.Keep(w.stage, "switches in "+sink.Kind)
 	return right
 }

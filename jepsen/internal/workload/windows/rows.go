@@ -148,7 +148,7 @@ func (c *checker) judge(p verdict.Promise, a *answer, shard *watershedv1.ShardSt
 	if m := (*stage.Mismatch)(nil); errors.As(err, &m) {
 		records = append(records, m.Records...)
 	}
-	c.book.Violated(p, fmt.Sprintf("%s: %v", where, err), append(records, a.job.file)...)
+	c.book.ViolatedAt(a.end, p, fmt.Sprintf("%s: %v", where, err), append(records, a.job.file)...)
 }
 
 // describe returns a shard's state in one line.
