@@ -38,6 +38,9 @@ func TestEachAlertHasItsSectionOfTheRunbook(t *testing.T) {
 		if found == nil || !sections[found[1]] {
 			t.Errorf("%s has no section in the runbook: %q", name, found)
 		}
+		if found != nil && !regexp.MustCompile("`"+name+"`.*\\(#"+found[1]+"\\)").MatchString(read(t, "../docs/runbook.md")) {
+			t.Errorf("the runbook's index does not lead from %s to #%s", name, found[1])
+		}
 		if !strings.Contains(read(t, "prometheus/alerts_test.yaml"), "alertname: "+name+"\n") {
 			t.Errorf("%s is not tested", name)
 		}

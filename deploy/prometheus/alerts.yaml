@@ -3,6 +3,31 @@
 groups:
   - name: watershed
     rules:
+      # This rule and the next name the scrape jobs of prometheus.yaml. Change them if yours have other names.
+      - alert: WatershedRegionSilent
+        expr: max by (job, region) (up{job="watershed"}) == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "No node of {{ $labels.region }} can be scraped: the region is lost, or the scraper is locked out."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-region-is-lost
+
+      - alert: WatershedScrapeFails
+        expr: up{job=~"watershed.*"} == 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} can't be scraped, so its other alerts can't fire."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-down
+
+      - alert: WatershedNodeDown
+        expr: min by (job, region, peer_node) (watershed_node_down) == 1
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "No other node of {{ $labels.region }} hears {{ $labels.peer_node }}."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-down
+
       - alert: WatershedShardWithoutLeader
         expr: min by (job, region, shard) (watershed_shard_leaderless) == 1
         for: 15s
@@ -40,6 +65,30 @@ groups:
         annotations:
           summary: Were {{ $labels.region }} lost now, no other region could take over its shards by itself.
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#nobody-could-take-over
+
+      - alert: WatershedRegionNotReady
+        expr: max by (job, region, check) (watershed_takeover_obstacles) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.region }} could not take over now: the check of {{ $labels.check }} fails."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-region-is-not-ready
+
+      - alert: WatershedWritesLost
+        expr: sum by (job, region) (watershed_owner_conflicts) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} lost writes wait in the ledger of {{ $labels.region }}."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#writes-were-lost
+
+      - alert: WatershedSourceStopped
+        expr: sum by (job, region) (watershed_worker_stopped_sources) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} sources of {{ $labels.region }} are stopped, and are not read."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-source-is-stopped
 
       - alert: WatershedSourceBehind
         expr: >-
@@ -86,6 +135,25 @@ groups:
           summary: "Rows of {{ $labels.job_name }} are not sent from {{ $value }} shards of {{ $labels.region }}: {{ $labels.reason }}."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#rows-wait
 
+      # The counter begins with the first such row, which increase() does not see.
+      - alert: WatershedRowsRejected
+        expr: >-
+          sum by (job, region, job_name, kind) (
+          (watershed_job_rejected_rows_total unless last_over_time(watershed_job_rejected_rows_total[1h] offset 15m))
+          or increase(watershed_job_rejected_rows_total[15m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "A {{ $labels.kind }} sink of {{ $labels.job_name }} has rejected rows in {{ $labels.region }}."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#rows-were-rejected
+
+      - alert: WatershedRepairOwed
+        expr: sum by (job, region, job_name, sink) (watershed_sink_repairs_owed{state=~"running|waiting"}) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Sink {{ $labels.sink }} of {{ $labels.job_name }} is not repaired yet, and may hold wrong rows."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-repair-does-not-end
+
       - alert: WatershedDiskNearlyFull
         expr: watershed_disk_free_bytes < 2 * watershed_disk_reserved_bytes
         for: 5m
@@ -128,6 +196,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't use its new configuration file, and would not start again."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-nodes-file-cant-be-used
+
+  # These need the mirrors to be scraped.
+  - name: watershed-mirrors
+    rules:
+      - alert: WatershedMirrorHalted
+        expr: max by (job, region, origin, topic) (watershed_mirror_halted) == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The copy of {{ $labels.origin }}/{{ $labels.topic }} in {{ $labels.region }} has stopped for good."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-copy-of-another-regions-topic-has-stopped
+
+      - alert: WatershedMirrorBehind
+        expr: >-
+          max by (job, region, origin) (watershed_mirror_behind_seconds) > 60
+          or max by (job, region, origin) (watershed_mirror_unanswered) == 1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The copies of {{ $labels.origin }} in {{ $labels.region }} lack records."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-mirror-is-behind
 
   # These need the mirrors that write an archive to be scraped.
   - name: watershed-archive

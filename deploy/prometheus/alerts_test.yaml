@@ -311,3 +311,177 @@ tests:
             exp_annotations:
               summary: Kafka in a deleted 7 offsets of rides before they were archived.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#the-archive-has-a-hole
+
+  - name: a region is silent when none of its nodes can be scraped
+    interval: 1m
+    input_series:
+      - {series: 'up{job="watershed", region="a", instance="a-1"}', values: "0x9"}
+      - {series: 'up{job="watershed", region="a", instance="a-2"}', values: "1x3 0x5"}
+      - {series: 'up{job="other", region="b", instance="x"}', values: "0x9"}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: WatershedRegionSilent}
+      - eval_time: 6m
+        alertname: WatershedRegionSilent
+        exp_alerts:
+          - exp_labels: {severity: page, job: watershed, region: a}
+            exp_annotations:
+              summary: "No node of a can be scraped: the region is lost, or the scraper is locked out."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-region-is-lost
+
+  - name: a node or mirror that can't be scraped is named, unless it only restarts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="watershed-mirrors", region="a", instance="m-1"}', values: "0 0 1 0x9"}
+      - {series: 'up{job="other", region="a", instance="x"}', values: "0x12"}
+    alert_rule_test:
+      - {eval_time: 7m, alertname: WatershedScrapeFails}
+      - eval_time: 9m
+        alertname: WatershedScrapeFails
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: watershed-mirrors, region: a, instance: m-1}
+            exp_annotations:
+              summary: "m-1 can't be scraped, so its other alerts can't fire."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-down
+
+  - name: a node is down when no other hears it, whatever it says of them
+    interval: 1m
+    input_series:
+      - {series: 'watershed_node_down{job="w", region="a", instance="a-1", peer_node="a-3"}', values: "1x9"}
+      - {series: 'watershed_node_down{job="w", region="a", instance="a-2", peer_node="a-3"}', values: "1x9"}
+      - {series: 'watershed_node_down{job="w", region="a", instance="a-2", peer_node="a-1"}', values: "0x9"}
+      - {series: 'watershed_node_down{job="w", region="a", instance="a-3", peer_node="a-1"}', values: "1x9"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: WatershedNodeDown}
+      - eval_time: 6m
+        alertname: WatershedNodeDown
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, region: a, peer_node: a-3}
+            exp_annotations:
+              summary: "No other node of a hears a-3."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-down
+
+  - name: a region is not ready while one of its nodes has an obstacle
+    interval: 1m
+    input_series:
+      - {series: 'watershed_takeover_obstacles{job="w", region="a", instance="a-1", check="sink"}', values: "2x9 0"}
+      - {series: 'watershed_takeover_obstacles{job="w", region="a", instance="a-2", check="sink"}', values: "0x10"}
+      - {series: 'watershed_takeover_obstacles{job="w", region="a", instance="a-1", check="mirror"}', values: "0x10"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: WatershedRegionNotReady}
+      - {eval_time: 10m, alertname: WatershedRegionNotReady}
+      - eval_time: 6m
+        alertname: WatershedRegionNotReady
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, check: sink}
+            exp_annotations:
+              summary: "a could not take over now: the check of sink fails."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-region-is-not-ready
+
+  - name: lost writes are counted over all shards, until they are settled
+    interval: 1m
+    input_series:
+      - {series: 'watershed_owner_conflicts{job="w", region="a", instance="a-1", shard="0"}', values: "0 30x3 0"}
+      - {series: 'watershed_owner_conflicts{job="w", region="a", instance="a-2", shard="1"}', values: "0 2x3 0"}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: WatershedWritesLost}
+      - {eval_time: 5m, alertname: WatershedWritesLost}
+      - eval_time: 3m
+        alertname: WatershedWritesLost
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, region: a}
+            exp_annotations:
+              summary: "32 lost writes wait in the ledger of a."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#writes-were-lost
+
+  - name: stopped sources are told of, also when they move to another node
+    interval: 1m
+    input_series:
+      - {series: 'watershed_worker_stopped_sources{job="w", region="a", instance="a-1"}', values: "2 2 0x5"}
+      - {series: 'watershed_worker_stopped_sources{job="w", region="a", instance="a-2"}', values: "0 0 2x3 0"}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WatershedSourceStopped}
+      - {eval_time: 6m, alertname: WatershedSourceStopped}
+      - eval_time: 3m
+        alertname: WatershedSourceStopped
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, region: a}
+            exp_annotations:
+              summary: "2 sources of a are stopped, and are not read."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-source-is-stopped
+
+  - name: the first rejected row is told of, and so is each later one
+    interval: 1m
+    input_series:
+      - {series: 'watershed_job_rejected_rows_total{job="w", region="a", instance="a-1", job_name="surge", kind="postgres"}', values: "_ _ 1x30 2x30"}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WatershedRowsRejected}
+      - {eval_time: 25m, alertname: WatershedRowsRejected}
+      - {eval_time: 55m, alertname: WatershedRowsRejected}
+      - eval_time: 5m
+        alertname: WatershedRowsRejected
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, job_name: surge, kind: postgres}
+            exp_annotations:
+              summary: "A postgres sink of surge has rejected rows in a."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#rows-were-rejected
+      - eval_time: 35m
+        alertname: WatershedRowsRejected
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, job_name: surge, kind: postgres}
+            exp_annotations:
+              summary: "A postgres sink of surge has rejected rows in a."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#rows-were-rejected
+
+  - name: a repair that is owed for long is told of, and a sink that can't be read is not
+    interval: 1m
+    input_series:
+      - {series: 'watershed_sink_repairs_owed{job="w", region="a", instance="a-1", job_name="surge", sink="kafka", state="waiting"}', values: "1x40"}
+      - {series: 'watershed_sink_repairs_owed{job="w", region="a", instance="a-1", job_name="surge", sink="db", state="unreadable"}', values: "1x40"}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: WatershedRepairOwed}
+      - eval_time: 31m
+        alertname: WatershedRepairOwed
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, job_name: surge, sink: kafka}
+            exp_annotations:
+              summary: "Sink kafka of surge is not repaired yet, and may hold wrong rows."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-repair-does-not-end
+
+  - name: one halted partition names its copy
+    interval: 1m
+    input_series:
+      - {series: 'watershed_mirror_halted{job="w", region="a", instance="a-1", origin="b", topic="rides", partition="0"}', values: "0 1x5"}
+      - {series: 'watershed_mirror_halted{job="w", region="a", instance="a-1", origin="b", topic="rides", partition="1"}', values: "0x6"}
+      - {series: 'watershed_mirror_halted{job="w", region="a", instance="a-1", origin="b", topic="pings", partition="0"}', values: "0x6"}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: WatershedMirrorHalted}
+      - eval_time: 3m
+        alertname: WatershedMirrorHalted
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, origin: b, topic: rides}
+            exp_annotations:
+              summary: "The copy of b/rides in a has stopped for good."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-copy-of-another-regions-topic-has-stopped
+
+  - name: a mirror is behind when it lags, or has never reached its origin
+    interval: 1m
+    input_series:
+      - {series: 'watershed_mirror_unanswered{job="w", region="a", instance="a-1", origin="b"}', values: "1x12 0x30"}
+      - {series: 'watershed_mirror_behind_seconds{job="w", region="a", instance="a-1", origin="b", topic="rides", partition="0"}', values: "0x20 0+60x20"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: WatershedMirrorBehind}
+      - {eval_time: 20m, alertname: WatershedMirrorBehind}
+      - eval_time: 11m
+        alertname: WatershedMirrorBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, origin: b}
+            exp_annotations:
+              summary: "The copies of b in a lack records."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-mirror-is-behind
+      - eval_time: 35m
+        alertname: WatershedMirrorBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, origin: b}
+            exp_annotations:
+              summary: "The copies of b in a lack records."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-mirror-is-behind

@@ -87,6 +87,11 @@ func TestAnOwnerIsRestored(t *testing.T) {
 	owner.until("watershed owner force", west+" to be the owner", without(east))
 	owner.until("watershed owner show", "all shards to be served", serves(west))
 	owner.must("watershed owner force") // twice: nothing is left to be forced
+	lost := readProcedure(t, "runbook.md", "A region is lost", s.as(b, "OTHER", west, "REGION", east))
+	lost.must("watershed owner force")
+	lost.until("watershed owner show", "all shards to be served", serves(west))
+	lost.until("watershed region away", "the region to be left out", func(said string) bool { return strings.Contains(said, east) })
+	lost.must("watershed source show")
 	load.goesOn()
 
 	disks := readProcedure(t, "operations/restore.md", "A region that has lost its disks", s.as(b))

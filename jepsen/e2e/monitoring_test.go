@@ -227,6 +227,8 @@ func (w *monitoring) records(n int) {
 var (
 	comparison = regexp.MustCompile(` (?:==|<|>|and) `)
 	usedLabel  = regexp.MustCompile(`\$labels\.(\w+)`)
+	// absent matches the metrics that have no series while all is well, and those of programs that don't run here.
+	absent = regexp.MustCompile(`watershed_(audit_differing|job_rejected_rows_total|sink_repairs_owed|mirror_|iceberg_)`)
 )
 
 // alerts looks at both sides of each comparison, as most alerts find nothing where all is well.
@@ -243,11 +245,8 @@ func (w *monitoring) alerts() {
 	n := 0
 	for _, g := range all.Groups {
 		for _, r := range g.Rules {
-			if n++; strings.Contains(r.Expr, "(watershed_audit_differing)") {
-				continue // it has no series while all is well; the audit's tests in region change a byte, and find it with its labels
-			}
-			if strings.Contains(r.Expr, "(watershed_iceberg_") {
-				continue // another program serves it, whose own tests find it with its label
+			if n++; absent.MatchString(r.Expr) {
+				continue
 			}
 			var labels []string
 			for _, found := range usedLabel.FindAllStringSubmatch(r.Annotations["summary"], -1) {
