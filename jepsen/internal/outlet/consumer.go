@@ -9,7 +9,7 @@ import (
 )
 
 // Repaired reports whether a sink must end with exactly the job's rows, whatever has happened.
-func (c Costs) Repaired(sink Outlet) bool { return c.Repairs && !sink.AtLeastOnce }
+func (c Costs) Repaired(sink Outlet) bool { return c.Repairs && !sink.WriteOnly }
 
 // JudgeConsumers calls judge with the rows that each consumer of a sink ends with, and returns its first error.
 //

@@ -27,7 +27,7 @@ func TestARepairedSinkMustSuitTheOneRuleAndTheOlderOnes(t *testing.T) {
 		right bool
 	}{
 		"a sweep, before repairs":           {view: swept, right: true},
-		"a sweep at a webhook":              {costs: repairs, sink: Outlet{AtLeastOnce: true}, view: swept, right: true},
+		"a sweep at a webhook":              {costs: repairs, sink: Outlet{WriteOnly: true}, view: swept, right: true},
 		"only a sweep":                      {costs: repairs, view: swept},
 		"a sweep and a retraction":          {costs: repairs, view: append([]Version{retraction}, swept...), right: true},
 		"a sweep voids a row that is right": {costs: repairs, view: []Version{row("right", 1), sweep}},

@@ -26,11 +26,12 @@ type Job struct {
 type Outlet struct {
 	Kind  string // completes "rows in ..."
 	Entry string // of the job's emit.sinks, as YAML on one line
-	// AtLeastOnce says that any crash may repeat a version, and that nodes can't read the sink back. InPlace says that it holds only
-	// the current rows.
+	// AtLeastOnce says that any crash may repeat a version. InPlace says that the sink holds only the current rows.
 	AtLeastOnce, InPlace bool
 	// Regional says that each region has its own. Relayed says that another program carries the rows on from where nodes put them.
 	Regional, Relayed bool
+	// WriteOnly says that nodes can't read it back.
+	WriteOnly bool
 	// Fenced says that it refuses a former owner's rows, and keeps every version.
 	Fenced bool
 	Reader

@@ -49,7 +49,7 @@ func (e *Endpoint) Webhook(job Job) Outlet {
 	defer e.mu.Unlock()
 	h := &hook{endpoint: e, bodies: map[string]string{}, keys: map[string]string{}}
 	e.jobs[job.Name] = h
-	return Outlet{Kind: "a webhook", Entry: "{webhook: {target: " + e.name + "}}", AtLeastOnce: true, Reader: h}
+	return Outlet{Kind: "a webhook", Entry: "{webhook: {target: " + e.name + "}}", AtLeastOnce: true, WriteOnly: true, Reader: h}
 }
 
 // ServeHTTP implements http.Handler.
