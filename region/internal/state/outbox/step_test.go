@@ -66,7 +66,7 @@ func change(time int64) func(s *Step) {
 	return func(s *Step) { s.touchWindows(crdt.Slot{Time: time, Key: []byte("k")}) }
 }
 
-func plan(n uint64, to int64) func(s *Step) {
+func planTo(n uint64, to int64) func(s *Step) {
 	return func(s *Step) { s.Plan(&Plan{Generation: id, N: n, To: to}) }
 }
 
@@ -81,10 +81,10 @@ func TestARowThatChangesWhileItIsSentIsSentAgain(t *testing.T) {
 	if g.box.Pending != 0 {
 		t.Errorf("%d marks before anything was planned", g.box.Pending)
 	}
-	g.do("it must end in", plan(1, 40))
-	g.do("", plan(1, 20))
-	g.do("duplicate", plan(1, 20))
-	g.do("plan 1 is open", plan(2, 30))
+	g.do("it must end in", planTo(1, 40))
+	g.do("", planTo(1, 20))
+	g.do("duplicate", planTo(1, 20))
+	g.do("plan 1 is open", planTo(2, 30))
 	view := g.index
 	g.do("", change(10))
 	end := g.box.Oldest
@@ -93,14 +93,14 @@ func TestARowThatChangesWhileItIsSentIsSentAgain(t *testing.T) {
 	if g.box.Full != 20 || g.box.Pending != 1 || g.box.Sent() != end-1 {
 		t.Errorf("%+v, sent up to %d", g.box, g.box.Sent())
 	}
-	g.do("", plan(2, 20))
+	g.do("", planTo(2, 20))
 	view = g.index
 	g.do("", func(*Step) {})
 	g.do("", done(2, view, DirtyRow{End: end, Key: []byte("k")}))
 	if g.box.Pending != 0 || g.box.Sent() != 20 {
 		t.Errorf("%+v, sent up to %d", g.box, g.box.Sent())
 	}
-	g.do("nothing is left to send", plan(3, 20))
+	g.do("nothing is left to send", planTo(3, 20))
 }
 
 // Then it continues from there; without an account it sends everything.
@@ -108,7 +108,7 @@ func TestANewOwnerSendsNothingBeforeItKnowsWhatWasSent(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		g := newGeneration(t)
 		g.do("", func(s *Step) { s.Succeed("b", false) })
-		g.do("what region b has sent is not known yet", plan(1, 20))
+		g.do("what region b has sent is not known yet", planTo(1, 20))
 		if g.box.Sent() != crdt.MinTime {
 			t.Error("the horizon does not wait for the heir")
 		}
