@@ -167,10 +167,11 @@ func (x *failover) timeDeath(ctx context.Context, victim int, outputs []*surgeOu
 func (x *failover) awaitHealth(ctx context.Context, outputs []*surgeOutput) (owner int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*startWithin)
 	defer cancel()
+	began := time.Now()
 	err = workload.Await(ctx, "wait until both regions are healthy", func() (bool, error) {
 		for _, o := range outputs {
-			if !o.current() {
-				return false, fmt.Errorf("%s gets no complete rows of the last second", o.job)
+			if lag := o.lag(); lag > time.Second+time.Since(began)/10 { // a slow machine gets its figures too
+				return false, fmt.Errorf("the complete rows of %s are %v old, at a load of %s", o.job, lag.Round(time.Millisecond), load())
 			}
 			for _, s := range x.sides {
 				if shown, err := s.client.ShowJobBriefly(ctx, o.job); err != nil || shown.GetJob().GetOutage() != nil {

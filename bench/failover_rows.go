@@ -112,11 +112,11 @@ func (o *surgeOutput) take(side int, row string, now time.Time) {
 	}
 }
 
-// current reports whether all consumers have complete rows of the last second.
-func (o *surgeOutput) current() bool {
+// lag returns the age of the latest complete window that all consumers have.
+func (o *surgeOutput) lag() time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return time.Since(o.upTo[0]) < time.Second && time.Since(o.upTo[o.consumerOf(1)]) < time.Second
+	return max(time.Since(o.upTo[0]), time.Since(o.upTo[o.consumerOf(1)]))
 }
 
 // awaitNew waits until a region's topic has, for every key, a row of a window that ends after a death. The dead region can't have

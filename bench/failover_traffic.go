@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,7 +17,7 @@ import (
 const (
 	cityCells       = 10 // each has events in every window, from both regions
 	surgePartitions = 2
-	driveEvery      = 40 * time.Millisecond
+	driveEvery      = 50 * time.Millisecond
 )
 
 // surgeEvent returns an event that serves as a request and as a ping. Cell 0 has the geohash firstCell.
@@ -29,18 +30,29 @@ const firstCell = "s00000"
 // drive writes events to both topics in the regions that live, until stop is called.
 func (t *twoRegions) drive(ctx context.Context, topics string) (stop func()) {
 	return clock.Beside(ctx, func(ctx context.Context) {
-		for n := range clock.Rounds(ctx, driveEvery) {
-			now := time.Now()
-			for i, s := range t.sides {
-				for cell := 0; cell < cityCells && !s.dead.Load(); cell++ {
-					for _, topic := range []string{topics + "-requests", topics + "-pings"} {
-						r := &kgo.Record{Topic: topic, Partition: int32(cell % surgePartitions), Value: surgeEvent(now, cell, (2*n+i)%400)}
-						s.producer.Produce(context.WithoutCancel(ctx), r, nil) // if it fails, rows stay away, and that fails
-					}
-				}
+		var writing sync.WaitGroup
+		for i, s := range t.sides {
+			writing.Go(func() { s.drive(ctx, topics, i) })
+		}
+		writing.Wait()
+	})
+}
+
+// drive writes an event for each cell and topic, again and again. The two regions have different drivers.
+func (s *side) drive(ctx context.Context, topics string, number int) {
+	for n := range clock.Rounds(ctx, driveEvery) {
+		if s.dead.Load() {
+			continue
+		}
+		var batch []*kgo.Record
+		for cell := range cityCells {
+			event := surgeEvent(time.Now(), cell, (2*n+number)%400)
+			for _, topic := range []string{topics + "-requests", topics + "-pings"} {
+				batch = append(batch, &kgo.Record{Topic: topic, Partition: int32(cell % surgePartitions), Value: event})
 			}
 		}
-	})
+		s.producer.ProduceSync(ctx, batch...) // if it fails, so does the wait for rows
+	}
 }
 
 // writePast writes a request for each of so many rows, in windows that have ended.

@@ -34,13 +34,14 @@ func (h *answers) take(a answer) Report {
 		return h.report
 	}
 	next := Report{Up: !a.failed, Silent: map[log.Partition]time.Time{}, Ends: map[log.Partition]int64{}}
+	began := a.asked.Add(-askEvery / 2) // a silence begins somewhere between two questions
 	if a.failed {
-		next.Down = cmp.Or(h.report.Down, a.asked)
+		next.Down = cmp.Or(h.report.Down, began)
 	}
 	h.last = slices.Insert(h.last[:min(len(h.last), keptAnswers-1)], 0, a)
 	for _, p := range a.about {
 		if _, ok := a.ends[p]; !ok {
-			next.Silent[p] = cmp.Or(h.report.Silent[p], a.asked)
+			next.Silent[p] = cmp.Or(h.report.Silent[p], began)
 		}
 		for _, earlier := range h.last {
 			end, ok := earlier.ends[p]

@@ -23,13 +23,13 @@ func answerAt(second, end int64) answer {
 func TestEndsTrailTheLogButNeverAcrossASilence(t *testing.T) {
 	var h answers
 	for i, c := range []struct{ end, want, silent int64 }{
-		{10, 10, 0}, {20, 10, 0}, {30, 10, 0}, {40, 10, 0}, {50, 20, 0}, {-1, 0, 1}, {-1, 0, 2}, {900, 900, 0},
+		{10, 10, 0}, {20, 10, 0}, {30, 10, 0}, {40, 10, 0}, {50, 20, 0}, {-1, 0, 1500}, {-1, 0, 2500}, {900, 900, 0},
 	} {
 		// Another region reads it, whose clock is an hour ahead.
 		now := time.Unix(int64(i+1), 0)
 		there := now.Add(time.Hour)
 		r := decode(there, h.take(answerAt(int64(i), c.end)).Encode(now, true))
-		silent := time.Duration(c.silent) * time.Second
+		silent := time.Duration(c.silent) * time.Millisecond
 		if r.Ends[PartitionOf(source)] != c.want || r.Silence(there, source) != silent || r.Downtime(there) != silent || r.Up != (silent == 0) {
 			t.Errorf("answer %d: %+v, want %+v", i, r, c)
 		}

@@ -96,6 +96,7 @@ func (w *Watch) askCluster(ctx context.Context, o Options) {
 		topics, partitions := o.Read()
 		if len(topics) == 0 {
 			h = answers{}
+			w.put(o.Self, Report{})
 			continue
 		}
 		w.put(o.Self, h.take(ask(ctx, o.Cluster, topics, partitions)))
