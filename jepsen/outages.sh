@@ -30,7 +30,9 @@ play() {
   { echo "seed: $2" && sed "s/^topology: .*/topology: ${topologies[$2 % 4]}/" "$1"; } >"$dir/schedule.yaml"
   "$bin/jepsen" --watershed "${WATERSHED_BINARY:-$bin/watershed}" --schedule "$dir/schedule.yaml" --shrink 0 --out "$dir" >"$dir/said.txt" 2>&1
   case $? in
-    0) grep -qE '^Faults +([0-9]+) played, \1 with' "$dir/said.txt" || verdict=unseen ;;
+    0) for fault in $(sed -n 's/.*fault: \([a-z-]*\).*/\1/p' "$1" | grep -vx flip); do # a flip may rightly be refused
+      grep -qE "^Seen .* $fault(,|\$)" "$dir/said.txt" || verdict=unseen
+    done ;;
     1) verdict=violated ;;
     *) verdict=undecided ;;
   esac

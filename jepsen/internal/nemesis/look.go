@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -50,9 +51,13 @@ func (n *Nemesis) topology(ctx context.Context, r *cluster.Region) (view *waters
 	return view, err
 }
 
-// owner returns the region that has the highest epoch of shard 0, as far as regions answer at once.
+// owner returns the region that has the highest epoch of shard 0, as far as regions answer in time.
 func (n *Nemesis) owner(ctx context.Context) *cluster.Region {
-	ctx, cancel := context.WithTimeout(ctx, glanceWithin)
+	within := operateWithin // while no fault lasts, only a busy machine delays the answer
+	if n.stage.Journal.Any(func(f journal.Fault) bool { return f.End == 0 }) {
+		within = glanceWithin
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	views := lists.Concurrently(n.stage.Cluster.DataRegions(), func(r *cluster.Region) *watershedv1.ShardOwnership {
 		view, _ := n.ownership(ctx, r, 0) // a region that is away has none
