@@ -32,8 +32,8 @@ var Chains = stage.Kind{Name: "chains", About: "jobs with stages that are switch
 const (
 	// replays is how many each job gets under load. It bounds the load too, since replaced generations go on reading.
 	replays = 2
-	// patience bounds a call of an operator.
-	patience = 15 * time.Second
+	// patience bounds a call under load. No window closes while a switch waits for a region, so it is far below the bound on a gap in service.
+	patience = 8 * time.Second
 )
 
 type chains struct {
@@ -102,12 +102,17 @@ func (o *operator) run(ctx context.Context) {
 	pause := func() bool {
 		return clock.Sleep(ctx, time.Second+time.Duration(o.random.Float64()*float64(o.stage.Schedule.Length/(replays+1))))
 	}
+	try := func(what string, s step) {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		_ = o.do(ctx, what, s)
+	}
 	for pause() {
 		if o.newest < replays {
-			_ = o.do(ctx, "replayed", o.replay)
+			try("replayed", o.replay)
 		}
 		if pause() {
-			_ = o.do(ctx, "switched", o.switchOver)
+			try("switched", o.switchOver)
 		}
 	}
 }
@@ -115,8 +120,6 @@ func (o *operator) run(ctx context.Context) {
 func runs(r *cluster.Region) bool { return slices.ContainsFunc(r.Nodes, (*cluster.Node).Runs) }
 
 func (o *operator) do(ctx context.Context, what string, s step) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
 	regions := lists.Filter(o.stage.Cluster.DataRegions(), runs)
 	if len(regions) == 0 {
 		return errors.New("no region runs")
