@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// failoverWindow is short, so that the wait for a window's end adds little to what is measured.
-	failoverWindow = 200 * time.Millisecond
+	// failoverWindow is no longer than the job's `partial`, so that the wait for a window's end adds little to what is measured.
+	failoverWindow = 400 * time.Millisecond
 	// rowsPerSecond is what the traffic makes of such windows.
-	rowsPerSecond = cityCells * int(time.Second/failoverWindow)
+	rowsPerSecond = int(cityCells * time.Second / failoverWindow)
 )
 
 // failover kills the regions of one deployment in turn.
@@ -43,7 +43,7 @@ func measureFailover(ctx context.Context, args []string) error {
 	f.DurationVar(&x.rest, "rest", 0, "a further pause between a region's return and the next death")
 	f.DurationVar(&x.delay, "delay", 80*time.Millisecond, "the round trip between the regions")
 	f.IntVar(&x.nodes, "nodes", nodes, "nodes of each region")
-	f.IntVar(&x.shards, "shards", 4, "how many shards there are")
+	f.IntVar(&x.shards, "shards", 2, "how many shards there are")
 	f.BoolVar(&x.embedded, "embedded", false, "use the broker of watershed dev, which needs no Java")
 	f.BoolVar(&x.killsKafka, "kill-kafka", false, "kill the region's Kafka too. The survivor never uses it, and its start takes long")
 	_ = f.Parse(args) // exits by itself

@@ -14,10 +14,11 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
+// The traffic is light, since seven nodes and two brokers share one machine.
 const (
 	cityCells       = 10 // each has events in every window, from both regions
-	surgePartitions = 2
-	driveEvery      = 50 * time.Millisecond
+	surgePartitions = 1
+	driveEvery      = 100 * time.Millisecond
 )
 
 // surgeEvent returns an event that serves as a request and as a ping. Cell 0 has the geohash firstCell.
