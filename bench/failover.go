@@ -155,7 +155,8 @@ func (x *failover) timeDeath(ctx context.Context, victim int, outputs []*surgeOu
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(os.Stderr, "%s %s: first new row after %.0f ms, of every key after %.0f ms\n", died.Format(time.TimeOnly), o.job, first, all)
+		fmt.Fprintf(os.Stderr, "%s %s: first new row after %.0f ms, of every key after %.0f ms; %d repeats so far\n",
+			died.Format(time.TimeOnly), o.job, first, all, o.repeated())
 	}
 	if err := x.awaitTakeover(ctx, survivor); err != nil {
 		return err

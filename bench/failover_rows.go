@@ -143,6 +143,12 @@ func (o *surgeOutput) awaitNew(ctx context.Context, side int, died time.Time) (f
 	return times[0], times[cityCells-1], nil
 }
 
+func (o *surgeOutput) repeated() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.repeats
+}
+
 func (o *surgeOutput) print(held int) {
 	if len(o.first) == 0 {
 		return
