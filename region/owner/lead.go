@@ -54,6 +54,7 @@ type leading struct {
 	ctx      context.Context
 	term     uint64
 	last     time.Duration // of the clock; never goes back
+	hurried  int           // extra ticks since the epoch began; see untilTick
 	state    election.State
 	revision uint64
 	origins  map[election.MemberID]crdt.RegionID // of members that are in no configuration
@@ -172,7 +173,7 @@ func (l *leading) run(ctx context.Context) error {
 			if err := l.step(ctx, election.Tick{}, now-now%l.o.Tick, nil); err != nil {
 				return err
 			}
-			timer.Reset(l.o.Tick - now%l.o.Tick)
+			timer.Reset(l.untilTick(now))
 		case <-l.wake:
 		}
 		if err := l.work(ctx); err != nil {
@@ -304,6 +305,20 @@ func (l *leading) log(ctx context.Context, commands []election.Command, entries 
 		errs = append(errs, err)
 	}
 	return results, errors.Join(errs...)
+}
+
+// untilTick returns the time to the next tick. A new owner's rows wait until its epoch is confirmed. After a takeover that takes
+// several ticks, each with a round trip, so for a while they come sooner.
+func (l *leading) untilTick(now time.Duration) time.Duration {
+	const parts, most = 10, 50
+	next := l.o.Tick - now%l.o.Tick
+	if l.state.Phase() != election.Owning || l.o.Replica.State().EpochConfirmed() {
+		l.hurried = 0
+	} else if l.hurried < most {
+		l.hurried++
+		next = min(next, l.o.Tick/parts)
+	}
+	return next
 }
 
 // send sends a message to its member's region.
