@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // cellVersion is the first byte of an encoded cell.
@@ -229,7 +228,7 @@ func (c *Cell) mergeBody(r *reader, fresh bool) {
 		if fresh {
 			a.op, a.param = op, param
 		}
-		if op != a.op || param != a.param && !mutant.On("unlike-parameters-merge") {
+		if op != a.op || param != a.param {
 			r.Fail("column %d has op %d with the parameter %d", i, op, param)
 		}
 		if r.Failed() {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // counts is the accumulator of topk and quantile: how often each key was added. The keys of topk are those of its values, and the keys
@@ -56,7 +55,7 @@ func (c *counts) overflow() { *c = counts{op: c.op, param: c.param, overflowed: 
 
 func (c *counts) merge(o accumulator) {
 	d := o.(*counts)
-	if d.overflowed && !mutant.On("overflow-forgotten") {
+	if d.overflowed {
 		c.overflow()
 	}
 	for _, x := range d.table.slots {

@@ -6,8 +6,6 @@ import (
 	"math"
 	"math/big"
 	"strconv"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Beside a decimal, a float stands for the digits that it prints, so the float 0.1 equals the decimal 0.10. That keeps the order of
@@ -77,7 +75,7 @@ func figuresOf(v Value, room []byte) figures {
 // compareDecimal compares two numbers of which at least one is a decimal.
 func compareDecimal(a, b Value) int {
 	if a.kind == KindFloat || b.kind == KindFloat {
-		if c := cmp.Compare(a.NearestFloat(), b.NearestFloat()); c != 0 || a.short() || b.short() || mutant.On("decimals-compared-as-floats") {
+		if c := cmp.Compare(a.NearestFloat(), b.NearestFloat()); c != 0 || a.short() || b.short() {
 			return c
 		}
 	} else if a.kind != KindBig && b.kind != KindBig && !a.wide() && !b.wide() {
@@ -97,7 +95,7 @@ func compareDecimal(a, b Value) int {
 
 // compareForms orders values that Compare finds equal, so that an aggregate keeps the same one of 1, 1.0 and 1.00 in any order.
 func compareForms(a, b Value) int {
-	if a.kind == KindDecimal && b.kind == KindDecimal && !mutant.On("equal-decimals-by-arrival") {
+	if a.kind == KindDecimal && b.kind == KindDecimal {
 		return cmp.Compare(a.Scale(), b.Scale())
 	}
 	if a.kind == KindList {
@@ -160,9 +158,6 @@ const tagFigures byte = 0xff
 // the place of its point, its digits in pairs, and a 0. For a negative decimal the bytes after the tag are inverted.
 func appendDecimalKey(b []byte, v Value) []byte {
 	b = v.below().AppendKey(b)
-	if mutant.On("decimal-keys-rounded") {
-		return b
-	}
 	var room [MaxDecimalDigits + 1]byte
 	f := figuresOf(v, room[:0])
 	flip := byte(f.sign >> 1)

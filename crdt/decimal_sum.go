@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // decimalSum is an exact sum of decimals, of any size: (units + carried) / 10^scale. Its scale is the greatest of theirs.
@@ -34,7 +33,7 @@ func addUnits(a int64, scaleA int, b int64, scaleB int) (int64, bool) {
 		b, ok = timesTen(b, scaleA-scaleB)
 	}
 	sum := a + b
-	return sum, ok && ((sum^a)&(sum^b) >= 0 || mutant.On("decimal-sum-wraps"))
+	return sum, ok && (sum^a)&(sum^b) >= 0
 }
 
 func (s *decimalSum) add(t decimalSum) {
@@ -179,7 +178,7 @@ func (a *column) decimalResult(m *moments) Value {
 		scale := min(sum.scale+aggregate.QuotientPlaces, MaxDecimalDigits)
 		// Half away from zero: (2 * sum ± n) / (2 * n), cut towards zero.
 		mean := sum.at(scale)
-		if mean.Lsh(mean, 1); mean.Sign() < 0 && !mutant.On("mean-rounds-up") {
+		if mean.Lsh(mean, 1); mean.Sign() < 0 {
 			mean.Sub(mean, n)
 		} else {
 			mean.Add(mean, n)

@@ -4,8 +4,6 @@ import (
 	"fmt"
 
 	"github.com/zeebo/xxh3"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // SetParts is into how many parts the sets of a cell are divided. A member's hash picks its part, alike in every cell and every build.
@@ -33,9 +31,7 @@ func PartCell(cell []byte) (rest []byte, parts [][]byte, err error) {
 		return cell, nil, nil
 	}
 	rest = whole.appendCell(nil, whole.payloads)
-	if !mutant.On("every-part-counts-records") {
-		whole.head.Records = 0
-	}
+	whole.head.Records = 0
 	for part := range parts {
 		empty := true
 		for i, set := range sets {
@@ -77,7 +73,7 @@ func SumParts(cell []byte, more []Parts, each func(part int, sum *Cell) error) (
 	if err != nil {
 		return nil, err
 	}
-	if own != nil && !mutant.On("members-beside-the-parts-uncounted") {
+	if own != nil {
 		more = append([]Parts{func(part int) ([]byte, error) { return own[part], nil }}, more...)
 	}
 	for part := range SetParts {

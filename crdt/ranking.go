@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ranking is the accumulator of argmin, argmax, bottomn, topn and collect: the first entries in an order in which each has its own place.
@@ -89,9 +88,6 @@ func (k *ranking) compare(a, b *entry) int {
 		}
 		return c
 	}
-	if mutant.On("ties-by-arrival") {
-		return 0
-	}
 	if c := a.at.Compare(b.at); c != 0 {
 		return c
 	}
@@ -111,9 +107,6 @@ func compareQuickly(a, b Value) int {
 
 // keeps reports whether e is kept behind the first i entries, which have that weight.
 func (k *ranking) keeps(e *entry, i, weight int) bool {
-	if mutant.On("ranking-keeps-what-fits") {
-		weight += e.weight()
-	}
 	n := k.param.Length()
 	return weight < maxRankingBytes && (i < n || k.param.Ties() && compareQuickly(e.by, k.entries[n-1].by) == 0)
 }

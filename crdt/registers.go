@@ -8,7 +8,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // registers is the accumulator of approx_distinct: a HyperLogLog. The highest bits of a value's hash choose a register, which holds the
@@ -80,8 +79,6 @@ func (g *registers) raise(x register) {
 	}
 	if g.sparse[i] == 0 {
 		g.used++
-	} else if mutant.On("register-keeps-first-rank") {
-		return
 	}
 	g.sparse[i] = max(g.sparse[i], x)
 	if 4*g.used > 3*len(g.sparse) {

@@ -1,10 +1,6 @@
 package crdt
 
-import (
-	"fmt"
-
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "fmt"
 
 // SplitCell cuts an encoded cell into cells that add up to it, and calls each with them until it returns false. It cuts between
 // columns and between the members of a set, of counts and of a ranking.
@@ -103,7 +99,5 @@ func (s *splitter) flush() {
 	}
 	clear(s.piece)
 	s.buf, s.held = b, 0
-	if !mutant.On("every-piece-counts-records") {
-		s.head.Records = 0
-	}
+	s.head.Records = 0
 }

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 var errNotHeld = errors.New("cell: subtract: it lacks what is subtracted")
@@ -71,9 +69,7 @@ func (a *column) subtract(o *column, records uint64) bool {
 
 func (m *moments) subtract(o *moments) {
 	m.sum.subtract(&o.sum)
-	if !mutant.On("squares-not-subtracted") {
-		m.squares.subtract(&o.squares)
-	}
+	m.squares.subtract(&o.squares)
 	m.intSquares.merge(uint192{^o.intSquares[0], ^o.intSquares[1], ^o.intSquares[2]})
 	m.intSquares.merge(uint192{1})
 	if o.decimals != nil {

@@ -1,10 +1,6 @@
 package crdt
 
-import (
-	"math/bits"
-
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "math/bits"
 
 // Tallies describes the compact form of a schema's cells. A tally is a few words without pointers, all zero when empty, and
 // encodes like a Cell with the same content. Most cells of counts, sums and extremes always fit. The rest (texts, sums of
@@ -130,7 +126,7 @@ func addTallySum(a *[4]uint64, op Op, v Value) bool {
 	default:
 		x, ok := fixedPoint(v.Float())
 		x.merge(int128{a[2], a[3]})
-		if !ok || a[0]&tallyDecimals != 0 || x.hi+1<<62 >= 1<<63 && !mutant.On("tally-runs-over") { // beyond 126 bits
+		if !ok || a[0]&tallyDecimals != 0 || x.hi+1<<62 >= 1<<63 { // beyond 126 bits
 			return false
 		}
 		a[0], a[2], a[3] = a[0]|tallyFloats, x.lo, x.hi

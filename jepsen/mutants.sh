@@ -1,48 +1,20 @@
 #!/usr/bin/env bash
-# Runs seeded bugs of mutants.md: each one's test must be green with the bug off and red with it on. Exit status 1 if any is not.
+# Runs seeded bugs (mutants.md): each one's test must be green with the bug off and red with it on. Exit status 1 if any is not.
 #
 #   mutants.sh                 all of them
 #   mutants.sh NAME|NUMBER...  these
-#   mutants.sh --sample        the first one of every sixth package
+#   mutants.sh --sample        twelve that the commit chooses
+#   mutants.sh --list          none: prints them with their tests
 #   mutants.sh --part 1/3      the first of three parts; a package is in one part, so it is compiled once
 #   mutants.sh --overlay DIR   none: writes DIR/overlay.json, for go build -tags mutant -overlay
 set -uo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
 
-# overlay DIR: copies the files that mutants.overlay names to DIR, makes its replacements there, and lists them in overlay.json.
-overlay() {
-  local LC_ALL=C mark line file old text list= import='"github.com/watershed-db/watershed/internal/mutant"'
-  while read -r mark line; do
-    case $mark in
-    @)
-      file=$line
-      mkdir -p "$1/${file%/*}" && cp "$file" "$1/$file" || return
-      grep -qF "$import" "$file" || sed "s|^package [a-z0-9_]*$|&; import $import|" "$file" >"$1/$file"
-      list+="${list:+, }\"$root/$file\": \"$1/$file\""
-      ;;
-    -) old=$line ;;
-    +)
-      text=$(<"$1/$file")
-      if [[ $text != *"$old"* || $text == *"$old"*"$old"* ]]; then
-        echo "jepsen/mutants.overlay: $file must have this text once: $old"
-        return 1
-      fi
-      printf '%s\n' "${text%%"$old"*}$line${text#*"$old"}" >"$1/$file"
-      ;;
-    esac
-  done <jepsen/mutants.overlay
-  echo "{\"Replace\": {$list}}" >"$1/overlay.json"
-}
-
-if [ "${1:-}" = --overlay ]; then
-  [[ ${2:-} == /* ]] || { echo "--overlay takes the absolute path of a folder"; exit 1; }
-  overlay "$2"
-  exit
-fi
+if [ "${1:-}" = --overlay ]; then exec go run ./jepsen/internal/seeded/overlay "${2:-}" >/dev/null; fi
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
-overlay "$bin/overlay" || exit 1
+go run ./jepsen/internal/seeded/overlay "$bin/overlay" >"$bin/bugs" || exit 1
 
 # play PACKAGE TEST [MUTANT]: runs one test of a package's binary, built once.
 play() {
@@ -56,10 +28,16 @@ play() {
   (cd "$root/$1" && WATERSHED_MUTANT="${3:-}" "$exe" -test.run "$pattern" -test.timeout 5m -test.v "${flags[@]}") >"$bin/out" 2>&1
 }
 
-failed=0 count=0 sample= part=1 parts=1
+failed=0 count=0 part=1 parts=1
 case ${1:-} in
---sample)
-  sample=1
+--list)
+  cat "$bin/bugs"
+  exit
+  ;;
+--sample) # evenly spaced, and without those that start a broker
+  grep -v '/pulsar ' "$bin/bugs" >"$bin/quick"
+  every=$(($(wc -l <"$bin/quick") / 12))
+  awk "NR % $every == $((0x$(git rev-parse --short=7 HEAD) % every))" "$bin/quick" >"$bin/bugs"
   shift
   ;;
 --part)
@@ -69,16 +47,12 @@ case ${1:-} in
   ;;
 esac
 declare -A green=() place=() # place: the number of each package, from 0, in the order of their first rows
-while IFS='|' read -r _ number name _ package test _; do
-  number=${number// /} name=${name// /} package=${package// /} test=${test// /}
+while read -r number name package test; do
   if [ $# -gt 0 ] && [[ " $* " != *" $number "* && " $* " != *" $name "* ]]; then continue; fi
   if [[ $package == */pulsar ]]; then # each of its tests starts a broker
-    [ -z "$sample" ] || continue
     export WATERSHED_REAL_PULSAR=1 WATERSHED_PULSAR_MANY=1
   fi
-  first=
-  if [ -z "${place[$package]:-}" ]; then place[$package]=${#place[@]} first=1; fi
-  if [ -n "$sample" ] && [[ -z $first || $((${place[$package]} % 6)) != 0 ]]; then continue; fi
+  if [ -z "${place[$package]:-}" ]; then place[$package]=${#place[@]}; fi
   [ $((${place[$package]} % parts + 1)) = "$part" ] || continue
   count=$((count + 1))
   if [ -z "${green[$package $test]:-}" ]; then
@@ -102,6 +76,6 @@ while IFS='|' read -r _ number name _ package test _; do
   else
     printf '%-4s %-32s seen by %s %s\n' "$number" "$name" "$package" "$test"
   fi
-done < <(grep -E '^\| m?[0-9]' jepsen/mutants.md)
+done <"$bin/bugs"
 [ $count -gt 0 ] || { echo "no such seeded bug"; exit 1; }
 exit $failed

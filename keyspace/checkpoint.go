@@ -10,17 +10,14 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Checkpoint writes the whole state into dir, which must not exist and should be on the store's file system: files are
 // hard-linked if possible. The index it returns, with the chain there, is the checkpoint's own: at or above that of every
 // command applied before the call. Commands continue meanwhile. Any goroutine may call it.
 func (s *Store) Checkpoint(dir string) (index uint64, chain crdt.Hash, err error) {
-	if !mutant.On("checkpoint-misses-memtable") {
-		if _, err := s.awaitWritten(); err != nil {
-			return 0, chain, err
-		}
+	if _, err := s.awaitWritten(); err != nil {
+		return 0, chain, err
 	}
 	s.mu.Lock()
 	if err := s.usableLocked(); err != nil {
@@ -131,30 +128,7 @@ func (s *Store) stage(dir, path string) (*engine, position, error) {
 		return nil, at, err
 	}
 	e, err := openEngine(path, s.engineOptions())
-	if err == nil && mutant.On("slots-of-another-checkpoint") { // of one from before the first slot
-		err = dbOf(e).DeleteRange([]byte{rowData}, []byte{rowData + 1}, pebble.NoSync)
-	}
-	if err == nil && mutant.On("restore-keeps-old-keys") {
-		err = s.keepOld(e)
-	}
 	return e, at, err
-}
-
-// keepOld is a seeded bug: the restored store also keeps the rows of the one it replaces.
-func (s *Store) keepOld(e *engine) (err error) {
-	it, err := dbOf(s.mu.engine).NewIter(&pebble.IterOptions{LowerBound: []byte{rowData}, UpperBound: []byte{rowData + 1}})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		if _, closer, err := dbOf(e).Get(it.Key()); err == nil {
-			_ = closer.Close()
-		} else if err := dbOf(e).Set(it.Key(), it.Value(), pebble.NoSync); err != nil {
-			return err
-		}
-	}
-	return it.Error()
 }
 
 // copyDir copies a database's files and syncs them. Tables, which are never written to again, are linked if possible.

@@ -8,8 +8,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // DamageError reports that the disk does not hold what was written. It matches ErrCorrupt.
@@ -46,5 +44,5 @@ func openDamage(dir string, err error) error {
 // unreadable reports whether the disk could not give back what it holds. One that fails to write may hold everything, and work again.
 func unreadable(err error) bool {
 	call, ok := errors.AsType[*fs.PathError](err)
-	return ok && errors.Is(err, syscall.EIO) && (call.Op == "read" || mutant.On("failed-write-is-damage"))
+	return ok && errors.Is(err, syscall.EIO) && call.Op == "read"
 }

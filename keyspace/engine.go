@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // formatVersion is the version of everything that this package stores. A store of a newer one is refused.
@@ -184,9 +183,6 @@ func (e *engine) release() error {
 
 // write commits frozen memtables, oldest first, in one batch or ingestion with their last one's position.
 func (e *engine) write(tables []*memtable) error {
-	if err := e.writeApart(tables[len(tables)-1]); err != nil {
-		return err
-	}
 	e.splits.note(tables)
 	if t, err := e.forIngest(tables); err != nil {
 		return fmt.Errorf("merge tables: %w", err)
@@ -211,26 +207,6 @@ func (e *engine) write(tables []*memtable) error {
 		return fmt.Errorf("write batch up to index %d: %w", last.last, err)
 	}
 	return nil
-}
-
-// writeApart writes nothing. Seeded bugs use it to write part of a batch ahead of the rest.
-func (e *engine) writeApart(t *memtable) error {
-	index, points := mutant.On("index-outside-batch"), mutant.On("points-before-slots")
-	if !index && !points {
-		return nil
-	}
-	b := dbOf(e).NewBatch()
-	if points {
-		if err := appendMeta(b, t.meta); err != nil {
-			return errors.Join(err, b.Close())
-		}
-	}
-	if index {
-		if err := b.Set(keyApplied, t.position(), nil); err != nil {
-			return errors.Join(err, b.Close())
-		}
-	}
-	return errors.Join(b.Commit(pebble.NoSync), e.db.Flush())
 }
 
 // copyEnd returns the least key above those of a copy's slots up to a time.
@@ -293,9 +269,6 @@ func (w batchWriter) Delete(key []byte) error       { return w.batch.Delete(key,
 func (e *engine) writeRun(r *run, prefix []byte, inParts bool, w slotWriter) (err error) {
 	key, value, parts := prefix, []byte(nil), []partRow(nil)
 	for i := range r.summands {
-		if i%2 == 1 && mutant.On("half-a-table-written") {
-			continue
-		}
 		o := r.operand(i)
 		key = append(key[:len(prefix)], r.tail(i)...)
 		if inParts && e.large.wantsParts(key, o.cell) {

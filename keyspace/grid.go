@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Tumbling, hopping and cumulative windows begin and end on a regular grid of wall-clock time, which is in ms like event
@@ -60,7 +59,7 @@ func shift(t time.Time) int64 {
 func (w Window) shown(t int64) int64 {
 	at := time.UnixMilli(t).In(w.Zone)
 	shown := t + shift(at)
-	if since, _ := at.ZoneBounds(); !since.IsZero() && t-since.UnixMilli() < Day && !mutant.On("zone-hour-twice") {
+	if since, _ := at.ZoneBounds(); !since.IsZero() && t-since.UnixMilli() < Day {
 		shown = max(shown, since.UnixMilli()-1+shift(since.Add(-time.Millisecond)))
 	}
 	return shown
@@ -76,7 +75,7 @@ func (w Window) firstShown(wall int64) int64 {
 		if end <= from { // on the last day of a leap year for which a zone has only a rule, package time ends the year a day early
 			end += Day
 		}
-		if until.IsZero() || t < end || mutant.On("zone-of-the-day-before") {
+		if until.IsZero() || t < end {
 			return t
 		}
 		from = end

@@ -11,7 +11,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrCorrupt marks stored bytes that this package did not write, or spans of applied indexes that overlap: the store
@@ -136,7 +135,7 @@ func (m *valueMerger) overlap(o operand) error {
 }
 
 func (m *valueMerger) add(next operand) error {
-	m.parted = m.parted || next.parted && !mutant.On("merge-forgets-the-parts")
+	m.parted = m.parted || next.parted
 	if m.sum == nil {
 		o, err := decodeOperand(m.one)
 		if err != nil {
@@ -161,7 +160,7 @@ func (m *valueMerger) Finish(bool) ([]byte, io.Closer, error) {
 		head := operand{lo: m.lo, hi: m.hi, parted: m.parted}
 		value = m.sum.AppendTo(head.appendHead(nil))
 	}
-	if m.parted || len(value) >= m.large.bytes && !mutant.On("set-grows-unnoticed") {
+	if m.parted || len(value) >= m.large.bytes {
 		m.large.add(m.hash)
 	}
 	return value, m, nil

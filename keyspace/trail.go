@@ -1,9 +1,6 @@
 package keyspace
 
-import (
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "github.com/watershed-db/watershed/crdt"
 
 // Lookup returns the encoded cells that origins hold in a slot. The caller may keep them, but must not change them.
 type Lookup func(crdt.Slot) ([][]byte, error)
@@ -75,9 +72,6 @@ func (t *Trail) Cells(time int64) [][]byte { return t.at(time).cells }
 // Near reports whether the cell at a slot time has an event that is less than a gap away from [first, last].
 func (t *Trail) Near(time, first, last int64) bool {
 	s, gap := t.at(time), t.window.Size
-	if mutant.On("session-joins-at-the-gap") {
-		gap++
-	}
 	return s.cells != nil && s.first-last < gap && first-s.last < gap
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // View is the state at one applied index. It never changes. Any number of goroutines may read from it at once; it must
@@ -194,7 +193,7 @@ func (s *layerSum) push(o operand) {
 	if s.whole {
 		return
 	}
-	s.whole = o.replaces && !mutant.On("replaced-slot-adds-up")
+	s.whole = o.replaces
 	if !o.deletes() {
 		s.parts = append(s.parts, o)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/prefetch"
 )
 
@@ -328,9 +327,7 @@ func (b *Batch) Reset() {
 		return
 	}
 	for _, c := range b.cells[:min(len(b.cells), keepCells-len(*b.spare))] {
-		if !mutant.On("cells-used-as-they-are") {
-			c.Reset() // here: what they hold may be large, and is not counted from here on
-		}
+		c.Reset() // here: what they hold may be large, and is not counted from here on
 		*b.spare = append(*b.spare, c.Cell)
 	}
 	if cap(b.words) > max(4*len(b.words), keepSlots*(b.keyAt+4)) {

@@ -6,7 +6,6 @@ import (
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -149,9 +148,6 @@ func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
 		l := &to.looks[number]
 		l.made = new(made)
 		l.made.hash, scratch = answer.Hash(i, scratch)
-		if mutant.On("refused-without-a-time") {
-			l.moves = answer.Refused(i) == ""
-		}
 		copy(s.call.row.Values[gives:], to.asked.values[i*kept:(i+1)*kept])
 		copy(s.call.row.States[gives:], to.asked.states[i*kept:(i+1)*kept])
 		l.decision.Outcome, l.decision.Reason = s.answer(to, l.made, answer, i)
@@ -185,9 +181,6 @@ func (s *Scout) answer(to *Looked, m *made, answer *sheet.Answer, record int) (c
 		}
 		if reason == "" {
 			reason = k.keeper.weigh(&kept, &l)
-		}
-		if reason != "" && mutant.On("rows-judged-alone") {
-			continue
 		}
 		if reason != "" {
 			return crdt.Invalid, reason

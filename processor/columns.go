@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/decimal"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -131,7 +130,7 @@ func (c *conversion) convert(v crdt.Value, state decode.State) crdt.Value {
 			return d
 		}
 		return v
-	case t == plan.Untyped, mutant.On("column-type-unchecked"):
+	case t == plan.Untyped:
 		return v
 	case text:
 		return c.refuse("a text")
@@ -162,7 +161,7 @@ func (c *conversion) fit(v crdt.Value) crdt.Value {
 		return v
 	}
 	d, ok := decimal.Round(v, c.column.Scale)
-	if units, small := d.Units(); ok && (small && units < c.limit && units > -c.limit || mutant.On("precision-unchecked")) {
+	if units, small := d.Units(); ok && small && units < c.limit && units > -c.limit {
 		return d
 	}
 	return c.refuse("a number that is too large")
@@ -178,7 +177,7 @@ func (c *conversion) spelled(v crdt.Value) crdt.Value {
 		return decode.Base64Decimal(s, c.column.Scale)
 	case s == unavailable:
 		return crdt.Unusable("Debezium's placeholder (the table needs REPLICA IDENTITY FULL)")
-	case c.ambiguous && isBase64(s) && !mutant.On("base64-taken-for-digits"):
+	case c.ambiguous && isBase64(s):
 		return crdt.Unusable(fmt.Sprintf("%.24q, maybe a decimal in base64 (say decimals: base64, or decimals: text)", s))
 	}
 	if d, ok := v.AsDecimal(); ok {

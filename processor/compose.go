@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -60,14 +59,14 @@ func (k *looker) entry(a *composed) (crdt.Value, error) {
 			continue
 		}
 		v, err := k.eval(p)
-		if v.Kind() == crdt.KindBig && !mutant.On("big-rank-enters-a-cell") { // an untyped text spelled it, and no list can hold it
+		if v.Kind() == crdt.KindBig { // an untyped text spelled it, and no list can hold it
 			return crdt.Null(), fmt.Errorf("%.*s: %w: %s of an integer beyond 64 bits", expr.MaxBytes, p, crdt.ErrArgument, a.Op)
 		}
 		if items = append(items, expr.Item(v)); err != nil || items[0].IsNull() {
 			return crdt.Null(), err
 		}
 	}
-	if k.rowNumber > 0 && !mutant.On("ranked-rows-ordered-by-value") {
+	if k.rowNumber > 0 {
 		items = append(items, crdt.Int(int64(k.rowNumber)))
 	}
 	var list crdt.Value

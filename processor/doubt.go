@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -57,7 +56,7 @@ func (w *unitWatch) doubt(in *plan.Input, r *decode.Remark) string {
 		w.units[f] = unit
 		switch {
 		case unit == schema.Decimal:
-			if was != unit && (in.Fields[f].Number || slices.Contains(in.KeyFields, f)) && !mutant.On("rounded-decimal-untold") {
+			if was != unit && (in.Fields[f].Number || slices.Contains(in.KeyFields, f)) {
 				why = in.Fields[f].Name + " is a decimal, and this job reads it as the nearest float: exact sums and keys need a new job, " +
 					"and format 8 in every region (watershed upgrade)"
 			}

@@ -1,9 +1,6 @@
 package processor
 
-import (
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "github.com/watershed-db/watershed/crdt"
 
 // expiry is the horizon by which a feed judges one shard's records. It rises only while it passes no slot that the shard has yet to accept. So
 // one horizon describes all of an Advance, and all that was found expired before it.
@@ -44,7 +41,7 @@ func (f *Feed) Expire(shard int, horizon int64, sending bool) bool {
 	}
 	switch {
 	case horizon <= e.horizon:
-	case mutant.On("horizon-rises-over-a-batch"), horizon < min(e.batch, e.sent):
+	case horizon < min(e.batch, e.sent):
 		e.horizon = horizon
 	case horizon >= e.batch:
 		return false

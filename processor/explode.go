@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/decode"
 )
 
@@ -37,7 +36,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 		k.rowNumber = len(rows)
 		passes, reason := k.element(&one)
 		l.key, k.lists = one.key[:0], k.lists[:lists] // the row gets copies below
-		if reason != "" && !mutant.On("elements-judged-alone") {
+		if reason != "" {
 			return crdt.Invalid, fmt.Sprintf("%s[%d]: %s", k.input.Explode, i, reason)
 		}
 		if !passes {

@@ -8,7 +8,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -130,9 +129,6 @@ func (f *Feed) least(source crdt.Source, points []crdt.Point) (crdt.Point, error
 	for i, p := range points {
 		if !f.parked[i] && p.Offset == least.Offset && p != least {
 			return least, fmt.Errorf("%w: %s at offset %d: two shards differ", ErrMismatch, source, p.Offset)
-		}
-		if mutant.On("watermark-of-another-shard") {
-			least.Watermark = max(least.Watermark, p.Watermark)
 		}
 	}
 	return least, nil

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -177,11 +176,11 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	v.Reason = k.implausible(et, r.Timestamp)
 	if v.Reason != "" {
 		v.Outcome = crdt.Implausible
-		l.moves = mutant.On("future-moves-watermark")
+		l.moves = false
 		return v
 	}
 	l.moves = true
-	if et < k.first && !mutant.On("start-filters-nothing") {
+	if et < k.first {
 		v.Outcome = crdt.Filtered
 		return v
 	}
@@ -196,7 +195,6 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 			return v
 		case !passes:
 			v.Outcome = crdt.Filtered
-			l.moves = !mutant.On("filtered-first")
 			return v
 		}
 	}
@@ -231,7 +229,7 @@ func (k *looker) where() (passes bool, err error) {
 
 func (k *looker) checkNotNull() error {
 	for _, f := range k.input.NotNull {
-		if k.row.Values[f].IsNull() && !mutant.On("null-passes-not-null") {
+		if k.row.Values[f].IsNull() {
 			return fmt.Errorf("%s is null or absent, and is declared not null", k.input.Fields[f].Name)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -43,7 +42,7 @@ func NamesMoney(name string) bool {
 
 // newMoneyWatch returns nil for an input that has nothing to watch.
 func newMoneyWatch(in *plan.Input, aggregates []plan.Aggregate) *moneyWatch {
-	if in.Encoding != nil || mutant.On("money-as-floats-untold") {
+	if in.Encoding != nil {
 		return nil
 	}
 	var sums []moneySum

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/borrowed"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -147,7 +146,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	if len(v.Reason) > maxReason {
 		v.Reason = v.Reason[:maxReason]
 	}
-	if l.made != nil && !l.made.exploded && !mutant.On("answers-forgotten") {
+	if l.made != nil && !l.made.exploded {
 		o.point.Answered(l.made.hash)
 		if l.made.passed {
 			o.point.Passed++

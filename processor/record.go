@@ -6,7 +6,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -60,7 +59,7 @@ func newKeeper(stage *plan.Stage, source crdt.Source, selects *plan.Select) *kee
 	switch {
 	case selects.Join != nil && selects.Join.Kind == plan.Interval:
 		k.late = lateBySlice
-	case selects.Join == nil && (in.Unique == nil || mutant.On("unique-placed-late")): // copies must meet in one slot
+	case selects.Join == nil && in.Unique == nil: // copies must meet in one slot
 		k.late = neverLate
 	}
 	return k
@@ -89,7 +88,7 @@ func (k *looker) identify(l *look) (reason string) {
 		return err.Error()
 	case id.IsNull() && expr.Tree(k.input.Unique).Op == expr.Row:
 		return fmt.Sprintf("a part of its id for unique, %.*s, is null or absent; coalesce gives it a value", expr.MaxBytes, k.input.Unique)
-	case id.IsNull() && !mutant.On("null-id-counts"):
+	case id.IsNull():
 		return fmt.Sprintf("its id for unique, %.*s, is null or absent", expr.MaxBytes, k.input.Unique)
 	}
 	k.keeper.id = id.AppendKey(k.keeper.id[:0])
@@ -146,7 +145,7 @@ func (k *keeper) weigh(size *int, row *look) (reason string) {
 	for _, v := range row.args {
 		*size += valueBytes + len(v.Text())
 	}
-	if *size > maxKeptRows && !mutant.On("kept-rows-unbounded") {
+	if *size > maxKeptRows {
 		return fmt.Sprintf("the values that the job keeps of its rows take more than %d bytes", maxKeptRows)
 	}
 	return ""
@@ -165,7 +164,7 @@ func (k *keeper) applyLateRule(w *keyspace.Placer, time, watermark, slot int64, 
 	case k.late == neverLate && !ok:
 		return w.Place(watermark, watermark)
 	case k.late == lateBySlice && class > 0:
-		return slot, class, ok && mutant.On("joined-after-its-slice")
+		return slot, class, false
 	}
 	return slot, class, ok
 }
@@ -187,12 +186,9 @@ func (o *Operator) kept(r *keptRecord) {
 	k, end := o.keeper, len(o.slot.Key)-o.idSize()
 	r.at = crdt.Order{Time: o.at, Source: o.source, Offset: o.point.Offset - 1}
 	rank := o.rank
-	if mutant.On("rows-share-a-name") {
-		rank = 0
-	}
 	k.values = crdt.AppendValues(k.values[:0], o.args...)
 	key := record.Open(append(k.key[:0], o.slot.Key[:end]...))
-	if k.bundles && (len(k.values) <= record.MaxBundled || mutant.On("large-records-bundled")) {
+	if k.bundles && len(k.values) <= record.MaxBundled {
 		k.key = record.Close(record.AppendBundle(key, r.at, rank))
 		k.member[0], k.cell = record.AppendMember(k.cell[:0], r.at, k.values)
 		r.cell, r.values, r.column, r.hash = nil, k.member[:], record.BundleColumn, hashOf(xxh3.Hash(k.key), o.slot.Time, o.slot.Class)

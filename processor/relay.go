@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/borrowed"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -111,7 +110,7 @@ func NewRelay(from, to *plan.Stage, fromShard keyspace.ShardID, shards int) *Rel
 		}
 	}
 	r.inverse = r.inverse && len(r.sums) <= keyspace.MaxForms
-	if !r.inverse || mutant.On("forms-share-a-slot") {
+	if !r.inverse {
 		r.sums = nil
 	}
 	return r
@@ -141,7 +140,7 @@ func relayFieldOf(from *plan.Stage, f plan.Field) relayField {
 func keepsNames(from *plan.Stage, to *plan.Input) bool {
 	members := from.Key[:len(from.Inputs[0].Key)] // all but a name
 	return len(members) < len(from.Key) && !slices.ContainsFunc(members, func(member string) bool {
-		return !mutant.On("names-outlive-their-key") && !slices.ContainsFunc(to.Key, func(p *expr.Program) bool {
+		return !slices.ContainsFunc(to.Key, func(p *expr.Program) bool {
 			f, bare := p.Bare()
 			return bare && to.Fields[f].Name == member && !to.Fields[f].Item
 		})
@@ -159,7 +158,7 @@ func (r *Relay) Drain(shard keyspace.ShardID) []crdt.Delta { return r.added.drai
 
 // relay evaluates a row, or each item of its list.
 func (r *Relay) relay(row *rows.Row, withdraw bool) {
-	if r.gap > 0 && r.MaxSession > 0 && row.End-row.Start-r.gap > r.MaxSession && !mutant.On("long-sessions-feed") {
+	if r.gap > 0 && r.MaxSession > 0 && row.End-row.Start-r.gap > r.MaxSession {
 		r.cut(row, withdraw, "the session is longer than max_session")
 		return
 	}
@@ -177,7 +176,7 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 	}
 	r.made = 0
 	for item := range list.Items() {
-		if rank++; r.made > maxRelayed && !mutant.On("exploded-row-has-no-bound") {
+		if rank++; r.made > maxRelayed {
 			r.cut(row, withdraw, fmt.Sprintf("the items of %s from number %d on: the keys and texts of those before take more than %d bytes",
 				r.input.Explode, rank, maxRelayed))
 			return
@@ -295,7 +294,7 @@ func (r *Relay) weigh() (why string) {
 	}
 	for _, v := range r.look.args {
 		r.made += len(v.Text())
-		if v.Kind() == crdt.KindList && expr.DepthOf(v) > room && !mutant.On("deep-list-enters-a-cell") {
+		if v.Kind() == crdt.KindList && expr.DepthOf(v) > room {
 			return fmt.Sprintf("lists would nest more than %d deep", maxListDepth)
 		}
 	}
@@ -317,7 +316,7 @@ func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
 		r.forms = append(r.forms, formOf(r.look.args[i]))
 	}
 	r.look.key = keyspace.AppendPart(key, r.from, r.forms...)
-	if r.inherits && !mutant.On("inherited-by-own-time") {
+	if r.inherits {
 		at = row.End - 1
 	}
 	if r.input.ByStart {
@@ -371,8 +370,6 @@ func (r *Relay) order(row *rows.Row, rank int) {
 		room := crdt.MaxTopic - record.HashSize - len(r.identity)
 		r.identity = append(r.identity, row.Key[:min(len(row.Key), room)]...)
 		switch {
-		case mutant.On("stage-ordered-by-shard"):
-			r.identity = keyspace.AppendPart(nil, r.from)
 		case len(row.Key) > room:
 			r.identity = record.AppendHash(r.identity, row.Key)
 		default:

@@ -3,13 +3,12 @@ package processor
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // keepOrder makes first and last go by the order of a record's rows. A cell knows only the place of the record, so among the rows of
 // one key only that one keeps its argument that the aggregate is to take.
 func (k *looker) keepOrder(rows []madeRow) {
-	if !k.input.OrdersRows || len(rows) < 2 || mutant.On("rows-ordered-by-value") {
+	if !k.input.OrdersRows || len(rows) < 2 {
 		return
 	}
 	holder := make(map[string]int, len(rows)) // by key: the row whose argument stands so far

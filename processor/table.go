@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -135,7 +134,7 @@ const mongoReason = "after is a text, as Debezium writes it for MongoDB: flatten
 
 // rejects reports whether where is false of the looker's row. Such an update is a delete, which needs nothing but its key.
 func (k *looker) rejects() bool {
-	if k.input.Where == nil || mutant.On("rejected-update-stays") {
+	if k.input.Where == nil {
 		return false
 	}
 	v, err := k.input.Where.Eval(k.row.Values)
@@ -224,7 +223,7 @@ func (k *looker) evaluateVersion(l *look, deletes bool) (reason string) {
 		if err != nil && !k.nulls(k.input.Where, err, l) {
 			return err.Error()
 		}
-		deletes = !passes && !mutant.On("rejected-update-stays")
+		deletes = !passes
 	}
 	l.version.deletes = deletes
 	if reason = k.primaryKey(l); reason != "" {
@@ -233,7 +232,7 @@ func (k *looker) evaluateVersion(l *look, deletes bool) (reason string) {
 	if !deletes {
 		reason = k.keep(l)
 	}
-	if reason == "" && k.view.op == "u" && !mutant.On("moved-row-stays") {
+	if reason == "" && k.view.op == "u" {
 		k.deleteOldKey(l)
 	}
 	return reason
@@ -291,12 +290,12 @@ func (k *looker) deleteOldKey(l *look) {
 // the greatest time so far and its offset, so none is late, and a clock that steps back undoes no update.
 func (o *Operator) placeVersion(offset int64, l *look, before int64) {
 	o.slot, o.args, o.rank, o.version = crdt.Slot{Time: rows.VersionsTime, Key: l.key}, l.args, 0, l.version
-	if o.input.Envelope == plan.JobRows && !mutant.On("rows-by-arrival") {
+	if o.input.Envelope == plan.JobRows {
 		return
 	}
 	o.version.major, o.version.minor = max(l.decision.Time, times.Min), offset
 	greatest := int64(times.Min)
-	if before != crdt.MinTime && !mutant.On("version-by-its-own-time") {
+	if before != crdt.MinTime {
 		greatest = min(before, times.Max) + o.input.Bound
 	}
 	// A delete's time that is later than all before it is not that of the row which it deletes.

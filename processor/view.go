@@ -10,7 +10,6 @@ import (
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
@@ -82,9 +81,7 @@ func (o *Operator) settleSchema(offset int64, l *look) error {
 	if l.decision.Reason == decode.ErrNotLookedUp.Error() {
 		return fmt.Errorf("%w: %s: offset %d", decode.ErrNotLookedUp, o.source, offset)
 	}
-	if !mutant.On("schema-not-in-the-point") {
-		o.point.Answered(l.written)
-	}
+	o.point.Answered(l.written)
 	return nil
 }
 
@@ -139,7 +136,7 @@ func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.I
 	if in.Unwraps && prefix == nil {
 		s.wrapper = [2]int{slot([]string{"schema"}), slot([]string{payload})}
 	}
-	if in.CountsItems && !mutant.On("elements-not-counted") {
+	if in.CountsItems {
 		slot(slices.Concat(prefix, in.Path(in.Fields[0], image), []string{schema.Count}))
 	}
 	if image == plan.After && in.Envelope != plan.NoEnvelope && !in.Table && (in.Undoes || slices.ContainsFunc(in.Fields, plan.Field.OfBefore)) {

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/region/internal/console"
 	"github.com/watershed-db/watershed/region/internal/httpapi"
@@ -19,7 +18,7 @@ import (
 func (n *Node) openPages() (err error) {
 	c := n.o.Config
 	var api http.Handler
-	if c.HTTP.API || mutant.On("upgrade-opens-the-http-port") {
+	if c.HTTP.API {
 		self, _ := c.Self()
 		n.httpAPI, err = httpapi.New(httpapi.Options{
 			Caller: n.httpCaller, Hosts: c.HTTPHosts(), Connections: n.httpConnections, Bounds: n.bounds, Registerer: n.metrics.Now, Version: n.o.Version,

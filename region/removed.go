@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/admission"
@@ -33,7 +32,7 @@ func Rejoin(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return datadir.Wrap(c.Data, err)
 	}
-	if found != nil && !mutant.On("restarted-node-rejoins") || !c.Joins() {
+	if found != nil || !c.Joins() {
 		return nil
 	}
 	guard, err := access.OfNode(c, logger.Named("access"))

@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/place"
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/source"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 func newView() *cobra.Command {
@@ -74,10 +73,10 @@ func view(l source.Layout, table string) string {
 	unless := func(conditions ...string) {
 		fmt.Fprintf(&b, "  AND NOT EXISTS (SELECT 1 FROM %s s WHERE %s)\n", table, strings.Join(append(conditions, outranks), "\n    AND "))
 	}
-	if l.Stages && !mutant.On("iceberg-view-ignores-sweeps") {
+	if l.Stages {
 		unless("s.shard = v.shard", "s.sweep < coalesce(v.window_end, s.window_end)", "coalesce(v.window_end, s.window_end) <= s.window_end")
 	}
-	if l.Sessions && !mutant.On("iceberg-view-ignores-sessions") {
+	if l.Sessions {
 		same := lists.Map(keys, func(k string) string { return "s." + k + " IS NOT DISTINCT FROM v." + k })
 		unless(append(same, "CASE WHEN s.retracted THEN s.window_start <= v.window_start AND v.window_end <= s.window_end\n"+
 			"      ELSE s.window_start < v.window_end AND v.window_start < s.window_end END")...)

@@ -18,7 +18,6 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/consume"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/draft"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
@@ -217,9 +216,6 @@ func (o *initOptions) sampleOf(format schema.Format, records [][]byte, cut bool)
 // writeNew writes a file that does not exist yet.
 func writeNew(path string, text []byte) error {
 	flags := os.O_WRONLY | os.O_CREATE | os.O_EXCL
-	if mutant.On("init-overwrites") {
-		flags &^= os.O_EXCL
-	}
 	f, err := os.OpenFile(path, flags, 0o644)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists, and is left as it is: name another file with --job, or print the job with --job -", path)

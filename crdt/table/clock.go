@@ -3,8 +3,6 @@ package table
 import (
 	"cmp"
 	"fmt"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Time is a hybrid logical time: milliseconds, then a counter of 16 bits. The zero Time means no time.
@@ -48,7 +46,7 @@ func (c *Clock) Observe(t Time, now int64) error {
 }
 
 func checkAhead(millis, now, maxAhead int64) error {
-	if millis > maxMillis || millis-now > maxAhead && !mutant.On("far-stamp-taken") {
+	if millis > maxMillis || millis-now > maxAhead {
 		return fmt.Errorf("%w: %d ms by this clock, %d are allowed", ErrAhead, millis-now, maxAhead)
 	}
 	return nil

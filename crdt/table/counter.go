@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Counter is a sum of increments. For each session it holds a folded prefix and the single increments above it.
@@ -47,11 +45,7 @@ func (t tally) total() Sum {
 func (c *Counter) Apply(o *Op) bool {
 	t, _ := c.sessions.get(o.ID.Session)
 	if o.ID.Session.Born < c.floor || o.ID.Sequence <= t.prefix {
-		if !mutant.On("retry-counted-twice") {
-			return false
-		}
-		c.base = c.base.plus(sumOf(o.Amount))
-		return true
+		return false
 	}
 	i, found := slices.BinarySearchFunc(t.above, o.ID.Sequence, amount.compare)
 	if found {

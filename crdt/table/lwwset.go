@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // LWWSet is a set in which the last write of each element decides, by stamp. It keeps a removal's stamp until every region
@@ -66,7 +65,7 @@ func (s *LWWSet) Join(other Value) bool {
 func (s *LWWSet) Fold(k *Sessions) {
 	s.floor = max(s.floor, k.Floor())
 	s.elements.filter(func(_ element, w *write) bool {
-		return !w.forgotten(s.floor) && !(w.removed && mutant.On("removal-forgotten"))
+		return !w.forgotten(s.floor)
 	})
 }
 

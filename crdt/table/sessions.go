@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Limits bound what a shard accepts from clients. What peers send was checked in their region and is always accepted.
@@ -114,7 +113,7 @@ func (s *Sessions) Admit(id ID, now int64, l Limits) (held bool, err error) {
 		return false, fmt.Errorf("%w: no operation is named %s", ErrOperation, id)
 	case born >= s.ids.floor && s.ids.has(id):
 		return true, nil
-	case born < s.closed && !mutant.On("expired-session-taken"):
+	case born < s.closed:
 		return false, fmt.Errorf("%w: %s was born %d ms before those that live", ErrExpired, id.Session, s.closed-born)
 	}
 	if err := checkAhead(born, now, l.MaxAhead); err != nil {

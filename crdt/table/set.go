@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Set is an observed-remove set: the inserts that are in it, and which inserts it has ever seen. An insert that was seen
@@ -44,9 +43,6 @@ func (s *Set) Apply(o *Op) bool {
 		if s.seen.add(id) {
 			unseen++
 		}
-	}
-	if o.Kind == Remove && mutant.On("remove-takes-unseen") {
-		kept = nil
 	}
 	added := o.Kind == Insert && s.seen.add(o.ID)
 	if added {

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrActor marks an actor that has already written. Its number can't be reused for another history.
@@ -21,9 +19,6 @@ type Actor uint64
 
 // ActorOf returns the actor of a member with random bits, of which the 48 highest count.
 func ActorOf(member uint16, random uint64) Actor {
-	if mutant.On("actor-of-the-last-start") {
-		random = 0
-	}
 	return Actor(max(random>>16, 1)<<16 | uint64(member))
 }
 
@@ -50,7 +45,7 @@ type Tips map[Actor]Tip
 // Begin starts the history of a new actor on a copy: its first entry closes what lies below the copy's floor. It fails with
 // ErrActor if the actor has a tip already.
 func (m Tips) Begin(a Actor, floor int64) (Tip, error) {
-	if _, used := m[a]; used && !mutant.On("actor-used-twice") {
+	if _, used := m[a]; used {
 		return Tip{}, fmt.Errorf("begin as actor %d: %w", a, ErrActor)
 	}
 	return m.Take(a, floor, 0), nil

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // mayClaim reports whether the member may own: if it wins, it holds all that is confirmed. That is so for a copy. One that is
@@ -82,7 +81,7 @@ func (x *step) count() {
 	votes := 1 + lists.Count(x.peers, func(p peer) bool { return p.voted && c.votes(p.id) })
 	switch {
 	case votes < c.Majority():
-	case !c.copies(x.Record.Self) && !x.allDataVoters(func(p peer) bool { return p.voted }) && !mutant.On("behind-wins-by-a-majority"):
+	case !c.copies(x.Record.Self) && !x.allDataVoters(func(p peer) bool { return p.voted }):
 	case x.phase == Asking:
 		x.requestVotes(Claiming, x.epoch, 0)
 	default:
@@ -93,7 +92,7 @@ func (x *step) count() {
 // claimed answers a claim or a pre-vote. It applies Raft's election restriction, and refuses to break a lease.
 func (x *step) claimed(m Message) {
 	r := &x.Record
-	last := !m.EntryID.Less(r.LastID()) || mutant.On("votes-for-a-shorter-log")
+	last := !m.EntryID.Less(r.LastID())
 	may := r.Last > 0 && m.Epoch > r.Promised && m.Epoch.Owner() == m.From && x.breaksNoLease(m.From, m.Released)
 	ok := may && last && m.Number >= x.confirmedConfig().Number
 	reply := Message{Kind: PreVote, To: m.From, OK: ok, Epoch: m.Epoch}
@@ -156,7 +155,7 @@ func (x *step) raise(above Epoch) error {
 	switch {
 	case !x.mayClaim():
 		return ErrOut
-	case !x.alone() && !mutant.On("raised-beside-others"):
+	case !x.alone():
 		return ErrNotAlone
 	case above.Next(x.Record.Self) <= above:
 		return fmt.Errorf("no epoch is left above %v", above)

@@ -1,7 +1,5 @@
 package election
 
-import "github.com/watershed-db/watershed/internal/mutant"
-
 // lead is what an owner does at every tick.
 func (x *step) lead() {
 	if x.Checking() {
@@ -58,17 +56,14 @@ func (x *step) granted(m Message) {
 		return
 	}
 	switch {
-	case m.OK && m.Term == x.set.Lease && m.Stamp <= x.now && (m.Led == x.led || mutant.On("grant-to-its-predecessor")):
+	case m.OK && m.Term == x.set.Lease && m.Stamp <= x.now && m.Led == x.led:
 		stamp := m.Stamp
-		if mutant.On("lease-from-the-answer") {
-			stamp = x.now
-		}
 		if !p.leased || p.stamp < stamp {
 			p.leased, p.stamp = true, stamp
 		}
 	case !m.OK && m.Promised > x.epoch && m.Promised != x.check.epoch && x.config().votes(m.From):
 		x.overtaken()
-	case !m.OK && m.Promised < x.epoch && !mutant.On("idle-owner-asks-nothing"):
+	case !m.OK && m.Promised < x.epoch:
 		p.told = 0 // it may be on old disks: resend finds that out, even if nothing is written
 	}
 }
@@ -111,9 +106,7 @@ func (x *step) handOver() {
 		return
 	}
 	to, last := p.id, r.LastID()
-	if mutant.On("flip-before-the-drain-ends") {
-		last = r.entryIDAt(p.match)
-	} else if p.lost || p.next <= r.Last || p.match+x.set.Batch < r.Last {
+	if p.lost || p.next <= r.Last || p.match+x.set.Batch < r.Last {
 		return
 	}
 	given := x.epoch

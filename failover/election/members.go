@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // settled reports whether a change of members may be begun: the last control entry is of the owner's epoch and agreed on.
@@ -48,7 +47,7 @@ func (x *step) reconfigure() {
 			copies++
 		}
 	}
-	if silent != nil && copies < c.Need() && voters >= c.Majority() && (x.confirmed < x.Record.Last || mutant.On("alone-for-nothing")) {
+	if silent != nil && copies < c.Need() && voters >= c.Majority() && x.confirmed < x.Record.Last {
 		m := *silent
 		m.Behind = true
 		x.change(c.with(m))
@@ -68,11 +67,10 @@ func (x *step) readmit() bool {
 		p := &x.peers[i]
 		m, ok := c.Find(p.id)
 		switch {
-		case mutant.On("forgetful-for-good"):
 		case !p.lost || !ok:
 		case m.Joining:
 			*p = peer{id: p.id, next: x.Record.Last + 1, heard: p.heard}
-		case c.Majority() == voters && !mutant.On("one-of-two-lost-for-good"):
+		case c.Majority() == voters:
 			x.beginCheck(x.next(), true)
 			return true
 		default:
@@ -94,7 +92,7 @@ func (x *step) caughtUp(id MemberID) bool {
 	if p == nil || p.match >= min(x.confirmed, end) {
 		return p != nil
 	}
-	if p.match < p.round.end || mutant.On("counts-when-level-alone") {
+	if p.match < p.round.end {
 		return false
 	}
 	short := p.round.end > 0 && p.known-p.round.began <= x.set.Resend
@@ -259,7 +257,7 @@ func (s *State) Cost(ids []MemberID, now time.Duration) (Cost, error) {
 	voters, copies := Config{Members: lists.Filter(c.Members, func(m Member) bool { return slices.Contains(ids, m.ID) })}.count()
 	self, _ := c.Find(s.Record.Self)
 	// Another member may have owned the shard under an epoch unknown here, such as a region that left this one out.
-	passed := s.Record.Promised > s.Record.LastID().Epoch && !mutant.On("left-out-and-sure")
+	passed := s.Record.Promised > s.Record.LastID().Epoch
 	unsure := self.Behind || s.Conceded() || passed || s.confirmedConfig().Number != c.Number
 	for _, p := range s.peers {
 		unsure = unsure || next.votes(p.id) && p.would != willing // it may know more

@@ -3,8 +3,6 @@ package election
 import (
 	"cmp"
 	"slices"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Control is an entry that decides who takes part: the first of an epoch, or a change of configuration. Witnesses hold only
@@ -200,7 +198,7 @@ func (r *Record) Apply(c Command) Result {
 }
 
 func (r *Record) append(w Write) Result {
-	if w.Epoch < r.Promised && !mutant.On("append-below-the-promise") {
+	if w.Epoch < r.Promised {
 		return Result{Code: Refused}
 	}
 	if w.Prev.Position < r.Confirmed {
@@ -231,9 +229,6 @@ func (r *Record) append(w Write) Result {
 			return Result{Code: Broken}
 		}
 		out.Cut = Range{at, r.Last}
-		if mutant.On("ledger-misses-the-last") {
-			out.Cut.To--
-		}
 		r.Last = at - 1
 	}
 	if at > 0 || w.Last > r.Last {

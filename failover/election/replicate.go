@@ -1,10 +1,6 @@
 package election
 
-import (
-	"slices"
-
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "slices"
 
 // write appends to the owner's own log.
 func (x *step) write(w Write) {
@@ -175,7 +171,7 @@ func (x *step) entries(m Message) {
 func (x *step) handleDivergence(refusal Message) {
 	switch {
 	case x.phase == Out:
-	case refusal.Epoch < x.Record.Promised || mutant.On("parted-and-stays"):
+	case refusal.Epoch < x.Record.Promised:
 		x.send(refusal)
 	default:
 		x.leave()
@@ -237,7 +233,7 @@ func (r *Record) agree(limit EntryID) EntryID {
 // lacks reports whether a member that may agree with this log up to an entry can't hold it up to a position: its log is shorter, or
 // has entries of an earlier epoch there.
 func (r *Record) lacks(agreed EntryID, held Position) bool {
-	return agreed.Position < held || held >= r.Base && agreed.Epoch < r.entryIDAt(held).Epoch && !mutant.On("lost-only-if-shorter")
+	return agreed.Position < held || (held >= r.Base && agreed.Epoch < r.entryIDAt(held).Epoch)
 }
 
 // acked handles a peer's report of what it holds.
@@ -288,7 +284,7 @@ func (x *step) advance() {
 	end := x.Record.Last
 	for i := len(list) - 1; i >= 0; i-- {
 		c := list[i]
-		if c.EntryID.Epoch != x.epoch && !mutant.On("confirms-older-epochs") {
+		if c.EntryID.Epoch != x.epoch {
 			return
 		}
 		if p := min(end, x.copied(c.Config)); p >= c.EntryID.Position && x.agreed(i) {
@@ -305,9 +301,6 @@ func (x *step) advance() {
 // agreed reports whether a control entry is held by a majority of both the old and the new voters.
 func (x *step) agreed(i int) bool {
 	c := x.Record.Control[i]
-	if mutant.On("alone-without-a-word") {
-		return true
-	}
 	if x.confirmed >= c.EntryID.Position {
 		return true // confirmed by members that may have been left out since
 	}
@@ -329,8 +322,6 @@ func (x *step) copied(c Config) Position {
 	for _, m := range c.Members {
 		if m.copies() {
 			list = append(list, x.match(m.ID))
-		} else if m.Role == Witness && mutant.On("witness-counted-as-a-copy") && x.match(m.ID) == x.end(m.ID) {
-			list = append(list, x.Record.Last)
 		}
 	}
 	if len(list) < c.Need() {

@@ -3,8 +3,6 @@ package election
 import (
 	"slices"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // MaxLeap bounds Anew.Leap.
@@ -28,9 +26,6 @@ func (s *State) Unsure() bool { return s.leap > 0 || s.Checking() }
 // next returns the epoch to claim.
 func (x *step) next() Epoch {
 	leap := max(1, x.leap)
-	if mutant.On("claims-a-forgotten-epoch") {
-		leap = 1
-	}
 	return EpochOf(max(x.Record.Promised, x.seen).Counter()+leap, x.Record.Self)
 }
 
@@ -44,10 +39,10 @@ func (x *step) distrustRecord(leap uint64) {
 		if x.member(x.Record.Self).Role == Data {
 			x.leap = leap
 		}
-	case !mutant.On("trusts-old-disks"):
+	default:
 		x.leap = leap
 		// Nobody else need hold what it has confirmed alone, so nobody could say that it has forgotten some.
-		x.beginCheck(x.next(), x.config().Need() == 1 && !mutant.On("alone-keeps-its-epoch"))
+		x.beginCheck(x.next(), x.config().Need() == 1)
 	}
 }
 
@@ -78,7 +73,7 @@ func (x *step) ownsAlone() bool {
 
 // skip moves an owner to a later epoch, if it is the only voter.
 func (x *step) skip(leap uint64) {
-	if !x.ownsAlone() || !x.mayClaim() || mutant.On("alone-under-its-old-epoch") {
+	if !x.ownsAlone() || !x.mayClaim() {
 		return
 	}
 	x.moveTo(EpochOf(max(x.Record.Promised, x.seen).Counter()+leap, x.Record.Self))
@@ -88,10 +83,6 @@ func (x *step) skip(leap uint64) {
 // promise and that entry its region would not own the shard, and would resend all rows afterwards.
 func (x *step) moveTo(e Epoch) {
 	x.follow()
-	if mutant.On("anew-by-a-promise") {
-		x.requestVotes(Claiming, e, 0)
-		return
-	}
 	x.epoch = e
 	x.begin()
 }
@@ -168,7 +159,7 @@ func (x *step) decide() {
 	switch {
 	case c.claims:
 		x.moveTo(c.epoch)
-	case !c.renew && (all || mutant.On("a-majority-keeps-the-epoch")):
+	case !c.renew && all:
 		x.check, x.leap = check{}, 0
 		x.lead()
 	case all || c.due > 0 && x.now >= c.due:

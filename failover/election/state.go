@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Phase is where a member is in the life of an epoch.
@@ -112,9 +111,6 @@ func Lead(r Record, set Settings, led uint64, now time.Duration) State {
 	if r.Promised > 0 {
 		s.claimAt += set.ClaimAfter
 		s.held, s.heldTill = r.Promised, now+set.Longest
-		if mutant.On("grant-forgotten-by-the-next-leader") {
-			s.heldTill = now
-		}
 	}
 	s.updatePeers(now)
 	if last := r.LastID(); r.Promised.Owner() == r.Self && last.Epoch == r.Promised && r.Config().copies(r.Self) {
@@ -225,9 +221,7 @@ func (s *State) Leased() (time.Duration, bool) {
 	}
 	slices.Sort(stamps)
 	till := stamps[len(stamps)-others] + s.set.Lease
-	if !mutant.On("margin-forgotten") {
-		till -= s.set.Margin
-	}
+	till -= s.set.Margin
 	return till, true
 }
 
@@ -245,7 +239,7 @@ func (s *State) begun() bool {
 	if s.phase != Owning || s.Record.Promised != s.epoch || s.Checking() {
 		return false
 	}
-	return s.confirmed >= s.first || mutant.On("serves-before-an-entry-of-its-own")
+	return s.confirmed >= s.first
 }
 
 // Confirmed returns the position up to which writes of `quorum` durability are acknowledged. It depends on no clock.

@@ -3,8 +3,6 @@ package election
 import (
 	"slices"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // step is one Step in progress.
@@ -179,7 +177,7 @@ func (x *step) removed(m Message) {
 		return
 	}
 	x.follow()
-	if m.Promised > r.Promised && !mutant.On("left-out-and-owns") {
+	if m.Promised > r.Promised {
 		x.command(Command{Kind: Promise, Epoch: m.Promised})
 	}
 	x.leave()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // MaxReason bounds an operator's reason for discarding a ledger entry, in bytes.
@@ -132,7 +131,7 @@ func (l *Log) find(index string) (n uint64, c conflict, ok bool) {
 // resolveApplied removes an operation from the ledger because it was applied. An operation whose comparison failed stays in the
 // ledger: its client may have been told earlier that it had been applied.
 func (l *Log) resolveApplied(id ID) {
-	if l.local.kept > 0 && !mutant.On("ledger-keeps-what-stands") {
+	if l.local.kept > 0 {
 		l.removeConflictByID(id)
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrState says that what is stored contradicts itself, or what is asked of it. That means a bug or corruption.
@@ -146,9 +145,7 @@ func (l *Log) replace(full string, old, value []byte) {
 	if old == nil && value == nil {
 		return
 	}
-	if key[0] != keyRow || !mutant.On("before-image-missing") || len(l.before) > 0 {
-		l.before = append(l.before, change{key, old})
-	}
+	l.before = append(l.before, change{key, old})
 	l.head.count(key, old, -1)
 	l.head.count(key, value, 1)
 	l.set(full, value)

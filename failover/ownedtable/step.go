@@ -3,7 +3,6 @@ package ownedtable
 import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // MaxStepKey bounds the keys of a Step: eight bytes followed by a client's key. Their rows never expire, so nothing more is
@@ -42,7 +41,7 @@ func (r *reader) step(o *Op) {
 // recomputes it.
 func (l *Log) step(op Op, at election.EntryID) Result {
 	old, stored := l.row(rowKey(op.Table, op.Key))
-	if !op.Expect.met(old, stored && old.live(l.head.Time)) && !mutant.On("fold-step-unguarded") {
+	if !op.Expect.met(old, stored && old.live(l.head.Time)) {
 		return Result{Code: CompareFailed, At: at}
 	}
 	for _, s := range op.Sets {

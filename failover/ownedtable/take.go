@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // LogEntry is an entry of the owned log. A control entry has no payload.
@@ -88,7 +87,7 @@ func (l *Log) admit(id ID) (Code, *Result) {
 	if id.Sequence > last && id.Sequence+Window > last && !closed { // it has no result, and looking for one would go through the whole database
 		return Applied, nil
 	}
-	if b := l.get(l.state(resultKey(id))); b != nil && !mutant.On("retry-doubled") {
+	if b := l.get(l.state(resultKey(id))); b != nil {
 		r, err := DecodeResult(b)
 		l.fail(err)
 		return 0, &r
@@ -290,7 +289,7 @@ func (l *Log) Cut(from election.Position, by election.Epoch) {
 		for n := len(i.changes) - 1; n >= 0; n-- {
 			l.restore(i.changes[n])
 		}
-		if i.applied && (p != from || !mutant.On("ledger-entry-lost")) {
+		if i.applied {
 			l.enter(p, e, i, by)
 		}
 		l.local.last = p - 1
@@ -310,9 +309,6 @@ func (l *Log) Yield(from election.Position, by election.Epoch) {
 
 // restore sets a key of the state to what it was.
 func (l *Log) restore(c change) {
-	if c.key[0] == keyResult && mutant.On("session-outcome-not-rolled-back") {
-		return
-	}
 	if c.key[0] == keyRow && deletedRow(c.value) {
 		if r, err := decodeRow(c.value); err != nil {
 			l.fail(err)

@@ -5,8 +5,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Pool leases numbered connections. A target gets at most half of what the others leave, and one connection after a failure. The targets
@@ -103,7 +101,7 @@ func (p *Pool) forget(t *target) {
 func (p *Pool) grant() {
 	for i := 0; i < len(p.turns) && len(p.free) > 0; {
 		t, last := p.turns[i], len(p.free)-1
-		if (t.held > last || t.held == p.each || t.held > 0 && t.failing) && !mutant.On("one-topic-takes-all-connections") {
+		if t.held > last || t.held == p.each || t.held > 0 && t.failing {
 			i++
 			continue
 		}

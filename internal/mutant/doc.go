@@ -1,5 +1,3 @@
-// Package mutant switches seeded bugs on, so that tests can show that they would see them. Without the build tag
-// `mutant` every switch is a constant false and costs nothing; with it, the environment variable WATERSHED_MUTANT names
-// the one that is on. The switch of a safety rule stands beside the code that keeps it, and others stand in
-// jepsen/mutants.overlay. jepsen/mutants.md lists them all.
+// Package mutant switches seeded bugs on. Only overlays and tests import it; see jepsen/mutants.md. With the build tag `mutant`,
+// the environment variable WATERSHED_MUTANT names the bug that is on.
 package mutant

@@ -8,8 +8,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/encoding/httpbinding"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Move gives an object of at most 5 GiB another key, or fails with ErrNotFound. The store copies it, so half an object is never
@@ -23,7 +21,7 @@ func (s *S3) Move(ctx context.Context, from, to string) error {
 	if err == nil {
 		return s.deleteSome(ctx, []string{from})
 	}
-	if err = s.fail("move", from, err); !errors.Is(err, ErrNotFound) || mutant.On("failed-copy-is-a-move") {
+	if err = s.fail("move", from, err); !errors.Is(err, ErrNotFound) {
 		return err
 	}
 	// Callers take a missing object for one that was moved, so the store must say it of the object itself.

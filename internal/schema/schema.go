@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Bounds of a schema together with everything that it refers to.
@@ -75,7 +74,7 @@ func ParseFirst(format Format, files []File) (*Schema, error) { return parse(for
 
 // First returns a writer's schema for a job that has pinned version 1.
 func (s *Schema) First() *Schema {
-	if s.first == nil || mutant.On("schema-version-forgotten") {
+	if s.first == nil {
 		return s
 	}
 	return s.first()

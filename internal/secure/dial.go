@@ -11,8 +11,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // errNoTLS says that the other end answered a handshake in plain text.
@@ -66,9 +64,6 @@ func (id *Identity) introduce(c *conn, region string) error {
 		return Refusal{errors.New("the other end is not a node: does a proxy terminate TLS on the way?")}
 	}
 	id.know(c, k, state.PeerCertificates, x509.ExtKeyUsageServerAuth)
-	if mutant.On("any-region-dialled") {
-		region = ""
-	}
 	if c.peer.Refused != nil {
 		return c.exchange(c.peer.Refused)
 	}

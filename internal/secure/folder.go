@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // The files of a Folder. The first three are named as in a Kubernetes Secret.
@@ -115,9 +113,6 @@ func (h holdings) isNode(chain []*x509.Certificate) error {
 	name, err := ParseName(uri)
 	if err != nil {
 		return fmt.Errorf("%w; if it is a node's, list it in the file %s", err, NodesFile)
-	}
-	if mutant.On("token-given-to-anybody") {
-		return nil
 	}
 	return name.Is(Name{Role: Node})
 }

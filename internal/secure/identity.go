@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Options says who a process is, and whom it trusts.
@@ -98,9 +97,6 @@ func (id *Identity) parse(contents [][]byte) (k *keys, err error) {
 // judge returns who a chain belongs to, and a time at which it was valid.
 func (k *keys) judge(chain []*x509.Certificate, use x509.ExtKeyUsage, now time.Time) (Name, time.Time, error) {
 	name, misnamed := k.names.Of(chain[0].URIs)
-	if name.Deployment != "" && mutant.On("other-deployment-accepted") {
-		misnamed = nil
-	}
 	var grace time.Duration
 	if name.Role == Node {
 		grace = Grace
@@ -163,7 +159,7 @@ func (id *Identity) Look(revoked bool) {
 			if now.Sub(c.began) > refusedFor {
 				c.Close()
 			}
-		} else if err := id.stands(c, k, now, changed || revoked); err != nil && !mutant.On("connections-not-judged-again") {
+		} else if err := id.stands(c, k, now, changed || revoked); err != nil {
 			if id.refusals.Due("closed " + err.Error()) {
 				id.o.Logger.Warn("closed a connection", "with", c.peer.Remote, "reason", err)
 			}

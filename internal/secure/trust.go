@@ -11,8 +11,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (
@@ -84,9 +82,6 @@ func parsePair(certFile, keyFile string, cert, key []byte) (*tls.Certificate, []
 // grace ago. It returns a time at which it was valid.
 func (a authorities) verify(chain []*x509.Certificate, use x509.ExtKeyUsage, now time.Time, grace time.Duration) (time.Time, error) {
 	leaf := chain[0]
-	if mutant.On("ended-certificate-accepted") {
-		grace = 100 * Grace
-	}
 	switch {
 	case leaf.NotBefore.After(now.Add(Leeway)):
 		return now, fmt.Errorf("the certificate %s begins only at %s: compare the clocks of the machines", describe(leaf), stamp(leaf.NotBefore))
@@ -127,7 +122,7 @@ func (a authorities) verifyAt(chain []*x509.Certificate, use x509.ExtKeyUsage, a
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: a.pool, Intermediates: between, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{use}})
 	var invalid x509.CertificateInvalidError
 	switch {
-	case err == nil || mutant.On("any-authority-accepted"):
+	case err == nil:
 		return nil
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return fmt.Errorf("the certificate %s is signed by %.100q, which is not among the authorities of %s", describe(leaf), leaf.Issuer.CommonName, a.file)

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/log"
 )
@@ -63,9 +62,6 @@ type chain struct {
 }
 
 func (a *Archive) chain(p log.Partition, id log.TopicID) chain {
-	if mutant.On("archive-mixes-topics") {
-		id = log.TopicID{}
-	}
 	return chain{a, fmt.Sprintf("%s/%s/%s/%d/", a.region, p.Topic, id, p.Index)}
 }
 
@@ -116,7 +112,7 @@ func (c chain) load(ctx context.Context, from int64, f *file) error {
 
 // owns refuses a file that was written for another place.
 func (c chain) owns(s summary, from int64) error {
-	if (s.Log != c.prefix || s.From != from) && !mutant.On("archive-trusts-names") {
+	if s.Log != c.prefix || s.From != from {
 		return fmt.Errorf("%w: it was written as %.300q", errDamaged, s.Log+fileName(s.From))
 	}
 	return nil

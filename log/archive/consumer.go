@@ -10,9 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -126,9 +124,6 @@ func (c *consumer) follow(ctx context.Context, s *stream, at *cursor) {
 			return
 		}
 		pos := at.at
-		if mutant.On("archive-hands-over-no-hash") {
-			pos.Last = crdt.Hash{}
-		}
 		var err error
 		at, err = c.route(ctx, s, pos)
 		if errors.Is(err, log.ErrTopicReplaced) { // as the cluster's consumer says it
@@ -155,9 +150,6 @@ func (c *consumer) readFile(ctx context.Context, s *stream, at *cursor) bool {
 		return false
 	}
 	p.Batch = log.Batch{Partition: s.partition, Records: records, Start: p.file.From, End: at.span.End, Next: at.at.Read}
-	if mutant.On("archive-ends-the-log") {
-		p.End = p.Next
-	}
 	c.push(p)
 	return true
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -26,11 +25,11 @@ func (c *cursor) next(ctx context.Context, f *file, limit int) ([]log.Record, er
 		return nil, err
 	}
 	read := max(c.at.Offset, c.at.Read)
-	if f.Lost && needs(c.at) < f.Next && !mutant.On("archive-skips-a-loss") {
+	if f.Lost && needs(c.at) < f.Next {
 		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, as the archive's file %s says",
 			log.ErrRecordsGone, f.From, f.Next-1, c.path(f.From))
 	}
-	if !f.Lost && read <= f.Next && !c.follows(f.lastBelow(read)) && !mutant.On("archive-last-not-compared") {
+	if !f.Lost && read <= f.Next && !c.follows(f.lastBelow(read)) {
 		return nil, fmt.Errorf("%w: the archive's file %s has another record at %d", log.ErrRewritten, c.path(f.From), c.at.Offset-1)
 	}
 	records, next := f.records[f.search(read):], f.Next
@@ -43,9 +42,7 @@ func (c *cursor) next(ctx context.Context, f *file, limit int) ([]log.Record, er
 		last := linkTo(&records[n-1])
 		c.at.Offset, c.at.Last = last.After, crdt.Hash(last.Hash)
 	}
-	if !mutant.On("archive-gap-is-a-hole") {
-		c.at.Read = max(c.at.Read, next)
-	}
+	c.at.Read = max(c.at.Read, next)
 	return records, nil
 }
 

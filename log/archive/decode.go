@@ -11,7 +11,6 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -44,7 +43,7 @@ func (f *file) decode(content []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	if f.PagesEnd > len(content) || checksum(content[:f.PagesEnd]) != f.Checksum && !mutant.On("archive-pages-unchecked") {
+	if f.PagesEnd > len(content) || checksum(content[:f.PagesEnd]) != f.Checksum {
 		return fmt.Errorf("%w: its checksum differs", errDamaged)
 	}
 	pages, err := f.decompress(content[len(magic):f.PagesEnd])

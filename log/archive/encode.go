@@ -9,7 +9,6 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -115,7 +114,7 @@ func appendRow(row parquet.Row, r *log.Record, version int) parquet.Row {
 }
 
 func nullable(b []byte, repetition, definition, column int) parquet.Value {
-	if b == nil || len(b) == 0 && mutant.On("archive-empty-is-null") {
+	if b == nil {
 		return parquet.NullValue().Level(repetition, definition-1, column)
 	}
 	return parquet.ByteArrayValue(b).Level(repetition, definition, column)

@@ -14,7 +14,6 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -118,7 +117,7 @@ func parseFooter(end []byte) (summary, error) {
 	for _, p := range footer.Pairs {
 		pairs[p.Key] = p.Value
 	}
-	if pairs[checksumKey] != checksumText(pairs[summaryKey]) && !mutant.On("archive-footer-unchecked") {
+	if pairs[checksumKey] != checksumText(pairs[summaryKey]) {
 		return summary{}, fmt.Errorf("%w: its footer has no summary, or the checksum differs", errDamaged)
 	}
 	return parseSummary(pairs[summaryKey])

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -158,7 +157,7 @@ func (l *Log) Seek(ctx context.Context, topic string, t int64) (map[log.Partitio
 	_, earlier, err := l.search(ctx, topic, func(c chain, list index, p log.Partition, span log.Span) (int64, error) {
 		offset, stamped, err := c.seekTime(ctx, list, t, span.Start)
 		// What the archive lacks at its end is taken to be older than the cluster's first record.
-		if !stamped && (offset >= span.Start || found[p] > span.Start) || mutant.On("archive-not-searched") {
+		if !stamped && (offset >= span.Start || found[p] > span.Start) {
 			return found[p], err
 		}
 		return offset, err

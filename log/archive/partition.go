@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/log"
 )
@@ -111,7 +110,7 @@ func (w *Writer) extend(ctx context.Context, from log.Cluster, c chain, p *parti
 		return err
 	}
 	err = c.store.create(ctx, c.key(d.From), content)
-	if errors.Is(err, objects.ErrExists) && !mutant.On("archive-loser-keeps-its-end") {
+	if errors.Is(err, objects.ErrExists) {
 		p.last, err = c.summary(ctx, d.From)
 		return err
 	}
@@ -149,13 +148,13 @@ func (d *draft) gather(ctx context.Context, span log.Span, limit int) error {
 			return err
 		}
 		// Only a check after the fetch shows that its records continue the earlier ones.
-		if _, err := d.from.Check(ctx, d.position(d.partition, d.id)); err != nil && !mutant.On("archive-origin-unchecked") {
+		if _, err := d.from.Check(ctx, d.position(d.partition, d.id)); err != nil {
 			return err
 		}
 		if next <= at {
 			return fmt.Errorf("%w: it ends at %d, and ended at %d before", log.ErrDoubtful, at, span.End)
 		}
-		if len(records) > 0 && records[0].Offset < d.Next && !mutant.On("archive-gap-not-read-again") {
+		if len(records) > 0 && records[0].Offset < d.Next {
 			return fmt.Errorf("%w: it has a record at %d, where it had none", log.ErrRewritten, records[0].Offset)
 		}
 		n := 0

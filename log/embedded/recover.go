@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // How kfake keeps a partition: segments of Kafka's record batches, named by their first offset, each with an index of entries of a fixed size;
@@ -42,7 +40,7 @@ func finish(dir string, decided *decision) error {
 	if err != nil {
 		return err
 	}
-	if decided != nil && (epochs[decided.Producer] != decided.Epoch || mutant.On("decision-forgotten")) {
+	if decided != nil && epochs[decided.Producer] != decided.Epoch {
 		decided = nil // it was carried out, or refused
 	}
 	partitions, err := filepath.Glob(filepath.Join(dir, "partitions", "*"))

@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -152,9 +151,6 @@ func (c *Client) fetchOnce(ctx context.Context, p log.Partition, offset int64, b
 		Offset: offset, IsolationLevel: kgo.ReadCommitted(), Topic: p.Topic, Partition: p.Index,
 	}, rp, kgo.DefaultDecompressor(), nil)
 	if fp.Err == nil && next <= offset && (fp.LastStableOffset < 0 || fp.LastStableOffset > offset) {
-		if mutant.On("silence-is-no-record") {
-			return fp, offset + 1, nil
-		}
 		return fp, 0, errEmptyFetch
 	}
 	return fp, next, fp.Err

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -56,9 +55,6 @@ func (c *Client) begin(ctx context.Context, pos log.Position) (log.TopicID, int6
 }
 
 func (c *Client) check(ctx context.Context, pos log.Position) (log.TopicID, error) {
-	if mutant.On("markers-read-forgotten") {
-		pos.Read = 0
-	}
 	topic, err := c.topic(ctx, pos.Topic)
 	if err != nil {
 		return log.TopicID{}, err
@@ -102,7 +98,7 @@ func (c *Client) checkLast(ctx context.Context, pos log.Position, id log.TopicID
 		return err
 	}
 	var h crdt.Hasher
-	if r.Hash(&h) != pos.Last && !mutant.On("last-record-not-compared") {
+	if r.Hash(&h) != pos.Last {
 		return fmt.Errorf("%w: another record stands at %d", log.ErrRewritten, pos.Offset-1)
 	}
 	return nil

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -100,7 +99,7 @@ func (t *Transactor) cursorTopics(ctx context.Context, topic string) ([]string, 
 	}
 	list := []string{to}
 	for _, other := range []string{topic, CursorTopic} {
-		if _, lies := t.cursors[other]; lies && other != to && !mutant.On("old-cursor-stays") {
+		if _, lies := t.cursors[other]; lies && other != to {
 			list = append(list, other)
 		}
 	}

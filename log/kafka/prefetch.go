@@ -3,7 +3,6 @@ package kafka
 import (
 	"context"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -68,7 +67,7 @@ func (t *Transactor) stage(ctx context.Context, topic, cursor string) (beside []
 	} else {
 		beside, err = t.cursorTopics(ctx, topic)
 	}
-	if err != nil || e != nil && (e.cursor == cursor || mutant.On("early-cursor-stays")) {
+	if err != nil || e != nil && e.cursor == cursor {
 		return beside, err
 	}
 	t.open = true

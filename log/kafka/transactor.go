@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -140,9 +139,6 @@ func asTransactorError(ctx context.Context, err error) error {
 
 // step does something with the transaction's records, unless anything has failed before. So no commit follows a record that may be missing.
 func (t *Transactor) step(ctx context.Context, do func(context.Context) error) error {
-	if mutant.On("commit-after-a-refused-batch") && t.err != nil {
-		t.err, t.flight = nil, nil
-	}
 	if t.err == nil {
 		t.err = context.Cause(ctx)
 	}
@@ -154,9 +150,6 @@ func (t *Transactor) step(ctx context.Context, do func(context.Context) error) e
 
 // Commit implements log.Transactor. It stores the cursor beside partition 0 of its topic, or of CursorTopic.
 func (t *Transactor) Commit(ctx context.Context, c log.Cursor) error {
-	if mutant.On("cursor-behind") && t.prefetched == nil {
-		_ = t.CommitRecords(ctx) // the next step has its error
-	}
 	if err := t.step(ctx, t.flush); err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka/bypass"
 	"github.com/watershed-db/watershed/log/kafka/internal/cache"
@@ -150,8 +149,7 @@ func (u *unpacker) answer(ask cache.Ask, p *kmsg.FetchResponseTopicPartition, li
 		}
 	}()
 	// If the limit of a whole request cuts a partition short, kfake leaves out which of its transactions were aborted.
-	if live && next < a.End && slices.ContainsFunc(fp.Records, func(r *kgo.Record) bool { return r.Attrs.IsTransactional() }) &&
-		!mutant.On("cut-transactions-are-read") {
+	if live && next < a.End && slices.ContainsFunc(fp.Records, func(r *kgo.Record) bool { return r.Attrs.IsTransactional() }) {
 		return a
 	}
 	first, err := u.parts(&a, fp.Records)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -39,7 +38,7 @@ func resumeEncoder(region crdt.RegionID, r Reach) *encoder {
 
 // record appends the entry for the origin's next record. The entry shares the record's bytes, and is valid until reset.
 func (t *encoder) record(to []log.Message, r *log.Record) ([]log.Message, error) {
-	if t.isCopy(r) && !mutant.On("copy-of-a-copy") {
+	if t.isCopy(r) {
 		return to, fmt.Errorf("%w: its record at %d comes from %.100s", ErrCopy, r.Offset, r.Headers[len(r.Headers)-2].Value)
 	}
 	if r.Offset < t.next {

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -181,9 +180,6 @@ func (f *relayFeed) describe(ctx context.Context) (int32, map[string]string, err
 func (f *relayFeed) find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error) {
 	if own != nil {
 		at := own.Position
-		if mutant.On("another-history") {
-			at.Last = crdt.Hash{}
-		}
 		return resumeEncoder(f.Copies.region, *own), at, nil
 	}
 	reach, start, err := f.begin(ctx, p)

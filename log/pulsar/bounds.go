@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/log"
 )
@@ -93,7 +92,7 @@ func (c *Client) askBounds(ctx context.Context, p log.Partition) (b bounds, err 
 		err = c.admin.get(ctx, c.admin.path(b.name)+"/internalStats", &l)
 	}
 	if err == nil {
-		if all || mutant.On("pulsar-ignores-open-transactions") {
+		if all {
 			readable = l.LastConfirmedEntry
 		}
 		b.terminated = l.State == "Terminated"

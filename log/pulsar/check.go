@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -17,7 +16,7 @@ func replaced(id, recorded log.TopicID) error {
 // holds returns nil if reading can begin at an offset.
 func (b bounds) holds(offset int64) error {
 	switch {
-	case offset < b.start && !mutant.On("pulsar-skips-lost-records"):
+	case offset < b.start:
 		return fmt.Errorf("%w: it begins at %d", log.ErrRecordsGone, b.start)
 	case offset > b.written:
 		return fmt.Errorf("%w: it ends at %d", log.ErrTruncated, b.written)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/log"
 )
@@ -181,7 +180,7 @@ func (s *stream) take(ctx context.Context, m *message) error {
 		return err
 	}
 	switch bundled, ok := unbundle(m); {
-	case m.replicated && !mutant.On("pulsar-counts-replicas"):
+	case m.replicated:
 	case ok:
 		for i := range bundled {
 			s.add(&bundled[i])
@@ -210,7 +209,7 @@ func (s *stream) add(r *log.Record) {
 func (s *stream) follows(ctx context.Context, m *message) error {
 	step := m.at.entry - s.last.entry
 	switch same := m.at.ledger == s.last.ledger; {
-	case same && step <= 1, same && step == 2 && s.markers, m.at == s.from, mutant.On("pulsar-believes-gaps"):
+	case same && step <= 1, same && step == 2 && s.markers, m.at == s.from:
 		return nil
 	case !s.fresh:
 		return errAgain

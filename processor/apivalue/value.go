@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -59,7 +58,7 @@ func Read(v *watershedv1.Value) (crdt.Value, error) {
 	if v.GetList() != nil {
 		return readList(v.GetList())
 	}
-	if digits := v.GetDecimal(); digits != "" && !mutant.On("decimal-read-as-its-float") {
+	if digits := v.GetDecimal(); digits != "" {
 		d, ok := crdt.ParseDecimal(digits)
 		if !ok {
 			return crdt.Null(), fmt.Errorf("%.20q is not a decimal of at most %d digits", digits, crdt.MaxDecimalDigits)

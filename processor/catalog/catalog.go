@@ -16,7 +16,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
@@ -71,9 +70,6 @@ func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 		return nil
 	}
 	r, size, err := c.fetch(ctx, id)
-	if errors.Is(err, ErrUnknown) && mutant.On("no-such-id-decides") {
-		r, err = schema.Registered{Refusal: "is unknown"}, nil
-	}
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Add returns a + b, at the greater scale.
@@ -215,7 +214,7 @@ func bigAt(v crdt.Value, scale int) *big.Int {
 // times returns x * y, and whether that fits 63 bits.
 func times(x, y int64) (int64, bool) {
 	hi, lo := bits.Mul64(magnitude(x), magnitude(y))
-	return x * y, hi == 0 && lo < 1<<63 || mutant.On("decimal-product-wraps")
+	return x * y, hi == 0 && lo < 1<<63
 }
 
 func magnitude(i int64) uint64 {
@@ -229,7 +228,7 @@ func magnitude(i int64) uint64 {
 func rounded(x, y int64) int64 {
 	q, rest := x/y, magnitude(x%y)
 	switch {
-	case rest < magnitude(y)-rest || mutant.On("decimals-cut-not-rounded"):
+	case rest < magnitude(y)-rest:
 		return q
 	case (x < 0) != (y < 0):
 		return q - 1

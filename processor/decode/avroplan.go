@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
@@ -53,9 +52,6 @@ func (all *avroPlans) plan(writer, reader *schema.Type, want *schema.Want) *avro
 		return p
 	}
 	p.reader = resolve(writer, reader)
-	if p.reader == nil && mutant.On("misfit-is-read") {
-		p.reader = writer
-	}
 	switch {
 	case p.reader == nil:
 		p.misfit = misfit(want, writer, reader)

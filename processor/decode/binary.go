@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
@@ -133,7 +132,7 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 func (d *Binary) typeOf(record []byte) (t, other *schema.Type, body []byte) {
 	t, written, body := d.last.Schema.TypesOf(record)
 	switch {
-	case d.First || t == written || written == nil || mutant.On("messages-counted-one-way"):
+	case d.First || t == written || written == nil:
 		return t, nil, body
 	case t == nil || t.Kind == schema.Map:
 		return written, nil, body
@@ -150,9 +149,6 @@ func (d *Binary) lookUp(id int32) error {
 		known := false
 		if d.Writers != nil {
 			r, known = d.Writers.Known(id)
-		}
-		if !known && mutant.On("unknown-schema-is-invalid") {
-			return ErrMalformed
 		}
 		if !known {
 			return ErrNotLookedUp

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
@@ -67,7 +66,7 @@ func (d *Connect) Decode(record []byte, row *Row) error {
 		return err
 	}
 	p := d.planOf(record)
-	if p == nil || mutant.On("connect-schema-ignored") {
+	if p == nil {
 		return nil
 	}
 	row.Remark, p.unread = p.remark, record

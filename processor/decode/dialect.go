@@ -11,7 +11,6 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
@@ -120,7 +119,7 @@ func grouped(text []byte) bool {
 // explained.
 func (d *Decimals) Err(end bool) error {
 	switch {
-	case d == nil, mutant.On("decimals-guessed"):
+	case d == nil:
 	case d.comma != "" && d.point != "":
 		return fmt.Errorf(`%w: %s and %s stand in it; declare csv: {decimal: ",", thousands: "."} or the other way round`,
 			ErrDecimals, d.comma, d.point)

@@ -8,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // escapeLen returns the length of the escape sequence that b begins with (both halves of a surrogate pair), 0 if it is
@@ -174,7 +173,7 @@ func (d *JSON) number(b []byte, i int, n *node) int {
 		}
 		exponent = true
 	}
-	if n.digits && !mutant.On("digits-through-a-float") {
+	if n.digits {
 		if v, ok := crdt.ParseDecimal(borrow(b[start:i])); ok {
 			d.row.Values[n.slot], d.row.States[n.slot] = v, Digits
 			return i

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -28,7 +27,7 @@ func decimalOf(b []byte, scale int64, exact bool) (crdt.Value, State) {
 	if len(b) == 0 || len(b) > maxDecimal || scale < -schema.MaxScale || scale > schema.MaxScale {
 		return badDecimal, Unusable
 	}
-	exact = exact && !mutant.On("decimal-becomes-a-float")
+	exact = exact
 	for len(b) > 1 && b[0] == byte(int8(b[1])>>7) { // only repeats the sign
 		b = b[1:]
 	}
@@ -120,7 +119,7 @@ func (s *scan) duration(slot int, b []byte) {
 // 0.10000000149011612. Version 1 takes the latter.
 func (s *scan) float32(slot int, bits uint32) {
 	f := float64(math.Float32frombits(bits))
-	if small := f == math.Trunc(f) && math.Abs(f) <= 1<<24; !small && !s.first && !mutant.On("float-widened") {
+	if small := f == math.Trunc(f) && math.Abs(f) <= 1<<24; !small && !s.first {
 		var text [32]byte
 		f, _ = strconv.ParseFloat(borrow(strconv.AppendFloat(text[:0], f, 'e', -1, 32)), 64) // NaN and infinities stay
 	}
@@ -138,7 +137,7 @@ type timeUnits struct {
 // taken as it is.
 func newTimeUnits(writer, reader schema.Logical, first bool) timeUnits {
 	u := timeUnits{times: 1, by: 1, result: reader}
-	if writer.Unit().From == 0 || mutant.On("unit-change-unnoticed") && !writer.Instant() {
+	if writer.Unit().From == 0 {
 		writer = reader
 	}
 	switch {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
@@ -71,9 +70,7 @@ func (p protoPlanner) field(m *message, writer, reader *schema.Type, want *schem
 		writer = reader // clients don't register all imports
 	}
 	if err := p.misfit(writer, reader, want); err != nil {
-		if !mutant.On("misfit-is-read") {
-			m.misfit = err
-		}
+		m.misfit = err
 		return &protoField{want: want, kind: schema.Unknown}
 	}
 	switch reader.Kind {

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -46,7 +45,7 @@ type whole struct {
 
 // more accounts for one value, and reports whether to write it.
 func (w *whole) more(depth int) bool {
-	if len(w.out)+w.copied > maxWhole && !mutant.On("whole-record-unbounded") {
+	if len(w.out)+w.copied > maxWhole {
 		w.fail(fmt.Errorf("more than %d bytes as JSON", maxWhole))
 	}
 	return w.step(depth)

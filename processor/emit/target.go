@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -45,7 +44,7 @@ func (s Spec) Others() []*job.Job {
 
 // Named returns the generation that rows name, with its tag.
 func (s Spec) Named() (id crdt.GenerationID, tag string) {
-	if s.Began == (crdt.GenerationID{}) || mutant.On("rows-name-their-sender") {
+	if s.Began == (crdt.GenerationID{}) {
 		return s.Generation, s.Tag
 	}
 	return s.Began, s.BeganTag

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 )
 
@@ -115,7 +114,7 @@ func decimal(t *schema.Type, v any) (any, error) {
 	if len(text) > maxDigits {
 		return nil, fmt.Errorf("a decimal of more than %d characters", maxDigits)
 	}
-	if !number.MatchString(text) || quoted && mutant.On("decimal-in-quotes-is-bytes") {
+	if !number.MatchString(text) {
 		printable := !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) && !number.MatchString(text)
 		if printable || t.Kind == schema.Record || strings.ContainsFunc(text, func(r rune) bool { return r > 0xff }) {
 			return nil, fmt.Errorf("%.40q is no decimal: want a number such as 9.90, with or without quotes", text)

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -130,7 +129,7 @@ func formIn(c job.RowColumn, v crdt.Value) crdt.Value {
 // ids stay different.
 func (r *Rows) keyOf(row *job.Row, i int) crdt.Value {
 	v := row.KeyValues[i]
-	if v.Kind() == crdt.KindDecimal && r.keys[i].Type == job.RowAny && v.Canonical().Kind() == crdt.KindDecimal && !mutant.On("long-keys-as-doubles") {
+	if v.Kind() == crdt.KindDecimal && r.keys[i].Type == job.RowAny && v.Canonical().Kind() == crdt.KindDecimal {
 		return crdt.Text(string(v.AppendJSON(nil)))
 	}
 	return v

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // converted returns p with a Convert node over its tree.
@@ -18,9 +17,6 @@ func (p *Program) converted(function string, eval evalFn) *Program {
 func As(p *Program, function, where string) *Program {
 	f := functions[function]
 	eval := call(&Node{Name: function, evaluate: f.evaluate}, []evalFn{p.eval}, where)
-	if mutant.On("values-as-they-stand") {
-		eval = p.eval
-	}
 	out := p.converted(function, eval)
 	out.tree.Time = false
 	out.tree.Type, out.tree.Numbers, out.tree.Texts = f.gives|p.tree.Type&Null, f.numbers, nil

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/decimal"
 )
 
@@ -55,7 +54,7 @@ func (c *compiler) decimal(n *Node, x evalFn) evalFn {
 			d, ok = decimal.Round(v, scale)
 		}
 		switch _, fits := d.Units(); {
-		case ok && (fits || wide || mutant.On("decimal-of-any-size")):
+		case ok && (fits || wide):
 			return d, nil
 		case ok || isNumber(v):
 			return crdt.Value{}, over.of(v)
@@ -66,7 +65,7 @@ func (c *compiler) decimal(n *Node, x evalFn) evalFn {
 
 // padded gives every number of a part of Decimals its scale, whichever argument it comes from.
 func (c *compiler) padded(n *Node, eval evalFn) evalFn {
-	if n.Numbers != Decimals || n.choices() == nil && n.Op != Index || mutant.On("choices-keep-their-scales") {
+	if n.Numbers != Decimals || n.choices() == nil && n.Op != Index {
 		return eval
 	}
 	long := c.fault(n, "%s %s", n.Name, tooLong)
@@ -94,7 +93,7 @@ func operand(n *Node, v crdt.Value) (crdt.Value, bool) {
 	switch {
 	case v.Kind() == crdt.KindDecimal:
 		return v, true
-	case n.Numbers == Written && !mutant.On("literals-stay-floats"):
+	case n.Numbers == Written:
 		return exactly(v, n.Scale)
 	}
 	v, ok := number(v)

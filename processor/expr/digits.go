@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // maxWholeDigits bounds the digits of an integer that SpellsDecimal takes. A longer one is an id, and would lose digits as a number.
@@ -33,7 +32,7 @@ func SpellsDecimal(s string) bool {
 // loosen makes the texts of a field untyped, as those of a CSV file are, if they spell a decimal and the scope is that of Debezium's rows.
 // No schema tells its decimals from other texts.
 func (s Scope) loosen(eval evalFn) evalFn {
-	if !s.Digits || mutant.On("decimal-text-stays-text") {
+	if !s.Digits {
 		return eval
 	}
 	return func(rec []crdt.Value) (crdt.Value, error) {

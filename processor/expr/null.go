@@ -1,9 +1,6 @@
 package expr
 
-import (
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "github.com/watershed-db/watershed/crdt"
 
 // nullWord is the pin of an expression that is the word null alone. Without it, such an expression reads a field of that name.
 const nullWord = "null"
@@ -30,7 +27,7 @@ func equalityOrNull(l, r evalFn, equal func(x, y crdt.Value) bool, negate bool) 
 			return x, err
 		}
 		y, err := r(rec)
-		if err != nil || (x.IsNull() || y.IsNull()) && !mutant.On("sql-null-equals-null") {
+		if err != nil || x.IsNull() || y.IsNull() {
 			return crdt.Null(), err
 		}
 		return crdt.Bool(equal(x, y) != negate), nil

@@ -8,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
@@ -29,7 +28,7 @@ func Pattern(source string) (*regexp.Regexp, *Problem) {
 		tree, err := syntax.Parse(source, syntax.Perl)
 		large = err == nil && sizeOf(tree) > MaxPatternSize
 	}
-	if large && !mutant.On("pattern-unbounded") {
+	if large {
 		return nil, &Problem{At: Whole, What: "the regular expression is too large",
 			Expected: fmt.Sprintf("at most %d bytes, and %d parts with its repetitions written out", MaxPattern, MaxPatternSize)}
 	}

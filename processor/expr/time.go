@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/decimal"
@@ -86,7 +85,7 @@ func (c *compiler) micros(call, arg *Node, eval evalFn) evalFn {
 	texts, _ := times.NewClock("", "", time.UTC)
 	numbers, _ := times.NewClock(unit, "", time.UTC)
 	unitless := c.fault(call, `%s of a number without a unit, as timestamp(x, "ms") has,`, call.Name)
-	timed := arg.timed && !mutant.On("time-of-a-field-ignored")
+	timed := arg.timed
 	fine := arg.Time || functions[call.Name].micros
 	fits := call.Name == "fit_time"
 	return func(rec []crdt.Value) (crdt.Value, error) {

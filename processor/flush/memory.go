@@ -1,7 +1,5 @@
 package flush
 
-import "github.com/watershed-db/watershed/internal/mutant"
-
 // Memory is a worker's memory for batches, as one task sees it. Half of it is divided equally among the tasks. The other half is common:
 // whoever needs more than its share takes it from there. So a task that is stuck stops only those that are above their shares.
 type Memory struct {
@@ -16,9 +14,6 @@ func (m Memory) Share() int64 { return max(m.Limit/2/max(m.Tasks, 1), 1) }
 
 // Full reports whether a task that holds so many bytes has to stop reading.
 func (m Memory) Full(held int64) bool {
-	if mutant.On("one-job-fills-the-memory-of-all") {
-		return m.Used >= m.Limit
-	}
 	return held >= m.Share() && m.Over >= m.Limit/2
 }
 

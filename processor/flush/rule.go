@@ -2,11 +2,7 @@
 // DESIGN.md gives the reasons.
 package flush
 
-import (
-	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "time"
 
 // MaxWait is the longest that the budget holds a batch back. It stays below the 5 s that a read waits for the records that it names:
 // the demands of other regions don't reach this worker.
@@ -76,7 +72,7 @@ func (r *Rule) Due(b Batch) (at time.Time, payer Account) {
 	}
 	if !b.News {
 		deadline = r.EmptyInterval
-	} else if !b.Live || mutant.On("gathers-at-the-end") {
+	} else if !b.Live {
 		deadline = max(r.Interval, backlogWait)
 	}
 	for account, waits := range [accounts]bool{Watches: b.Watched, Followers: b.Followed, Nobody: !b.Watched && !b.Followed} {
@@ -101,7 +97,7 @@ func (r *Rule) dueFor(b Batch, a Account, deadline time.Duration) (time.Time, Ac
 	weight := float64(price(b.Ranges)) / float64(advancePrice)
 	debt := max(r.spent[a].Sub(b.Flushed), 0) // as of Flushed; it falls while the batch ages
 	wait := time.Duration(float64(debt) * weight / (1 + weight))
-	if wait >= MaxWait && !mutant.On("waits-for-the-budget") {
+	if wait >= MaxWait {
 		wait, a = MaxWait, Free
 	}
 	wait = max(wait, deadline)
@@ -115,7 +111,7 @@ func price(ranges int) time.Duration { return advancePrice + time.Duration(range
 
 // Pay charges an account for an Advance with so many ranges.
 func (r *Rule) Pay(now time.Time, a Account, ranges int) {
-	if a == Free || a == Reads && mutant.On("reads-flush-without-bound") {
+	if a == Free {
 		return
 	}
 	if saved := now.Add(-savedFor); r.spent[a].Before(saved) {

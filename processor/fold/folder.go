@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -198,10 +197,10 @@ func (f *Folder) part(w *Work, most int, end int64) *Part {
 		return w.part(nil, end)
 	}
 	n := 1
-	for n < min(most, len(w.Events)) && (w.Events[n].Place < later(w.Events[n-1].Place, keep) || mutant.On("fold-forgets-between-steps-only")) {
+	for n < min(most, len(w.Events)) && w.Events[n].Place < later(w.Events[n-1].Place, keep) {
 		n++
 	}
-	if n < len(w.Events) && !mutant.On("fold-timers-overtake-events") {
+	if n < len(w.Events) {
 		end = w.Events[n].Place
 	}
 	return w.part(w.Events[:n], min(end, later(w.Events[n-1].Place, keep)))

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Progress identifies the events that have been folded: those before their source's offset whose place is before End.
@@ -24,7 +23,7 @@ func Start() Progress { return Progress{End: crdt.MinTime} }
 
 // Has reports whether an event is folded.
 func (p Progress) Has(e *crdt.Event) bool {
-	return e.Place < p.End && (e.Offset < p.Sources[*e.Source].Offset || mutant.On("fold-by-time-alone"))
+	return e.Place < p.End && e.Offset < p.Sources[*e.Source].Offset
 }
 
 // To returns the progress after a step to the given points and end. Where p is already beyond the points, it stays
@@ -46,7 +45,6 @@ func (p Progress) Needs(next Progress) int64 {
 	least := p.End
 	for s, at := range next.Sources {
 		switch before, known := p.Sources[s]; {
-		case mutant.On("fold-misses-what-wakes"):
 		case !known:
 			return crdt.MinTime
 		case at.Offset > before.Offset:
@@ -81,7 +79,7 @@ func (s *Step) Add(key, cell []byte) error {
 	defer s.shed()
 	var w *Work
 	return crdt.EachEvent(cell, func(e crdt.Event) {
-		if !s.To.Has(&e) || s.From.Has(&e) && !mutant.On("fold-takes-a-slot-again") {
+		if !s.To.Has(&e) || s.From.Has(&e) {
 			return
 		}
 		if w == nil {

@@ -9,7 +9,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -123,9 +122,6 @@ func (p *parser) interval(m map[string]strict.Pair, what string, join *plan.Join
 	p.duration(&every, m["every"], what+".every", 1)
 	every = max(every, 1)
 	count := ceilDiv(reach, every) + 1 // the record's own, and those that it reaches
-	if mutant.On("interval-lacks-a-slice") {
-		count = max(count-1, 1)
-	}
 	if count > keyspace.MaxSlices && len(p.Errs) == before {
 		p.Fail(m["every"].Value, "at least "+strict.FormatDuration(ceilDiv(reach, keyspace.MaxSlices-1)), "%s.every cuts the interval into %d slices", what, count)
 	}

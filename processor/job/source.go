@@ -7,7 +7,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -231,7 +230,7 @@ func (p *parser) key(n *yaml.Node, what string, s *scope, in *Input) {
 	case len(names) > MaxKeyParts:
 		p.Fail(n, "", "%s has more than %d parts", what, MaxKeyParts)
 	}
-	if !in.Staged && (!p.job.sqlNulls || mutant.On("sql-key-needs-its-fields")) {
+	if !in.Staged && !p.job.sqlNulls {
 		in.KeyFields = s.required(in.Key)
 	}
 	p.agreeOnKey(n, what, names, nodes, in)

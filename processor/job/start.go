@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -31,7 +30,7 @@ func (j *Job) stageStart() plan.Start {
 	if j.from.Kind != plan.StartAt {
 		return plan.Start{}
 	}
-	if j.Last() == j || mutant.On("stages-start-together") {
+	if j.Last() == j {
 		return plan.Start{Kind: plan.StartAt, Time: plan.FirstWindow(j.Window, j.from.Time)}
 	}
 	next := j.chain[j.number+1]

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -33,9 +32,6 @@ func (v versions) those(names ...string) []string { return lists.Filter(names, v
 
 // versionsOf returns the versions that were pinned. What is not named is as in the first format.
 func versionsOf(pins []Pinned) versions {
-	if mutant.On("pins-forgotten") {
-		return newestVersions
-	}
 	v := maps.Clone(firstVersions)
 	for _, p := range pins {
 		v[p.Name] = p.Version

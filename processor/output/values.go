@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Values prints rows of named columns in any format: JSON is an array of objects, and CSV begins with the names.
@@ -111,7 +110,7 @@ func (p *Values) appendCSV(b []byte, row []crdt.Value) []byte {
 }
 
 func (p *Values) appendField(b []byte, s string) []byte {
-	if isFormula(s) && !mutant.On("formula-in-csv") {
+	if isFormula(s) {
 		s = "'" + s
 	}
 	if p.terminal && s != "" {

@@ -2,7 +2,6 @@ package pipe
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -17,9 +16,6 @@ func (m *Maker) copy(at crdt.Point, records []log.Record, send func([]log.Messag
 		r := &records[i]
 		out[i] = log.Message{Topic: m.job.Pipe.To, Partition: m.source.Partition, Timestamp: timestampOf(r), Key: r.Key, Value: r.Value, Headers: r.Headers}
 		var last crdt.Hash
-		if mutant.On("copy-checks-its-last-record") {
-			last = r.Hash(&m.hasher)
-		}
 		at.Step(r.Offset, last, at.Watermark, crdt.Counted)
 	}
 	return at, send(out)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -178,7 +177,7 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]l
 			}
 			for row := from; row < to; row++ {
 				out = append(out, m.message(r, m.job.Pipe.To, m.source.Partition, m.value(f.kept, answer, row), "row", strconv.Itoa(row-from)))
-				if size += len(out[len(out)-1].Value) + headerBytes*len(r.Headers); size >= partBytes && !mutant.On("pipe-holds-all-rows") {
+				if size += len(out[len(out)-1].Value) + headerBytes*len(r.Headers); size >= partBytes {
 					if err := send(out); err != nil {
 						return at, err
 					}

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -60,7 +59,7 @@ func (r *Retrier) Retry(ctx context.Context, now time.Time, p *Poll, a *sheet.An
 		r.began = now
 	}
 	r.paused, r.seen = max(0, r.paused-now.Sub(r.seen)/pauseShare), now
-	for try := 0; try < retries && len(a.Doubtful()) > 0 && !mutant.On("pipe-takes-the-first-error"); try++ {
+	for try := 0; try < retries && len(a.Doubtful()) > 0; try++ {
 		if try == 1 { // one more call mends most errors, and costs no call about another record
 			if err := r.checkHealthy(ctx, p, a); err != nil {
 				return nil, err
@@ -112,14 +111,14 @@ func (r *Retrier) trailing(a *sheet.Answer) []int {
 // checkHealthy fails unless the function has answered some record since it first failed on the doubtful ones.
 func (r *Retrier) checkHealthy(ctx context.Context, p *Poll, a *sheet.Answer) error {
 	trailing := r.trailing(a)
-	if len(trailing) == 0 || mutant.On("pipe-drops-through-an-outage") {
+	if len(trailing) == 0 {
 		return nil
 	}
 	run, known := r.run+len(trailing), r.Canary.record.Load()
 	if last := r.last(a); last >= 0 {
 		run, known = len(trailing), p.asked.Copy(last)
 	}
-	if known != nil && (run <= maxRun || mutant.On("pipe-trusts-an-old-answer")) && r.answers(ctx, known) {
+	if known != nil && run <= maxRun && r.answers(ctx, known) {
 		return nil
 	}
 	end := p.Offset(p.asked.Rows - 1)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -59,7 +58,7 @@ func (m *Maker) add(r *log.Record) (crdt.Outcome, error) {
 	b, start := append(m.values, '{'), len(m.values)
 	for i, p := range m.job.Pipe.Select {
 		v, err := m.filter.Value(p, &m.job.Pipe.Gives[i])
-		if err != nil && !mutant.On("failed-value-is-null") {
+		if err != nil {
 			return crdt.Invalid, err
 		}
 		if b = append(v.AppendJSON(append(b, m.gives[i]...)), ','); len(b)-start > maxFlatRecord {

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
@@ -100,7 +99,7 @@ func begin(cursors []log.Cursor, s Start) (crdt.Point, error) {
 			at = p
 		}
 	}
-	if at.Offset < s.Known.Offset && !mutant.On("pipe-begins-anew") {
+	if at.Offset < s.Known.Offset {
 		return at, fmt.Errorf("%w: it had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in its file it "+
 			"goes on from %[2]d, and may write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
 	}
@@ -117,11 +116,6 @@ func (w *Writer) Write(ctx context.Context, messages []log.Message) error {
 
 // Commit commits what was written, which may be nothing, and the point that it leads to.
 func (w *Writer) Commit(ctx context.Context, to crdt.Point) error {
-	if mutant.On("pipe-rows-before-the-cursor") {
-		if err := w.out.Commit(ctx, w.cursor(w.at)); err != nil {
-			return err
-		}
-	}
 	if err := w.out.Commit(ctx, w.cursor(to)); err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 )
@@ -72,7 +71,7 @@ func (d *description) stage(s *Stage) {
 		return
 	}
 	d.inPlace("name", "%s", s.Name)
-	for i := first; i < len(*d) && !mutant.On("stages-share-their-items"); i++ {
+	for i := first; i < len(*d); i++ {
 		(*d)[i].name = fmt.Sprintf("stages[%d].%s", s.Number, (*d)[i].name)
 	}
 }

@@ -3,7 +3,6 @@ package plan
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/decimal"
 	"github.com/watershed-db/watershed/processor/expr"
 )
@@ -59,7 +58,7 @@ func fit(v crdt.Value, c RowColumn) crdt.Value {
 		return crdt.Float(v.NearestFloat())
 	case c.Type != RowDecimal:
 		return decimal.Trim(v)
-	case v.IsNull() || mutant.On("keys-lose-their-scale"):
+	case v.IsNull():
 		return v
 	}
 	if padded, ok := decimal.Round(v, c.Scale); ok {

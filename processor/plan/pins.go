@@ -2,7 +2,6 @@ package plan
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/expr"
 )
@@ -61,7 +60,7 @@ func (p *pins) functions(programs ...*expr.Program) {
 		for _, name := range expr.Tree(program).Functions() {
 			p.use("function." + name)
 		}
-		p.useIf(expr.Tree(program).Zoned() && !mutant.On("function-zone-not-pinned"), "zones")
+		p.useIf(expr.Tree(program).Zoned(), "zones")
 	}
 }
 

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -49,7 +48,7 @@ func (s Start) describe(d *description) {
 // whole cells. Infinite times stay as they are.
 func FirstWindow(w keyspace.Window, t int64) int64 {
 	switch {
-	case t == crdt.MinTime || t == crdt.MaxTime || w.Kind == keyspace.Global || mutant.On("start-not-rounded"):
+	case t == crdt.MinTime || t == crdt.MaxTime || w.Kind == keyspace.Global:
 		return t
 	case w.Kind == keyspace.Session:
 		return w.NextEnd(t - 1)
@@ -64,7 +63,7 @@ func (s *Stage) FirstEvent() int64 {
 	if s.Start.Kind != StartAt {
 		return crdt.MinTime
 	}
-	if w := s.Cells().Window; w.Kind == keyspace.Session && !mutant.On("session-start-without-its-gap") {
+	if w := s.Cells().Window; w.Kind == keyspace.Session {
 		return s.Start.Time - w.Size
 	}
 	return s.Start.Time
@@ -73,7 +72,7 @@ func (s *Stage) FirstEvent() int64 {
 // FirstHorizon returns the horizon that hides the windows which begin before the stage's start, and no others.
 func (s *Stage) FirstHorizon() int64 {
 	switch w := s.Cells().Window; {
-	case s.Start.Kind != StartAt || w.Kind == keyspace.Global || mutant.On("start-sets-no-horizon"):
+	case s.Start.Kind != StartAt || w.Kind == keyspace.Global:
 		return crdt.MinTime
 	case w.Kind == keyspace.Session:
 		return s.Start.Time

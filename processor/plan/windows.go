@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 )
@@ -129,7 +128,7 @@ func (w *Windows) pin(p *pins, sends bool) {
 		p.functions(d.Program)
 	}
 	p.functions(w.Having)
-	p.useIf(w.Show != nil && !mutant.On("show-not-pinned"), "show")
+	p.useIf(w.Show != nil, "show")
 	if w.Window.Kind == keyspace.Session && sends {
 		p.used[sessionPin] = 1
 	}

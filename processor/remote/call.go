@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -142,9 +141,6 @@ func (q *invocation) bisect(ctx context.Context, batch *sheet.Sheet, first int) 
 		a, err := q.sendBatch(ctx, batch, q.p.cfg.Deadline)
 		if !unanswered(err) || ctx.Err() != nil {
 			return a, err
-		}
-		if mutant.On("silence-as-a-refusal") {
-			return sheet.NewAnswer(q.gives, 1, make([]sheet.Column, len(q.gives)), []uint32{0}, []sheet.Refusal{{Reason: err.Error()}})
 		}
 		return q.try(ctx, batch, first, err)
 	}

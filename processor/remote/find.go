@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -91,7 +90,6 @@ func (w *wanted) in(d *processorv1.DescribeResponse) (*processorv1.Function, err
 	}
 	gives := Fields(f.Gives)
 	switch {
-	case mutant.On("any-version-will-do"):
 	case f.Version != uint32(w.Version):
 		return nil, mismatchf(otherVersion, "%s has version %d here, and the job asks for %d", w.Call(), f.Version, w.Version)
 	case !slices.Equal(takes, w.takes):

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
@@ -29,7 +28,7 @@ func (p *Processor) Try(ctx context.Context, j *job.Job, c fold.Case) (replies [
 		return nil, fmt.Errorf("%w; %w", c.Failed, fold.ErrNoWitness)
 	}
 	proved, err := p.prove(ctx, f.Name, true, func(fresh *Processor) (ended bool, err error) {
-		if !slices.ContainsFunc(witnesses, func(r *processorv1.FoldRequest) bool { return fresh.answers(ctx, r) }) && !mutant.On("fold-verdict-without-a-witness") {
+		if !slices.ContainsFunc(witnesses, func(r *processorv1.FoldRequest) bool { return fresh.answers(ctx, r) }) {
 			return false, fmt.Errorf("it does not answer other events either: %w", c.Failed)
 		}
 		replies, err = fresh.fold(ctx, j, f, []fold.Part{c.Suspect})

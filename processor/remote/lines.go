@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Bounds of a process's output: longer lines are cut, and lines beyond the limit per second are only counted.
@@ -82,7 +80,7 @@ func (l *lineWriter) lineLocked(now time.Time) {
 
 // trailer reports whether a line is of those that follow the name of an error: its stack, its fields, the runtime's version.
 func trailer(line string) bool {
-	if javaTooOld.MatchString(line) && !mutant.On("old-java-is-not-named") { // Java indents it
+	if javaTooOld.MatchString(line) { // Java indents it
 		return false
 	}
 	return line[0] == ' ' || line[0] == '\t' || line == "}" || strings.HasPrefix(line, "Node.js v")

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (
@@ -78,7 +76,7 @@ func (g *MemoryGuard) add(c *child) {
 func (g *MemoryGuard) watch() {
 	for g.prune() {
 		room := g.available()
-		if room < 0 && !mutant.On("container-runs-full") {
+		if room < 0 {
 			g.killLargest()
 		}
 		time.Sleep(min(max(time.Duration(room/(fastestGrowth/1000))*time.Millisecond, shortestLook), longestLook))

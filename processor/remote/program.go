@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (
@@ -45,7 +43,7 @@ func Program(command, env []string, memory uint64) ([]string, error) {
 	}
 	// A process uses one core, so threads for garbage would only take memory. Compiled code would drop the line and the text of frequent exceptions.
 	flags := []string{java, "-XX:+UseSerialGC", "-XX:-OmitStackTraceInFastThrow"}
-	if memory > 0 && !mutant.On("java-sizes-its-heap-by-the-machine") { // Java does not see the limit, and would not start
+	if memory > 0 { // Java does not see the limit, and would not start
 		flags = append(flags, fmt.Sprintf("-Xmx%dm", memory/heapShare>>20))
 	}
 	return slices.Concat(flags, []string{"-jar"}, command), nil

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -35,13 +34,13 @@ func (r *Roster) List(listed Set) {
 func (r *Roster) Prune(jobs []*job.Job) (ended, needed Set) {
 	r.mu.Lock()
 	asked := slices.DeleteFunc(slices.Clone(r.listed), func(p *Processor) bool { return !p.Serves() })
-	starting := len(asked) < len(r.listed) && !mutant.On("replaced-before-the-start")
+	starting := len(asked) < len(r.listed)
 	called := calledBy(jobs)
 	for _, p := range r.unlisted {
 		only := func(w *wanted) bool {
 			return p.has(w) && !slices.ContainsFunc(asked, func(q *Processor) bool { return q.has(w) })
 		}
-		if slices.ContainsFunc(called, only) && !mutant.On("pinned-version-stopped") || starting && slices.ContainsFunc(p.offers(), only) {
+		if slices.ContainsFunc(called, only) || starting && slices.ContainsFunc(p.offers(), only) {
 			asked, needed = append(asked, p), append(needed, p)
 		} else {
 			r.draining = append(r.draining, p)
@@ -49,7 +48,7 @@ func (r *Roster) Prune(jobs []*job.Job) (ended, needed Set) {
 	}
 	r.unlisted = slices.Clone(needed)
 	r.draining = slices.DeleteFunc(r.draining, func(p *Processor) bool {
-		idle := r.calls[p] == 0 || mutant.On("ended-during-a-call")
+		idle := r.calls[p] == 0
 		if idle {
 			ended = append(ended, p)
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -32,7 +31,7 @@ func (q *invocation) try(ctx context.Context, record *sheet.Sheet, number int, f
 		alone := *q
 		alone.p = fresh
 		a, ended, err = alone.trial(ctx, record, witnesses)
-		return (ended || mutant.On("verdict-without-a-witness")) && unanswered(err), err
+		return ended && unanswered(err), err
 	})
 	switch {
 	case proved:
@@ -47,7 +46,7 @@ func (q *invocation) try(ctx context.Context, record *sheet.Sheet, number int, f
 // isTransient reports whether a process said, as it exited, that its error may be temporary.
 func isTransient(err error) bool {
 	_, ok := errors.AsType[tempFailExit](err)
-	return ok && !mutant.On("verdict-for-a-service")
+	return ok
 }
 
 // prove reports whether a record is at fault. A shared process proves nothing: another job's batch may have crashed it, or
@@ -63,7 +62,7 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 	}
 	lately := slices.DeleteFunc(p.passed[function], func(at time.Time) bool { return time.Since(at) > time.Hour })
 	p.passed[function] = lately
-	if recorded && len(lately) >= maxPassed && !mutant.On("verdict-for-every-event") {
+	if recorded && len(lately) >= maxPassed {
 		return false, fmt.Errorf("%d others have ended it within an hour, so it is taken for broken", len(lately))
 	}
 	cfg := p.cfg

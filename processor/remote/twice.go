@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -50,7 +49,7 @@ func (t Twice) Call(ctx context.Context, process *job.Process, records *sheet.Sh
 	for i := range records.Rows {
 		a, scratch = first.Hash(i, scratch)
 		b, scratch = second.Hash(records.Rows-1-i, scratch)
-		if a != b && !mutant.On("second-answer-ignored") {
+		if a != b {
 			return nil, fmt.Errorf("%s: %w", process.Call(), &sheet.Fault{Record: i, What: fmt.Sprintf("two answers to one record: %s, and when asked again: %s",
 				first.Show(i), second.Show(records.Rows-1-i))})
 		}

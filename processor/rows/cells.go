@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
@@ -78,9 +77,7 @@ func (b *byClass) Next() bool {
 		b.cells = append(b.cells, b.from.Cell()...)
 		b.parts = append(b.parts, classPart{slot.Class, start, len(b.cells)})
 	}
-	if !mutant.On("parts-by-shard") {
-		slices.SortFunc(b.parts, func(x, y classPart) int { return cmp.Compare(x.class, y.class) })
-	}
+	slices.SortFunc(b.parts, func(x, y classPart) int { return cmp.Compare(x.class, y.class) })
 	return true
 }
 
@@ -146,10 +143,8 @@ func (f *folded) foldKey() bool {
 		}
 		cell := f.cellOf(r.Slot.Class)
 		cell.Touch(r.Cell.Time)
-		if !mutant.On("repeat-keeps-the-revision") {
-			cell.Records += r.Cell.Copies - 1
-		}
-		if !bytes.Equal(name, f.name) || mutant.On("repeat-in-another-class") {
+		cell.Records += r.Cell.Copies - 1
+		if !bytes.Equal(name, f.name) {
 			f.name, f.err = append(f.name[:0], name...), f.add(cell)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // hops assembles hopping windows from slices. The slots arrive in time order, so a window is whole when the first slot comes that lies
@@ -154,7 +153,7 @@ func (b *hops) cellOf(k *hopKey) *crdt.Cell {
 	}
 	for i := k.waits; i < len(k.slices); i++ {
 		s := &k.slices[i]
-		if s.first > b.next && !mutant.On("late-slice-enters-early") {
+		if s.first > b.next {
 			continue
 		}
 		if s.first > k.made {
@@ -199,7 +198,7 @@ func (b *hops) turn(k *hopKey) {
 	k.slices[last].summed = true
 	for i := last - 1; i >= 0; i-- {
 		s := &k.slices[i]
-		if since += s.bytes; 2*since < k.slices[last].cell.Size() && !mutant.On("a-sum-in-every-slice") {
+		if since += s.bytes; 2*since < k.slices[last].cell.Size() {
 			continue
 		}
 		for _, later := range k.slices[i+1 : last+1] {

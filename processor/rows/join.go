@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -116,13 +115,7 @@ func passesOf(j *plan.Join) (passes []pass) {
 	// A pair belongs to the slice of its later record, or of the second one if their times are equal. A record that is alone belongs to
 	// the slice of its last chance.
 	before := int64(-1)
-	if mutant.On("equal-times-pair-twice") {
-		before = 0
-	}
 	firstWaits, secondWaits := j.Wait(0), j.Wait(1)
-	if mutant.On("alone-before-its-last-chance") {
-		firstWaits, secondWaits = 0, 0
-	}
 	add(j.High >= 0, pass{input: 1, low: -j.High, high: min(-j.Low, 0), pairs: true})
 	add(full, pass{input: 1, ago: secondWaits, low: -j.High, high: -j.Low, alone: true})
 	add(j.Low <= before, pass{input: 0, low: j.Low, high: min(j.High, before), pairs: true})
@@ -218,7 +211,7 @@ func (r *JoinReader) readKey() {
 		var err error
 		members[i], rest, err = crdt.CutKey(rest)
 		r.fail(err)
-		r.null = r.null || members[i].IsNull() && !mutant.On("null-keys-match")
+		r.null = r.null || members[i].IsNull()
 	}
 	plan.Fit(members, r.columns)
 }
@@ -310,7 +303,7 @@ func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 // rejects while a record looks back over its reach for any partner: no single window bounds those.
 func (r *JoinReader) crowded() bool {
 	switch {
-	case r.null || mutant.On("pairs-unbounded"):
+	case r.null:
 		return false
 	case r.body.Join.Kind == plan.InWindow:
 		const root = 1000 // of MaxPairs: a key with many records in both inputs is known from its first pages

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/borrowed"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -80,14 +79,14 @@ func (s *scan) next() []kept {
 	for r := s.r; s.lane < len(r.lanes) && r.lanes[s.lane].start <= s.to && s.from <= s.to && r.err == nil; {
 		p, from := &r.lanes[s.lane].pages[s.input], max(s.from, r.lanes[s.lane].start)
 		grain := int64(1) // a slot's records are later than its name's time by less than this
-		if r.bundles[s.input] && !mutant.On("bundle-has-one-time") {
+		if r.bundles[s.input] {
 			from, grain = record.BundleTime(from), record.BundleTimes
 		}
 		switch {
 		case s.more:
 			r.sought = append(record.AppendName(append(r.sought[:0], r.key...), p.final), 0)
 			r.fill(s.lane, s.input, p.until+grain)
-		case p.visit != r.visit || from < p.from && !mutant.On("page-serves-earlier-times") || !p.last && from > p.until:
+		case p.visit != r.visit || from < p.from || !p.last && from > p.until:
 			r.sought = record.AppendSeek(append(r.sought[:0], r.key...), s.input, from)
 			r.fill(s.lane, s.input, from)
 		}
@@ -125,7 +124,7 @@ func (r *JoinReader) fill(lane, input int, from int64) {
 	}
 	r.records.Reset(&r.within)
 	for len(p.records) < pageRecords && len(p.bytes) < pageBytes && r.records.Next() {
-		if Deletes(&r.records.Cell) && !mutant.On("deleted-row-joins") {
+		if Deletes(&r.records.Cell) {
 			continue
 		}
 		if err := r.take(p, len(r.body.Kept[input])); err != nil {
@@ -140,7 +139,7 @@ func (r *JoinReader) fill(lane, input int, from int64) {
 		p.final = append(p.final[:0], r.name()...)
 		_, p.until = record.Head(p.final)
 	}
-	if !slices.IsSortedFunc(p.records, byTime) && !mutant.On("page-by-source") {
+	if !slices.IsSortedFunc(p.records, byTime) {
 		slices.SortStableFunc(p.records, byTime)
 	}
 }

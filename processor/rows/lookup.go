@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -19,7 +18,7 @@ func (r *JoinReader) lookUp() {
 	for run := own.next(); len(run) > 0; run = own.next() {
 		since := int64(crdt.MaxTime) // the time of r.version
 		for i := range slices.Backward(run) {
-			if run[i].time < since && (since == crdt.MaxTime || !mutant.On("one-version-for-a-slice")) {
+			if run[i].time < since {
 				since = r.versionAsOf(run[i].time)
 			}
 			copy(r.side(1-table), run[i].values)
@@ -39,9 +38,6 @@ func (r *JoinReader) versionAsOf(time int64) int64 {
 	r.version.Reset()
 	if r.null {
 		return crdt.MinTime
-	}
-	if mutant.On("lookup-before-its-time") {
-		time--
 	}
 	s := r.seekVersion(time)
 	if s == nil {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -60,9 +59,7 @@ func (b *partedSingle) add(slot crdt.Slot, cell []byte) error {
 // countParts gives each distinct of the next row the size of its union with the parts that the row's slots have.
 func (k *walk) countParts(cell *crdt.Cell, results []crdt.Value) error {
 	counts, more := make([]int64, len(results)), k.more
-	if !mutant.On("parts-count-in-the-next-row") {
-		k.more = nil
-	}
+	k.more = nil
 	_, err := crdt.SumParts(cell.AppendTo(nil), more, func(_ int, sum *crdt.Cell) error {
 		for i := range counts {
 			if sum.Op(i) == crdt.OpDistinct {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -87,7 +86,7 @@ func (p *slicePass) add(slot crdt.Slot, cell []byte) error {
 	if err := p.holder.add(slot, cell); err != nil {
 		return err
 	}
-	if held := p.held(); held > p.most && !mutant.On("slices-without-a-bound") {
+	if held := p.held(); held > p.most {
 		p.most = held
 		if !p.fits(held) && (p.windows != 1 || p.middleKey() != nil) {
 			return errNoRoom

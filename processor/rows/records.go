@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/borrowed"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -46,7 +45,7 @@ func (r *Records) Next() bool {
 	}
 	for r.ahead = r.from.Next(); r.ahead && r.err == nil; r.ahead = r.from.Next() {
 		slot = r.from.Slot()
-		if slot.Time != r.Slot.Time || slot.Class != r.Slot.Class || !bytes.Equal(slot.Key, r.Slot.Key) || mutant.On("unique-by-origin") {
+		if slot.Time != r.Slot.Time || slot.Class != r.Slot.Class || !bytes.Equal(slot.Key, r.Slot.Key) {
 			break
 		}
 		r.err = r.repeat()
@@ -92,7 +91,7 @@ func (r *Records) repeat() error {
 	}
 	at, err := r.sources.Order(&other)
 	copies := r.Cell.Copies + other.Copies
-	if err == nil && at.Compare(held) < 0 && !mutant.On("repeat-by-arrival") {
+	if err == nil && at.Compare(held) < 0 {
 		err = r.take()
 	}
 	r.Cell.Copies = copies

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -84,7 +83,7 @@ func (b *selection) make(r *Records) (err error) {
 		Revision: r.Cell.Copies, Time: r.Cell.Time}
 	if b.table {
 		b.row.Hidden, b.row.Time = b.deleted(r), b.row.End-1
-	} else if !b.Slots.Parts && !mutant.On("late-row-keeps-its-time") {
+	} else if !b.Slots.Parts {
 		b.row.Time = max(b.row.Time, start) // a late record was placed here, and the next stage may have closed its own time
 	}
 	if b.TellsEvents {

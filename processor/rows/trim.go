@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -69,7 +68,7 @@ func (h *History) judge() bool {
 		h.key = append(h.key[:0], key...)
 		h.since = time
 	}
-	h.obsolete = bytes.Equal(key, h.key) && (time < h.since || mutant.On("last-version-trimmed"))
+	h.obsolete = bytes.Equal(key, h.key) && time < h.since
 	return true
 }
 
@@ -84,7 +83,7 @@ func (h *History) Err() error {
 // Trimmed returns a cursor over one origin of a stage as if all versions were deleted that are obsolete at a horizon. So two copies
 // with the same points look alike above both their horizons, however far each has trimmed.
 func Trimmed(s *plan.Stage, horizon int64, c Cursor) Cursor {
-	if oldest, ok := OldestLookup(s, horizon); ok && !mutant.On("obsolete-versions-compared") {
+	if oldest, ok := OldestLookup(s, horizon); ok {
 		return trimmed{NewHistory(c, oldest)}
 	}
 	return c

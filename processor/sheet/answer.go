@@ -11,7 +11,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Bounds of one record's output.
@@ -135,7 +134,7 @@ func (a *Answer) checkSizes() {
 				size += len(s)
 			}
 		}
-		if size > MaxRowsBytes && !mutant.On("rows-unbounded") {
+		if size > MaxRowsBytes {
 			a.refusals[record] = fmt.Sprintf("the function gave %d bytes, more than %d", size, MaxRowsBytes)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -102,9 +101,7 @@ func (s *source) always() *column {
 
 func (j *join) swap() {
 	j.sides[0], j.sides[1] = j.sides[1], j.sides[0]
-	if !mutant.On("swapped-join-keeps-its-bounds") {
-		j.low, j.high = -j.high, -j.low
-	}
+	j.low, j.high = -j.high, -j.low
 }
 
 // shareWindows checks that both sides are in the same windows or in none, and gives the second one the bounds of the first.
@@ -242,7 +239,7 @@ func (j *join) isKey(member int, e sql.Expr) bool {
 	a, b := j.sides[0].key[member], j.sides[1].key[member]
 	either := func(x, y sql.Expr) bool { return sql.Equal(e, &sql.Call{Name: "coalesce", Args: []sql.Expr{x, y}}) }
 	plain := columnOf(a) != nil && columnOf(b) != nil && columnOf(a).field != "" && columnOf(b).field != ""
-	return sql.Equal(e, a) && j.typ != "full" || sql.Equal(e, b) && (j.typ == "inner" || mutant.On("missing-side-has-the-key")) ||
+	return sql.Equal(e, a) && j.typ != "full" || sql.Equal(e, b) && j.typ == "inner" ||
 		plain && (either(a, b) || either(b, a))
 }
 

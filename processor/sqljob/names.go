@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -53,7 +52,7 @@ func (r *relation) mention(item sql.Item, at sql.Pos) sql.Item {
 		item.Expr = c.at(at)
 	}
 	// A join makes the fields of a missing side null. What is computed from them must be null too.
-	if computed := c == nil || c.source != nil && c.field == ""; r.present != nil && computed && !mutant.On("missing-side-is-computed") {
+	if computed := c == nil || c.source != nil && c.field == ""; r.present != nil && computed {
 		item.Expr = r.ifPresent(item.Expr, at)
 	}
 	return item

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -126,7 +125,7 @@ func (r *ranking) limit(where sql.Expr) (rest sql.Expr, _ error) {
 		if ok && (bound == nil || n < last) {
 			bound, last = e, n
 		}
-		if !ok || exactly && n > 1 && !mutant.On("one-place-is-all-up-to-it") {
+		if !ok || (exactly && n > 1) {
 			rest = both(rest, e)
 		}
 	}
@@ -151,7 +150,7 @@ func (r *ranking) lastPlace(e sql.Expr) (n int64, exactly, ok bool) {
 		op, place, bound = mirrored[op], bound, place
 	}
 	n, ok = wholeNumber(bound)
-	if op == "<" && !mutant.On("last-place-included") {
+	if op == "<" {
 		n--
 	}
 	return n, op == "=", ok && columnOf(place) == r.place && (op == "=" || op == "<" || op == "<=")
@@ -206,7 +205,7 @@ func (r *ranking) addTo(row *row) error {
 		row.next.in.node.add(text(r.call, "explode", name))
 	}
 	switch {
-	case counted && !mutant.On("ties-have-their-own-places"): // rows that tie have the place of the first of them
+	case counted: // rows that tie have the place of the first of them
 		places := r.add(row, "places", r.aggregate(row.stage, by, by, greatest))
 		r.place.Text = "index_of(" + places + ", " + scalar.Item(name, len(used), len(values), scalar.Type{}).Text + ") + 1"
 	case r.n > 1:
@@ -284,10 +283,10 @@ func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	for i, o := range order {
 		x, ok := terms[i], true
 		// Null is the least of all values.
-		if nullsFirst := o.SaysNulls && o.NullsFirst; nullsFirst == greatest && !s.neverNull(o.Expr) && !mutant.On("nulls-rank-as-least") {
+		if nullsFirst := o.SaysNulls && o.NullsFirst; nullsFirst == greatest && !s.neverNull(o.Expr) {
 			parts = append(parts, scalar.Expr{Text: "isnull(" + x.Text + ")"})
 		}
-		if o.Descending != greatest && !mutant.On("one-direction-for-all") {
+		if o.Descending != greatest {
 			x, ok = scalar.Reversed(x)
 		}
 		if !ok {
@@ -296,7 +295,7 @@ func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 		}
 		parts = append(parts, x)
 	}
-	if len(parts) == 1 && (s.neverNull(order[0].Expr) || mutant.On("null-has-no-place")) { // an aggregate skips null, and a row is never null
+	if len(parts) == 1 && s.neverNull(order[0].Expr) { // an aggregate skips null, and a row is never null
 		return parts[0], greatest, nil
 	}
 	return scalar.Row(parts...), greatest, nil

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -107,7 +106,7 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 		return err
 	}
 	n := text(call, as.Text, a.String())
-	if a.Where != "" && !mutant.On("filter-forgotten") {
+	if a.Where != "" {
 		n = mapping(call, as.Text, text(call, "of", a.String()), text(cmp.Or[sql.Expr](call.Filter, call), "where", a.Where))
 	}
 	// Extremes can't be subtracted, so a later stage does without them.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -282,7 +281,7 @@ func (s *stage) group(at sql.Node, by []sql.Expr) error {
 	case s.windows == nil:
 	case s.windows.node == nil && (!apart || s.windows.call.Kind == "session"):
 		s.windows = nil
-	case !apart && !mutant.On("rows-by-window-unasked"):
+	case !apart:
 		return sql.Errorf(s.windows.call, sql.WrongGrouping, "GROUP BY window_start, window_end; or no window after FROM, for totals over all time",
 			"the rows are not grouped by this window")
 	default:
@@ -308,7 +307,7 @@ func (s *stage) checkPartition() error {
 	for _, e := range s.windows.partition {
 		found[indexOf(s.groups, e)] = true
 	}
-	if (found[-1] || len(found) != len(s.groups)) && !mutant.On("sessions-of-another-key") {
+	if found[-1] || len(found) != len(s.groups) {
 		return sql.Errorf(s.windows.partition[0], sql.Unsupported, "the same columns in both", "PARTITION BY differs from GROUP BY")
 	}
 	return nil

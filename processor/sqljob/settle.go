@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -49,12 +48,12 @@ func (s *stage) settle() error {
 	}
 	// A record without a partner still gives a row on a side that an outer join keeps. So ON can't drop it, and only WHERE can.
 	for _, e := range on {
-		if i := j.sideOf(e); j.typ == "full" || j.typ == "left" && i == 0 && !mutant.On("on-drops-kept-records") || !j.push(e) {
+		if i := j.sideOf(e); j.typ == "full" || (j.typ == "left" && i == 0) || !j.push(e) {
 			j.on = both(j.on, e)
 		}
 	}
 	for _, e := range after {
-		if j.lacks(e) && !mutant.On("where-comes-before-the-join") || !j.push(e) {
+		if j.lacks(e) || !j.push(e) {
 			s.where = both(s.where, e)
 		}
 	}
@@ -162,7 +161,7 @@ func (j *join) takeInterval(on []sql.Expr) []sql.Expr {
 		// The interval goes by whole milliseconds. With finer times it takes all that may match, and the condition stays.
 		fine := first(e, hasMicros) != nil
 		var open int64
-		if (op == "<" || op == ">") && !fine && !mutant.On("open-bound-included") {
+		if (op == "<" || op == ">") && !fine {
 			open = 1
 		}
 		if op[0] != '<' {

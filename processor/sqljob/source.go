@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -148,9 +147,6 @@ func (s *source) computed(def sql.ColumnDef) (*column, error) {
 
 func (s *source) stored(def sql.ColumnDef) (*column, error) {
 	field := def.Name.Written
-	if mutant.On("field-folded-to-lower-case") {
-		field = def.Name.Text
-	}
 	t, err := scalar.TypeOf(def.Type)
 	if err != nil {
 		return nil, err
@@ -218,7 +214,7 @@ func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 		if zone != nil {
 			arguments = append(arguments, strconv.Quote(zone.value))
 		}
-	case zone != nil && zone.value != "UTC" && !mutant.On("local-time-read-as-utc"):
+	case zone != nil && zone.value != "UTC":
 		c.needsLayout = true
 	}
 	if s.keepsMicros(def) {
@@ -446,7 +442,7 @@ func (s *source) watermark(w *sql.Watermark) error {
 // requireEventTime checks the column that a window or a lookup goes by.
 func (s *source) requireEventTime(e sql.Expr, name sql.Name) error {
 	switch {
-	case s.isEventTime(e) || mutant.On("window-by-another-time"):
+	case s.isEventTime(e):
 		return nil
 	case s.time == recordTime:
 		return sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(watermarkExample, "ts", name.Written)+" among the source's columns",

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -165,7 +164,7 @@ func (s *stage) typeOf(e sql.Expr) (scalar.Type, error) {
 
 // neverNull reports whether an expression of the stage is known to have a value in every row.
 func (s *stage) neverNull(e sql.Expr) bool {
-	if s.join != nil && s.join.lacks(e) && !mutant.On("missing-side-is-not-null") {
+	if s.join != nil && s.join.lacks(e) {
 		return false
 	}
 	if call, ok := e.(*sql.Call); ok {

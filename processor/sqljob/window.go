@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -173,7 +172,7 @@ func (s *stage) requireTime(e sql.Expr, name sql.Name, w *windowing) error {
 	case own != nil && own.node != nil && !s.grouped && s.join == nil:
 		return sql.Errorf(w.call, sql.Unsupported, "GROUP BY the inner windows first", "windows of records that are in windows already are not supported")
 	case own != nil:
-		if bound := own.nameOf(e); bound == windowTime || bound == windowStart && (own.within(w) || mutant.On("window-start-is-a-time")) {
+		if bound := own.nameOf(e); bound == windowTime || bound == windowStart && own.within(w) {
 			if bound == windowStart {
 				w.ofStarts = own
 			}
@@ -229,7 +228,7 @@ func lengthOf(e sql.Expr) (string, error) {
 	switch {
 	case !ok:
 		return "", sql.Errorf(e, sql.WrongType, "one such as INTERVAL '5' MINUTE", "this is no interval")
-	case i.Months != 0 && i.Millis != 0 && !mutant.On("interval-loses-its-days"):
+	case i.Months != 0 && i.Millis != 0:
 		return "", sql.Errorf(e, sql.WrongValue, "whole months, or no months", "the interval has both months and shorter units")
 	case max(i.Millis, -i.Millis) > century:
 		return "", sql.Errorf(e, sql.WrongValue, "at most a hundred years", "the interval is too long")

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Clock says how version 2 reads event times: texts as ISO 8601 writes them, or in a layout, local ones in a zone; and numbers of a
@@ -132,9 +131,6 @@ func (c *Clock) FromLocal(at int64) int64 {
 		return int64(seconds) * 1000
 	}
 	before, after := offset(at-day), offset(at+day)
-	if mutant.On("clock-change-late") {
-		before, after = after, before
-	}
 	if before == after || offset(at-before) == before {
 		if from, to := time.UnixMilli(at - before).In(c.zone).ZoneBounds(); before == after && !from.IsZero() && !to.IsZero() {
 			c.steady.from, c.steady.to, c.steady.offset = from.UnixMilli()+before+day, to.UnixMilli()+before-day, before

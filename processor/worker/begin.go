@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 )
@@ -66,9 +65,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 		x.end = log.End{Committed: -1, Written: log.UnknownEnd}
 		x.heard = t.f.heard(now, s.ID, p.Offset)
 		x.take(t.f.position(&s, p).Read)
-		if !mutant.On("cut-while-nobody-read") {
-			x.least = x.taken // a log that ends below it was cut: what comes after the cut is new
-		}
+		x.least = x.taken // a log that ends below it was cut: what comes after the cut is new
 		for _, p := range at {
 			if p.Offset > x.furthest.Offset {
 				x.furthest = p

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -195,9 +194,6 @@ func (a *caller) adjustPollSize(answer *sheet.Answer) { a.limit = nextPoll(a.lim
 func nextPoll(limit int, answer *sheet.Answer) int {
 	bytes, rows := answer.Size()
 	fits := maxAnswered * answer.Records() / max(1, bytes+rowBytes*rows)
-	if mutant.On("polls-whatever-it-gives") {
-		fits = sheet.MaxBatch
-	}
 	return max(1, min(fits, 4*limit, sheet.MaxBatch))
 }
 
@@ -216,24 +212,24 @@ func (a *caller) waits() string {
 // Nothing is flushed until its answers are known to be the same: otherwise a function that answers differently would do
 // harm before it is detected.
 func (t *task) replaying() bool {
-	return slices.ContainsFunc(t.sources, t.unverified) && !mutant.On("flushes-what-was-asked-again")
+	return slices.ContainsFunc(t.sources, t.unverified)
 }
 
 // unverified reports whether batches hold a source's records as replaying says. Where the log ends before the shard's point, nothing can be compared.
 func (t *task) unverified(s *source) bool {
 	a := t.callers[int(s.ID.Input)]
-	if a == nil || a.waits() != "" && mutant.On("flushes-half-a-comparison") || s.taken >= s.end.Committed && s.end.Committed >= 0 {
+	if a == nil || s.taken >= s.end.Committed && s.end.Committed >= 0 {
 		return false
 	}
 	p, _ := t.feed.Point(s.ID)
-	return p.Offset < s.furthest.Offset && (t.feed.Unsent(s.ID) || mutant.On("a-function-holds-all"))
+	return p.Offset < s.furthest.Offset && t.feed.Unsent(s.ID)
 }
 
 // abandonReplay drops the batches if the rest of the records to compare does not arrive: the function has stopped answering, its
 // log can't be read further, or the task ends. Otherwise other sources would wait. Everything is flushed only if the log
 // can't be read again.
 func (t *task) abandonReplay() error {
-	if len(t.broken) > 0 || mutant.On("waits-for-half-a-comparison") {
+	if len(t.broken) > 0 {
 		return nil
 	}
 	for _, s := range t.sources {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // crew is a feeder's main tasks. They divide its sources as workers do: each feeds all shards with its own Advances.
@@ -109,7 +108,7 @@ func (s *sizer) next(busy, used float64, sources int) int {
 	} else if s.calm >= calmLooks {
 		return max(int(math.Ceil(s.peak/(2*calmShare))), 1)
 	}
-	if busy < busyShare*size && !mutant.On("tasks-for-a-small-load") || used < ownCore*size {
+	if busy < busyShare*size || used < ownCore*size {
 		return s.size
 	}
 	return max(s.size, min(s.size+int(math.Ceil(float64(s.cores)-used-spareCore)), s.cores, sources))

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/flush"
 )
 
@@ -61,7 +60,7 @@ func (w *Worker) tasksOf(generation crdt.GenerationID) (out []*task) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for t := range w.mu.tasks {
-		if t.f.id == generation || generation == (crdt.GenerationID{}) || mutant.On("a-watch-hurries-all-jobs") {
+		if t.f.id == generation || generation == (crdt.GenerationID{}) {
 			out = append(out, t)
 		}
 	}
@@ -133,7 +132,7 @@ func (t *task) readKeys(to *target, keys [][]byte, now time.Time) flush.Offsets 
 func (t *task) noteWanted(to *target) {
 	maps.DeleteFunc(to.wanted, func(s crdt.Source, offset int64) bool {
 		p, _ := t.feed.Point(s)
-		there := p.Offset >= offset && !mutant.On("waits-for-the-next-flush")
+		there := p.Offset >= offset
 		to.read = to.read || there
 		return there
 	})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 )
@@ -96,7 +95,7 @@ func (t *task) batchOf(to *target, now time.Time) flush.Batch {
 	live := t.live(to)
 	return flush.Batch{
 		Flushed: to.flushed, Ranges: to.ranges, Live: live, News: t.feed.BatchLen(to.shard) > 0 || to.passes || to.idles,
-		Pressing: t.ending != nil || to.closes && live && !mutant.On("closes-at-the-next-flush"),
+		Pressing: t.ending != nil || (to.closes && live),
 		Read:     to.read, Watched: t.acts || to.idles || now.Before(to.watched), Followed: to.passes,
 	}
 }

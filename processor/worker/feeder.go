@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -279,7 +278,7 @@ func (f *feeder) caughtUp(at map[crdt.Source]int64, takes bool) bool {
 			continue // nobody reads it
 		}
 		most := int64(0)
-		if takes || mutant.On("taken-back-on-its-word") {
+		if takes {
 			most = max(few, main.end-main.offset)
 		}
 		if off, ok := at[s]; !ok || main.offset-off > most {

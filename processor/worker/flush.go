@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/processor"
 )
@@ -49,9 +48,6 @@ func (to *target) note(took time.Duration) { to.took, to.before = took, to.took 
 // recentFlushTime returns how long flushes take: the shorter of the last two. One long flush says nothing about the next. If its
 // duration counted, a single hiccup of a disk would make the shard pass for a slow one.
 func (to *target) recentFlushTime() time.Duration {
-	if mutant.On("slow-after-one") {
-		return to.took
-	}
 	return min(to.took, to.before)
 }
 
@@ -157,9 +153,7 @@ func (t *task) park(shard int, err error) error {
 		return err
 	}
 	t.feed.Park(shard)
-	if !mutant.On("counts-what-was-dropped") {
-		t.updateMemory() // what it had gathered is gone: else reading might wait for memory that nobody uses
-	}
+	t.updateMemory() // what it had gathered is gone: else reading might wait for memory that nobody uses
 	t.f.park(shard)
 	return nil
 }

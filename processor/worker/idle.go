@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -125,7 +124,7 @@ func (t *task) detectIdle(now time.Time) {
 		switch {
 		case t.f.copied():
 			s.state = awake
-		case s.state == idle && !s.open && !mutant.On("unread-is-idle"):
+		case s.state == idle && !s.open:
 			s.state = quiet
 		}
 		if s.state == idle && was != idle {
@@ -149,7 +148,7 @@ func (t *task) lacks(to *target, s *source) bool {
 func (t *task) clearsFlags(ctx context.Context, group *errgroup.Group, to *target) bool {
 	at := make(map[crdt.Source]crdt.Mark)
 	for s, m := range to.flags {
-		if x := t.inputs[key{int(s.Input), partition(s)}]; x != nil && x.state == awake && !mutant.On("idle-kept-when-unread") {
+		if x := t.inputs[key{int(s.Input), partition(s)}]; x != nil && x.state == awake {
 			at[s] = m
 		}
 	}
@@ -179,7 +178,7 @@ func (t *task) noteIdle() {
 // flagIdle tells a shard which sources are idle, once the shard has reached their points. It waits while the shard may take a source
 // for idle that has woken: time would pass that one.
 func (t *task) flagIdle(ctx context.Context, group *errgroup.Group, to *target) {
-	if to.flagging || to.inFlight != nil || t.feed.Parked(to.shard) || to.idles && !mutant.On("time-passes-a-source-that-woke") {
+	if to.flagging || to.inFlight != nil || t.feed.Parked(to.shard) || to.idles {
 		return
 	}
 	again := time.Since(to.flaggedAt) >= reflagAfter

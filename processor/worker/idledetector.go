@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -65,15 +64,12 @@ func (s *idleDetector) answer(asked time.Time, end log.End, known bool) {
 func (s *idleDetector) activityAt(now time.Time) activity {
 	switch {
 	case s.awaits != "",
-		since(s.asked, now) > freshFor && !mutant.On("idle-by-an-old-answer"),
-		s.taken < s.end.Committed && !mutant.On("unread-is-idle"),
-		s.end.Committed != s.end.Written && !mutant.On("idle-in-a-transaction"):
+		since(s.asked, now) > freshFor,
+		s.taken < s.end.Committed,
+		s.end.Committed != s.end.Written:
 		return awake
 	}
 	known := s.asked // nothing had come up to this time
-	if mutant.On("idle-by-the-clock") {
-		known = now
-	}
 	if known.Sub(s.heard) < s.after {
 		return quiet
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (
@@ -79,7 +78,7 @@ func (l *limiter) wait(ctx context.Context, n int) bool {
 	now := time.Now()
 	for ticket := l.ask(now, l.pollSize(n, time.Second)); ; now = time.Now() {
 		pause := l.due(now, ticket)
-		if pause == 0 || mutant.On("rate-ignored") {
+		if pause == 0 {
 			return true
 		}
 		if !clock.Sleep(ctx, pause) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor"
 )
 
@@ -72,9 +71,6 @@ func (l *lastOmitted) report(f *feeder, s crdt.Source) {
 
 // omit keeps a record for the reports as the latest of its input and outcome, and logs one of each a minute.
 func (f *feeder) omit(s crdt.Source, offset int64, outcome crdt.Outcome, reason string) {
-	if mutant.On("left-out-unsaid") {
-		return
-	}
 	reason = strings.Clone(strings.ToValidUTF8(reason[:min(len(reason), maxOmissionReason)], "?"))
 	kind := omissionKind{input: s.Input, outcome: outcome}
 	f.mu.Lock()

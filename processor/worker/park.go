@@ -4,8 +4,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // parkTimeout returns how long reading waits for a shard that takes nothing before the shard is left behind. others are the times
@@ -16,9 +14,6 @@ import (
 // four times the median of others, and for at least least. If most shards are down, the rest must not wait forever: ten
 // times the fastest shard's time, or ten times least, is the limit.
 func parkTimeout(least time.Duration, others []time.Duration) time.Duration {
-	if mutant.On("leaves-all-behind") {
-		return least
-	}
 	if len(others) == 0 {
 		return math.MaxInt64
 	}
@@ -32,7 +27,7 @@ const stallFactor = 5
 
 // minParkTimeout returns the minimum time that reading waits for the shard. For a shard that is always slow, that is least.
 func (to *target) minParkTimeout(least time.Duration) time.Duration {
-	if to.recentFlushTime() >= least || mutant.On("left-behind-for-a-hiccup") {
+	if to.recentFlushTime() >= least {
 		return least
 	}
 	return stallFactor * least

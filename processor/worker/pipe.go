@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/loan"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/pipe"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -277,7 +276,7 @@ func (p *pipeTask) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, err
 		// after it then serve as its canaries.
 		p.limit = cmp.Or(fault.Record, firstPipePoll)
 		offset := poll.Offset(fault.Record)
-		if fault.Proved && !mutant.On("pipe-waits-for-ever") { // the transaction is the verdict: no other region asks about the record
+		if fault.Proved { // the transaction is the verdict: no other region asks about the record
 			p.passed[offset] = "it ends its processor, and is passed over: " + fault.What
 			p.logger.Error("a record ends its processor, and is passed over", "offset", offset, "error", err)
 		}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -55,7 +54,7 @@ func (f *feeder) fits(ctx context.Context, c log.Cluster, s Source) error {
 		if !ok {
 			return errors.New("not every shard knows the source")
 		}
-		if shard == 0 || p.Offset > furthest.Offset != mutant.On("fits-the-least") {
+		if shard == 0 || p.Offset > furthest.Offset {
 			furthest = p
 		}
 		if shard == 0 || p.Offset < least.Offset {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -72,7 +71,7 @@ func (s *side) add(feed *processor.Feed, src crdt.Source, rec *log.Record, v pro
 	if v.Expired {
 		topic = j.SideOutputs.Late
 	}
-	if topic == "" || v.Outcome == crdt.Filtered && mutant.On("filtered-not-aside") {
+	if topic == "" {
 		return
 	}
 	sides := s.f.sides.Load()

@@ -10,7 +10,6 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor"
 )
 
@@ -50,7 +49,7 @@ type expiredCursor map[int][]expiredUpTo // by shard
 type expiredUpTo struct{ offset, horizon int64 }
 
 func (u expiredUpTo) covers(v expiredUpTo) bool {
-	return v.offset <= u.offset && (v.horizon <= u.horizon || mutant.On("expired-by-the-offset"))
+	return v.offset <= u.offset && v.horizon <= u.horizon
 }
 
 func (c expiredCursor) covers(shard int, v expiredUpTo) bool {

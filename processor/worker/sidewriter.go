@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
@@ -107,7 +106,7 @@ func (a *sideWriters) open(ctx context.Context, o *sideWriter, id string, of sid
 func (a *sideWriters) commit(ctx context.Context, o *sideWriter, list []sideRecord) error {
 	var messages []log.Message
 	for i := range list {
-		if m := &list[i]; !o.cursor.has(m) || mutant.On("aside-twice") {
+		if m := &list[i]; !o.cursor.has(m) {
 			messages = append(messages, m.Message)
 			o.cursor.add(m) // after an error the cursor is read again
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -65,7 +64,7 @@ func passedIn(batches []log.Batch, passed map[log.Partition][]int64) (numbers []
 	first := 0
 	for _, b := range batches {
 		for i := 0; i < len(b.Records) && len(passed[b.Partition]) > 0; i++ {
-			if _, ok := slices.BinarySearch(passed[b.Partition], b.Records[i].Offset); ok && !mutant.On("verdict-ignored") {
+			if _, ok := slices.BinarySearch(passed[b.Partition], b.Records[i].Offset); ok {
 				numbers = append(numbers, first+i)
 			}
 		}

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 )
@@ -368,7 +367,7 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		s.sight.Sample(&records[0])
 	}
 	switch {
-	case errors.Is(err, processor.ErrAnswers) && !mutant.On("stopped-by-one-node"):
+	case errors.Is(err, processor.ErrAnswers):
 		t.f.suspend(s.ID.Input, err.Error())
 		return errRestart
 	case err != nil:

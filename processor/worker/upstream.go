@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -31,7 +30,7 @@ func awaited(list []Upstream, ends map[log.Partition]log.End) string {
 		switch {
 		case u.Through < 0:
 			return fmt.Sprintf("pipe %s, which feeds it from %s, is not idle (watershed pipe show %[1]s)", u.Pipe, u.Partition)
-		case (!known || end.Written > u.Through) && !mutant.On("pipe-idle-on-its-word"):
+		case !known || end.Written > u.Through:
 			return fmt.Sprintf("pipe %s, which feeds it, may have more of %s to write (watershed pipe show %[1]s)", u.Pipe, u.Partition)
 		}
 	}

@@ -21,7 +21,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/cputime"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/flush"
@@ -97,7 +96,7 @@ type Assigned struct {
 }
 
 func (a Assigned) start() int64 {
-	if a.Start == nil || mutant.On("worker-ignores-the-start") {
+	if a.Start == nil {
 		return crdt.MinTime
 	}
 	return *a.Start

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/secure"
 )
 
@@ -60,7 +59,7 @@ func (g *Guard) Admit(ctx context.Context, method string, header metadata.MD, is
 
 func withoutNodeHeaders(ctx context.Context, header metadata.MD) context.Context {
 	ofNodes := func(key string, _ []string) bool {
-		return strings.HasPrefix(key, nodeHeaders) && !mutant.On("headers-of-people-count")
+		return strings.HasPrefix(key, nodeHeaders)
 	}
 	for key := range header {
 		if ofNodes(key, nil) {
@@ -78,7 +77,7 @@ func (g *Guard) judge(ctx context.Context, port, what string, row Row, authoriza
 	switch {
 	case row.Least == Anybody:
 		return caller{}, nil
-	case p.Plain && (g.Mode().TakesPlain() || mutant.On("plain-text-when-required")):
+	case p.Plain && g.Mode().TakesPlain():
 		g.notePlain(port, p)
 		return caller{}, nil
 	}
@@ -122,14 +121,14 @@ func (g *Guard) identify(port string, p secure.Peer, authorization []string) (ca
 func (g *Guard) permit(c caller, what string, row Row, relations Relations) error {
 	if c.role != secure.Node {
 		switch {
-		case c.role.Includes(row.Least) || mutant.On("role-not-checked"):
+		case c.role.Includes(row.Least):
 			return nil
 		case row.Least == secure.Node:
 			return fmt.Errorf("%s has the role %s; %s is for nodes", c.name, c.role, what)
 		}
 		return fmt.Errorf("%s has the role %s; %s needs %s", c.name, c.role, what, row.Least)
 	}
-	if c.region == g.o.Self.Region || mutant.On("other-region-as-own") {
+	if c.region == g.o.Self.Region {
 		return nil
 	}
 	relation := Holder
@@ -148,7 +147,7 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 // forwards what it has checked.
 func (g *Guard) Claims(ctx context.Context, region, node string) error {
 	p, _ := secure.PeerOf(ctx)
-	if p.Certificate == nil || mutant.On("claims-not-checked") {
+	if p.Certificate == nil {
 		return nil
 	}
 	if p.Name.Region == g.o.Self.Region {
@@ -200,7 +199,7 @@ func (g *Guard) judgeStreams() {
 	streams := slices.Collect(maps.Keys(g.streams))
 	g.mu.Unlock()
 	for _, s := range streams {
-		if t, err := g.holder(s.sum); (err != nil || t.Role != s.role) && !mutant.On("streams-outlive-tokens") {
+		if t, err := g.holder(s.sum); err != nil || t.Role != s.role {
 			s.cancel()
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/secure"
 )
 
@@ -28,8 +27,6 @@ func (g *Guard) Raft(raw net.Listener) net.Listener {
 	}
 	return g.id.Listen(raw, secure.Port{Name: raftPort, Admit: func(p secure.Peer) error {
 		switch {
-		case mutant.On("raft-port-open"):
-			return nil
 		case p.Plain && g.Mode().TakesPlain():
 			g.notePlain(raftPort, p)
 			return nil
@@ -84,7 +81,7 @@ func pageRow(path string) Row {
 	switch {
 	case path == "/" || path == "/healthz" || path == "/readyz":
 		return Row{Least: Anybody}
-	case path == "/metrics" || path == "/metrics/shards" || mutant.On("profiles-for-monitors"):
+	case path == "/metrics" || path == "/metrics/shards":
 		return Row{Least: secure.Monitor}
 	}
 	return Row{Least: secure.Operator}

@@ -5,7 +5,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/secure"
 )
 
@@ -27,7 +26,7 @@ func (g *Guard) WantsToken(conn net.Conn) bool {
 		return false
 	}
 	p := c.Peer()
-	return (!p.Plain || mutant.On("sql-token-in-plain-text")) && p.Certificate == nil && p.Refused == nil
+	return !p.Plain && p.Certificate == nil && p.Refused == nil
 }
 
 // LogIn admits a client of the SQL port if it may scan rows, or returns a status. token may be "". The returned context ends with ctx,
@@ -41,7 +40,7 @@ func (g *Guard) LogIn(ctx context.Context, conn net.Conn, token string) (context
 		authorization = []string{"Bearer " + token}
 	}
 	c, err := g.judge(secure.ConnContext(ctx, conn), sqlPort, "SQL", Methods[state+"Scan"], authorization, nil)
-	if err == nil && c.sum != "" && !mutant.On("sql-outlives-token") {
+	if err == nil && c.sum != "" {
 		ctx = g.track(ctx, c)
 	}
 	return ctx, err

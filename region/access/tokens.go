@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -61,7 +60,7 @@ func (g *Guard) holder(sum string) (config.Token, error) {
 	switch {
 	case !known:
 		return t, errors.New("the token is not known here: it was revoked, or this node's access.tokens lacks it")
-	case !g.o.Now().Before(t.Until.Time) && !mutant.On("ended-token-accepted"):
+	case !g.o.Now().Before(t.Until.Time):
 		return t, fmt.Errorf("the token of %s ended at %s: ask for a new one", t.Name, t.Until.UTC().Format(time.RFC3339))
 	}
 	return t, nil

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/checkpoint"
@@ -51,7 +50,7 @@ func CheckAlone(ctx context.Context, c config.Config, guard *access.Guard) error
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded || refused.Load() && !mutant.On("refusal-taken-for-silence") {
+			if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded || refused.Load() {
 				return fmt.Errorf("%w: region %s answers at %s. If it was lost too and waits, stop it until this one serves", ErrNotLost, r.Name, address)
 			}
 		}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
@@ -51,9 +50,6 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 			return fmt.Errorf("data folder %s %w: nothing was restored into it", c.Data, ErrNotEmpty)
 		}
 		return startRestore(ctx, c, which, logger)
-	}
-	if mutant.On("restores-what-was-begun") {
-		which = marked.Which
 	}
 	anew := found == nil
 	if found != nil {

@@ -23,7 +23,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/durable"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/objects"
 )
 
@@ -141,7 +140,7 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 	if err != nil && !errors.Is(err, objects.ErrNotFound) {
 		return "", err
 	}
-	if region.Member >= s.Member && err != nil && !mutant.On("restored-under-its-old-number") {
+	if region.Member >= s.Member && err != nil {
 		return "", fmt.Errorf("%w: %s writes there as member %d, so a restored one needs a number above that, in every region's "+
 			"configuration; it has %d", ErrMember, s.Region, region.Member, s.Member)
 	}
@@ -172,7 +171,7 @@ func checkFits(c *Cut, s *Scope) error {
 		return fmt.Errorf("%w: it is of region %.64s, this is %s", ErrNotFit, c.Region, s.Region)
 	case !slices.Equal(c.Regions, s.Regions):
 		return fmt.Errorf("%w: its deployment has the regions %q, this one %q", ErrNotFit, c.Regions, s.Regions)
-	case c.Member >= s.Member && !mutant.On("restored-under-its-old-number"):
+	case c.Member >= s.Member:
 		return fmt.Errorf("%w: the checkpoint is of member %d, so the region needs a number above that, in every region's "+
 			"configuration; it has %d", ErrMember, c.Member, s.Member)
 	}

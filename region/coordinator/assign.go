@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -52,9 +51,7 @@ func Assign(tasks []Task, workers []string, now map[Task]string, among map[Task]
 		s.assign(tasks[from:to], now, out)
 		from = to
 	}
-	if !mutant.On("new-workers-stay-idle") {
-		even(tasks, workers, among, out)
-	}
+	even(tasks, workers, among, out)
 	return out
 }
 
@@ -143,7 +140,7 @@ func (s *spread) place(free []Task) {
 	}
 	slices.SortStableFunc(matches, func(a, b match) int { return b.tasks - a.tasks })
 	for _, m := range matches {
-		if w := m.worker; !placed[m.task] && room[w] > 0 && !mutant.On("jobs-of-a-log-are-scattered") {
+		if w := m.worker; !placed[m.task] && room[w] > 0 {
 			s.own[w], room[w], placed[m.task] = append(s.own[w], free[m.task]), room[w]-1, true
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -90,7 +89,7 @@ func (h holdings) moveLog(workers []string) bool {
 				return true
 			}
 		}
-		if gap*tolerance <= h.total[from] || mutant.On("jobs-of-a-log-never-part") {
+		if gap*tolerance <= h.total[from] {
 			continue
 		}
 		slices.SortStableFunc(logs, func(a, b crdt.Source) int { return len(h.logs[to][b]) - len(h.logs[to][a]) })
@@ -138,7 +137,7 @@ func (h holdings) moveBound(tasks []Task, among map[Task][]string) (moved bool) 
 				to = w
 			}
 		}
-		if h.total[from]-h.total[to] >= 2 && !mutant.On("functions-stay-put") {
+		if h.total[from]-h.total[to] >= 2 {
 			h.move(t, to)
 			moved = true
 		}

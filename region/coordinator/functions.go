@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/shard"
@@ -62,13 +61,13 @@ func (a *workerFunctions) unanswered(now time.Time, t Task) {
 
 func (a *workerFunctions) has(signature string) bool {
 	_, has := a.functions[signature]
-	return has || a.functions == nil || mutant.On("any-worker-will-do")
+	return has || a.functions == nil
 }
 
 // failed reports whether a source has lately waited too long for its function on this worker.
 func (a *workerFunctions) failed(now time.Time, t Task) bool {
 	w := a.waits[t]
-	return w.last.Sub(w.since) >= reassignAfter && now.Sub(w.last) < avoidFor && !mutant.On("waits-on-one-worker")
+	return w.last.Sub(w.since) >= reassignAfter && now.Sub(w.last) < avoidFor
 }
 
 // candidates returns the workers that each task may go to, for tasks that need a function: those that have it and have not

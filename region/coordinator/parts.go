@@ -3,7 +3,6 @@ package coordinator
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
@@ -14,7 +13,7 @@ const partBytes = 1 << 20
 func sendAssignment(stream regionv1.CoordinatorService_WorkServer, a *regionv1.Assignment, inParts bool) error {
 	from, size := 0, 0
 	for i, j := range a.GetJobs() {
-		if size >= partBytes && inParts && !mutant.On("assignment-sent-whole") {
+		if size >= partBytes && inParts {
 			if err := stream.Send(&regionv1.Assignment{Jobs: a.Jobs[from:i], More: true}); err != nil {
 				return err
 			}

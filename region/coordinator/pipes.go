@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -44,7 +43,7 @@ func pipesOf(state *shard.State) (list []livePipe) {
 
 // upstreams returns the logs that feed the region's sources of jobs through pipes. It is a pure function.
 func upstreams(pipes []livePipe, tasks []Task, reported map[Task]SourceStatus) map[Task][]upstream {
-	if len(pipes) == 0 || mutant.On("pipe-is-no-reason-to-wait") {
+	if len(pipes) == 0 {
 		return nil
 	}
 	out := map[Task][]upstream{}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -19,7 +18,7 @@ const (
 
 // unpaused removes the tasks of paused generations.
 func unpaused(reg *registry.Registry, tasks []Task) []Task {
-	return slices.DeleteFunc(tasks, func(t Task) bool { return reg.Paused(t.Generation) && !mutant.On("paused-job-is-assigned") })
+	return slices.DeleteFunc(tasks, func(t Task) bool { return reg.Paused(t.Generation) })
 }
 
 // shares divides each limited generation's rate among its assigned sources, mostly by what they have left to read. So they all arrive
@@ -38,9 +37,6 @@ func shares(reg *registry.Registry, assigned map[Task]string, reported map[Task]
 		part := 1 / all.sources
 		if all.left > 0 {
 			part = equalPart*part + (1-equalPart)*left(reported[t])/all.left
-		}
-		if mutant.On("rate-for-each-source") {
-			part = 1
 		}
 		out[t] = float64(g.Rate) * part
 	}

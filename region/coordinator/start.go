@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
@@ -26,13 +25,13 @@ import (
 // It is not after the time at which the job was applied. A search for a later one finds the log's end, and a region that is restored from
 // an earlier checkpoint would find another end.
 func firstStamp(j *job.Job, g registry.Generation, in *job.Input) int64 {
-	if in.Table && !mutant.On("table-from-the-start") { // a row counts however long ago it was written
+	if in.Table { // a row counts however long ago it was written
 		return crdt.MinTime
 	}
 	p := j.From(g.Start).Plan()
 	stamp := p.First().FirstEvent()
 	switch {
-	case stamp == crdt.MinTime, p.Start.Kind == plan.Latest && g.Applied != 0, mutant.On("start-does-not-look-back"):
+	case stamp == crdt.MinTime, p.Start.Kind == plan.Latest && g.Applied != 0:
 	case in.MaxFuture == job.NoMaxFuture:
 		return crdt.MinTime
 	default:
@@ -130,7 +129,7 @@ var errUnrecorded = errors.New("shard 0 has not recorded from when the job is wh
 
 // recordWhole records that a generation may lack events before a time.
 func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, until int64) error {
-	if until == crdt.MinTime || mutant.On("replay-counts-as-whole") {
+	if until == crdt.MinTime {
 		return nil
 	}
 	if w := g.Job.Window; w.Kind == keyspace.Session { // a lost event would have been part of a session that begins within its gap
@@ -156,7 +155,7 @@ func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first
 			continue
 		}
 		if g.Job.Inputs[d.Source.Input].Table {
-			if siblingHas(state, g, d.Source, span.Start) && !mutant.On("replay-of-a-trimmed-table") {
+			if siblingHas(state, g, d.Source, span.Start) {
 				return c.recordWhole(ctx, g, registry.NeverWhole)
 			}
 			continue

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -95,7 +94,7 @@ func Unfinished(state *shard.State) (logs []crdt.Source) {
 func takeoverCandidates(state *shard.State, unfinished []crdt.Source, unreadable func(crdt.Source) bool) map[Task]int64 {
 	at := map[Task]int64{}
 	for _, g := range state.Generations() {
-		if !g.Job.Needs().Shards && !mutant.On("pipe-has-an-heir") {
+		if !g.Job.Needs().Shards {
 			continue // its cursor is in its own region: two regions would write two answers for one record
 		}
 		for _, region := range g.Origins() {

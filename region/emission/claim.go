@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -43,7 +42,7 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation
 
 // resume continues from the cursors that were found in the sink.
 func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generation, found []string) error {
-	if g.Outbox.Open != nil && (r.volatile || slices.Contains(found, "")) && !mutant.On("exposed-row-stays") {
+	if g.Outbox.Open != nil && (r.volatile || slices.Contains(found, "")) {
 		r.exposed = g.Outbox.Last
 	}
 	c, begin, err := resumePoint(st, g, found)

@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/shard"
@@ -135,7 +134,7 @@ func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.Generat
 		r.logger.Warn("the region's state is an old copy: rows that its sink has are left out", "job", g.Name)
 	case ctx.Err() != nil:
 		return false, err
-	case last == uint64(st.Epoch()) && r.e.owner != nil && !mutant.On("old-rows-in-their-epoch"):
+	case last == uint64(st.Epoch()) && r.e.owner != nil:
 		if err := r.renew(ctx, st); err != nil {
 			return false, fmt.Errorf("the region's state is an old copy: %w", err)
 		}
@@ -161,7 +160,7 @@ func (r *runner) renew(ctx context.Context, st *shard.State) error {
 // readContents returns what the sinks hold of a shard's rows of a generation.
 func readContents(ctx context.Context, outlet emit.Outlet, c *shard.Config, g *shard.Generation) (*sinkContents, error) {
 	sink, ok := outlet.(emit.Reader)
-	if !ok || mutant.On("forgets-what-it-sent") {
+	if !ok {
 		return nil, errNoReader
 	}
 	t := &sinkContents{rows: map[rowID]rank{}, most: maxContents, after: g.Horizon, last: g.Horizon} // up to there the shard has nothing that it could send
@@ -207,7 +206,7 @@ func (t *sinkContents) admit(row rowID, v rank, retracted bool) bool {
 	if t.has(row, v) || t.retracting[row] == v {
 		return false
 	}
-	if retracted && t.knows(row) && !mutant.On("old-copy-retracts-twice") {
+	if retracted && t.knows(row) {
 		t.retracting[row] = v
 	}
 	return true

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -88,7 +87,7 @@ func hashKey(key []byte) (h [8]byte) {
 // String returns the cursor as a sink keeps it.
 func (c cursor) String() string {
 	index := strconv.FormatUint(c.Index, 10)
-	if c.Behind && !mutant.On("behind-for-one-leader") {
+	if c.Behind {
 		index = behind + index
 	}
 	s := fmt.Sprintf("%d %d %d %d %s", CursorVersion, c.Epoch, c.Member, c.N, index)
@@ -169,14 +168,12 @@ func (c *cursor) countOn(last *cursor, shown int64) {
 	}
 	recounts := c.Behind || last.Member != c.Member
 	c.Behind = recounts || last.Shown > shown
-	if !mutant.On("restored-region-forgets-what-it-showed") {
-		c.Shown = max(shown, last.Shown)
-	}
+	c.Shown = max(shown, last.Shown)
 	if last.Epoch < c.Epoch { // its rows rank lower anyway
 		return
 	}
 	c.Base = last.Base
-	if recounts && !mutant.On("restored-region-counts-afresh") {
+	if recounts {
 		c.Base += last.Index
 	}
 }
@@ -231,7 +228,7 @@ func resumePoint(st *shard.State, g *shard.Generation, found []string) (c cursor
 		return c, false, ErrCursorLost
 	case last == nil:
 		return next, true, nil
-	case last.Epoch > next.Epoch && !mutant.On("old-epoch-accepted"):
+	case last.Epoch > next.Epoch:
 		return *last, false, fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, election.Epoch(last.Epoch), st.Epoch())
 	case forgotten || next.Staged && next.Behind:
 		return next, true, nil

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -121,7 +120,7 @@ func (s *situation) cursorExpiring() bool {
 
 // unwatched reports whether the sink could lose rows without this runner noticing.
 func (s *situation) unwatched() bool {
-	return probed(s.st, s.g) && !s.open && s.g.Outbox.Planned() > crdt.MinTime && !mutant.On("new-leader-trusts-the-sink")
+	return probed(s.st, s.g) && !s.open && s.g.Outbox.Planned() > crdt.MinTime
 }
 
 // probed reports whether an outlet's cursor is written again and again, so that a loss shows while nothing is sent.

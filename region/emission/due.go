@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -29,7 +28,7 @@ func (e *Emission) Due() (list []stall.Sight) {
 			if !st.Emits(whole) {
 				s.Cause = "no region is known to own the shard"
 			}
-			if r, runs := e.runners.Runner(outletID{whole.ID, outlet}); runs && !mutant.On("long-batch-stalls") {
+			if r, runs := e.runners.Runner(outletID{whole.ID, outlet}); runs {
 				s.Steps = r.steps.Total()
 			}
 			list = append(list, s)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -17,7 +16,7 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 	all.Hidden = true
 	send := func(row *job.Row) error {
 		switch {
-		case row.Revision < w.g.Job.Trigger.Count && !mutant.On("global-below-its-count"):
+		case row.Revision < w.g.Job.Trigger.Count:
 			return nil
 		case !row.Hidden:
 			return w.add(row)

@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -226,7 +225,6 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 				return nil
 			}
 			switch {
-			case mutant.On("retracted-twice"):
 			case r.retracted.has(idOf(g.Job, row), rank{revision: row.Revision}):
 				return nil
 			case (r.retracted == nil || row.End <= r.retracted.after) && r.e.owner != nil && r.retracting.epoch == 0:

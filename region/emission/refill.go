@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -19,7 +18,7 @@ const probeEvery = 5 * time.Second
 
 // renewEvery returns how long the sink's cursor may go without being written.
 func (e *Emission) renewEvery(st *shard.State, g *shard.Generation) time.Duration {
-	if probed(st, g) && !mutant.On("idle-sink-is-not-probed") {
+	if probed(st, g) {
 		return e.probe
 	}
 	return e.renew
@@ -38,8 +37,8 @@ func mayLack(st *shard.State, g *shard.Generation, found []string) bool {
 	}
 	for _, s := range found {
 		c, err := parseCursor(s)
-		sameOwner := c.Epoch == uint64(st.Epoch()) || g.Job.Emit.EveryRegion || mutant.On("new-owner-trusts-the-sink")
-		if err == nil && sameOwner && c.Member == st.Ownership().Incarnation && (c.N >= done || mutant.On("old-cursor-passes")) {
+		sameOwner := c.Epoch == uint64(st.Epoch()) || g.Job.Emit.EveryRegion
+		if err == nil && sameOwner && c.Member == st.Ownership().Incarnation && c.N >= done {
 			return false
 		}
 	}
@@ -53,9 +52,7 @@ func (r *runner) refill(ctx context.Context, st *shard.State, g *shard.Generatio
 		return fmt.Errorf("fill the sink again: %w", err)
 	}
 	r.retracted = nil
-	if !mutant.On("refill-skips-the-settled") {
-		r.own = sent{end: crdt.MinTime}
-	}
+	r.own = sent{end: crdt.MinTime}
 	r.e.c.Metrics.bySink.refills.WithLabelValues(r.job, r.sink).Inc()
 	r.logger.Warn("the sink may lack rows that were sent, and is filled again", "job", g.Name)
 	c.N, c.Index, c.Bounded = g.Outbox.Last, st.Index, false

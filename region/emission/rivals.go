@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
@@ -83,7 +82,7 @@ func (w *writer) retractBefore(snap *shard.Snapshot, rivals walks, own *job.Row)
 // under an earlier epoch or correction.
 func (w *writer) repeatWithin(snap *shard.Snapshot, gone *job.Row) error {
 	span := job.Span{From: gone.Start, To: min(gone.End, w.g.Outbox.Partial)}
-	if w.g.Job.Window.Kind != keyspace.Session || span.From >= span.To || mutant.On("retraction-swallows-a-session") {
+	if w.g.Job.Window.Kind != keyspace.Session || span.From >= span.To {
 		return nil
 	}
 	return snap.RowsOf(w.g, gone.Key, span, func(row *job.Row) error {

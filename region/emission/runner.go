@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -125,9 +124,6 @@ type terms struct {
 }
 
 func termsOf(st *shard.State, g *shard.Generation) terms {
-	if mutant.On("correction-skips-the-settled") {
-		return terms{epoch: st.Epoch()}
-	}
 	return terms{st.Epoch(), g.Outbox.Share.Digest(), g.Outbox.Corrections}
 }
 
@@ -243,7 +239,7 @@ func (r *runner) observe(st *shard.State, g *shard.Generation) *situation {
 // fencing each other, so each seems to make progress now and then.
 func (r *runner) stranger(err error) error {
 	switch {
-	case r.fenced < strangerAfter || mutant.On("stranger-unnamed"):
+	case r.fenced < strangerAfter:
 		return err
 	case err == nil:
 		return ErrStranger

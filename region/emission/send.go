@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -116,15 +115,9 @@ func (r *runner) batch(ctx context.Context) error {
 		if w.lost.sessions > 0 && g.Horizon > snap.Started(g).Plan().Last().FirstHorizon() { // else they began before the job's start
 			r.reportLost(g, w.lost)
 		}
-		if w.sent == 0 && (!r.volatile || mutant.On("empty-batch-leaves-the-cursor")) { // then there is nothing that could be sent twice
+		if w.sent == 0 && !r.volatile { // then there is nothing that could be sent twice
 			r.cursor = w.cursor
 			return nil
-		}
-		if mutant.On("outbox-ahead") {
-			r.cursor = w.cursor
-			if err := r.recordDone(ctx); err != nil {
-				return err
-			}
 		}
 		if err := r.commit(ctx, w.cursor); err != nil {
 			return err
@@ -163,7 +156,7 @@ func doneCommand(snap *shard.Snapshot, g *shard.Generation, c cursor) (*outbox.D
 		return nil, nil
 	}
 	done := &outbox.Done{Generation: g.ID, N: c.N, Index: c.Index}
-	done.All = c.Staged && (!c.Bounded || mutant.On("done-for-all-of-some"))
+	done.All = c.Staged && !c.Bounded
 	if done.All || g.Outbox.Pending == 0 {
 		return done, nil
 	}
@@ -343,9 +336,6 @@ func (w *writer) sendDirty(snap *shard.Snapshot, end int64, keys [][]byte, scann
 		case scanned || row.Complete && row.End > full:
 			return nil
 		}
-		if mutant.On("correction-ranks-equal") {
-			row.Revision--
-		}
 		return w.add(row)
 	})
 }
@@ -370,7 +360,7 @@ func idOf(j *job.Job, row *job.Row) rowID {
 
 // put gathers a copy of a row, unless the sink is known to have it, or is to have another generation's.
 func (w *writer) put(row job.Row, retracted bool) error {
-	if !w.g.Outbox.Share.Serves(row.End) && !mutant.On("sends-beyond-its-stretch") {
+	if !w.g.Outbox.Share.Serves(row.End) {
 		return nil
 	}
 	row.Hidden = retracted

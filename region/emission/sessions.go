@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -39,7 +38,7 @@ func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, f
 	began, written := time.Now(), w.writing
 	err := w.scan(snap, span, func(row *job.Row) error {
 		switch {
-		case row.Hidden && row.End > o.Partial && row.Start < o.Theirs && !mutant.On("session-hidden-part-stays"):
+		case row.Hidden && row.End > o.Partial && row.Start < o.Theirs:
 			return w.retract(row) // a part of it may have been sent, with bounds that nobody knows any more
 		case row.Hidden:
 			return w.retractIfSent(row)

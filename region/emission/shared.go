@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -16,7 +15,7 @@ import (
 // mustFence reports whether the outlet has to be opened under the region's epoch, also if it has nothing to send. A sink fences each
 // generation's writers apart, and an earlier writer of this one could else commit rows after a rival has corrected them.
 func (r *runner) mustFence(st *shard.State, g *shard.Generation) bool {
-	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(st.Epoch()) || mutant.On("rival-stays-unfenced") {
+	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(st.Epoch()) {
 		return false
 	}
 	return slices.ContainsFunc(st.Rivals(g), func(rival *shard.Generation) bool {
@@ -85,7 +84,7 @@ func (r *runner) returned(st *shard.State, g *shard.Generation) bool {
 
 func (l lostOwners) reached(st *shard.State) bool {
 	for id, at := range l.at {
-		if g := st.Generation(id); g != nil && !g.Reached(at) && !mutant.On("rescan-from-behind") {
+		if g := st.Generation(id); g != nil && !g.Reached(at) {
 			return false
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -18,7 +17,7 @@ import (
 func (w *writer) staged(snap *shard.Snapshot, dirty []outbox.DirtyRow, full int64) error {
 	o := &w.g.Outbox
 	w.cursor.Shown = max(w.cursor.Shown, o.MayHaveShown())
-	if w.exposed && !mutant.On("exposed-version-stands") { // an earlier try may have had other values: what changed since stays dirty
+	if w.exposed { // an earlier try may have had other values: what changed since stays dirty
 		w.cursor.Index = o.Open.Index
 	}
 	from := begin(w.g, o.Open.Partial)
@@ -67,7 +66,7 @@ func (w *writer) correct(snap *shard.Snapshot, end int64, keys [][]byte, scanned
 		for ; len(left) > 0 && (row == nil || bytes.Compare(left[0], row.Key) < 0) && err == nil; left = left[1:] {
 			gone.Key = left[0]
 			gone.KeyValues, err = w.g.Job.DecodeKey(gone.Key)
-			if err == nil && !mutant.On("vanished-row-stays") {
+			if err == nil {
 				err = w.putStaged(gone)
 			}
 		}
@@ -98,9 +97,7 @@ func (w *writer) putStaged(row job.Row) error {
 	if !w.g.Outbox.Share.Serves(row.End) {
 		return nil
 	}
-	if !mutant.On("revision-counts-rows") {
-		row.Revision = w.revision()
-	}
+	row.Revision = w.revision()
 	return w.gather(row)
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
@@ -43,7 +42,7 @@ func (c *cutter) more() bool {
 
 // take reports whether the next chunk belongs to the transaction. After false the transaction is complete.
 func (c *cutter) take(next *foldlog.Chunk) bool {
-	if c.ordered && len(next.Rows) > 0 && !mutant.On("fold-sorts-parts-of-steps") {
+	if c.ordered && len(next.Rows) > 0 {
 		size := c.end.Bytes - c.from.Bytes
 		open := c.head.Open != nil && slices.ContainsFunc(next.Rows, func(r fold.Row) bool { return r.Time > c.head.Done.End })
 		switch {

@@ -17,7 +17,6 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/stall"
@@ -121,9 +120,6 @@ func (r *runner) finish(ctx context.Context) error {
 			return fmt.Errorf("job %s: %s: %w", r.job.Name, s.name, err)
 		}
 		failed = errors.Join(failed, s.uncertain)
-	}
-	if mutant.On("fold-flips-without-a-record") {
-		return nil
 	}
 	_, err := r.record(ctx)
 	if errors.Is(err, errStale) { // by the entry that records was waiting for

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -122,9 +121,6 @@ func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) 
 			return 0, s.uncertain
 		}
 	}
-	if mutant.On("fold-sends-what-is-not-confirmed") {
-		confirmed, s.scannedTo = logEnd, 0
-	}
 	if confirmed == s.scannedTo {
 		return pollEvery, nil
 	}
@@ -222,7 +218,7 @@ func (s *sender) open(ctx context.Context) error {
 			forgotten, err = s.resume(v, cursors)
 			return err
 		})
-		if err == nil && forgotten >= s.epoch && !mutant.On("fold-rows-in-their-epoch") {
+		if err == nil && forgotten >= s.epoch {
 			return errors.Join(errForgotten, s.owner.Raise(ctx, forgotten))
 		}
 		return err
@@ -242,7 +238,7 @@ func (s *sender) resume(v *foldlog.View, cursors []string) (forgotten election.E
 		var number, bytes uint64
 		var by election.EntryID
 		n, _ := fmt.Sscanf(text, cursorForm+bytesForm, &number, &by.Epoch, &by.Position, &bytes) // earlier builds write no bytes
-		if n < 3 || mutant.On("fold-cursor-ignored") {
+		if n < 3 {
 			continue // the sink keeps none, or an operator has set it back
 		}
 		c, wrote, ok, err := v.Chunk(number)

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
@@ -125,7 +124,7 @@ func (s *stepper) step(ctx context.Context) error {
 // lags reports whether a step is due although time has not advanced: a source that time did not wait for has delivered
 // records.
 func (s *stepper) lags(g *shard.Generation) bool {
-	return time.Now().After(s.notBefore) && s.done.Lags(g.Points()) && !mutant.On("fold-waits-for-time")
+	return time.Now().After(s.notBefore) && s.done.Lags(g.Points())
 }
 
 // plan gathers the next step; nil if there is nothing to do.
@@ -159,7 +158,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 		step.To = v.Done.To(g.Points(), s.end)
 	}
 	for _, source := range s.awaited(snap.State, g, step.To) {
-		if at, _ := g.Point(source); at.Offset < step.To.Sources[source].Offset && !mutant.On("fold-passes-what-it-lacks") {
+		if at, _ := g.Point(source); at.Offset < step.To.Sources[source].Offset {
 			return nil, fmt.Errorf("%w, this region has %s up to offset %d, and an earlier owner has folded it up to %d", errTransient, source, at.Offset,
 				step.To.Sources[source].Offset)
 		}
@@ -182,7 +181,7 @@ func (s *stepper) awaited(st *shard.State, g *shard.Generation, p fold.Progress)
 	members := st.Members(s.c.Replica.Config())
 	for source := range p.Sources {
 		at, _ := g.Point(source)
-		ended := st.Seals().Sealed(registry.LogOf(source)) && !st.Seals().HasRecordsLeft(s.id, source, at.Offset) && !mutant.On("fold-waits-beyond-a-seal")
+		ended := st.Seals().Sealed(registry.LogOf(source)) && !st.Seals().HasRecordsLeft(s.id, source, at.Offset)
 		if !ended && !g.Superseded(source) && slices.Contains(members, source.Region) {
 			list = append(list, source)
 		}
@@ -194,7 +193,7 @@ func (s *stepper) awaited(st *shard.State, g *shard.Generation, p fold.Progress)
 // awaitSealed fails for a while where a shard has yet to get the last records of a sealed log. The watermark does not wait for them, and they
 // would be late. They may never come, if the only region that has them is lost.
 func (s *stepper) awaitSealed(st *shard.State, g *shard.Generation) error {
-	if !st.Seals().Any() || mutant.On("fold-overtakes-a-seal") {
+	if !st.Seals().Any() {
 		return nil
 	}
 	for source, at := range g.Points() {
@@ -307,7 +306,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		case ctx.Err() != nil:
 			return nil, err
 		case begun:
-		case errors.Is(err, fold.ErrTooMany) && s.span > firstSpan && !mutant.On("fold-keeps-a-long-step"):
+		case errors.Is(err, fold.ErrTooMany) && s.span > firstSpan:
 			s.span = firstSpan
 			return nil, fmt.Errorf("%w, %w", errTransient, err)
 		case errors.Is(err, fold.ErrNoWitness):

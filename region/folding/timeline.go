@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -26,7 +25,7 @@ func (s *sender) timeline(st *shard.State) (registry.Timeline, error) {
 		return nil, fmt.Errorf("%w, the generation is deleted", errTransient)
 	}
 	l := st.Lineage(g)
-	if l != nil && l.Hold != nil && !mutant.On("fold-sends-while-held") {
+	if l != nil && l.Hold != nil {
 		if _, shared := l.Sink(s.id, s.name); shared {
 			return nil, errHeld
 		}
@@ -36,7 +35,7 @@ func (s *sender) timeline(st *shard.State) (registry.Timeline, error) {
 
 // serves reports whether the rows of a time are this generation's to send. It drops the others.
 func (s *sender) serves(t registry.Timeline, at int64) bool {
-	return t.At(at) == s.id || mutant.On("fold-replay-sends-its-rows")
+	return t.At(at) == s.id
 }
 
 // handover is a sender's wait for the generation that serves up to a boundary.
@@ -49,7 +48,7 @@ type handover struct {
 // awaitPredecessor fails while rows follow a switch, and the sink has yet to get the last ones before it. So a key's rows keep their order.
 // The earliest row decides. Otherwise two generations that are behind a switch and its undo would wait for each other.
 func (s *sender) awaitPredecessor(snap *shard.Snapshot, confirmed election.Position, t registry.Timeline, rows []job.Row) error {
-	if len(rows) == 0 || len(t) == 1 || mutant.On("fold-overtakes-its-predecessor") {
+	if len(rows) == 0 || len(t) == 1 {
 		return nil
 	}
 	first := slices.MinFunc(rows, func(a, b job.Row) int { return cmp.Compare(a.End, b.End) }).End

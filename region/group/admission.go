@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // A member whose disk was lost comes back under its name with nothing. It has forgotten what it acknowledged. While it
@@ -31,7 +29,7 @@ func (g *Group) awaitAdmissionIfEmpty() error {
 	if err != nil {
 		return err
 	}
-	g.awaitsAdmission.Store(last == 0 && !hasSnapshot && stage == rebuildNone && !mutant.On("forgetful-member"))
+	g.awaitsAdmission.Store(last == 0 && !hasSnapshot && stage == rebuildNone)
 	return nil
 }
 

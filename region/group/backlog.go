@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -95,7 +94,7 @@ func (b *Backlog) room(commit uint64) error {
 	return &limit.Exhausted{What: what, Wait: busyWait}
 }
 
-func (b *Backlog) fullLocked() bool { return b.mu.bytes >= b.most && !mutant.On("backlog-unbounded") }
+func (b *Backlog) fullLocked() bool { return b.mu.bytes >= b.most }
 
 // await returns when there is room, or ended is closed.
 func (b *Backlog) await(ended <-chan struct{}) {

@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/campaign"
 	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
@@ -181,9 +180,6 @@ func (g *Group) Campaign() {
 	switch g.raft.State() {
 	case raft.Follower:
 	case raft.Candidate:
-		if mutant.On("lost-election-kept") {
-			return
-		}
 		err = g.stepBack()
 	default:
 		return

@@ -6,8 +6,6 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Candidacy is the election state of a group on this node.
@@ -72,5 +70,5 @@ func (b *voteTally) canWin(term uint64, voters int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	lost := b.term == term && voters-b.refused <= voters/2
-	return b.preVoted != term && !lost && !mutant.On("candidate-unannounced")
+	return b.preVoted != term && !lost
 }

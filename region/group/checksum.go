@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
@@ -21,7 +20,7 @@ func appendChecksum(dst, command []byte) []byte {
 
 // checkEntry fails with ErrCorrupt if a command is not what was proposed.
 func checkEntry(entry *raft.Log) error {
-	if len(entry.Extensions) == 0 || mutant.On("entry-unchecked") {
+	if len(entry.Extensions) == 0 {
 		return nil
 	}
 	if len(entry.Extensions) != entryChecksum ||

@@ -4,8 +4,6 @@ import (
 	"errors"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // A member whose disk was lost and that comes back under its name has forgotten what it acknowledged, and looks like one that has never
@@ -62,12 +60,12 @@ func (g *Group) refuses(rpc raft.RPC) bool {
 
 // mayElect reports whether a candidate whose log ends in a term may have this member's vote, if Raft gives it.
 func (g *Group) mayElect(lastTerm uint64) bool {
-	return lastTerm <= seedTerm || !g.isEmpty() || mutant.On("blank-elects")
+	return lastTerm <= seedTerm || !g.isEmpty()
 }
 
 // reportedTerm returns the term that this member reports to others, or 0 if it may have forgotten a vote at a later term.
 func (g *Group) reportedTerm(to string) uint64 {
-	if g.isEmpty() || !g.host.diskCheck.cleared(to) && !mutant.On("old-copy-vouches") {
+	if g.isEmpty() || !g.host.diskCheck.cleared(to) {
 		return 0
 	}
 	return g.raft.CurrentTerm()

@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Seat is a member's place in a group.
@@ -84,9 +83,6 @@ var _ raft.ConfigurationStore = (*fsm)(nil)
 // knows of none. Only after Linearizable is it sure to be the current one.
 func (g *Group) Membership() (Membership, error) {
 	c, made := &g.fsm.configurations, g.snapshots.Count()+1
-	if mutant.On("members-of-the-first-look") {
-		made = 1
-	}
 	if c.looked.Load() != made { // read the folder as rarely as possible: this is called often
 		newest, ok, err := g.snapshots.Newest()
 		if err != nil {
@@ -162,7 +158,7 @@ func (g *Group) movedFrom(m Membership, address string) (Member, bool) {
 func (m Membership) allows(what Alter, id string, index uint64) error {
 	seat, ok := m.Seat(id)
 	switch {
-	case index == 0 || index != m.Index && !mutant.On("late-step-taken"):
+	case index == 0 || index != m.Index:
 		return fmt.Errorf("%w: a change for the configuration at %d, it is at %d", ErrConfiguration, index, m.Index)
 	case what == AddNonvoter && ok, what != AddNonvoter && !ok,
 		what == Promote && seat.Voter, what == Demote && !seat.Voter, what < AddNonvoter || what > Remove:

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Linearizable returns when this node is known to lead and its machine holds every command that was acknowledged, by any
@@ -43,9 +41,6 @@ func (g *Group) LinearizableFor(ctx context.Context, w Witness) (uint64, error) 
 
 // WaitApplied returns when the machine has applied the command at index, or one above it.
 func (g *Group) WaitApplied(ctx context.Context, index uint64) error {
-	if mutant.On("read-without-waiting") {
-		return nil
-	}
 	err := g.applied.wait(ctx, index, g.stopped)
 	if err != nil && !errors.Is(err, ErrStopped) {
 		return fmt.Errorf("%w: state is at index %d, not at %d: %w", ErrUnavailable, g.applied.get(), index, err)

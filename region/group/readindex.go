@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
@@ -87,7 +86,7 @@ func (g *Group) readRound() (uint64, error) {
 		return 0, err
 	}
 	commit := g.raft.CommitIndex()
-	if mutant.On("read-when-deposed") || g.quorumAtTerm(ctx, term) && g.raft.CurrentTerm() == term {
+	if g.quorumAtTerm(ctx, term) && g.raft.CurrentTerm() == term {
 		return commit, nil
 	}
 	return commit, g.verifyByHeartbeats(ctx, term, began)
@@ -115,7 +114,7 @@ func (g *Group) quorumAtTerm(ctx context.Context, term uint64) bool {
 	for ; missing > 0 && asked >= missing; asked-- {
 		select {
 		case a := <-answers:
-			if a.Err == nil && a.Term > 0 && (a.Term <= term || mutant.On("any-term-agrees")) {
+			if a.Err == nil && a.Term > 0 && a.Term <= term {
 				missing--
 			}
 		case <-late.C:

@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 )
@@ -124,7 +123,7 @@ func (g *Group) fenceVotes() error {
 
 func (s *voteFence) active() bool {
 	until := s.until.Load()
-	if until == 0 || mutant.On("rebuilt-votes-at-once") {
+	if until == 0 {
 		return false
 	}
 	r := s.raft.Load()

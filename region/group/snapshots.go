@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 )
 
@@ -90,7 +89,7 @@ func (g *Group) reloadable() raft.ReloadableConfig {
 		cfg.TrailingLogs = min(cfg.TrailingLogs, max(g.host.cfg.TrailingBytes/mean, least))
 		holdable = g.host.cfg.RetainBytes / mean
 	}
-	if from, ok := g.transport.sender.RetainFrom(time.Now()); ok && !mutant.On("log-not-held") {
+	if from, ok := g.transport.sender.RetainFrom(time.Now()); ok {
 		if last := g.raft.LastIndex(); last > from { // with the entry at from, whose term what follows is sent with
 			cfg.TrailingLogs = max(cfg.TrailingLogs, min(last-from+1, holdable))
 		}

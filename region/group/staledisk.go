@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
@@ -98,7 +97,7 @@ func (c *staleDiskCheck) ask(id string) {
 	c.terms.Ask(raft.ServerID(id), transport.NodeWide, to)
 	answer := <-to
 	later := errors.Is(answer.Err, transport.ErrNotAsked) || answer.Err == nil && answer.Term == startCountUnknown
-	stale := answer.Err == nil && !later && answer.Term > 0 && c.cfg.Starts.IsStale(id, answer.Term) && !mutant.On("old-copy-votes")
+	stale := answer.Err == nil && !later && answer.Term > 0 && c.cfg.Starts.IsStale(id, answer.Term)
 	if stale {
 		c.stale.Store(true)
 	}
@@ -108,7 +107,7 @@ func (c *staleDiskCheck) ask(id string) {
 	if later {
 		return
 	}
-	c.mu.cleared[id] = !stale && (answer.Err == nil || mutant.On("refusal-is-an-answer"))
+	c.mu.cleared[id] = !stale && answer.Err == nil
 	c.mu.tried[id] = true
 }
 

@@ -3,7 +3,6 @@ package group
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 )
@@ -19,10 +18,8 @@ func (l termFirstLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*ra
 
 // StoreLogs stores entries durably.
 func (l termFirstLog) StoreLogs(entries []*raft.Log) error {
-	if !mutant.On("term-behind-its-entries") {
-		if err := l.votes.FlushTerm(); err != nil {
-			return err
-		}
+	if err := l.votes.FlushTerm(); err != nil {
+		return err
 	}
 	return l.countedLog.StoreLogs(entries)
 }

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // StepDown hands leadership to another member that is up, if this node leads, and continues as a follower. It takes no
@@ -102,7 +100,7 @@ var errNoFollower = errors.New("it is a candidate already, or leads")
 // for up to two election timeouts, beside the leader that won. If that leader handed over to it, nobody would lead until
 // then, since a leader takes no commands while it waits for its transferee.
 func refuseTransfer(rpc raft.RPC, state raft.RaftState) bool {
-	if _, ok := rpc.Command.(*raft.TimeoutNowRequest); !ok || state == raft.Follower || mutant.On("candidate-as-heir") {
+	if _, ok := rpc.Command.(*raft.TimeoutNowRequest); !ok || state == raft.Follower {
 		return false
 	}
 	rpc.Respond(&raft.TimeoutNowResponse{}, errNoFollower)

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // adminRequest is an operator's request.
@@ -255,7 +254,7 @@ type joinRecord struct {
 // survivingEntries returns which of a joiner's entries survive. It decides at the first request, because the log may be truncated
 // once the region's old member is left out.
 func (l *leading) survivingEntries(a *addition) election.Position {
-	if len(a.held) == 0 || mutant.On("coming-back-is-a-loss") {
+	if len(a.held) == 0 {
 		return 0
 	}
 	was := l.stood[a.region]

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrFlipBack means that a planned flip could not finish. The region is still the owner, or lost the shard in some other
@@ -107,7 +106,7 @@ func (s *Shard) Hold(ctx context.Context, to crdt.RegionID) (release func(), err
 
 // holdRows stops sending rows. A sink that can't be reached does not prevent the flip.
 func (s *Shard) holdRows(ctx context.Context) (release func()) {
-	if s.o.Rows == nil || mutant.On("rows-go-on-over-a-flip") {
+	if s.o.Rows == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithTimeout(ctx, holdRowsWithin)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 )
 
@@ -49,10 +48,10 @@ func (r Reading) End() error {
 		return r.shard.notLeader()
 	}
 	state := r.by.shown.Load()
-	if err := r.shard.mayServe(state); err != nil && !mutant.On("lease-not-rechecked") {
+	if err := r.shard.mayServe(state); err != nil {
 		return err
 	}
-	if _, epoch := state.Owner(); epoch != r.epoch && !mutant.On("read-over-two-owners") {
+	if _, epoch := state.Owner(); epoch != r.epoch {
 		return fmt.Errorf("shard %d: %w: its owner has changed during the read", r.shard.id, group.ErrUnavailable)
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -17,7 +16,7 @@ import (
 // another region may own the registry, or hold entries whose numbers this one would use again. So the owner waits for the
 // other regions once. Of two voters it goes on without a silent one, as in any network cut, since that can't take over by itself.
 func (s *Shard) MayEnter(ctx context.Context) error {
-	if s.enters.Load() || mutant.On("registry-of-old-disks") {
+	if s.enters.Load() {
 		return nil
 	}
 	within, cancel := context.WithTimeout(ctx, s.o.Settings.ClaimAfter+s.o.Settings.Lease)
@@ -51,7 +50,7 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 
 // goOnUnconfirmed draws a provisional epoch, once. It is random because an earlier start, now forgotten, may have drawn one too.
 func (s *Shard) goOnUnconfirmed() {
-	if s.o.Replica.State().Format < format.Provisional || mutant.On("unconfirmed-in-its-epoch") {
+	if s.o.Replica.State().Format < format.Provisional {
 		s.logger.Warn("jobs and tables are changed although the other region has not answered since the start: " +
 			"if these disks are an old copy, the regions' lists will differ (docs/operations/restore.md)")
 		return
@@ -76,7 +75,7 @@ func (s *Shard) outcomeOfCheck() (confirmed, overtaken bool) {
 		return false, false
 	}
 	state := l.shown.Load()
-	overtaken = state.Phase() != election.Owning && !mutant.On("overtaken-owner-enters")
+	overtaken = state.Phase() != election.Owning
 	return !overtaken && !state.Checking(), overtaken
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/limit"
@@ -170,9 +169,6 @@ func (l *leading) propose(ctx context.Context) error {
 func (l *leading) refusal(err error) error {
 	switch {
 	case errors.As(err, new(*election.NotOwnerError)):
-		if mutant.On("redirect-as-success") {
-			return nil
-		}
 		return l.notOwner()
 	case errors.Is(err, election.ErrFull):
 		return &limit.Exhausted{What: fmt.Sprintf("shard %d: %v", l.id, err), Wait: busyWait}
@@ -188,7 +184,7 @@ func (l *leading) acknowledge() {
 	}
 	_, epoch := l.state.Owner()
 	owning := l.state.Phase() == election.Owning
-	serves := l.serves(&l.state) || mutant.On("lease-of-the-step-before") && l.state.Serves(l.last)
+	serves := l.serves(&l.state)
 	kept := l.waiting[:0]
 	for _, w := range l.waiting {
 		mine := owning && w.epoch == epoch

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 )
 
@@ -99,11 +98,11 @@ func (s *Shard) CheckRecovered(silence time.Duration) error {
 		}
 		n := entriesBehind(s.o.Replica.State().Tables(), own) // read last: what was told may be of this moment
 		switch {
-		case !s.isMember(p.peer.Region), mutant.On("number-of-an-old-disk"):
+		case !s.isMember(p.peer.Region):
 		case n > 0:
 			return fmt.Errorf("%w: this region forgot %d of its own writes to tables, and takes them back from region %s", group.ErrUnavailable,
 				n, p.peer.Region)
-		case told == nil && !now.steady && time.Since(answered) < silence && !mutant.On("silence-is-an-answer"):
+		case told == nil && !now.steady && time.Since(answered) < silence:
 			return fmt.Errorf("%w: region %s has yet to tell what it holds of this region's writes to tables", group.ErrUnavailable, p.peer.Region)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/shard"
@@ -232,7 +231,7 @@ func (s *session) comparePoints(ctx context.Context) error {
 		}
 	}
 	s.even = level
-	if level && !mutant.On("level-when-quiet") {
+	if level {
 		s.mu.Lock()
 		s.in.level = heard // also where more comes all the time
 		s.mu.Unlock()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/shard"
@@ -30,7 +29,7 @@ func (s *Server) cells(sh *Shard, snap *shard.Snapshot, g *shard.Generation, reg
 	}
 	empty := crdt.Advance{Generation: g.ID, Origin: region}
 	stop := sync.OnceFunc(clock.Beside(stream.Context(), func(ctx context.Context) { // merging a large cell takes longer than the receiver waits
-		for clock.Sleep(ctx, sh.o.Timing.Heartbeat) && !mutant.On("silent-while-merging") {
+		for clock.Sleep(ctx, sh.o.Timing.Heartbeat) {
 			if send(&empty) != nil {
 				return // the next chunk fails too
 			}
@@ -56,7 +55,7 @@ type chunker struct {
 func (c *chunker) all(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID) error {
 	err := snap.Walk(g, region, crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
 		cell, parts := it.CellInParts()
-		return c.add(it.Slot(), cell) && (parts == nil || mutant.On("parts-stay-behind") || c.addParts(it.Slot(), parts))
+		return c.add(it.Slot(), cell) && (parts == nil || c.addParts(it.Slot(), parts))
 	})
 	c.flush()
 	return errors.Join(err, c.failed)
@@ -65,7 +64,7 @@ func (c *chunker) all(snap *shard.Snapshot, g *shard.Generation, region crdt.Reg
 // add takes a cell, and reports whether more may follow. A large cell travels in pieces, which the receiver's store adds up. Each
 // has a chunk of its own, since a chunk names a slot once.
 func (c *chunker) add(slot crdt.Slot, cell []byte) bool {
-	if len(cell) <= chunkBytes || mutant.On("cell-sent-whole") {
+	if len(cell) <= chunkBytes {
 		return c.put(slot, cell)
 	}
 	err := crdt.SplitCell(cell, chunkBytes, func(piece []byte) bool { return c.flush() && c.put(slot, piece) })

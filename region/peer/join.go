@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/limit"
@@ -118,7 +117,7 @@ func (s *Shard) addChunk(ctx context.Context, c *staging.Copy, chunk shard.Comma
 			break
 		}
 		busy := errors.Is(err, limit.ErrExhausted) || errors.Is(err, group.ErrUnavailable)
-		if !busy || time.Since(start) >= chunkWithin || mutant.On("busy-shard-ends-the-join") || !clock.Sleep(ctx, s.o.Timing.FirstPause) {
+		if !busy || time.Since(start) >= chunkWithin || !clock.Sleep(ctx, s.o.Timing.FirstPause) {
 			return err
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -142,7 +141,7 @@ func appendRanges(b []byte, ranges []crdt.Range, known []crdt.SourcePoint) []byt
 		from := pointAt(x.From)
 		before.Source.Partition = x.Source.Partition
 		switch n, found := seek(known, next, x.Source); {
-		case found && (known[n].Point.Mark() == x.From || mutant.On("packed-range-hides-its-gap")):
+		case found && known[n].Point.Mark() == x.From:
 			b, from, next = wire.AppendNumbers(b, tagKnown+n-next), known[n].Point, n+1
 		case before.Source == x.Source:
 			b = registry.AppendMark(wire.AppendNumbers(b, tagPartition, int(x.Source.Partition)), x.From)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -69,7 +68,7 @@ func (w *proofRange) verify(ctx context.Context, prove Prover, id crdt.Generatio
 	if w.Before != nil { // less than one batch
 		same, err = prove(ctx, id, w.source, *w.Before, w.mark)
 	}
-	if err != nil && w.After != nil && !mutant.On("proof-needs-an-earlier-mark") { // of any length, but the log's newer part
+	if err != nil && w.After != nil { // of any length, but the log's newer part
 		same, err = prove(ctx, id, w.source, w.mark, *w.After)
 	}
 	if err == nil && !same {
@@ -136,7 +135,7 @@ func (p *proofs) begin(st *shard.State, asker crdt.RegionID, id crdt.GenerationI
 		case p.ctx == nil:
 			list = append(list, &proof{claim: w.claim, err: errProving})
 			continue
-		case x == nil || x.claim != w.claim || mutant.On("proofs-forgotten"):
+		case x == nil || x.claim != w.claim:
 			if x != nil {
 				x.cancel()
 			}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -57,7 +56,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	default: // diverged; the entry that shows that the peer's registry wins is still to come
 		return nil
 	}
-	if st := s.replica.State(); st.Owns() && !mutant.On("provisional-entries-stand") {
+	if st := s.replica.State(); st.Owns() {
 		if e, ok := r.Overruling(s.registry, s.replica.Config().Self, uint64(st.Epoch())); ok {
 			return s.overrule(ctx, e)
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/shard"
@@ -130,7 +129,7 @@ func (p *puller) importEntries(ctx context.Context, list []*peerv1.Entry) (cost 
 		}
 		f, ok := c.(*tables.Forward)
 		t := p.replica.State().Tables()
-		if !ok || f.Op == nil || mutant.On("legacy-left") {
+		if !ok || f.Op == nil {
 			continue
 		}
 		p.removed.unnoted = true

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -32,9 +31,6 @@ func waiverName(id crdt.GenerationID, origin crdt.RegionID, number int) string {
 const sumBytes = 12
 
 func pointSum(src crdt.Source, p crdt.Point) [sumBytes]byte {
-	if mutant.On("waived-for-good") {
-		p = crdt.Point{}
-	}
 	sum := sha256.Sum256(crdt.AppendFrontier(nil, crdt.Frontier{src: p}))
 	return [sumBytes]byte(sum[:])
 }

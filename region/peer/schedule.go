@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/limit"
@@ -106,9 +105,6 @@ func (r *readyCommand) size() int64 { return entryExtra + int64(len(r.raw)) }
 
 // reserve counts bytes that wait here. It fails with *limit.Exhausted.
 func (o *schedule) reserve(n int64) error {
-	if mutant.On("peer-queue-unbounded") {
-		return nil
-	}
 	if err := o.queue.Take(n); err != nil {
 		return err
 	}
@@ -118,9 +114,6 @@ func (o *schedule) reserve(n int64) error {
 
 // unreserve gives bytes back.
 func (o *schedule) unreserve(n int64) {
-	if mutant.On("peer-queue-unbounded") {
-		return
-	}
 	o.queue.Give(n)
 	o.taken -= n
 }
@@ -172,7 +165,7 @@ func (o *schedule) scan(now time.Time) (more bool, err error) {
 			}
 			o.ready = append(o.ready, r)
 			size += len(raw)
-		case !mutant.On("source-not-forwarded"):
+		default:
 			x := delayedCommand{out, now, h}
 			if full := o.reserve(x.size()); full != nil {
 				return o.makeRoom(out.Index, full)
@@ -306,16 +299,14 @@ func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err er
 				return nil, 0, err
 			}
 		}
-		if cost > 0 && cost+int64(len(raw))+entryExtra > maxBatch && !mutant.On("large-entry-in-company") {
+		if cost > 0 && cost+int64(len(raw))+entryExtra > maxBatch {
 			break
 		}
 		o.ready = o.ready[1:]
 		if o.unreserve(r.size()); raw == nil {
 			continue
 		}
-		if raw = shard.ForPeers(raw); mutant.On("forward-cut") {
-			raw = o.cut(raw)
-		}
+		raw = shard.ForPeers(raw)
 		e := &peerv1.Entry{Index: r.Index, Command: raw}
 		if o.packs && len(raw) <= min(r.ranges*packedShare, maxBatch/4) {
 			o.packer.pack(e, func(id crdt.GenerationID) bool { return o.replica.State().Generation(id) != nil })
@@ -323,18 +314,4 @@ func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err er
 		list, cost = append(list, e), cost+costOf(e)
 	}
 	return list, cost, nil
-}
-
-// cut is a seeded bug: it takes out of an Advance what the local horizon has passed. A peer whose horizon is lower needs that
-// part, and would never get it.
-func (o *schedule) cut(raw []byte) []byte {
-	c, err := shard.Decode(raw)
-	x, ok := c.(*shard.Advance)
-	if err != nil || !ok {
-		return raw
-	}
-	if g := o.replica.State().Generation(x.Generation); g != nil {
-		x.Deltas = slices.DeleteFunc(x.Deltas, func(d crdt.Delta) bool { return d.Slot.Time <= g.Horizon })
-	}
-	return shard.Encode(x)
 }

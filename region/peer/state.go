@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
@@ -93,7 +92,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	}
 	for _, src := range behind.Sources() {
 		p, near := behind[src], found[src]
-		if near.Before != nil && *near.Before == p.Mark() || snap.Seals().EndKnown(src) || mutant.On("join-unconfirmed") {
+		if near.Before != nil && *near.Before == p.Mark() || snap.Seals().EndKnown(src) {
 			continue
 		}
 		w := proofRange{claim{source: src, mark: p.Mark()}, near}

@@ -4,7 +4,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
 
@@ -14,7 +13,7 @@ import (
 func cutStandings(list []*peerv1.Standing) (part, rest []*peerv1.Standing) {
 	size := 0
 	for i, m := range list {
-		if size += proto.Size(m); size > chunkBytes && i > 0 && !mutant.On("summaries-sent-whole") {
+		if size += proto.Size(m); size > chunkBytes && i > 0 {
 			return list[:i], list[i:]
 		}
 	}

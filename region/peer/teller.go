@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -90,8 +89,8 @@ func (t *toldSummary) shortStanding(s *Summary, now, later time.Time) *peerv1.St
 		case p == was && at.IsZero():
 		case p != was && p.Offset <= was.Offset:
 			whole[src], *at = p, time.Time{}
-		case hasBit(idle, n) && !later.IsZero() && !mutant.On("idle-point-told-short"),
-			p == was && !now.Before(*at) && !mutant.On("whole-point-never-follows"):
+		case hasBit(idle, n) && !later.IsZero(),
+			p == was && !now.Before(*at):
 			moves = registry.AppendMark(binary.AppendVarint(wire.AppendNumbers(moves, n-next, 0), p.Watermark-watermark), p.Mark())
 			next, watermark, *at = n+1, p.Watermark, time.Time{}
 		case p != was:

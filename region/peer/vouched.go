@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -41,7 +40,7 @@ func (s *Shard) tellsIdle(now time.Time) bool {
 // Timely fails if a command would advance time past idle sources of this region while nobody vouches for their flags. The
 // region's processes may have been paused, and those sources written to meanwhile.
 func (s *Shard) Timely(c shard.Command) error {
-	if !s.o.Vouched || time.Now().UnixNano() < s.vouched.holds.Load() || mutant.On("time-goes-on-unvouched") {
+	if !s.o.Vouched || time.Now().UnixNano() < s.vouched.holds.Load() {
 		return nil
 	}
 	st := s.o.Replica.State()

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (
@@ -91,7 +89,7 @@ func (w *watchdog) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.link.received.Load()
-	if now-w.received < busyBytes || w.rounds == 0 || mutant.On("slow-is-silent") {
+	if now-w.received < busyBytes || w.rounds == 0 {
 		w.giveUp()
 		return
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrTooFew says that fewer nodes are left than a shard has replicas.
@@ -165,7 +164,7 @@ func (l *layout) levelLeads() {
 		ls.voters = append(ls.voters, lists.Map(voters, func(id string) int { return number[id] }))
 		ls.led[number[voters[0]]] = append(ls.led[number[voters[0]]], shard)
 	}
-	for ls.moveOne() || !mutant.On("leaders-move-one-at-a-time") && ls.moveChain() {
+	for ls.moveOne() || ls.moveChain() {
 	}
 	for shard, voters := range ls.voters {
 		l.t.Shards[shard] = lists.Map(voters, func(i int) string { return l.nodes[i].ID })

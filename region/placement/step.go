@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Op is a change of one group.
@@ -86,7 +85,7 @@ func (t *Table) Next(o Observed, limit int) []Step {
 	for i := 0; i < min(len(t.Shards), len(o.Groups)) && len(steps) < groups; i++ {
 		s, ok := t.next(i, o)
 		if leader := o.Groups[i].Leader; ok && s.Op == AddNonvoter && slices.Contains(t.Shards[i], s.Node) {
-			if ok = max(copies[s.Node], copies[leader]) < limit || mutant.On("all-copies-to-one-node"); ok {
+			if ok = max(copies[s.Node], copies[leader]) < limit; ok {
 				copies[s.Node]++
 				copies[leader]++
 			}
@@ -291,7 +290,7 @@ func (t *Table) Turn(o Observed) *Table {
 func (t *Table) admitting(o Observed) bool {
 	s, ok := t.next(0, o)
 	n, _ := t.Node(s.Node)
-	return ok && s.Op == AddNonvoter && n.State == Joining && !mutant.On("a-plan-for-each-newcomer")
+	return ok && s.Op == AddNonvoter && n.State == Joining
 }
 
 // plan assigns afresh.

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Heard is what a node that holds nothing has heard of another one of its configuration, ever since it started.
@@ -28,7 +27,7 @@ const (
 // And a silent node is waited for, however long that takes: it may hold what the others have lost.
 func Enter(others []Heard) Way {
 	switch blank := lists.Count(others, func(h Heard) bool { return h.Blank }); {
-	case blank == len(others), mutant.On("founded-by-a-majority") && blank >= (len(others)+1)/2:
+	case blank == len(others):
 		return Founds
 	case slices.ContainsFunc(others, func(h Heard) bool { return h.Table }):
 		return Returns

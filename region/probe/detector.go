@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/campaign"
 )
 
@@ -145,7 +144,7 @@ func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter flo
 	if missed := now.Sub(d.ticked) - d.pause; !d.ticked.IsZero() && missed+d.timing.Interval > d.timing.DeadAfter/2 {
 		d.late++
 		for _, p := range d.peers {
-			if p.graced && !mutant.On("late-for-ever") {
+			if p.graced {
 				p.heard = p.heard.Add(missed)
 			} else {
 				p.heard, p.graced = now, true

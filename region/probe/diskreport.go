@@ -11,8 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // DiskReport is what a node tells the others of its disk, in a datagram of its own beside the probes. Its wire format, version 1:
@@ -129,7 +127,7 @@ func (r *diskReports) forget(now time.Time, keep func(node string) bool) {
 func (r *diskReports) countLocked() {
 	n := int64(0)
 	for _, x := range r.heard {
-		if x.Short && !mutant.On("followers-disks-ignored") {
+		if x.Short {
 			n++
 		}
 	}

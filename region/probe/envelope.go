@@ -11,8 +11,6 @@ import (
 	"maps"
 	"sync"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // An envelope carries a Packet or a DiskReport from a node that signs. Version 1:
@@ -95,7 +93,7 @@ func (p *Prober) Key() []byte { return p.key }
 // verify fails unless a node of the region has signed a datagram, if signatures are required. It then has that node asked for its
 // key, as it may have started again. It does not wait.
 func (p *Prober) verify(ctx context.Context, node string, datagram, mac []byte) error {
-	if p.o.KeyOf == nil || mutant.On("probes-not-verified") {
+	if p.o.KeyOf == nil {
 		return nil
 	}
 	if mac == nil {

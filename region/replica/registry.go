@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -38,7 +37,7 @@ func (r *Replica) GuardRegistry(g RegistryGuard) { r.guard.Store(&g) }
 // is called. It returns the encoding to propose, since the epoch may have risen meanwhile.
 func (r *Replica) guardEntry(ctx context.Context, c shard.Command, raw []byte) (_ []byte, done func(), err error) {
 	command, ok := c.(registry.Command)
-	if !ok || mutant.On("entries-pass-a-hold") {
+	if !ok {
 		return raw, func() {}, nil
 	}
 	guard := r.guard.Load()
@@ -50,7 +49,7 @@ func (r *Replica) guardEntry(ctx context.Context, c shard.Command, raw []byte) (
 	if err := r.entries.Acquire(ctx, 1); err != nil {
 		return nil, nil, fmt.Errorf("shard %d: %w: the registry is being handed over: %w", r.id, group.ErrUnavailable, err)
 	}
-	if guard != nil && !mutant.On("entry-keeps-its-epoch") {
+	if guard != nil {
 		command.Raise((*guard).EntryEpoch())
 		raw = shard.Encode(c)
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
@@ -254,7 +253,7 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 // validate checks a command. Proposers take a refusal as final, so it must rest on the leader's current state: a replica that is behind
 // may not know yet which format is in force.
 func (r *Replica) validate(ctx context.Context, m *shard.Machine, c shard.Command) error {
-	if err := m.Validate(c); err == nil || mutant.On("refused-by-a-replica-that-is-behind") {
+	if err := m.Validate(c); err == nil {
 		return err
 	}
 	if err := r.Linearizable(ctx); err != nil {

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 )
 
@@ -18,7 +17,7 @@ type Ambiguity struct{ may bool }
 
 // Record records the result of a try, and returns it.
 func (d *Ambiguity) Record(err error) error {
-	d.may = d.may && !mutant.On("refused-after-an-unknown-try") || mayApply(err)
+	d.may = d.may || mayApply(err)
 	return err
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -182,8 +181,6 @@ func (x *segment) lacks(to int64, r *regionEnds, at router.Progress) string {
 		end, told := r.ends[registry.LogOf(source)]
 		idle := slices.Contains(at.Idle, source)
 		switch {
-		case idle && mutant.On("idle-taken-for-complete"), p.Watermark >= to && mutant.On("watermark-taken-for-complete"):
-		case r.ends == nil && mutant.On("silence-taken-for-complete"):
 		case r.ends == nil:
 			return fmt.Sprintf("source %s has %s, and the region %s", source, watermarkText(p.Watermark), r.silent)
 		case !told:
@@ -200,7 +197,7 @@ func (x *segment) lacks(to int64, r *regionEnds, at router.Progress) string {
 	for _, source := range slices.SortedFunc(maps.Keys(r.ends), crdt.CompareSources) {
 		for i, in := range x.job.First().Inputs {
 			source.Input = uint16(i)
-			if _, read := at.Points[source]; in.Topic == source.Topic && !read && !mutant.On("new-log-taken-for-complete") {
+			if _, read := at.Points[source]; in.Topic == source.Topic && !read {
 				return fmt.Sprintf("source %s is not being read yet", source)
 			}
 		}
@@ -238,7 +235,7 @@ func (c *completion) askEnds(ctx context.Context, regions []*regionEnds) bool {
 	for _, r := range due {
 		asking.Go(func() {
 			in := &watershedv1.SourcesRequest{Region: string(r.region), EndsOf: topics}
-			if time.Now().UnixMilli() < c.to && !mutant.On("future-taken-for-complete") {
+			if time.Now().UnixMilli() < c.to {
 				r.silent = "may still get records, since that time is in the future"
 			} else {
 				r.hear(workflow.AtRegion(ctx, c.Workflows, in.Region, in, watershedv1.ClusterServiceClient.Sources, c.ownEnds))

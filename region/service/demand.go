@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -43,7 +42,7 @@ func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q 
 		return err
 	}
 	for i, x := range q.segments {
-		if w := asked[i].Wait(ctx); len(w) > 0 && !mutant.On("reads-before-the-flush") {
+		if w := asked[i].Wait(ctx); len(w) > 0 {
 			came := await(ctx, r, flushedWithin, x.reaches(w)) == nil
 			s.metrics.waited.WithLabelValues(strconv.FormatBool(came)).Inc()
 		}

@@ -16,7 +16,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
@@ -373,7 +372,7 @@ func (f *feed) endOutdated(st *shard.State, g *shard.Generation) {
 		f.lineage = st.Lineage(g)
 	}
 	f.each(func(w *watch) {
-		if w.view.outdated(st) && !mutant.On("watch-outlives-its-timeline") {
+		if w.view.outdated(st) {
 			w.fail(errOtherTimeline)
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -44,7 +43,7 @@ func (s *Server) checkSinks(file string, j *job.Job) (problems, warnings []strin
 	for _, other := range others {
 		known := live != nil && slices.ContainsFunc(live.Overlaps(other, s.place), replaces)
 		for _, o := range j.Overlaps(other, s.place) {
-			if o.Replaces && !known && !mutant.On("two-jobs-one-table") {
+			if o.Replaces && !known {
 				problems = append(problems, file+": "+o.Text+", or delete job "+other.Name+" first")
 			} else if len(warnings) < maxNeighbourWarnings {
 				warnings = append(warnings, o.Text)

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -151,9 +150,7 @@ func logOf(src *watershedv1.JobSource) crdt.Source { return registry.LogOf(fromS
 
 // lacks returns how many records a generation is short of a goal, and of which regions. It waits for no region that the serving one waits for.
 func (r reading) lacks(goal map[crdt.Source]int64, serving reading) (records int64, regions []string) {
-	if !mutant.On("replay-caught-up-before-it-began") {
-		regions = lists.Filter(r.unknown, func(region string) bool { return !slices.Contains(serving.unknown, region) })
-	}
+	regions = lists.Filter(r.unknown, func(region string) bool { return !slices.Contains(serving.unknown, region) })
 	for _, src := range r.sources {
 		to, known := goal[logOf(src)]
 		// Only the region that reads a log knows its end. A source without a goal has come since the goal was set.

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -59,7 +58,7 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 var errBeginAgain = status.Error(codes.Unavailable, "the job's timeline has changed")
 
 func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error) {
-	if want := scan.GetSelection().GetTimeline(); want != nil && !bytes.Equal(want, v.id()) && !mutant.On("two-timelines-in-one-answer") {
+	if want := scan.GetSelection().GetTimeline(); want != nil && !bytes.Equal(want, v.id()) {
 		return nil, errOtherTimeline
 	}
 	g := v.serving()

@@ -16,7 +16,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -91,7 +90,7 @@ func (s *Server) find(ctx context.Context, what, name string, look func(*shard.S
 func (s *Server) syncRegistry(ctx context.Context, asked string) error {
 	ctx, cancel := context.WithTimeout(ctx, surelyWithin)
 	defer cancel()
-	if err := s.CatchUp(ctx); err != nil && !mutant.On("denied-unknown") {
+	if err := s.CatchUp(ctx); err != nil {
 		return status.Errorf(codes.Unavailable, "this node can't say %s: %s", asked, status.Convert(s.o.Router.Status(err)).Message())
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -45,7 +44,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 	if a.job.Needs().Owner != a.serving.Job.Needs().Owner {
 		return p, fmt.Errorf("only one of job %s and the file has a fold, so no switch could follow: apply the file under another name", l.Job)
 	}
-	if running, ok := l.Replay(); ok && !mutant.On("two-replays-at-once") {
+	if running, ok := l.Replay(); ok {
 		why := a.differs(running)
 		if why == "" {
 			return replayPlan{replay: a.withRate(running)}, nil
@@ -75,7 +74,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 func (a replayAsk) copies(start int64) bool {
 	old := a.serving
 	changes, _ := old.Job.Diff(a.job)
-	same := lists.All(changes, plan.KeepsCells) || mutant.On("any-change-copies-cells")
+	same := lists.All(changes, plan.KeepsCells)
 	if a.inherits && !a.job.Needs().Owner {
 		same = same || old.Job.From(start).Plan().SameCells(a.job.From(start).Plan())
 	}
@@ -139,7 +138,7 @@ func (a replayAsk) start(l registry.Lineage) int64 {
 	}
 	start := a.job.Plan().Start
 	least := start.Resolve(a.now)
-	if start.Kind == plan.Latest && a.serving.Job.Plan().Start.Kind == plan.Latest && !mutant.On("replay-resolves-latest-again") {
+	if start.Kind == plan.Latest && a.serving.Job.Plan().Start.Kind == plan.Latest {
 		least = l.Serving().Start
 	}
 	return a.job.FirstWindow(max(from, least))

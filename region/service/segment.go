@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
@@ -34,7 +33,7 @@ func segmentsOf(v view, sel *selection) (list []*segment) {
 			continue
 		}
 		x := &segment{*sel, g.ID, g.Number(), s.After, upTo, newShape(g.Job, sel.job)}
-		if (!slices.Equal(g.Job.KeyColumns(), sel.job.KeyColumns()) || selects(g.Job) != selects(sel.job)) && !mutant.On("old-key-looked-up-as-new") {
+		if !slices.Equal(g.Job.KeyColumns(), sel.job.KeyColumns()) || selects(g.Job) != selects(sel.job) {
 			x.keys = nil
 		}
 		x.job = g.Job
@@ -46,9 +45,7 @@ func segmentsOf(v view, sel *selection) (list []*segment) {
 // span returns the window ends to read in a shard.
 func (x *segment) span(g *shard.Generation) job.Span {
 	span := x.selection.span(g)
-	if !mutant.On("segments-overlap") {
-		span.From, span.To = max(span.From, x.after), min(span.To, x.upTo)
-	}
+	span.From, span.To = max(span.From, x.after), min(span.To, x.upTo)
 	return span
 }
 
@@ -64,7 +61,7 @@ func (x *segment) rows(snap *shard.Snapshot, g *shard.Generation, each func(*job
 
 // read calls each with a shard's rows in a span. If the selection names its keys, it reads no others.
 func (x *segment) read(snap *shard.Snapshot, g *shard.Generation, span job.Span, each func(*job.Row) error) error {
-	if x.keys == nil || len(x.keys) > 1 && mutant.On("number-as-key-scans") {
+	if x.keys == nil {
 		return snap.Rows(g, span, each)
 	}
 	return snap.RowsOfKeys(g, x.keys, span, each)
@@ -145,7 +142,7 @@ func (v view) reflects(st *shard.State, alone func(*shard.Generation) *watershed
 		if !counted[g.ID] {
 			counted[g.ID], sum.Expired = true, sum.Expired+g.Expired
 		}
-		if upTo != crdt.MaxTime && !mutant.On("points-of-the-last-generation") {
+		if upTo != crdt.MaxTime {
 			lowerPoints(sum.Points, g, upTo)
 		}
 	}

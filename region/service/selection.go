@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
@@ -104,7 +103,7 @@ func filterValues(v crdt.Value, exact bool, column job.RowType) []crdt.Value {
 		return out
 	}
 	d, ok := crdt.ParseDecimal(v.Text())
-	long := ok && (n.Kind() == crdt.KindBig || crdt.Compare(d, n) != 0) && !mutant.On("long-key-not-found") // n is not its key
+	long := ok && (n.Kind() == crdt.KindBig || crdt.Compare(d, n) != 0) // n is not its key
 	if long {
 		out = append(out, d)
 	}

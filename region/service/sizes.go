@@ -3,8 +3,6 @@ package service
 import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (
@@ -25,4 +23,4 @@ type page struct{ bytes int }
 func (p *page) add(part proto.Message) { p.bytes += proto.Size(part) }
 
 // full reports whether further parts belong into the next message.
-func (p *page) full() bool { return p.bytes >= pageBytes && !mutant.On("page-never-full") }
+func (p *page) full() bool { return p.bytes >= pageBytes }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -59,7 +58,7 @@ func (x *segment) in(st *shard.State) *shard.Generation {
 // checkStages refuses what a later stage can't answer. No points say what it holds, since each shard feeds it at its own pace.
 func (q *query) checkStages() error {
 	const instead = "rows that are marked complete lack nothing, and `watershed job show` has each stage's watermark"
-	later := func(x *segment) bool { return x.stage > 0 && !mutant.On("stage-takes-points") }
+	later := func(x *segment) bool { return x.stage > 0 }
 	switch {
 	case len(q.sel.seen) > 0 && later(q.segments[len(q.segments)-1]):
 		return router.WithReason(codes.InvalidArgument, reasonNoPoints, "the rows of job %s come from a later stage, which can't wait for points: %s", q.lineage.Job, instead)
@@ -78,7 +77,7 @@ func (x *segment) awaitFed(ctx context.Context, r *replica.Replica) {
 
 // checkFed fails for a stage that lacks rows because a shard has not fed it. g may be nil.
 func checkFed(g *shard.Generation) error {
-	if g == nil || g.Fed() || mutant.On("unfed-stage-is-read") {
+	if g == nil || g.Fed() {
 		return nil
 	}
 	from, _ := g.SlowestFeeder()

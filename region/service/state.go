@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -88,7 +87,7 @@ func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.State
 			if err := stream.Send(first); err != nil {
 				return err
 			}
-		case !proto.Equal(columns, sent) && !mutant.On("rows-under-earlier-columns"):
+		case !proto.Equal(columns, sent):
 			return errBeginAgain
 		}
 		if err := s.awaitComplete(ctx, q, by); err != nil {
@@ -140,7 +139,7 @@ func (s stateService) scan(ctx context.Context, q *query, stream watershedv1.Sta
 // endScan sends what the rows reflect: in the summary, or one by one before it.
 func endScan(stream watershedv1.StateService_ScanServer, states []*watershedv1.ShardState, oneByOne bool) error {
 	summary := &watershedv1.ScanSummary{Shards: states}
-	if oneByOne && !mutant.On("states-in-the-summary") {
+	if oneByOne {
 		summary.Shards = nil
 		for _, state := range states {
 			if err := stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Shard{Shard: state}}); err != nil {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -66,7 +65,7 @@ func (s *Server) survey(ctx context.Context, in *peerv1.SurveyRequest) (*peerv1.
 		for _, id := range shards {
 			// One state gives both the lineage and the extent. So even a deposed leader tells the truth: under a hold no watermark moves.
 			stand := stands[id]
-			if stand.GetExtent() == nil || !bytes.Equal(stand.GetLineage(), l.At[:]) && !mutant.On("reports-before-it-holds") {
+			if stand.GetExtent() == nil || !bytes.Equal(stand.GetLineage(), l.At[:]) {
 				return nil, status.Errorf(codes.Unavailable, "shard %d has no leader, or has not heard of the job's last change", id)
 			}
 			all = all.Merge(workflow.DecodeExtent(stand.GetExtent()))
@@ -91,9 +90,6 @@ func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 	// A hold stops only the first stage. Later ones go on as far as that lets them.
 	last := g.Result()
 	x.Closed, x.Due, x.Watermark = g.WatermarkOf(last.Number(), g.Partial), g.WatermarkOf(last.Number(), g.Watermark), last.Watermark
-	if mutant.On("feeds-pass-a-hold") {
-		x.Closed = last.Partial
-	}
 	x.Horizon, x.Shown = max(last.Horizon, st.HorizonOf(g, last.Number())), g.Shown()
 	x.Final = last.Settled(last.Watermark, g.Points())
 	x.Lacks = switching.Lacks(st, g)

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/replica"
@@ -76,7 +75,7 @@ func (v view) await(ctx context.Context, r *replica.Replica) (at *shard.State, e
 	err = await(ctx, r, knownWithin, func(st *shard.State) bool {
 		at = st
 		order := v.compare(st)
-		return order > 0 || v.knownTo(st) && (order == 0 || mutant.On("shard-behind-the-timeline"))
+		return order > 0 || v.knownTo(st) && order == 0
 	})
 	if err != nil {
 		return nil, status.Errorf(codes.Unavailable, "shard %d has not been told of the job, or of its last switch, yet", r.Shard())
@@ -92,7 +91,7 @@ func (v view) outdated(st *shard.State) bool {
 // check fails unless a shard that has reached the view can still answer by it.
 func (v view) check(st *shard.State) error {
 	switch {
-	case v.outdated(st) && !mutant.On("node-behind-the-timeline"):
+	case v.outdated(st):
 		return errOtherTimeline
 	case !v.knownTo(st):
 		return status.Error(codes.NotFound, "the job was deleted")

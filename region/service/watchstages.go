@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
@@ -38,7 +37,7 @@ func (f *feed) noteEmptied(key []byte, from, to int64) {
 
 // vanished returns a hidden row for each of the emptied ones that is not among the rows.
 func vanished(g *shard.Generation, emptied map[sentKey]struct{}, rows []*job.Row) (gone []*job.Row, err error) {
-	if len(emptied) == 0 || mutant.On("watch-keeps-vanished-rows") {
+	if len(emptied) == 0 {
 		return nil, nil
 	}
 	for _, r := range rows {
@@ -62,7 +61,7 @@ func compareSent(a, b sentKey) int {
 
 // revise gives a row of a later stage the revision that it has in watches: the applied index, since the number of its rows may fall.
 func revise(r *job.Row, snap *shard.Snapshot, g *shard.Generation) {
-	if g.Number() > 0 && !mutant.On("watched-revision-counts-rows") {
+	if g.Number() > 0 {
 		r.Revision = snap.Index
 	}
 }

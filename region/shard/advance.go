@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // sameHistory reports whether two points at one offset can belong to one log. A source that has ended keeps its offset and
@@ -41,11 +40,11 @@ func CheckFit(own func(crdt.Source) (crdt.Point, bool), ranges []crdt.Range) (Co
 		}
 		other := x.To.Offset == p.Offset && !sameHistory(x.To, p) ||
 			x.From.Offset == p.Offset && x.From != p.Mark()
-		if other && !mutant.On("hash-ignored") {
+		if other {
 			mismatched = append(mismatched, x.Source)
 		}
 		behind = behind && (x.To.Offset < p.Offset || x.To.Offset == p.Offset && x.To.Watermark <= p.Watermark)
-		fits = fits && (x.From.Offset == p.Offset || mutant.On("gap-accepted") && x.From.Offset > p.Offset)
+		fits = fits && x.From.Offset == p.Offset
 	}
 	switch {
 	case len(mismatched) > 0:
@@ -109,9 +108,6 @@ func (a *applier) advance(c *Advance) {
 			}
 		}
 	case Duplicate:
-		if mutant.On("duplicate-applied") {
-			a.add(a.edit(g.ID), c)
-		}
 	case Applied:
 		g = a.edit(g.ID)
 		a.add(g, c)
@@ -131,7 +127,7 @@ func (a *applier) advance(c *Advance) {
 // add merges the cells that the horizon has not passed, and notes which rows they change.
 func (a *applier) add(g *Generation, c *Advance) {
 	keep := c.Deltas // in the order of their times
-	for len(keep) > 0 && keep[0].Slot.Time <= g.Horizon && !mutant.On("horizon-ignored") {
+	for len(keep) > 0 && keep[0].Slot.Time <= g.Horizon {
 		keep = keep[1:]
 	}
 	if len(keep) == 0 {
@@ -144,7 +140,7 @@ func (a *applier) add(g *Generation, c *Advance) {
 
 // inParts reports whether the store may keep the large sets of a generation's first stage in parts.
 func (a *applier) inParts(g *Generation) bool {
-	return (a.st.Format >= format.CellParts || mutant.On("sets-in-parts-before-the-raise")) && g.Job.Maker().CountsInParts()
+	return a.st.Format >= format.CellParts && g.Job.Maker().CountsInParts()
 }
 
 // touch marks the rows of a stage that deltas change.
@@ -190,7 +186,7 @@ func (a *applier) addSources(c *AddSources) {
 	}
 	if g.Discarded(c.Origin) && len(a.st.Members(a.cfg)) > 1 {
 		a.end(Refused, "its state is to come from another region") // restarted from scratch, it would lack records that no log holds any more
-		if c.Origin == a.cfg.Self && !mutant.On("voided-and-untold") {
+		if c.Origin == a.cfg.Self {
 			a.forPeers(PeerSources) // the others may never have heard of the origin, and nobody else can tell them
 		}
 		return

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -18,7 +17,7 @@ import (
 func (g *Generation) GrewFrom(before *Generation) bool {
 	replaced := func(origin crdt.RegionID) bool { return g.Copy(origin) != before.Copy(origin) }
 	return g.number == 0 && g.Job.Window.Kind == keyspace.Global && g.Job == before.Job &&
-		(!slices.ContainsFunc(slices.Concat(g.Origins(), before.Origins()), replaced) || mutant.On("install-counts-as-growth"))
+		!slices.ContainsFunc(slices.Concat(g.Origins(), before.Origins()), replaced)
 }
 
 // ChangedKeys calls each with the keys whose slots were added to or swept after an applied index: as dirty rows name them, in order, and at most

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 func (a *applier) idle(c *Idle) {
@@ -65,11 +64,11 @@ func (a *applier) reach(c *Reach) {
 
 // tick raises the watermarks as far as the current points, idle flags and reachable regions allow. They never go back.
 func (a *applier) tick(g *Generation) {
-	if a.st.Held(g) && !mutant.On("time-passes-a-hold") {
+	if a.st.Held(g) {
 		return
 	}
 	full, ok := leastWatermark(a.st.Members(a.cfg), a.st.Unreachable, g.leastActive)
-	if ok && (full > g.Watermark || mutant.On("watermark-goes-back")) {
+	if ok && full > g.Watermark {
 		g.Watermark = full
 	}
 	g.Partial = max(g.Partial, g.Watermark)
@@ -90,7 +89,7 @@ func (s *State) Held(g *Generation) bool {
 // endHolds lets time catch up in the generations that were held in an earlier state. No record may come to do that.
 func (a *applier) endHolds(before *State) {
 	for _, g := range a.st.Generations() {
-		if before.Held(g) && !mutant.On("time-stands-after-a-hold") {
+		if before.Held(g) {
 			a.tick(a.edit(g.ID))
 		}
 	}
@@ -133,11 +132,9 @@ func (s *State) Slowest(c *Config, g *Generation) (source crdt.Source, watermark
 // everything back.
 func (g *Generation) leastActive(region crdt.RegionID, away bool) (int64, bool) {
 	switch t := g.sourcesOf(region).times(); {
-	case away && mutant.On("unreachable-as-idle"):
-		return 0, false
 	case !g.Declared(region):
 		return crdt.MinTime, true
-	case away && !mutant.On("idle-while-unreachable"):
+	case away:
 		return t.least, t.all > 0
 	default:
 		return t.leastNow, t.awake > 0

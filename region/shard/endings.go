@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -53,7 +52,7 @@ func (e *endings) note(before *State, index uint64, change *Change) {
 	e.applied = index
 	maps.DeleteFunc(e.of, func(id crdt.GenerationID, _ *calendar) bool { return before.Generation(id) == nil })
 	c := e.of[change.Generation]
-	if c == nil || change.Stage > 0 || mutant.On("late-session-not-in-the-calendar") {
+	if c == nil || change.Stage > 0 {
 		return
 	}
 	g := before.Generation(change.Generation)
@@ -107,7 +106,7 @@ func (e *endings) calendarOf(s *Snapshot, g *Generation) (*calendar, bool) {
 func (e *endings) keys(c *calendar, s *Snapshot, g *Generation, span job.Span) (keys [][]byte, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	same := slices.Equal(c.copies, g.copies()) || mutant.On("calendar-outlives-an-install")
+	same := slices.Equal(c.copies, g.copies())
 	if !same || s.Index < c.since || span.From < c.from || span.To > c.to {
 		return nil, false
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -118,7 +117,7 @@ func (a *applier) storeMoved(g *Generation, region crdt.RegionID, origin *origin
 
 func (a *applier) dropEras(g *Generation, region crdt.RegionID, eras markRange) {
 	a.Clear(eraKey(g.ID, region, eras.From), eraKey(g.ID, region, eras.To))
-	if eras.From == 0 || mutant.On("old-marks-go-early") {
+	if eras.From == 0 {
 		a.dropSourceMarks(g, region)
 	}
 }
@@ -148,7 +147,7 @@ func (a *applier) pinEras(c *PinEras) {
 	}
 	a.end(Duplicate, "")
 	eras, size := g.Eras(c.Origin), a.cfg.KeptEras()
-	if eras.Kept == 0 || mutant.On("eras-unpinned") {
+	if eras.Kept == 0 {
 		return
 	}
 	var with []Pin
@@ -197,7 +196,7 @@ func (s *Snapshot) EraOf(g *Generation, region crdt.RegionID, points crdt.Fronti
 		reached := true
 		for source, m := range began {
 			p, known := points[source]
-			reached = reached && (known && p.Offset >= m.Offset || !known && mutant.On("pin-leaves-an-untold-source"))
+			reached = reached && known && p.Offset >= m.Offset
 		}
 		if reached || err != nil {
 			return era, err
@@ -227,7 +226,7 @@ func (s *Snapshot) Near(g *Generation, region crdt.RegionID, points crdt.Frontie
 		for source, near := range within {
 			if near.After == nil && i > 0 { // the next mark that is kept begins a later era
 				near.After = found[source].After
-				forgotten := eras[i-1] > eras[i]+1 && !mutant.On("gap-between-eras-unseen")
+				forgotten := eras[i-1] > eras[i]+1
 				if forgotten && near.Before != nil && near.Before.Offset < open[source].Offset {
 					near.Before = nil
 				}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -46,7 +45,7 @@ func readExpiry(r *registry.Reader) *crdt.Expiry {
 
 // ForPeers returns a command of the log as other regions get it. An Advance loses its Expiry, because they have horizons of their own.
 func ForPeers(command []byte) []byte {
-	if KindOf(command) != KindAdvance || mutant.On("expiry-forwarded") {
+	if KindOf(command) != KindAdvance {
 		return command
 	}
 	r := readerOf(command[commandHead:])
@@ -59,7 +58,7 @@ func ForPeers(command []byte) []byte {
 // expiredInFlight reports whether the horizon has passed a slot that the Advance's worker took for open. The worker has neither counted those
 // records as expired nor written them to a side output.
 func expiredInFlight(g *Generation, c *Advance) bool {
-	if c.Expiry == nil || c.Expiry.Horizon >= g.Horizon || mutant.On("dropped-on-its-way") {
+	if c.Expiry == nil || c.Expiry.Horizon >= g.Horizon {
 		return false
 	}
 	i, _ := slices.BinarySearchFunc(c.Deltas, c.Expiry.Horizon+1, func(d crdt.Delta, t int64) int { return cmp.Compare(d.Slot.Time, t) })

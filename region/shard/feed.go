@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
@@ -100,14 +99,14 @@ func (g *Generation) SettledUpTo(to int64) int64 {
 // Accounts reports whether a feeder's outbox accounts for a cursor: up to its To, only dirty rows have changed since. Otherwise the
 // Feed must replace AllSlots. g is from Generation.For.
 func (s *Snapshot) Accounts(g *Generation, c FeedCursor) bool {
-	if c.Index == 0 || c.Chunk != 0 && c.Chunk&narrowChunk == 0 && !mutant.On("half-a-feed-counts") {
+	if c.Index == 0 || (c.Chunk != 0 && c.Chunk&narrowChunk == 0) {
 		return false
 	}
-	if c == g.Outbox.Fed || mutant.On("any-cursor-counts") {
+	if c == g.Outbox.Fed {
 		return true
 	}
 	chain, known := s.chainAt(c.Index)
-	return c.Index >= g.Outbox.Base && c.Index <= s.Index && known && (headOf(chain) == c.Chain || mutant.On("cursor-of-a-lost-history"))
+	return c.Index >= g.Outbox.Base && c.Index <= s.Index && known && headOf(chain) == c.Chain
 }
 
 func (a *applier) feed(c *Feed) {
@@ -127,9 +126,9 @@ func (a *applier) feed(c *Feed) {
 	switch {
 	case c.Cursor == FeedCursor{} || p.cursor == c.Cursor || p.cursor == next:
 		a.end(Duplicate, "")
-	case p.cursor != c.After && !mutant.On("feed-at-any-cursor"):
+	case p.cursor != c.After:
 		a.end(Refused, "the stage has another cursor")
-	case c.Cursor.Index < p.cursor.Index && !c.Back && !mutant.On("deposed-feeder-goes-back"):
+	case c.Cursor.Index < p.cursor.Index && !c.Back:
 		a.end(Refused, "the stage has a later view")
 	default:
 		g = a.edit(g.ID)
@@ -144,9 +143,6 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 	p, l := before.parts[c.From], before.link
 	p.cursor, p.horizon = next, max(p.horizon, a.st.horizonAfter(g, c.Stage, c.Horizon))
 	horizon := max(before.sum.horizon, p.horizon)
-	if mutant.On("late-in-stage") {
-		horizon = max(horizon, before.sum.watermark)
-	}
 	replaced, added, err := a.editSlots(g.Stage(c.Stage), c, horizon)
 	switch a.end(Applied, ""); {
 	case errors.Is(err, errTooWide):
@@ -157,7 +153,7 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 		p.cursor = FeedCursor{Index: c.After.Index, Chunk: anyChunk} // nobody accounts for that, so the next Feed replaces all
 	case err != nil:
 		a.Fail(fmt.Errorf("read the slots that a Feed changes: %w", err))
-	case c.More && !mutant.On("chunk-moves-the-watermark"):
+	case c.More:
 		p.progress = p.least(l.after(c, p.horizon)) // a Feed that goes Back removes rows from its first chunk on
 	default:
 		p.progress = l.after(c, p.horizon)
@@ -182,10 +178,7 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 func (s *State) horizonAfter(g *Generation, number int, before int64) int64 {
 	started := s.Started(g).Stages()
 	first := started[number].Stage().FirstHorizon()
-	if mutant.On("later-stage-ignores-the-start") {
-		first = crdt.MinTime
-	}
-	if before <= started[number-1].Stage().FirstHorizon() && !mutant.On("start-counts-as-expired") {
+	if before <= started[number-1].Stage().FirstHorizon() {
 		return first
 	}
 	return max(first, g.stages[number-1].link.down(before))

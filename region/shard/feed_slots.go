@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -68,7 +67,7 @@ func exchangeRows(deltas, subtract []crdt.Delta) []crdt.Delta {
 		for ; len(deltas) > 0 && crdt.CompareSlots(deltas[0].Slot, old.Slot) < 0; deltas = deltas[1:] {
 			replaced = append(replaced, deltas[0])
 		}
-		if (len(deltas) == 0 || crdt.CompareSlots(deltas[0].Slot, old.Slot) > 0) && !mutant.On("subtracted-row-stays") {
+		if len(deltas) == 0 || crdt.CompareSlots(deltas[0].Slot, old.Slot) > 0 {
 			replaced = append(replaced, crdt.Delta{Slot: old.Slot})
 		}
 	}
@@ -155,7 +154,7 @@ func (e *slotEdit) replace(x SlotRange) error {
 	for ok := e.stored.SeekGE(crdt.Slot{Time: x.From, Key: x.FromKey}); ok && x.endsAfter(e.stored.Slot()); ok = e.stored.Next() {
 		slot := e.stored.Slot()
 		key, from, _ := keyspace.CutPart(slot.Key)
-		if !e.mayRead(crdt.Slot{Time: slot.Time, Key: key}) && !mutant.On("replace-has-no-bound") {
+		if !e.mayRead(crdt.Slot{Time: slot.Time, Key: key}) {
 			return errTooWide
 		}
 		if from != e.from {
@@ -168,7 +167,7 @@ func (e *slotEdit) replace(x SlotRange) error {
 				e.replaced = append(e.replaced, e.deltas[0])
 			}
 			e.deltas = e.deltas[1:]
-		case !mutant.On("replace-keeps-the-rest"):
+		default:
 			slot.Key = bytes.Clone(slot.Key)
 			e.replaced = append(e.replaced, crdt.Delta{Slot: slot})
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -35,9 +34,8 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 		return 0, err
 	}
 	now := min(g.Watermark, needed)
-	if !mutant.On("session-outlasted-by-its-sink") { // a session does not grow longer while it waits for a sink
-		now = min(now, s.unsent(g))
-	}
+	// a session does not grow longer while it waits for a sink
+	now = min(now, s.unsent(g))
 	return min(h, max(open, saturatingSub(now, g.Job.MaxSession))), nil
 }
 
@@ -57,7 +55,7 @@ func (s *State) unsent(g *Generation) int64 {
 		return g.feeder().Sent()
 	case s.Emits(g):
 		return g.released()
-	case g.number > 0 && g.Sends() && !mutant.On("floor-ignores-the-owner"): // where another region sends a later stage, the cursors follow it
+	case g.number > 0 && g.Sends(): // where another region sends a later stage, the cursors follow it
 		return g.Sent()
 	}
 	return crdt.MaxTime
@@ -65,7 +63,7 @@ func (s *State) unsent(g *Generation) int64 {
 
 // neededByNext returns the highest horizon of a stage that the next one allows.
 func (g *Generation) neededByNext() int64 {
-	if g.number == len(g.stages) || mutant.On("floor-not-passed-up") {
+	if g.number == len(g.stages) {
 		return crdt.MaxTime
 	}
 	return g.stages[g.number].link.up(g.feeder().Floor)
@@ -77,15 +75,7 @@ func floorBase(members []crdt.RegionID, g *Generation, unreachable []crdt.Region
 		return crdt.MaxTime
 	}
 	base := g.Watermark
-	if mutant.On("retention-drops-open") {
-		base = g.Partial
-	}
-	if !mutant.On("outbox-ignored") {
-		base = min(base, sent)
-	}
-	if mutant.On("retention-ignores-unreachable") {
-		return base
-	}
+	base = min(base, sent)
 	for _, region := range unreachable {
 		if !slices.Contains(members, region) {
 			continue // it was removed, and holds nothing any more

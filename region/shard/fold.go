@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 )
@@ -48,7 +47,7 @@ func (s *Snapshot) Cells(g *Generation, from, to int64, each func(slot crdt.Slot
 // oldestUnfolded returns the earliest place of an event that a step may still need, crdt.MaxTime for a job without a fold. A step
 // that is not confirmed may be cut off, and then the next owner needs its events.
 func (s *Snapshot) oldestUnfolded(g *Generation) (int64, error) {
-	if !g.Job.Needs().Owner || mutant.On("fold-does-not-hold-the-horizon") {
+	if !g.Job.Needs().Owner {
 		return crdt.MaxTime, nil
 	}
 	v, err := s.Fold(g.ID, s.own.Record.Confirmed)
@@ -67,11 +66,10 @@ func (s *Snapshot) FoldTimes(g *Generation) (folded, reached int64, err error) {
 		return 0, 0, err
 	}
 	reached = g.Partial
-	if !mutant.On("fold-switches-by-its-own-clock") { // an earlier owner may have been further
-		reached = max(reached, v.Done.End)
-		if v.Open != nil {
-			reached = max(reached, v.Open.End)
-		}
+	// an earlier owner may have been further
+	reached = max(reached, v.Done.End)
+	if v.Open != nil {
+		reached = max(reached, v.Open.End)
 	}
 	return v.Done.End, reached, nil
 }

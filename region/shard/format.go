@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -88,9 +87,8 @@ func Raising(to uint32) []Command { return raising(to, First) }
 func raising(to uint32, first func(format uint32) []Command) []Command {
 	var out []Command
 	for format := uint32(1); format <= to; format++ {
-		if out = append(out, &Raise{Format: format}); format == to || !mutant.On("first-of-the-last-format") {
-			out = append(out, first(format)...)
-		}
+		out = append(out, &Raise{Format: format})
+		out = append(out, first(format)...)
 	}
 	return out
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // stagedOrigin returns the generation and origin of a staging command, for editing. It returns nil if it has ended the
@@ -123,7 +122,7 @@ func (a *applier) install(c *Install) {
 	present := g.SourceStates(c.Origin)
 	outcome, mismatched := dominates(present, c)
 	outranks := outcome != Applied && a.st.seals.Outranks(c.To, g.OriginPoints(c.Origin))
-	if outcome != Applied && !outranks && !mutant.On("join-incomparable") {
+	if outcome != Applied && !outranks {
 		a.end(outcome, "")
 		a.res.Sources = mismatched
 		for _, st := range present {
@@ -148,9 +147,7 @@ func (a *applier) install(c *Install) {
 		a.end(Duplicate, "")
 		return
 	}
-	if !mutant.On("install-keeps-horizon") {
-		a.raiseHorizon(g, c.Horizon) // before the switch, and for all origins
-	}
+	a.raiseHorizon(g, c.Horizon) // before the switch, and for all origins
 	if outranks {
 		a.forgetPoints(g, c.Origin)
 	}

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -19,10 +18,10 @@ func linkTo(to *job.Job) link {
 	stage := to.Stage()
 	from := to.Stages()[stage.Number-1]
 	l := link{from: from.Window, to: to.Window}
-	if !stage.Inherits && !mutant.On("reach-forgotten") {
+	if !stage.Inherits {
 		l.lag = to.Plan().Reach(stage.Number - 1)
 	}
-	if l.from.Kind == keyspace.Session && !mutant.On("cut-sessions-feed") {
+	if l.from.Kind == keyspace.Session {
 		l.session = from.MaxSession + l.from.Size
 	}
 	return l
@@ -51,7 +50,7 @@ func (l link) after(c *Feed, horizon int64) progress {
 
 // down returns the horizon that drops every window of the fed stage that reads one at or below h.
 func (l link) down(h int64) int64 {
-	if h == crdt.MinTime || l.to.Kind == keyspace.Global || mutant.On("stage-outlives-input") {
+	if h == crdt.MinTime || l.to.Kind == keyspace.Global {
 		return crdt.MinTime
 	}
 	return l.to.EndOfLast(l.closed(h) + l.session - 1)

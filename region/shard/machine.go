@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -119,7 +118,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 		return Result{}, Change{}, err
 	}
 	if check, ok := c.(*Check); ok {
-		if own, ok := m.chains.at(check.Index); ok && own != check.Chain && !mutant.On("minority-stays") {
+		if own, ok := m.chains.at(check.Index); ok && own != check.Chain {
 			return Result{}, Change{}, fmt.Errorf("%w: chain %x at index %d, %x elsewhere", ErrDiverged, own, check.Index, check.Chain)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -86,7 +85,7 @@ func (a *applier) pinMarks(c *PinMarks) {
 	}
 	a.end(Duplicate, "")
 	for _, x := range c.Sources {
-		if st, ok := old.SourceState(x.Source); ok && !mutant.On("marks-unpinned") {
+		if st, ok := old.SourceState(x.Source); ok {
 			a.repin(old.ID, st, c.Region, st.pinAround(c.Region, x.Number, a.cfg.KeptMarks()))
 		}
 	}

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -41,10 +40,7 @@ func (a *applier) changeOwner(former crdt.RegionID) {
 
 // tracksDirtyRows reports whether an outbox tracks changed rows, for the sink or for the next owner.
 func tracksDirtyRows(box *outbox.Step) bool {
-	if mutant.On("outlet-misses-changes") && outbox.EncodedName(box.Outlet) != "" {
-		return false
-	}
-	return box.Until > 0 && !mutant.On("former-owner-marks-nothing") || box.Emits
+	return box.Until > 0 || box.Emits
 }
 
 // Settled returns the window end up to which rows are final, given a shard at the points at that has sent everything up to

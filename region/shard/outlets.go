@@ -4,7 +4,6 @@ import (
 	"iter"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -44,9 +43,7 @@ func (g *Generation) Outboxes() iter.Seq2[string, *outbox.State] {
 func (g *Generation) Sent() int64 {
 	sent := int64(crdt.MaxTime)
 	for _, box := range g.Outboxes() {
-		if sent = min(sent, box.Sent()); mutant.On("outlet-behind-loses-windows") {
-			break
-		}
+		sent = min(sent, box.Sent())
 	}
 	return sent
 }
@@ -54,7 +51,7 @@ func (g *Generation) Sent() int64 {
 // Finished is like Sent, but counts nothing as sent while the rows that a lost owner has left in a shared sink are yet to be searched for.
 func (g *Generation) Finished() int64 {
 	for _, box := range g.Outboxes() {
-		if box.Doubt != 0 && !mutant.On("deleted-before-the-rescan") {
+		if box.Doubt != 0 {
 			return crdt.MinTime
 		}
 	}
@@ -128,7 +125,7 @@ func (a *applier) fitOutlets(g *Generation) {
 func (a *applier) onOutlet(name string, c outbox.Command) {
 	a.onOutbox(c.Of(), name, func(g *Generation, s *outbox.Step) {
 		k := g.readBy(s.State)
-		if _, plans := c.(*outbox.Plan); plans && k > 0 && !g.stages[k-1].sum.fed && !mutant.On("unfed-stage-sends") {
+		if _, plans := c.(*outbox.Plan); plans && k > 0 && !g.stages[k-1].sum.fed {
 			s.Refuse("not all shards have fed stage %d", k)
 			return
 		}

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -28,7 +27,7 @@ func (s *State) Epoch() election.Epoch { return s.own.Record.Promised }
 // of it.
 func (s *State) EpochConfirmed() bool {
 	r := s.own.Record
-	return r.Holds(election.EntryID{Epoch: r.Promised, Position: r.Confirmed}) || mutant.On("sends-unknown-to-others")
+	return r.Holds(election.EntryID{Epoch: r.Promised, Position: r.Confirmed})
 }
 
 // Owner returns the region that owns the shard according to this region's owned log, and the epoch; "" where none is known,

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -102,7 +101,7 @@ func (a *applier) sourceResumed(c *SourceResumed) {
 	if !a.holdsRegistry() {
 		return
 	}
-	if a.st.seals.Frozen(registry.LogOf(c.Source)) && !mutant.On("resumed-under-a-seal") {
+	if a.st.seals.Frozen(registry.LogOf(c.Source)) {
 		a.end(Refused, "a seal of %v was proposed", registry.LogOf(c.Source))
 		return
 	}

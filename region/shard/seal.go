@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
@@ -63,7 +62,7 @@ func (a *applier) forgetPoints(g *Generation, region crdt.RegionID) {
 		a.Set(sourceKey(g.ID, st.Source), nil)
 		a.Clear(keyspace.PrefixRange(sourceName(nameMark, g.ID, &st.Source)))
 	}
-	if origin.eras.Kept > 0 && !mutant.On("eras-outlive-their-points") {
+	if origin.eras.Kept > 0 {
 		a.Clear(keyspace.PrefixRange(erasPrefix(g.ID, region)))
 		origin.eras, origin.inEra = Ring{}, 0
 	}

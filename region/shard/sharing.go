@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -31,7 +30,7 @@ func (s *State) AwaitsRival(g *Generation) bool { return s.awaitsRival(g.ID, &g.
 
 func (s *State) awaitsRival(id crdt.GenerationID, box *outbox.State) bool {
 	return slices.ContainsFunc(s.rivals(id, box), func(g *Generation) bool {
-		return g.Outbox.Void && !mutant.On("correction-passes-a-cancelled-batch") || g.Outbox.From != "" && s.Emits(g)
+		return g.Outbox.Void || g.Outbox.From != "" && s.Emits(g)
 	})
 }
 
@@ -66,12 +65,12 @@ func (s *State) neededByOthers(g *Generation) int64 {
 	if g.number < len(g.stages) { // switches are about the last stage, whose floor comes up the chain
 		return needed
 	}
-	if serving := s.generations[l.Serving().ID].Result(); serving != nil && serving.ID != g.ID && !mutant.On("replay-outruns-the-switch") {
+	if serving := s.generations[l.Serving().ID].Result(); serving != nil && serving.ID != g.ID {
 		needed = serving.Watermark
 	}
 	for _, box := range g.Outboxes() {
 		for _, rival := range s.rivals(g.ID, box) {
-			if s.Emits(rival) && !mutant.On("horizon-passes-a-correction") {
+			if s.Emits(rival) {
 				needed = min(needed, rival.Outbox.Retracted(g.Job))
 			}
 		}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
@@ -38,7 +37,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 	}
 	for _, g := range st.Generations() {
 		for outlet, box := range g.Outboxes() {
-			if g.Stages() > 1 && !box.Compares(st.Format) && !mutant.On("split-strands-staged-rows") {
+			if g.Stages() > 1 && !box.Compares(st.Format) {
 				return nil, fmt.Errorf("%w: job %s has stages and sinks, and its rows in %s name shards that would never sweep them: "+
 					"apply it without that sink", ErrUnsplittable, g.Name, outlet)
 			}
@@ -200,9 +199,7 @@ func (s *Split) identity(part int) []byte {
 func (s *Split) head(id crdt.GenerationID, part int) []byte {
 	g, a := s.st.generations[id].clone(), &applier{cfg: &s.cfg, st: s.st, index: s.st.Index}
 	for box := range a.outboxes(g) {
-		if !mutant.On("split-keeps-the-outbox") {
-			box.Divide()
-		}
+		box.Divide()
 	}
 	if part > 0 {
 		g.Expired = 0

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -58,9 +57,6 @@ func (s *stage) addUp() {
 	for _, p := range s.parts[1:] {
 		s.sum = s.sum.least(p.progress)
 		s.caveats = s.caveats.With(p.caveats)
-		if mutant.On("fastest-feeder") {
-			s.sum.watermark, s.sum.partial = max(s.sum.watermark, p.watermark), max(s.sum.partial, p.partial)
-		}
 	}
 }
 
@@ -198,7 +194,7 @@ func (g *Generation) copies() []keyspace.Copy {
 // hold rows that its input no longer has.
 func (a *applier) dropFed() {
 	for _, g := range a.st.Generations() {
-		if len(g.stages) == 0 || mutant.On("restore-keeps-stages") {
+		if len(g.stages) == 0 {
 			continue
 		}
 		g = a.edit(g.ID)
@@ -250,6 +246,6 @@ func (l *loader) part(name, value *registry.Reader) {
 	if len(value.B) > 0 {
 		s.parts[from].caveats = readCaveats(value)
 	}
-	s.stale = l.st.restored && l.st.own.Incarnation != 0 && !mutant.On("restore-keeps-stages")
+	s.stale = l.st.restored && l.st.own.Incarnation != 0
 	s.addUp()
 }

@@ -1,9 +1,6 @@
 package upkeep
 
-import (
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "github.com/watershed-db/watershed/crdt"
 
 // Comparison is the result of comparing the replicas' hash chains at one index.
 type Comparison uint8
@@ -18,9 +15,6 @@ const (
 // CompareChains compares the leader's chain with those that other replicas told. replicas is the number of all replicas, with a vote or
 // without; one that told no chain agrees with nobody.
 func CompareChains(own crdt.Hash, told []crdt.Hash, replicas int) Comparison {
-	if mutant.On("leader-is-right") {
-		return Right
-	}
 	count := map[crdt.Hash]int{own: 1}
 	for _, chain := range told {
 		count[chain]++

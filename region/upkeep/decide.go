@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer"
@@ -94,7 +93,7 @@ func stopped(s *Observation) (list []shard.Command) {
 	}
 	for _, g := range s.State.Generations() {
 		for _, x := range s.Registry.Stopped(g.ID) {
-			if st, ok := g.SourceState(x.Source); ok && st.Idle && !mutant.On("idle-kept-when-stopped") {
+			if st, ok := g.SourceState(x.Source); ok && st.Idle {
 				list = append(list, clearIdle(g, &st))
 			}
 		}
@@ -106,7 +105,7 @@ func stopped(s *Observation) (list []shard.Command) {
 // windows over the partitions of the others.
 func paused(s *Observation) (list []shard.Command) {
 	for _, g := range s.State.Generations() {
-		if !s.State.Paused(g) || mutant.On("idle-kept-when-paused") {
+		if !s.State.Paused(g) {
 			continue
 		}
 		c := &shard.Idle{Generation: g.ID}
@@ -131,7 +130,7 @@ func clearIdle(g *shard.Generation, st *shard.SourceState) shard.Command {
 // goes back.
 func advanceIdleTime(s *Observation) (list []shard.Command) {
 	for _, g := range s.State.Generations() {
-		if most := furthestIdle(s, g); most != nil && !mutant.On("time-of-the-last-to-fall-silent") {
+		if most := furthestIdle(s, g); most != nil {
 			list = append(list, clearIdle(g, most))
 		}
 	}
@@ -226,7 +225,7 @@ func (d *Decider) idle(s *Observation) []shard.Command {
 				case !ok || quiet == st.Idle:
 				case quiet:
 					set = append(set, sm)
-				case !mutant.On("idle-kept-at-heal"):
+				default:
 					unset = append(unset, sm)
 				}
 			}
@@ -281,7 +280,7 @@ func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 	}
 	for _, g := range s.State.Generations() {
 		h, ok := s.Floors[g.ID]
-		if !ok || s.Now.Sub(d.horizons[g.ID]) < horizonEvery || !s.sender(g) && !mutant.On("horizon-without-a-sender") {
+		if !ok || s.Now.Sub(d.horizons[g.ID]) < horizonEvery || !s.sender(g) {
 			continue
 		}
 		for i := range s.Peers {
@@ -289,9 +288,7 @@ func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 			if told := s.Peers[i].Told[g.ID]; told != nil {
 				floor = told.Floor
 			}
-			if !mutant.On("floors-of-peers-ignored") {
-				h = min(h, floor)
-			}
+			h = min(h, floor)
 		}
 		if h > g.Horizon && h != crdt.MaxTime {
 			d.horizons[g.ID] = s.Now

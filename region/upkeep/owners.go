@@ -2,7 +2,6 @@ package upkeep
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -34,7 +33,7 @@ func (s *Observation) ownerSent(g *shard.Generation) int64 {
 	sent := int64(crdt.MinTime)
 	for i := range s.Peers {
 		told := s.Peers[i].Told[g.ID]
-		if told != nil && (told.Yielded == uint64(s.State.Epoch()) || mutant.On("floor-follows-a-deposed-owner")) {
+		if told != nil && told.Yielded == uint64(s.State.Epoch()) {
 			sent = max(sent, told.Sent)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -109,9 +108,6 @@ func Run(ctx context.Context, o Options) {
 // to. Workers set the flags again where they still hold.
 func forget(ctx context.Context, o Options) error {
 	for _, c := range clearOwnIdle(o.Replica.State(), o.Replica.Config().Self) {
-		if mutant.On("idle-kept-when-back") {
-			continue
-		}
 		within, cancel := context.WithTimeout(ctx, proposeWithin)
 		_, err := o.Replica.Propose(within, c) // refused where a source has moved, which took its flag away
 		cancel()

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/router"
 )
@@ -60,7 +59,7 @@ func SeekOwner(ctx context.Context, self string, later func(epoch uint64) bool, 
 // endWhen calls end once there is an owner later than an epoch, unless ctx ends first.
 func endWhen(ctx context.Context, end func(), later func(epoch uint64) bool, epoch uint64) {
 	for clock.Sleep(ctx, laterEvery) {
-		if later(epoch) && !mutant.On("waits-for-a-frozen-owner") {
+		if later(epoch) {
 			end()
 			return
 		}

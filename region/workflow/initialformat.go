@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -107,7 +106,7 @@ func targetFormat(self string, regions []*watershedv1.Region, begins uint32) (to
 		}
 	}
 	to = min(own, inForce)
-	if all || mutant.On("begins-unheard") {
+	if all {
 		to = max(to, heard)
 	}
 	return to, heard

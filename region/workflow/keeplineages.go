@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/shard"
@@ -78,7 +77,7 @@ func (w *Runner) keep(ctx context.Context, l registry.Lineage, epoch uint64) {
 	next := l.Clone()
 	next.Hold = nil
 	switch {
-	case binary.BigEndian.Uint64(l.At[:]) < epoch && !mutant.On("lost-switch-stands"):
+	case binary.BigEndian.Uint64(l.At[:]) < epoch:
 		// Shards may know of later edits that were lost with the former owner. They take this one only under an id above those.
 	case l.Hold != nil:
 		decided, err := w.decide(ctx, l)
@@ -87,8 +86,6 @@ func (w *Runner) keep(ctx context.Context, l registry.Lineage, epoch uint64) {
 			return
 		case err == nil:
 			next = decided
-		case mutant.On("hold-outlasts-silence"):
-			return
 		default:
 			w.Logger.Warn("a switch is given up, and nothing changes", "job", l.Job, "why", status.Convert(err).Message())
 		}

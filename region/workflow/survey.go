@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -28,7 +27,7 @@ const surveyWithin = 5 * time.Second
 // asked lists the regions that take part in a switch. Each one with data does: it answers queries, and may own any shard next.
 func (w *Runner) asked(without []crdt.RegionID) []config.Region {
 	return slices.DeleteFunc(w.Holders(), func(r config.Region) bool {
-		return slices.Contains(without, crdt.RegionID(r.Name)) || r.Name != w.Region && mutant.On("only-the-owner-is-asked")
+		return slices.Contains(without, crdt.RegionID(r.Name))
 	})
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -261,7 +260,7 @@ func (w *Runner) checkProgress(ctx context.Context, l registry.Lineage, h regist
 		leftOut := func(r string) bool {
 			return slices.Contains(slices.Concat(h.Without, w.removedOf(h.Drop)), crdt.RegionID(r))
 		}
-		if (!lists.All(p.GetBehind(), leftOut) || len(p.GetBehind()) == 0) && !mutant.On("switch-to-a-generation-that-lags") {
+		if !lists.All(p.GetBehind(), leftOut) || len(p.GetBehind()) == 0 {
 			how := fmt.Sprintf("%s is %d records behind %s in region %s", to.Label(), p.GetRecordsLeft(), l.Serving().Label(), regions[i].Name)
 			return false, w.lags(ctx, l, h, how)
 		}
@@ -275,7 +274,7 @@ func (w *Runner) lags(ctx context.Context, l registry.Lineage, h registry.Hold, 
 	if to.Rate == 0 && to.KeepUntil == 0 {
 		return refuse("%s, and paused: watershed job resume %s", how, to.Label())
 	}
-	if to.Rate == 0 && !mutant.On("undo-leaves-it-paused") {
+	if to.Rate == 0 {
 		next := l.Clone()
 		g := &next.Generations[slices.Index(l.Generations, to)]
 		g.Rate, g.KeepUntil = registry.Unlimited, time.Now().Add(defaultKeep).UnixMilli()

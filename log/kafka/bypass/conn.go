@@ -11,8 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (
@@ -50,7 +48,7 @@ var _ kgo.HookBrokerConnect = (*Bypass)(nil)
 // OnBrokerConnect implements kgo.HookBrokerConnect. The client fetches from each broker id by itself, also where several have one address, as
 // behind a load balancer. It calls this hook before it fetches on the connection.
 func (b *Bypass) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, c net.Conn, _ error) {
-	if own, ok := c.(*conn); ok && !mutant.On("brokers-told-apart-by-address") {
+	if own, ok := c.(*conn); ok {
 		own.broker = strconv.Itoa(int(broker.NodeID))
 	}
 }

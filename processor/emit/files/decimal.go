@@ -5,7 +5,6 @@ import (
 	"math/big"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // A decimal column of Parquet has the most digits that all common readers take, in 128 bits.
@@ -22,7 +21,7 @@ func fitsDecimal(v crdt.Value, scale int) bool {
 		return false
 	}
 	_, small := v.Units()
-	return small || v.BigUnits().CmpAbs(tooManyUnits) < 0 || mutant.On("parquet-decimal-wraps")
+	return small || v.BigUnits().CmpAbs(tooManyUnits) < 0
 }
 
 // appendUnits appends the units of a decimal in two's complement, the most significant byte first.

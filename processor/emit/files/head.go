@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/objects"
 )
 
@@ -86,9 +85,6 @@ func (o *outlet) load(ctx context.Context) error {
 		return fmt.Errorf("%s %w", o.headKey(), err)
 	}
 	o.head, o.tag = h, tag
-	if mutant.On("files-left-staged") {
-		return nil
-	}
 	return o.finish(ctx)
 }
 

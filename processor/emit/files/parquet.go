@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -153,7 +152,7 @@ func (t *parquetFile) convert(c *cell, column int, v *crdt.Value, key bool) bool
 	case to == floatCell && kind == crdt.KindDecimal: // its places may be rounded, as a float's are, unless that could make keys equal
 		f := crdt.Float(v.NearestFloat())
 		c.bits = math.Float64bits(f.Float())
-		return !key && v.Scale() > 0 || crdt.Compare(f, *v) == 0 || mutant.On("long-ids-share-a-float")
+		return !key && v.Scale() > 0 || crdt.Compare(f, *v) == 0
 	case to == floatCell: // add has taken floats
 		f := float64(v.Int())
 		c.bits = math.Float64bits(f)

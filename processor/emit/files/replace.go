@@ -15,7 +15,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/durable"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/objects"
 )
 
@@ -56,7 +55,7 @@ func (f folder) attempt(key string, body []byte, old objects.Tag, ready func() e
 		return err
 	}
 	draft, err := f.draft(key, body)
-	if err == nil && !mutant.On("head-before-its-files") {
+	if err == nil {
 		err = ready()
 	}
 	if err == nil {
@@ -92,7 +91,7 @@ func (f folder) clear(key, draft string, old objects.Tag) error {
 		return err
 	}
 	for _, other := range all {
-		if other.Name() == filepath.Base(draft) || mutant.On("other-drafts-stay") {
+		if other.Name() == filepath.Base(draft) {
 			continue
 		}
 		if err := os.Remove(filepath.Join(f.drafts(key), other.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -40,8 +39,6 @@ func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) err
 	var guilty bool
 	var err error
 	switch column := slices.IndexFunc(o.table.columns, func(c column) bool { return c.name == e.ColumnName }); {
-	case mutant.On("rows-blamed-for-the-table"):
-		return nil
 	case e.Code == notNull && (column == 0 || column == 1) && row.Global():
 		return fmt.Errorf("%w: a global window has no bounds; use UNIQUE NULLS NOT DISTINCT in place of a primary key or NOT NULL", e)
 	case e.Code == notNull && column >= o.table.identity && row.Hidden:

@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -79,7 +78,7 @@ func spellsScalar(s string) bool {
 func (t *table) ambiguous(row *job.Row) bool {
 	for i, v := range row.KeyValues {
 		if t.columns[2+i].ambiguous(v) {
-			return !mutant.On("equal-keys-share-a-row")
+			return true
 		}
 	}
 	return false
@@ -156,7 +155,7 @@ func (o *outlet) queueClaims(b *pgx.Batch, rows []*job.Row) {
 // retractsAnothers reports whether a row takes back one that only another generation has. It needs no claim, since it ranks below every
 // row of its correction, and it must not keep one of those out.
 func retractsAnothers(row *job.Row) bool {
-	return row.Hidden && row.Revision >= emit.Correction && row.Revision%emit.Correction == 0 && !mutant.On("old-key-keeps-its-claim")
+	return row.Hidden && row.Revision >= emit.Correction && row.Revision%emit.Correction == 0
 }
 
 // claimConflict returns a reason for people if the server says that another key has claimed a row's place; otherwise nil.

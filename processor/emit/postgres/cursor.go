@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 )
 
@@ -80,7 +79,7 @@ func (o *outlet) checkFence(ctx context.Context, q querier, locking string) erro
 	switch { // the region's own row is the last
 	case err != nil:
 		return err
-	case region != "" && token != o.token && !mutant.On("postgres-unfenced"):
+	case region != "" && token != o.token:
 		return errToken
 	case region == "" || !expected:
 		return fmt.Errorf("%w: the cursor in %s has gone back, as after a failover of the database", emit.ErrLost, cursorsTable)

@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -47,7 +46,7 @@ func narrowingOf(c column) narrowing {
 	size, scale := sizeOf(c.Sized)
 	rounding := func(keeps keeping) narrowing {
 		return func(text string, decimal bool) *pgconn.PgError {
-			if f, exact := number(text); exact != nil && !keeps(text, f, exact, decimal && !mutant.On("decimals-rounded-like-floats")) {
+			if f, exact := number(text); exact != nil && !keeps(text, f, exact, decimal) {
 				return changes("22003", "round", text)
 			}
 			return nil
@@ -133,7 +132,7 @@ func inFloat(bits int, estimate bool) keeping {
 // narrowed returns, for each row, why the table would change one of its values, or nil.
 func (t *table) narrowed(rows []*job.Row) []*pgconn.PgError {
 	reasons := make([]*pgconn.PgError, len(rows))
-	if !slices.ContainsFunc(t.columns, func(c column) bool { return c.narrows != nil }) || mutant.On("narrow-columns-round") {
+	if !slices.ContainsFunc(t.columns, func(c column) bool { return c.narrows != nil }) {
 		return reasons
 	}
 	var a arrays

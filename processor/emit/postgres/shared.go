@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -65,7 +64,7 @@ func (t *table) unfitForSharing(f databaseColumn, others []*job.Job) string {
 	c := t.columns[at]
 	size, scale := sizeOf(f.Sized)
 	switch {
-	case c.name == "revision" && f.Type == "numeric" && size >= 0 && size-scale < revisionDigits && !mutant.On("narrow-revision-fits"):
+	case c.name == "revision" && f.Type == "numeric" && size >= 0 && size-scale < revisionDigits:
 		return f.Sized + ", and a correction's revisions need bigint"
 	case t.appends && f.NotNull && at >= t.identity && at < t.identity+t.values:
 		return "NOT NULL, and a correction's retractions have no values"
@@ -141,7 +140,7 @@ func (t *table) othersColumns(ctx context.Context, tx pgx.Tx, others []*job.Job)
 			}
 		}
 	}
-	if theirs == nil || t.appends || mutant.On("corrected-row-keeps-old-values") {
+	if theirs == nil || t.appends {
 		return nil, nil
 	}
 	has, err := t.describe(ctx, tx)

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -26,9 +25,6 @@ func (o *outlet) sweep(ctx context.Context, sweep *job.Row) error {
 	} else {
 		windows, args := o.sweptWindows(sweep)
 		lower := "(epoch, revision) < ($1::bigint, $3::bigint)"
-		if mutant.On("sweep-deletes-its-own-batch") {
-			lower = "(epoch, revision) <= ($1::bigint, $3::bigint)"
-		}
 		b.Queue(fmt.Sprintf("DELETE FROM %s WHERE generation = $2 AND shard = $4 AND %s AND %s", o.table, lower, windows),
 			append([]any{o.spec.Epoch, o.spec.GenerationName(), sweep.Revision, o.table.shard}, args...)...)
 	}

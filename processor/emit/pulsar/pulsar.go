@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/pulsar"
@@ -153,7 +152,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 
 // Commit implements emit.Outlet.
 func (o *outlet) Commit(ctx context.Context, _ string) error {
-	if o.writer == nil || mutant.On("pulsar-commits-before-receipts") {
+	if o.writer == nil {
 		return nil
 	}
 	return o.writer.Flush(ctx)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -49,7 +48,7 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 			if to.HasSchema() {
 				m = o.formats.message(k, to, key, &rows[i], headers)
 			}
-			if to.ByShard() && !mutant.On("shards-share-partitions") {
+			if to.ByShard() {
 				m.Partition = int32(o.spec.Shard)
 			}
 			messages = append(messages, m)
@@ -66,7 +65,7 @@ func (o *outlet) writeSweep(ctx context.Context, sweep job.Row) error {
 	for k, m := range o.appendMessages(nil, []job.Row{sweep}) {
 		_, end := sweep.Bounds()
 		m.Key = fmt.Appendf(nil, `{"shard":%q,"sweep":%q,"window_end":%q}`, o.spec.ShardName(), emit.SweepTime(&sweep), end.Format(time.RFC3339Nano))
-		if o.sinks[k].ByShard() || mutant.On("sweep-in-one-partition") {
+		if o.sinks[k].ByShard() {
 			messages = append(messages, m)
 			continue
 		}

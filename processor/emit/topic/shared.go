@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -39,7 +38,7 @@ func keepsNumbers(j, other *job.Job, sink job.KafkaSink) error {
 	same := func(s job.Sink) bool {
 		return s.Target() == sink.Topic && s.(job.KafkaSink).Format == job.Protobuf
 	}
-	if !same(sink) || !slices.ContainsFunc(other.Emit.SinksOf(job.KafkaKind), same) || mutant.On("protobuf-fields-renumbered") {
+	if !same(sink) || !slices.ContainsFunc(other.Emit.SinksOf(job.KafkaKind), same) {
 		return nil
 	}
 	for _, both := range [][2][]job.RowColumn{{j.KeyColumns(), other.KeyColumns()}, {j.ValueColumns(), other.ValueColumns()}} {

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -129,7 +128,7 @@ const fetchBytes = 1 << 20
 // Sent implements emit.Reader. It reads the first topic: the others have the same rows.
 func (o *outlet) Sent(ctx context.Context, see func(emit.Sent)) error {
 	cluster := o.opener.cluster
-	o.formats.readers, o.formats.shared = nil, o.spec.Shared() && o.opener.Registry != nil && !mutant.On("reads-back-with-its-own-schema")
+	o.formats.readers, o.formats.shared = nil, o.spec.Shared() && o.opener.Registry != nil
 	spans, err := cluster.Spans(ctx, o.sinks[0].Topic)
 	if err != nil {
 		return err

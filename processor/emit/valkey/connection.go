@@ -9,7 +9,6 @@ import (
 
 	"github.com/valkey-io/valkey-go"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 )
 
@@ -94,9 +93,7 @@ func (c *connection) failed(err error) error {
 	}
 	c.opener.mu.Lock()
 	defer c.opener.mu.Unlock()
-	if !mutant.On("valkey-stays-with-a-replica") {
-		c.retire()
-	}
+	c.retire()
 	if word, _, _ := strings.Cut(err.Error(), " "); advice[word] != "" {
 		return fmt.Errorf("%w: %s", err, advice[word])
 	}
@@ -123,7 +120,7 @@ func (c *connection) inspect(ctx context.Context) (evicted string, err error) {
 	if field("cluster_enabled") == "1" {
 		return "", fmt.Errorf("%w: the server is a node of a cluster; name one without cluster mode", emit.ErrShape)
 	}
-	if policy := field("maxmemory_policy"); policy != "noeviction" && field("maxmemory") != "0" && !mutant.On("valkey-may-evict") {
+	if policy := field("maxmemory_policy"); policy != "noeviction" && field("maxmemory") != "0" {
 		return "", fmt.Errorf("%w: with maxmemory-policy %.40q the server may drop rows; set it to noeviction", emit.ErrShape, policy)
 	}
 	return field("evicted_keys"), nil

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -70,7 +69,7 @@ func newLayout(spec emit.Spec) *layout {
 	j := spec.Job
 	l := &layout{spec: spec, sink: spec.Sinks[0].(job.ValkeySink), tail: spec.AppendRank(nil), printer: job.Printer{Job: j},
 		global: j.Window.Kind == keyspace.Global, sessions: j.Window.Kind == keyspace.Session}
-	l.earlier = !l.sink.Windows && !l.global && (j.Having != nil || l.sessions || spec.Staged()) && !mutant.On("valkey-keeps-no-earlier-rows")
+	l.earlier = !l.sink.Windows && !l.global && (j.Having != nil || l.sessions || spec.Staged())
 	l.prefix = l.sink.Prefix
 	if l.earlier {
 		l.prefix = earlierKeys + l.prefix
@@ -183,7 +182,7 @@ func (l *layout) appendMember(b []byte, v crdt.Value, typed bool) []byte {
 		return v.AppendJSON(b)
 	}
 	text := v.Text()
-	if text == "null" || strings.ContainsAny(text, `:"`) || !typed && spellsJSON(text) && !mutant.On("valkey-text-meets-number") {
+	if text == "null" || strings.ContainsAny(text, `:"`) || (!typed && spellsJSON(text)) {
 		if l.sink.Addressed {
 			return append(append(append(b, '"'), escapes.Replace(text)...), '"')
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/valkey-io/valkey-go"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -68,7 +67,7 @@ func (o *outlet) open(ctx context.Context) (err error) {
 
 // epoch returns the outlet's as the head has it, or "" if it does not heed those of other regions.
 func (o *outlet) epoch() string {
-	if o.spec.Epoch == 0 || o.spec.Job.Emit.EveryRegion || mutant.On("valkey-ignores-epochs") {
+	if o.spec.Epoch == 0 || o.spec.Job.Emit.EveryRegion {
 		return ""
 	}
 	return string(appendDigits(nil, o.spec.Epoch, 20))
@@ -170,12 +169,6 @@ func (o *outlet) sweep(ctx context.Context, row *job.Row) error {
 // call writes the rows that wait, then a step of a sweep, and last a cursor. The last two may be empty.
 func (o *outlet) call(ctx context.Context, cursor string, sweep sweepStep) ([]string, error) {
 	token, serial, kept := o.token, o.serial, 0
-	if mutant.On("valkey-unfenced") {
-		token = ""
-	}
-	if mutant.On("valkey-misses-lost-calls") {
-		serial = 0
-	}
 	if o.earlier {
 		kept = keptWindows
 	}
@@ -196,7 +189,7 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 	if err != nil {
 		return err
 	}
-	if evicted != o.evicted && !mutant.On("valkey-misses-evictions") {
+	if evicted != o.evicted {
 		return errLost
 	}
 	if _, err := o.call(ctx, cursor, sweepStep{}); err != nil {

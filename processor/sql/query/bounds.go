@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/times"
@@ -64,7 +63,7 @@ func (p *planner) boundsOf(e sql.Expr) map[int]Bound {
 		return p.compared(e.X, "=", e.List...)
 	case *sql.Binary:
 		if e.Op == "AND" || e.Op == "OR" {
-			return joined(p.boundsOf(e.X), p.boundsOf(e.Y), e.Op == "AND" || mutant.On("sql-or-narrows-as-and"))
+			return joined(p.boundsOf(e.X), p.boundsOf(e.Y), e.Op == "AND")
 		}
 		switch mirrored, ok := mirrors[e.Op]; {
 		case ok && has(e.Y, is[*sql.Column]):

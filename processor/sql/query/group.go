@@ -5,7 +5,6 @@ import (
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -61,7 +60,7 @@ func (g *grouping) scope(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error
 	// Translations are compared, so that t.a is a. What fails here fails again in one of its parts, or is no key.
 	x, err := scalar.Translate(e, scalar.Type{}, g.rows)
 	if i := slices.IndexFunc(g.keys, func(key *term) bool { return key.Text == x.Text }); i >= 0 && err == nil {
-		if x.Type.Kind == scalar.Unknown || mutant.On("sql-cast-of-a-group-lost") { // a cast may change the type, and not the translation
+		if x.Type.Kind == scalar.Unknown { // a cast may change the type, and not the translation
 			x.Type = g.keys[i].Type
 		}
 		return g.field(ofGroup, i, x.Type), true, nil

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -44,7 +43,7 @@ func (m *memory) take(n int) error {
 	}
 	m.bytes += n
 	switch all := processBytes.Add(int64(n)); {
-	case m.bytes > maxQueryBytes && !mutant.On("sql-memory-unbounded"):
+	case m.bytes > maxQueryBytes:
 		return sql.Errorf(m.at, tooLarge, "a WHERE on the key or on window_start, a LIMIT after ORDER BY, or a job that does the grouping",
 			"the query needs more than %d MiB to make, sort, group or tell apart its rows", maxQueryBytes>>20)
 	case all > processLimit() && n > 0:
@@ -68,7 +67,7 @@ func (m *memory) evalAll(values []crdt.Value, terms []*term, row []crdt.Value) (
 			v = v.Clone() // a part of a long text would hold all of it
 		}
 		values[i] = v
-		if n := len(v.Text()); n >= largeValue && !mutant.On("sql-row-unbounded") {
+		if n := len(v.Text()); n >= largeValue {
 			taken += n
 			if err := m.take(n); err != nil {
 				return taken, err

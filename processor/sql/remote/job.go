@@ -15,7 +15,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -106,7 +105,7 @@ func (j *job) check(c *watershedv1.Columns) error {
 		return len(a) == 0 || len(b) == 0 || slices.EqualFunc(a, b, func(x, y *watershedv1.ColumnType) bool { return proto.Equal(x, y) })
 	}
 	if slices.Equal(c.GetKey(), j.listed.GetKey()) && slices.Equal(c.GetValues(), j.listed.GetValues()) &&
-		same(c.GetKeyTypes(), j.listed.GetKeyTypes()) && same(c.GetValueTypes(), j.listed.GetValueTypes()) || mutant.On("sql-columns-unchecked") {
+		same(c.GetKeyTypes(), j.listed.GetKeyTypes()) && same(c.GetValueTypes(), j.listed.GetValueTypes()) {
 		return nil
 	}
 	return query.ErrChanged
@@ -156,9 +155,7 @@ func (r *reading) run(ctx context.Context) error {
 	}
 	for _, key := range keys {
 		sel := r.selection(r.Bounds, key)
-		if !mutant.On("sql-keys-of-two-timelines") {
-			sel.Timeline = r.timeline
-		}
+		sel.Timeline = r.timeline
 		if err := r.get(ctx, sel); err != nil {
 			return err
 		}

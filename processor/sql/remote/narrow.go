@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -18,9 +17,6 @@ func (j *job) selection(bounds []query.Bound, key []*watershedv1.KeyFilter) *wat
 	}
 	if ms, ok := query.Millis(bounds[windowStart].High); ok {
 		sel.ToMs = new(ms + 1)
-		if mutant.On("sql-last-window-left-out") {
-			sel.ToMs = &ms
-		}
 	}
 	if ms, ok := query.Millis(bounds[windowEnd].High); ok && (sel.ToMs == nil || ms < sel.GetToMs()) {
 		sel.ToMs = &ms // a window starts before it ends

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -102,9 +101,6 @@ var errCutShort = status.Error(codes.Unavailable, "the node's answer was cut sho
 func early(err error) error {
 	if !errors.Is(err, io.EOF) {
 		return err
-	}
-	if mutant.On("sql-short-answer") {
-		return nil
 	}
 	return errCutShort
 }

@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -74,7 +73,7 @@ func (t table) get(ctx context.Context, key crdt.Value, s query.Scan) error {
 	if err != nil || v == nil {
 		return err
 	}
-	if count := v.GetCount(); count == nil || count.GetInt() != 0 || count.GetBig() != "" || mutant.On("sql-unwritten-counter") {
+	if count := v.GetCount(); count == nil || count.GetInt() != 0 || count.GetBig() != "" {
 		return t.pass(ctx, v, s)
 	}
 	// A counter that was never written is 0 too, but has no row. Only a scan tells them apart.

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -66,7 +65,7 @@ func spellings(texts []crdt.Value) (keys []crdt.Value) {
 		number, _ := crdt.ParseNumber(text.Text())
 		decimal, _ := crdt.ParseDecimal(text.Text())
 		for _, v := range []crdt.Value{crdt.Bool(true), crdt.Bool(false), number.Canonical(), decimal.Canonical()} {
-			if !v.IsNull() && v.Kind() != crdt.KindBig && string(v.AppendJSON(nil)) == text.Text() && !mutant.On("sql-key-only-as-text") {
+			if !v.IsNull() && v.Kind() != crdt.KindBig && string(v.AppendJSON(nil)) == text.Text() {
 				keys = append(keys, v)
 				break
 			}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -83,7 +82,7 @@ func (t *translator) comparable(list []sql.Expr, what string) ([]Expr, Type) {
 
 // refuseRow refuses (a, b) as an operand. SQL would type and test its items one by one, and a job file takes it as one value.
 func (t *translator) refuseRow(e sql.Expr, op string) {
-	if c, ok := e.(*sql.Call); ok && c.Name == "row" && !mutant.On("sql-row-compared-whole") {
+	if c, ok := e.(*sql.Call); ok && c.Name == "row" {
 		t.fail(e, sql.Unsupported, "a condition for each item, such as a = 1 AND b = 2", "%s of a row is not supported", op)
 	}
 }
@@ -140,7 +139,7 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 		return apply("quotient", Type{Kind: Decimal, Scale: -1}, x, y)
 	case e.Op == "/" && typ.Kind == Int && typ.fraction:
 		typ = Type{Kind: Float}
-	case e.Op == "/" && typ.Kind == Int && !mutant.On("sql-integers-divide-as-floats"):
+	case e.Op == "/" && typ.Kind == Int:
 		return apply("div", typ, x, y)
 	case e.Op == "/" && typ.Kind == Decimal && typ.Scale >= 0:
 		typ = x.Type.places(aggregate.QuotientPlaces)

@@ -2,11 +2,7 @@
 // newer term ends the previous election, so if elections take longer than nodes wait, none ever completes.
 package campaign
 
-import (
-	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "time"
 
 const (
 	// First is the minimum time given to the first election after a leader is lost, if no candidate is known.
@@ -62,5 +58,5 @@ func (r *Rounds) Begin(now time.Time, term uint64, jitter float64) {
 
 // Over reports whether all elections that were seen have had their time.
 func (r *Rounds) Over(now time.Time) bool {
-	return !now.Before(r.until) || mutant.On("elections-cut-short")
+	return !now.Before(r.until)
 }

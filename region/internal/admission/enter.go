@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/carrier"
@@ -43,7 +42,7 @@ type bootstrap struct {
 
 // start makes a node without data wait until it may enter the region.
 func (e *bootstrap) start(c config.Config) {
-	e.answers, e.needsOperator = map[string]placement.Heard{}, c.Join == config.JoinAuto && !mutant.On("founds-unasked")
+	e.answers, e.needsOperator = map[string]placement.Heard{}, c.Join == config.JoinAuto
 	for _, x := range c.Nodes {
 		if x.ID != c.Node {
 			e.answers[x.ID] = placement.Heard{}
@@ -125,9 +124,7 @@ func (n *Node) AwaitsOperator(permit bool) bool { return n.bootstrap.awaitsOpera
 
 // ReplicaOpened tells Enter of one more replica.
 func (n *Node) ReplicaOpened() {
-	if !mutant.On("opened-in-silence") {
-		clock.Wake(n.opened)
-	}
+	clock.Wake(n.opened)
 }
 
 // Enter lets the node's replicas join their groups as soon as they may, until ctx ends.
@@ -246,7 +243,7 @@ func (n *Node) foundOrJoin(way placement.Way) error {
 // Admit lets an empty replica join its group, if the leader says that this node has no vote there. If it has one, the
 // leader is asked to remove it. The placement table restores the vote once the replica has caught up.
 func (n *Node) Admit(ctx context.Context, r *replica.Replica) error {
-	if n.hasDuplicate(ctx, r.Shard()) && !mutant.On("copy-takes-votes") {
+	if n.hasDuplicate(ctx, r.Shard()) {
 		return fmt.Errorf("shard %d: %w", r.Shard(), ErrDuplicate)
 	}
 	seat, err := n.askMembership(ctx, r.Shard(), true)

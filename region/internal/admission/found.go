@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/checkpoint"
@@ -46,7 +45,7 @@ func (n *Node) Found(ctx context.Context, without []string) (already bool, err e
 	if already, err = n.askFounders(ctx, false); already || err != nil {
 		return already, err
 	}
-	if err := n.checkNew(ctx, without); err != nil && !mutant.On("founded-again") {
+	if err := n.checkNew(ctx, without); err != nil {
 		return false, err
 	}
 	n.o.Logger.Info("an operator founds the region")

@@ -13,7 +13,6 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/datadir"
@@ -137,7 +136,7 @@ func (n *Node) learnGenesis(ctx context.Context) (known bool, err error) {
 	switch {
 	case !answered:
 		return false, errors.New("no other node has reported the region's first owner and members")
-	case first == nil, mutant.On("begins-by-itself"):
+	case first == nil:
 		return first != nil, nil
 	}
 	if err := first.write(c.Data); err != nil { // before a replica is given anything, which is replayed from there at the next start
@@ -185,8 +184,5 @@ func role(r config.Region) election.Role {
 
 // FirstOwnership returns the record of ownership that the node's shards begin with.
 func (n *Node) FirstOwnership() election.Record {
-	if mutant.On("founds-by-later-numbers") {
-		return ownershipOf(n.o.Config)
-	}
 	return ownershipOf(n.genesis.Load().applyTo(n.o.Config))
 }

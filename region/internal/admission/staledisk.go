@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
@@ -67,7 +66,7 @@ func leaderSaysStale(ctx context.Context, c config.Config, conns *router.Conns, 
 		}
 	}
 	asking.Wait()
-	return slices.Max(said) > number && !mutant.On("old-copy-taken")
+	return slices.Max(said) > number
 }
 
 // putAsideIfStale puts the data folder aside where it is an old copy.
@@ -110,7 +109,7 @@ func (n *Node) StartCount(node string) (number uint64, known bool) {
 	}
 	defer n.unapplied.mu.Unlock()
 	n.unapplied.seen = here.Unapplied(n.unapplied.seen, func(index uint64, command []byte) {
-		if shard.KindOf(command) != shard.KindNote || mutant.On("counts-what-is-applied") {
+		if shard.KindOf(command) != shard.KindNote {
 			return
 		}
 		if c, err := shard.Decode(command); err == nil {

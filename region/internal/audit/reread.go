@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -142,9 +141,7 @@ func (c *recount) lacks(in *plan.Input, eventTime int64, why string) {
 	if in.Table { // every later window may read its rows
 		slot = rows.VersionsTime
 	}
-	if !mutant.On("recount-of-fragments") {
-		c.above = max(c.above, slot)
-	}
+	c.above = max(c.above, slot)
 	for id, x := range c.copies {
 		if slot > max(x.head.Horizon, c.asked.Above) {
 			gap := c.part(id).gap(theLog, why)
@@ -207,7 +204,7 @@ func (c *recount) keep(source crdt.Source, at crdt.Point, deltas []crdt.Delta) e
 	byShard, keys := map[keyspace.ShardID][]crdt.Delta{}, c.job.First().Stage().Keys()
 	give := func(id keyspace.ShardID, d crdt.Delta) {
 		x := c.copies[id]
-		if x == nil || at.Offset > x.head.Points[source].Offset && !mutant.On("recount-beyond-the-point") {
+		if x == nil || at.Offset > x.head.Points[source].Offset {
 			return
 		}
 		if r := c.rangeOf(x); r.Above < d.Slot.Time && d.Slot.Time <= r.Through {

@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/digest"
@@ -130,7 +129,7 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (read int64) {
 		p.differs = true
 		a.logDifference(p.difference(found.Differences[0], x.own.holder, x.other.holder))
 		a.metrics.found(p.part)
-	case err == nil && !found.Rest.Empty() && !mutant.On("sample-begins-anew"):
+	case err == nil && !found.Rest.Empty():
 		p.rest = digest.Range{Above: found.Rest.Above, Through: crdt.MaxTime, After: found.Rest.After}
 	case err == nil && x.overlap.Through == crdt.MaxTime:
 		p.differs = false

@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/rows"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/digest"
@@ -142,7 +141,7 @@ func (s *snapshot) meet(ctx context.Context, theirs crdt.Frontier) {
 	s.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, meetWithin)
 	defer cancel()
-	for behind && !mutant.On("audit-never-meets") {
+	for behind {
 		changed := s.replica.Changed()
 		now := s.trail.note()
 		if there := s.trail.take(theirs); there != nil {

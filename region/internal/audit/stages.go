@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -78,8 +77,6 @@ func finalInBoth(a, b *partCopy) (digest.Range, error) {
 		return digest.Range{}, digest.ErrMeaning
 	case !slices.Equal(a.head.Points.Sources(), b.head.Points.Sources()):
 		return digest.Range{}, digest.ErrSources
-	case mutant.On("audit-of-unsettled-stages"):
-		return digest.Everything(), nil
 	}
 	return digest.Range{Above: max(a.head.Horizon, b.head.Horizon), Through: min(a.settled, b.settled)}, nil
 }

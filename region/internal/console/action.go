@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // actionWait is as long as the slowest commands wait.
@@ -58,7 +57,7 @@ func actionPath(name string) string { return Prefix + "do/" + name }
 
 // Action returns a button for the template "button", or nil if the caller may not use it. The parameters are pairs of name and value.
 func (s screen) Action(name, label string, parameters ...any) *button {
-	if !s.visit.may(actions[name].method) && !mutant.On("buttons-for-everybody") {
+	if !s.visit.may(actions[name].method) {
 		return nil
 	}
 	return &button{label, link(actionPath(name), parameters...)}

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -111,7 +110,7 @@ func (v *visit) flipOne(shard uint32, to string) (moved bool, _ error) {
 	if client.IsOwner(err) { // somebody else was faster
 		return false, nil
 	}
-	if c := out.GetCertificate(); c.GetGiven() != nil && c.GetTaken() != nil && !c.Equal && !mutant.On("flip-certificate-unread") {
+	if c := out.GetCertificate(); c.GetGiven() != nil && c.GetTaken() != nil && !c.Equal {
 		return true, status.Errorf(codes.DataLoss, "Shard %d has changed hands, but the two regions did not hold the same: %s and %s.",
 			shard, plural(c.Given.Rows, "row"), plural(c.Taken.Rows, "row"))
 	}

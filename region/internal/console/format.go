@@ -11,8 +11,6 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // functions are those of all templates. Those for numbers take any numeric type.
@@ -125,7 +123,7 @@ func shortened(text string, most int) string {
 // visible replaces a character that would hide, or reorder the text around it. Whole pages pass through it.
 func visible(r rune) rune {
 	switch {
-	case ' ' <= r && r <= '~', r == '\n', r == '\r', r == '\t', mutant.On("control-characters-hidden"):
+	case ' ' <= r && r <= '~', r == '\n', r == '\r', r == '\t':
 		return r
 	case r < ' ':
 		return '␀' + r

@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/jobview"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -146,7 +145,7 @@ func (p *jobPage) listSources(v *visit, rates []float64, open jobview.OpenWindow
 			p.Listed[i].Rate = rate(rates[i])
 		}
 	}
-	if len(p.Listed) <= sourcesAPage || mutant.On("job-page-lists-all-sources") {
+	if len(p.Listed) <= sourcesAPage {
 		return
 	}
 	slices.SortStableFunc(p.Listed, func(a, b listedSource) int { return cmp.Compare(b.urgency(), a.urgency()) })

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/internal/httpapi"
 )
@@ -35,9 +34,6 @@ func loginFor(r *http.Request) string {
 
 // ownPage returns address if it is a page of the console, and else the first page. So no link can use the login to lead elsewhere.
 func ownPage(address string) string {
-	if mutant.On("login-leads-anywhere") {
-		return address
-	}
 	u, err := url.Parse(address)
 	if err != nil || !strings.HasPrefix(address, Prefix) || path.Clean(u.Path) != u.Path {
 		return "/"
@@ -47,7 +43,7 @@ func ownPage(address string) string {
 
 func showLogin(w http.ResponseWriter, r *http.Request) {
 	form := loginForm{Next: ownPage(r.URL.Query().Get("next"))}
-	if peer, _ := secure.PeerOf(r.Context()); peer.Plain && !mutant.On("login-in-plain-text") {
+	if peer, _ := secure.PeerOf(r.Context()); peer.Plain {
 		form.Secure = (&url.URL{Scheme: "https", Host: r.Host, Path: "/"}).String()
 	}
 	renderLogin(w, http.StatusOK, form)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -118,7 +117,7 @@ func (r *liveRows) scan(ctx context.Context, key []*watershedv1.KeyFilter, after
 			return nil, false, fmt.Errorf("%s has just got other columns", r.job)
 		}
 		for _, row := range m.GetRows().GetRows() {
-			if (len(rows) >= scannedRows || bytes >= scannedBytes) && !mutant.On("job-page-reads-all-rows") {
+			if len(rows) >= scannedRows || bytes >= scannedBytes {
 				return rows, true, nil
 			}
 			if len(row.GetKey()) != len(r.columns.GetKey()) || len(row.GetValues()) != len(r.columns.GetValues()) {

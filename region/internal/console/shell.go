@@ -6,8 +6,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // command returns the line that runs watershed with the given words against the visit's node.
@@ -26,7 +24,7 @@ func shellWord(word string) string {
 	}
 	invisible := func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) }
 	switch {
-	case word != "" && !strings.ContainsFunc(word, special), mutant.On("commands-unquoted"):
+	case word != "" && !strings.ContainsFunc(word, special):
 		return word
 	case !strings.ContainsFunc(word, invisible):
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"

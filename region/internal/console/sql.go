@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
@@ -176,7 +175,7 @@ func (p *sqlPage) runText(v *visit) error {
 func (p *sqlPage) checkCharacters() bool {
 	for i, line := range strings.Split(p.Text, "\n") {
 		for column, r := range []rune(line) {
-			if visible(r) != r && !mutant.On("editor-changes-characters") {
+			if visible(r) != r {
 				p.report(critical, fmt.Sprintf("%d:%d: the editor can't keep the character %U; use the command line for this text", i+1, column+1, r))
 				return false
 			}
@@ -206,7 +205,7 @@ func (p *sqlPage) query(v *visit, statement *sql.Select) error {
 		} else if err != nil {
 			return err
 		}
-		r.Cut = (len(r.Grid.Rows) == resultRows || bytes >= resultBytes) && !mutant.On("sql-page-holds-all-rows")
+		r.Cut = len(r.Grid.Rows) == resultRows || bytes >= resultBytes
 		if r.Cut {
 			break
 		}

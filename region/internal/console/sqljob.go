@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -34,9 +32,6 @@ type checkedJob struct {
 func (p *sqlPage) checkJob(v *visit, extension string) error {
 	wantsFile := false
 	file, err := sqljob.OpenAt(v.deployment(), textName+extension, []byte(p.Text), func(name string) ([]byte, error) {
-		if mutant.On("console-reads-schema-files") {
-			return os.ReadFile(name)
-		}
 		wantsFile = true
 		return nil, fs.ErrNotExist
 	})
@@ -63,7 +58,7 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 	if v.may(apply) {
 		c.Sum = sum
 	}
-	if asked == sum || asked != "" && mutant.On("edited-text-applied") {
+	if asked == sum {
 		return p.applyJob(v, service, file, c)
 	}
 	if asked != "" {

@@ -1,9 +1,6 @@
 package digest
 
-import (
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "github.com/watershed-db/watershed/crdt"
 
 // Copy returns a Page of cells that never change, as Read does.
 type Copy func(r Range, limit int) (Page, error)
@@ -50,7 +47,7 @@ func Compare(a, b Copy, r Range, budget Budget) (Result, error) {
 		case x.Sum == y.Sum:
 			out.Cells += int64(x.Cells)
 			out.Rest.After = &x.Last
-			if !x.More && (!y.More || mutant.On("audit-ends-with-the-shorter")) {
+			if !x.More && !y.More {
 				out.Rest = Range{}
 			}
 		case limit > 1:

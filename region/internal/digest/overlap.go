@@ -6,7 +6,6 @@ import (
 	"errors"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Head says what a copy's cells are a function of.
@@ -46,19 +45,16 @@ var (
 // Overlap returns the slots in which two copies must hold the same bytes. Those are above both horizons. A source that stands at
 // different points allows only the slots that are closed to all its records after the lower point.
 func Overlap(a, b Head, lateness int64) (Range, error) {
-	if a.Meaning != b.Meaning && !mutant.On("audit-of-another-job") {
+	if a.Meaning != b.Meaning {
 		return Range{}, ErrMeaning
 	}
-	if (lacksRecords(a.Points, b.Points) || lacksRecords(b.Points, a.Points)) && !mutant.On("audit-without-a-source") {
+	if lacksRecords(a.Points, b.Points) || lacksRecords(b.Points, a.Points) {
 		return Range{}, ErrSources
 	}
 	r := Range{Above: max(a.Horizon, b.Horizon), Through: crdt.MaxTime}
-	if mutant.On("audit-below-a-horizon") {
-		r.Above = min(a.Horizon, b.Horizon)
-	}
 	for source, p := range a.Points {
 		q, ok := b.Points[source]
-		if !ok || SamePrefix(p, q) && !mutant.On("audit-waits-for-idle") {
+		if !ok || SamePrefix(p, q) {
 			continue
 		}
 		lower, passed := p, b.Passed
@@ -66,7 +62,7 @@ func Overlap(a, b Head, lateness int64) (Range, error) {
 			lower, passed = q, a.Passed
 		}
 		// A log that was cut and written again has two histories, until it is sealed.
-		if proved, ok := passed[source]; (!ok || proved != lower) && !SamePrefix(p, q) && !mutant.On("audit-of-two-histories") {
+		if proved, ok := passed[source]; (!ok || proved != lower) && !SamePrefix(p, q) {
 			return Range{}, ErrHistory
 		}
 		r.Through = min(r.Through, closedAt(lower.Watermark, lateness))
@@ -93,9 +89,6 @@ func lacksRecords(own, theirs crdt.Frontier) bool {
 // closedAt returns the greatest slot time that takes no record after a watermark. For every kind of window, a slot's time is at
 // least the end by which its records are judged late.
 func closedAt(watermark, lateness int64) int64 {
-	if mutant.On("audit-before-lateness") {
-		lateness = 0
-	}
 	if watermark == crdt.MaxTime || watermark <= crdt.MinTime+lateness { // a source that has ended says nothing of further records
 		return crdt.MinTime
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -59,9 +58,7 @@ func Read(c Cursor, r Range, limit int, inParts bool, describe func(cell []byte)
 		}
 		head = binary.BigEndian.AppendUint16(binary.AppendVarint(head[:0], slot.Time), slot.Class)
 		head = binary.AppendUvarint(binary.AppendUvarint(head, uint64(len(slot.Key))), uint64(len(cell)))
-		if !mutant.On("digest-without-keys") {
-			head = append(head, slot.Key...)
-		}
+		head = append(head, slot.Key...)
 		_, _ = hash.Write(head) // never fails
 		_, _ = hash.Write(cell)
 		p.Cells++
@@ -88,7 +85,7 @@ func cellOf(c Cursor, inParts bool) (_ []byte, size int, err error) {
 	var more []crdt.Parts
 	cell, parts := rows.CellInParts(c)
 	switch {
-	case parts != nil && !mutant.On("digest-without-parts"):
+	case parts != nil:
 		more = append(more, parts)
 	case len(cell) < leastMemberBytes*partedMembers:
 		return whole()

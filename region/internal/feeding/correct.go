@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/record"
@@ -32,7 +31,7 @@ func (r *round) correct(held shard.FeedCursor) error {
 	if err != nil {
 		return fmt.Errorf("read the dirty rows: %w", err)
 	}
-	compares := r.last.snap != nil && (r.last.cursor == held || mutant.On("compared-with-any-view"))
+	compares := r.last.snap != nil && r.last.cursor == held
 	for len(dirty) > 0 && dirty[0].End <= held.To {
 		end := dirty[0].End
 		n := slices.IndexFunc(dirty, func(m outbox.DirtyRow) bool { return m.End != end })
@@ -99,7 +98,7 @@ func (r *round) replaceOwn(dirty []outbox.DirtyRow) error {
 		}
 		for _, m := range some {
 			// A row with a longer key is left out, and a Feed could not name the end of its span.
-			if prefix := r.link.prefix(m.Key); len(prefix) <= record.MaxUserKey || mutant.On("longest-key-has-a-span") {
+			if prefix := r.link.prefix(m.Key); len(prefix) <= record.MaxUserKey {
 				spans = append(spans, spanOfKey(crdt.Slot{Time: r.link.slotTime(m.End - 1), Key: prefix}))
 			}
 		}

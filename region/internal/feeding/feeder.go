@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -165,7 +164,7 @@ func (f *feeder) step(ctx context.Context, g *shard.Generation, now func() time.
 // tendView keeps the last view young. While no row is dirty, a new view has the same rows.
 func (f *feeder) tendView(g *shard.Generation, now time.Time) error {
 	same := func(g *shard.Generation) bool {
-		return g != nil && g.Outbox.Fed == f.last.cursor && (g.Outbox.Pending == 0 || mutant.On("view-renewed-while-dirty"))
+		return g != nil && g.Outbox.Fed == f.last.cursor && g.Outbox.Pending == 0
 	}
 	switch age := now.Sub(f.last.taken); {
 	case age >= renewView && same(g) && !disowned(g):

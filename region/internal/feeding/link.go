@@ -2,7 +2,6 @@ package feeding
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/record"
@@ -22,7 +21,7 @@ type link struct {
 
 func newLink(from, to *job.Job) link {
 	l, reads, next := link{from: from.Window, to: to.Window}, from.Stage(), to.Stage()
-	if reads.Keys().Named && !next.Inherits && !mutant.On("part-by-the-window-end") { // a row may have the time of its record
+	if reads.Keys().Named && !next.Inherits { // a row may have the time of its record
 		l.lag = from.Window.Period()
 		if first := from.First(); first.Needs().Pairs {
 			l.lag += first.Window.Size // it covers the join's reach
@@ -33,11 +32,11 @@ func newLink(from, to *job.Job) link {
 	same := 0 // of the first members of both keys
 	for ; same < min(len(in.Key), members); same++ {
 		f, bare := in.Key[same].Bare()
-		if !bare || in.Fields[f].Item || in.Fields[f].Name != reads.Key[same] && !mutant.On("any-key-is-sorted") {
+		if !bare || in.Fields[f].Item || in.Fields[f].Name != reads.Key[same] {
 			break
 		}
 	}
-	l.stays = same > 0 && same == members && (same == len(in.Key) || mutant.On("longer-key-stays"))
+	l.stays = same > 0 && same == members && same == len(in.Key)
 	if !next.Inherits || l.from.Kind == keyspace.Session {
 		return l
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -209,7 +208,7 @@ func (r *round) drain() []change {
 	changes := make([]change, len(r.targets))
 	for _, id := range r.group {
 		c := change{deltas: r.relay.Drain(id), subtract: r.relay.DrainWithdrawn(id)}
-		if !r.relay.Subtracts() && !mutant.On("withdrawn-rows-stay") {
+		if !r.relay.Subtracts() {
 			for _, d := range c.subtract {
 				r.stale[id] = append(r.stale[id], spanOfKey(placeOf(d.Slot)))
 			}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/backlog"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -111,7 +110,7 @@ func (s *schedule) next(g *shard.Generation) (at time.Time, rows bool) {
 		at = s.begun.Add(s.pace)
 	}
 	rests := disowned(g) || s.corrects && o.Pending > 0 || g.Job.Window.Kind == keyspace.Session
-	if rests && s.rested.After(at) && !mutant.On("replacing-never-rests") {
+	if rests && s.rested.After(at) {
 		at = s.rested
 	}
 	return at, true

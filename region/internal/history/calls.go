@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/summary"
 )
@@ -46,7 +45,7 @@ func (c Call) Change() (change Change, ok bool) {
 // holds a secret.
 func (c Call) shownError() string {
 	in, ok := c.In.(interface{ GetFile() []byte })
-	if ok && len(in.GetFile()) > 0 && c.Error != "" && !mutant.On("event-quotes-a-refused-file") {
+	if ok && len(in.GetFile()) > 0 && c.Error != "" {
 		return "the reason may quote the file, so only the caller and the audit line have it"
 	}
 	return summary.Clip(c.Error)

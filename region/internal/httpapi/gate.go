@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -59,7 +58,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set(name, value)
 	}
 	// Requests take at most half of the port's connections, and idle ones a quarter. So /metrics and /healthz always find one.
-	if g.connections.Used() > g.connections.Most()/4 && !mutant.On("idle-tabs-fill-the-port") {
+	if g.connections.Used() > g.connections.Most()/4 {
 		w.Header().Set("Connection", "close")
 	}
 	if err := g.check(r); err != nil {
@@ -77,10 +76,10 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request) error {
 
 // check returns why a request is refused by its headers.
 func (g *gate) check(r *http.Request) error {
-	if host := (&url.URL{Host: r.Host}).Hostname(); !overTLS(r) && !g.isOwn(host) && !mutant.On("any-host-name-served") {
+	if host := (&url.URL{Host: r.Host}).Hostname(); !overTLS(r) && !g.isOwn(host) {
 		return status.Errorf(codes.PermissionDenied, "the node is not known as %.253q: use its address, or add the name to http.hosts in its file", host)
 	}
-	if err := g.origins.Check(r); err != nil && !mutant.On("other-origins-may-write") {
+	if err := g.origins.Check(r); err != nil {
 		return status.Error(codes.PermissionDenied, "a page of another origin may not send this request")
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/proto/client"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -100,7 +99,7 @@ func readBody(r *http.Request) ([]byte, error) {
 	if err != nil {
 		return nil, invalidf("read the body: %v", err)
 	}
-	if len(body) > maxBody && !mutant.On("large-body-cut-off") {
+	if len(body) > maxBody {
 		return nil, errTooLarge
 	}
 	return body, nil

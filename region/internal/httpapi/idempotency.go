@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -49,7 +48,7 @@ func (c *keyedConn) Invoke(ctx context.Context, method string, in, out any, opti
 		})
 	}
 	err := c.ClientConnInterface.Invoke(ctx, method, in, out, options...)
-	if opened, ok := out.(*watershedv1.OpenSessionResponse); ok && err == nil && !mutant.On("retry-over-http-counts-twice") {
+	if opened, ok := out.(*watershedv1.OpenSessionResponse); ok && err == nil {
 		return c.replaceSession(opened)
 	}
 	return err
@@ -65,7 +64,7 @@ func (c *keyedConn) replaceSession(opened *watershedv1.OpenSessionResponse) erro
 			opened.GetLifeMs()/1000)
 	}
 	sum := c.request
-	if !slices.Contains(sameInEveryTry, opened.GetType()) && !mutant.On("one-id-for-two-stamps") {
+	if !slices.Contains(sameInEveryTry, opened.GetType()) {
 		sum = sha256.Sum256(append(sum[:], opened.GetRegion()...))
 	}
 	opened.Session = &watershedv1.WriteSession{BornMs: c.born, Nonce: binary.BigEndian.Uint64(sum[:])}

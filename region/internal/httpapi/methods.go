@@ -18,7 +18,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -158,9 +157,7 @@ func (a *API) serveLines(w http.ResponseWriter, r *http.Request, m method) error
 // answer for whole. It does not return.
 func breakOff(w http.ResponseWriter, r *http.Request, err error) {
 	_ = sendf(w, "{\"error\":%s}\n", errorJSON(r.Context(), err)) // the caller may have gone
-	if !mutant.On("cut-answer-looks-whole") {
-		panic(http.ErrAbortHandler)
-	}
+	panic(http.ErrAbortHandler)
 }
 
 // jsonCodec is the JSON of Protobuf under a name. Unlike Connect's own, it refuses unknown fields: a misspelt `dry` must not make a call
@@ -177,5 +174,5 @@ func (jsonCodec) Unmarshal(b []byte, m any) error {
 	if len(b) == 0 {
 		return nil
 	}
-	return protojson.UnmarshalOptions{DiscardUnknown: mutant.On("misspelt-field-ignored")}.Unmarshal(b, m.(proto.Message))
+	return protojson.Unmarshal(b, m.(proto.Message))
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -115,7 +114,7 @@ func await(clients *sync.WaitGroup) {
 func (s *Server) meet(conn net.Conn) (known func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.strangers.Len() >= maxStrangers && !mutant.On("sql-strangers-unbounded") {
+	if s.strangers.Len() >= maxStrangers {
 		s.strangers.Remove(s.strangers.Front()).(net.Conn).Close()
 	}
 	place := s.strangers.PushBack(conn)

@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 )
@@ -98,9 +97,7 @@ func (c *session) receive(ctx context.Context, messages chan<- pgproto3.Frontend
 		if _, err := c.in.Peek(1); err != nil {
 			return err
 		}
-		if !mutant.On("sql-waits-for-half-a-message") {
-			c.out.conn.SetReadDeadline(time.Now().Add(messageWithin))
-		}
+		c.out.conn.SetReadDeadline(time.Now().Add(messageWithin))
 		m, err := c.in.message(maxMessage)
 		switch _, last := m.(*pgproto3.Terminate); {
 		case errors.Is(err, os.ErrDeadlineExceeded):
@@ -141,7 +138,7 @@ func (c *session) abandoned() <-chan time.Time {
 			first = p.fetched
 		}
 	}
-	if first.IsZero() || mutant.On("sql-portal-waits-for-ever") {
+	if first.IsZero() {
 		return nil
 	}
 	return time.After(time.Until(first.Add(fetchWithin)))
@@ -158,7 +155,7 @@ func (c *session) goodbye(err error) {
 
 func (c *session) handle(ctx context.Context, m pgproto3.FrontendMessage) {
 	_, isSync := m.(*pgproto3.Sync)
-	if c.skipping && !isSync && !mutant.On("sql-goes-on-after-an-error") {
+	if c.skipping && !isSync {
 		return
 	}
 	began := time.Now()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -54,7 +53,6 @@ func (c *session) room(size int, what string, count, most int) error {
 		size += p.size
 	}
 	switch {
-	case mutant.On("sql-statements-unbounded"):
 	case count >= most:
 		return errorf(limitExceeded, "", "a connection may have %d %s: close some", most, what)
 	case size > maxHeld:
@@ -137,7 +135,7 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 	if err != nil {
 		return err
 	}
-	if s.plan != nil && !slices.Equal(s.plan.columns, plan.columns) && !mutant.On("sql-statement-changes-columns") {
+	if s.plan != nil && !slices.Equal(s.plan.columns, plan.columns) {
 		return errOtherColumns // the client still expects the old ones
 	}
 	s.plan, s.stale = plan, false

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/pgwire/datum"
 )
 
@@ -38,7 +37,7 @@ func (r reader) body(most int) ([]byte, error) {
 	switch {
 	case size < 0:
 		return nil, errorf(protocolViolation, "", "a message has an invalid length")
-	case size > int64(most) && !mutant.On("sql-message-unbounded"):
+	case size > int64(most):
 		return nil, errorf(limitExceeded, "", "a message has %d bytes; at most %d are read", size, most)
 	}
 	b := make([]byte, size)
@@ -112,9 +111,7 @@ func (w *writer) add(b []byte) {
 
 func (w *writer) flush() {
 	if w.failed == nil && len(w.pending) > 0 {
-		if !mutant.On("sql-waits-for-reader") {
-			w.conn.SetWriteDeadline(time.Now().Add(messageWithin))
-		}
+		w.conn.SetWriteDeadline(time.Now().Add(messageWithin))
 		_, w.failed = w.conn.Write(w.pending)
 	}
 	w.pending = w.pending[:0]

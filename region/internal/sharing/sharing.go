@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -80,7 +79,7 @@ func (f Files) Replay(number uint32, j *job.Job) ([]registry.Sink, error) {
 		if len(met) == 0 {
 			continue
 		}
-		if theirs := targets(f.Of(met[0].ID), outlet); !slices.Equal(theirs, targets(j, outlet)) && !mutant.On("some-topics-are-shared") {
+		if theirs := targets(f.Of(met[0].ID), outlet); !slices.Equal(theirs, targets(j, outlet)) {
 			return nil, fmt.Errorf("a job's topics are all shared, or none: name those of %s (%s), or only others; once the job is switched, apply can add and remove topics",
 				met[0].Label(), strings.Join(theirs, ", "))
 		}
@@ -99,7 +98,7 @@ func (f Files) Replay(number uint32, j *job.Job) ([]registry.Sink, error) {
 // allWrite fails unless each of some generations is one of a sink's writers.
 func allWrite(sink registry.Sink, outlet string, list []registry.Generation) error {
 	for _, g := range list {
-		if !slices.Contains(sink.Writers, g.Number) && !mutant.On("two-generations-one-sink") {
+		if !slices.Contains(sink.Writers, g.Number) {
 			return fmt.Errorf("%s writes to the sink %s, and does not share it: delete that generation first, or name another target", g.Label(), outlet)
 		}
 	}
@@ -148,14 +147,14 @@ func misfit(j, other *job.Job, outlet string, correction bool) string {
 	if mine, theirs := rowsOf(j), rowsOf(other); mine != theirs {
 		return fmt.Sprintf("has rows of %s, and the file gives rows of %s: name another target", theirs, mine)
 	}
-	if staged := len(j.Stages()) > 1; staged != (len(other.Stages()) > 1) && !mutant.On("staged-shares-with-plain") {
+	if staged := len(j.Stages()) > 1; staged != (len(other.Stages()) > 1) {
 		return "would get rows of a job with stages or a join, and of one without: only the first have a shard, and sweeps; name another target"
 	}
 	sink := j.Emit.SinksOf(outlet)[0]
 	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.KeyNames, other.KeyNames); why != "" {
 		return why
 	}
-	if correction && !slices.Equal(j.KeyColumns(), other.KeyColumns()) && !mutant.On("correction-with-another-key") {
+	if correction && !slices.Equal(j.KeyColumns(), other.KeyColumns()) {
 		return fmt.Sprintf("has rows with the key (%s), which a generation with the key (%s) can't retract: switch at next, or name another target",
 			keyOf(other), keyOf(j))
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Sides says how a generation writes its side outputs. named says that records must name it, since the job has or had others. muted lists the
@@ -12,7 +11,7 @@ import (
 func (f Files) Sides(id crdt.GenerationID) (named bool, muted []string) {
 	g, _ := f.Generation(id)
 	named = len(f.Generations) > 1 || g.Number > 1
-	if g.Number <= f.Serving().Number || mutant.On("replay-repeats-side-outputs") {
+	if g.Number <= f.Serving().Number {
 		return named, nil
 	}
 	for _, earlier := range f.Generations {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/sharing"
@@ -81,7 +80,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 
 // undoes reports whether a hold takes back the last switch. The Lineage then keeps its Undo, so a second undo finds nothing to do.
 func (v View) undoes(h registry.Hold) bool {
-	return v.Lineage.Undo == registry.Segment{After: h.After, Generation: h.To} && !mutant.On("undo-is-undone")
+	return v.Lineage.Undo == registry.Segment{After: h.After, Generation: h.To}
 }
 
 // closed returns the end of the last window that any shard has closed in the generation that serves it.
@@ -124,10 +123,10 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 		return 0, err
 	case after == crdt.MaxTime:
 		return 0, errors.New("the job has closed all its windows: switch with --at earliest")
-	case after < whole && !mutant.On("fragments-replace-rows"):
+	case after < whole:
 		return 0, fmt.Errorf("%s lacks records of the windows that end up to %s, and the switch would be at %s: %s", to.Label(), timeText(whole),
 			timeText(after), laterOr(to, "replay it with an earlier --from if the log reaches further back"))
-	case after < kept && !mutant.On("switch-below-a-horizon"):
+	case after < kept:
 		return 0, fmt.Errorf("retention has passed the windows that end up to %s, and the switch would be at %s: %s", timeText(kept),
 			timeText(after), laterOr(to, "name a later time"))
 	}
@@ -145,9 +144,7 @@ func laterOr(to *Generation, other string) string {
 func (v View) wanted(to *Generation, h registry.Hold, whole, kept int64) (int64, error) {
 	switch closed := v.closed(); {
 	case to.folds(): // the new one has dropped its rows up to its own watermark
-		if !mutant.On("fold-switches-at-the-old-watermark") {
-			closed = max(closed, to.Closed)
-		}
+		closed = max(closed, to.Closed)
 		return max(closed, v.serving().Closed), nil
 	case h.After == Earliest, h.After == registry.NextWindow && closed == crdt.MinTime:
 		return v.commonFrom(to, v.pastSeams(to, max(whole, kept, v.unspoiledAfter(to, h)))), nil
@@ -179,7 +176,7 @@ func (v View) before(to *Generation, after int64) *Generation {
 // commonFrom returns the first boundary from a time on that a generation shares with the one before it. If they share none, it is that one's.
 func (v View) commonFrom(to *Generation, t int64) int64 {
 	old := v.before(to, t)
-	if after, ok := common(old, to, t, (*Generation).ceiling); ok && !mutant.On("boundary-of-one-generation") {
+	if after, ok := common(old, to, t, (*Generation).ceiling); ok {
 		return after
 	}
 	return old.ceiling(t)
@@ -215,7 +212,7 @@ func (v View) keptAfter(to *Generation, rivals []*Generation) int64 {
 			horizon = max(horizon, g.Job.Window.HorizonAt(time, g.Job.Retention))
 		}
 		// Up to the horizon that its start has set, a rival never had rows. So a replay may fill in the time before.
-		if g == to || horizon > g.Job.From(g.Start).Plan().Last().FirstHorizon() || mutant.On("start-taken-for-retention") {
+		if g == to || horizon > g.Job.From(g.Start).Plan().Last().FirstHorizon() {
 			kept = max(kept, g.floor(horizon))
 		}
 	}
@@ -227,7 +224,7 @@ func checkGlobal(to, serving *Generation, h registry.Hold) error {
 	switch {
 	case h.After != registry.NextWindow && h.After != Earliest:
 		return errors.New("a global window has no boundary, so a switch replaces all its rows: leave out --at")
-	case to.WholeFrom > max(to.Start, serving.begins()) && !mutant.On("global-replay-lacks-records"):
+	case to.WholeFrom > max(to.Start, serving.begins()):
 		return fmt.Errorf("%s lacks records from before %s, which the log no longer has: give its file a start from then on, and replay it again",
 			to.Label(), timeText(to.WholeFrom))
 	}
@@ -237,7 +234,7 @@ func checkGlobal(to, serving *Generation, h registry.Hold) error {
 // fits refuses a generation whose file does not fit a sink that it shares.
 func (v View) fits(to *Generation, correction bool) error {
 	files := sharing.Files{Lineage: v.Lineage, Of: func(id crdt.GenerationID) *job.Job { return v.generation(id).Job }}
-	if why := files.Misfits(to.ID, to.Job, correction); len(why) > 0 && !mutant.On("misfit-switches") {
+	if why := files.Misfits(to.ID, to.Job, correction); len(why) > 0 {
 		return fmt.Errorf("%s does not fit: %s", to.Label(), strings.Join(why, "; "))
 	}
 	return nil

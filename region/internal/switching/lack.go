@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -125,7 +124,7 @@ func ThroughStages(j *job.Job, until int64) int64 {
 	stages := j.Stages()
 	for i, next := range stages[1:] {
 		switch w := stages[i].Window; {
-		case until == crdt.MinTime || until >= registry.NeverWhole || w.Kind == keyspace.Global || mutant.On("whole-like-the-first-stage"):
+		case until == crdt.MinTime || until >= registry.NeverWhole || w.Kind == keyspace.Global:
 		case w.Kind == keyspace.Session:
 			until += w.Size + j.MaxSession
 		case next.Window.Original() != w.Original(): // else it has the same windows, which are whole as soon

@@ -3,7 +3,6 @@ package switching
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -22,18 +21,18 @@ func (v View) Retire(now int64) (next registry.Lineage, name, did string) {
 	serving := v.serving()
 	for i := range v.Generations {
 		g := &v.Generations[i]
-		if g.KeepUntil == 0 || now < g.KeepUntil && !mutant.On("keep-ignored") || g == serving {
+		if g.KeepUntil == 0 || now < g.KeepUntil || g == serving {
 			continue
 		}
 		last := v.lastWindow(g)
 		// Retention goes by the serving generation's time, so it may pass windows that one which is behind has yet to send.
-		over := v.expired(g, last) && (v.sent(g, last) || mutant.On("paused-before-sent"))
+		over := v.expired(g, last) && v.sent(g, last)
 		switch {
-		case g.Rate != 0 && (g.Final >= last || over || mutant.On("paused-before-final")):
+		case g.Rate != 0 && (g.Final >= last || over):
 			next = v.Lineage.Clone()
 			next.Generations[i].Rate, next.Generations[i].Retired = 0, true
 			return next, g.Label(), "paused"
-		case g.Rate == 0 && v.expired(g, last) && (v.sent(g, last) && v.retracted(g) || mutant.On("deleted-before-sent")):
+		case g.Rate == 0 && v.expired(g, last) && v.sent(g, last) && v.retracted(g):
 			return v.Lineage.Without(g.ID), g.Label(), "deleted"
 		}
 	}
@@ -55,7 +54,7 @@ func (v View) lastWindow(g *Generation) int64 {
 // expired reports whether retention has passed a replaced generation's last window. Its own time stands still once it is paused.
 func (v View) expired(g *Generation, last int64) bool {
 	serving := v.serving()
-	return g.Job.Window.HorizonAt(serving.Watermark, max(g.Job.Retention, serving.Job.Retention)) >= last || mutant.On("deleted-within-retention")
+	return g.Job.Window.HorizonAt(serving.Watermark, max(g.Job.Retention, serving.Job.Retention)) >= last
 }
 
 // retracted reports whether the generations of the timeline are through with the windows that a replaced one may have sent. They make

@@ -4,14 +4,13 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Stuck fails if the serving generation is a fold that is behind another, and has made no step since the command began. The other
 // has dropped the rows of that stretch, so after a switch nobody sends them.
 func (v View) Stuck(id crdt.GenerationID, began View) error {
 	old, goal := v.serving(), max(began.generation(id).Closed, began.serving().Closed)
-	if !old.folds() || old.Folded >= goal || old.Folded > began.serving().Folded || mutant.On("stuck-fold-switches") {
+	if !old.folds() || old.Folded >= goal || old.Folded > began.serving().Folded {
 		return nil
 	}
 	return fmt.Errorf("the fold of %s does not move: the time from %s to %s has no rows unless it goes on", old.Label(), timeText(old.Folded),
@@ -23,5 +22,5 @@ func (v View) Staged(id crdt.GenerationID) bool { return len(v.generation(id).Jo
 
 // Unfed reports whether a generation's last stage lacks some of what its first one had in an earlier View.
 func (v View) Unfed(id crdt.GenerationID, began View) bool {
-	return v.generation(id).Watermark < began.generation(id).Due && !mutant.On("switch-to-an-unfed-stage")
+	return v.generation(id).Watermark < began.generation(id).Due
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/source"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // CursorProperty is the property of a table that has its cursor. Unlike a snapshot's summary, it does not expire.
@@ -164,7 +163,7 @@ func (c Committer) create(ctx context.Context, cat catalog.Catalog, now time.Tim
 // cursorOf returns a table's cursor. Without one, nobody knows which of the files it has.
 func cursorOf(t *table.Table) (source.Cursor, error) {
 	text, ok := t.Properties()[CursorProperty]
-	if !ok && (t.CurrentSnapshot() == nil || mutant.On("iceberg-starts-over")) {
+	if !ok && t.CurrentSnapshot() == nil {
 		return source.Cursor{}, nil
 	}
 	if !ok {
@@ -181,10 +180,8 @@ func cursorOf(t *table.Table) (source.Cursor, error) {
 func add(ctx context.Context, t *table.Table, files []iceberg.DataFile, cursor source.Cursor) (*table.Table, error) {
 	tx := t.NewTransaction()
 	// Without the assertion, the library would repeat the commit on top of another committer's, which has the same files.
-	if !mutant.On("iceberg-commits-on-any-snapshot") {
-		if err := tx.AssertRefSnapshotID(table.MainBranch); err != nil {
-			return nil, err
-		}
+	if err := tx.AssertRefSnapshotID(table.MainBranch); err != nil {
+		return nil, err
 	}
 	if err := tx.AddDataFiles(ctx, files, nil, table.WithoutDuplicateCheck()); err != nil {
 		return nil, fmt.Errorf("write the table's metadata in %s: %w", t.Location(), err)

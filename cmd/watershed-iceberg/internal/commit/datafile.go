@@ -11,7 +11,6 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/source"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // dataFiles describes files as a table's manifests do. It changes their footers.
@@ -35,9 +34,7 @@ func dataFiles(t *table.Table, files []source.File) ([]iceberg.DataFile, error) 
 		if err != nil {
 			return nil, err
 		}
-		if !mutant.On("iceberg-bounds-in-milliseconds") {
-			boundInMicroseconds(f.Footer)
-		}
+		boundInMicroseconds(f.Footer)
 		described, err := table.DataFileFromMetadata(table.DataFileArgs{
 			Schema: schema, Spec: spec, PartitionValues: partition, Properties: t.Properties(), FormatVersion: t.Metadata().Version(),
 			Format: iceberg.ParquetFile, Content: iceberg.EntryContentData, Metadata: f.Footer, FilePath: f.URL, FileSize: f.Size,

@@ -9,7 +9,6 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/watershed-db/watershed/cmd/watershed-iceberg/internal/source"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // schemaOf returns the columns of a file, with its constants first.
@@ -59,7 +58,6 @@ func fit(t *table.Table, file *iceberg.Schema) (*iceberg.Schema, error) {
 			theirs, found = current.FindFieldByID(own.ID)
 		}
 		switch {
-		case mutant.On("iceberg-takes-any-schema"):
 		case !found:
 			return nil, fmt.Errorf("the files have the column %q of type %s, and the table lacks it: add it, also to the property %s", own.Name, own.Type, table.DefaultNameMappingKey)
 		case !theirs.Type.Equals(own.Type):

@@ -14,7 +14,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/objects"
 )
 
@@ -140,7 +139,7 @@ func (c *chain) after(ctx context.Context) (from int64, err error) {
 
 // jump passes over files that are gone. A table begins with the oldest file that is left.
 func (c *chain) jump(to int64) error {
-	if c.next > 0 && !mutant.On("iceberg-jumps-over-holes") {
+	if c.next > 0 {
 		if err := c.missing(fmt.Sprintf("%s (offsets %d to %d)", c.Place.URL(c.key(c.next)), c.next, to-1)); err != nil {
 			return err
 		}

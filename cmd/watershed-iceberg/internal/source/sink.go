@@ -14,7 +14,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/objects"
 )
 
@@ -69,18 +68,15 @@ func (s Sink) Next(ctx context.Context, c Cursor, now time.Time) (Batch, error) 
 	if err != nil {
 		return b, err
 	}
-	if mutant.On("iceberg-lists-once") {
-		second = first
-	}
 	maps.DeleteFunc(b.Cursor.Writers, func(name string, w Writer) bool {
-		canReturn := (moving[name] || first[name] != nil) && !mutant.On("iceberg-forgets-by-the-clock")
+		canReturn := moving[name] || first[name] != nil
 		return w.Place == here && !canReturn && now.Sub(time.Unix(w.At, 0)) > forgetAfter
 	})
 	var errs []error
 	for _, writer := range slices.Sorted(maps.Keys(first)) {
 		highest := slices.Max(first[writer])
 		due := slices.DeleteFunc(slices.Clone(second[writer]), func(n uint64) bool {
-			return n <= b.Cursor.Writers[writer].Last && !mutant.On("iceberg-ignores-its-cursor") || n > highest
+			return n <= b.Cursor.Writers[writer].Last || n > highest
 		})
 		last, err := s.take(ctx, &b, writer, due)
 		if errs = append(errs, err); last > 0 {
@@ -149,7 +145,7 @@ func (s Sink) take(ctx context.Context, b *Batch, writer string, numbers []uint6
 		}
 		_ = g.Wait() // the errors are in results
 		for i, r := range results {
-			if r.err != nil && !mutant.On("iceberg-passes-over-errors") {
+			if r.err != nil {
 				return last, r.err
 			}
 			b.Files, b.Skipped, last = append(b.Files, r.files...), b.Skipped+r.skipped, some[i]
@@ -203,7 +199,7 @@ func (s Sink) Release(ctx context.Context, c Cursor) error {
 	g.SetLimit(atOnce)
 	for writer, numbers := range found {
 		for _, n := range numbers {
-			if n > c.Writers[writer].Last && !mutant.On("iceberg-releases-too-much") || ctx.Err() != nil {
+			if n > c.Writers[writer].Last || ctx.Err() != nil {
 				break
 			}
 			g.Go(func() error {
@@ -245,7 +241,7 @@ func (s Sink) Claim(ctx context.Context, c Cursor, name, uuid string) error {
 	if err := json.Unmarshal(text, &there); err != nil {
 		return fmt.Errorf("%s %w: %w", s.Place.URL(claimKey), objects.ErrDamaged, err)
 	}
-	if there.UUID != uuid && !mutant.On("iceberg-takes-any-table") {
+	if there.UUID != uuid {
 		return fmt.Errorf("%w: %.200q with the UUID %.40s. To fill a new table, stop all committers, move the files of %s to %s, and delete %s",
 			ErrClaimed, there.Table, there.UUID, s.Place.URL(committed), manifests, claimKey)
 	}

@@ -12,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -127,7 +126,7 @@ func inBase64(b []byte) json.RawMessage {
 // appendEscaped appends a line of JSON, with escapes for the characters that a terminal would obey or not show.
 func appendEscaped(b []byte, text json.RawMessage) []byte {
 	for _, r := range string(text) {
-		if unicode.IsPrint(r) && r != utf8.RuneError || mutant.On("consume-prints-controls") {
+		if unicode.IsPrint(r) && r != utf8.RuneError {
 			b = utf8.AppendRune(b, r)
 			continue
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -119,7 +118,7 @@ func (r *Reader) upToEnd(b log.Batch) log.Batch {
 	if i := slices.IndexFunc(b.Records, func(rec log.Record) bool { return rec.Offset >= end }); i >= 0 {
 		b.Records = b.Records[:i]
 	}
-	if b.Next >= end || mutant.On("consume-ends-early") {
+	if b.Next >= end {
 		delete(r.ends, b.Partition)
 		r.consumer.Remove(b.Partition)
 	}

@@ -13,8 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // emptyPanel is the place that the console's first page leaves for the demo.
@@ -99,9 +97,9 @@ func ownOriginOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := (&url.URL{Host: r.Host}).Hostname()
 		switch _, notAddress := netip.ParseAddr(host); {
-		case notAddress != nil && host != "localhost" && !mutant.On("demo-serves-any-host-name"):
+		case notAddress != nil && host != "localhost":
 			http.Error(w, "Open the demo at the address that it has printed.", http.StatusForbidden)
-		case origins.Check(r) != nil && !mutant.On("other-origins-cut-the-demo"):
+		case origins.Check(r) != nil:
 			http.Error(w, "A page of another origin may not send this request.", http.StatusForbidden)
 		default:
 			next.ServeHTTP(w, r)

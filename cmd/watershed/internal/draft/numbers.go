@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // notation is how CSV writes numbers.
@@ -61,7 +60,7 @@ func (s *Sample) findNumbers(decimal string) error {
 	}
 	// Between commas a point is a decimal one, and between semicolons a comma is.
 	usual := map[byte]notation{',': {'.', 0}, ';': {',', 0}}[s.csv.dialect.Separator]
-	if best[0] != usual && !mutant.On("init-guesses-the-decimal") {
+	if best[0] != usual {
 		for _, other := range best[1:] {
 			if err := best[0].agrees(other, columns); err != nil {
 				return err

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -134,7 +133,7 @@ func only(all []reading) (reading, error) {
 				differs = i
 			}
 		}
-		if differs >= 0 && !ruledOut && !mutant.On("init-guesses-the-date") {
+		if differs >= 0 && !ruledOut {
 			day := func(r reading) string { return time.UnixMilli(r.times[differs]).UTC().Format("2 January 2006") }
 			return best, fmt.Errorf("%s in field %s can be %s or %s: give %s or %s", best.values[differs].AppendJSON(nil), scalar(best.name()),
 				day(best), day(other), best.flag(), other.flag())

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/region"
 )
@@ -33,7 +32,7 @@ func (k *cluster) keepCursorsApart(ctx context.Context, inForce func() uint32, e
 	}
 	for told := false; ok; {
 		pause := every
-		if inForce() >= format.CursorTopic || mutant.On("cursors-apart-too-early") {
+		if inForce() >= format.CursorTopic {
 			if err := client.UseCursorTopic(ctx); err != nil && ctx.Err() == nil {
 				if !told {
 					k.logger.Warn("cursors stay beside the rows, so lag tools show sinks as lagging", "topic", kafka.CursorTopic, "error", err)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
@@ -76,7 +75,7 @@ func describe(ctx context.Context, c *client.Client, old, next string) (*Diff, e
 	if err != nil {
 		return nil, err
 	}
-	if l := b.GetJob().GetLineage(); old == l.GetJob() && !mutant.On("diff-with-itself") {
+	if l := b.GetJob().GetLineage(); old == l.GetJob() {
 		old = replacedBy(l, next)
 	}
 	a, err := c.ShowJobBriefly(ctx, old)
@@ -194,7 +193,7 @@ func (d *Diff) compare(ctx context.Context, c *client.Client, in Request) error 
 		return err
 	}
 	for _, s := range [...]Side{d.Old, d.New} {
-		if global || s.horizon == crdt.MinTime || mutant.On("diff-compares-expired-windows") {
+		if global || s.horizon == crdt.MinTime {
 			continue
 		}
 		w.After = max(w.After, s.horizon)

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -154,7 +153,7 @@ func (c *cursor) next() (err error) {
 		if p.row.WindowEndMs != nil {
 			p.start, p.end = p.row.GetWindowStartMs(), p.row.GetWindowEndMs()
 		}
-		if p.end > c.windows.UpTo && !mutant.On("diff-compares-open-windows") {
+		if p.end > c.windows.UpTo {
 			return nil
 		}
 		if p.end <= c.windows.After || p.start < c.windows.From {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log/kafka/internal/streak"
 )
 
@@ -226,7 +225,7 @@ func (c *Cache) nextTrip(b *broker, lane int, now time.Time) trip {
 	})
 	t := trip{Request: Request{Wait: longWait}} // remote storage needs the time
 	for _, u := range b.asked {
-		if lane == bursts && (now.Sub(u.kept) > burstFor || mutant.On("bursts-queue-with-backlogs")) {
+		if lane == bursts && now.Sub(u.kept) > burstFor {
 			continue
 		}
 		if t.Bytes+u.share > c.fetchBytes {

@@ -4,8 +4,6 @@ import (
 	"container/list"
 	"slices"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (
@@ -96,11 +94,11 @@ func (c *Cache) evictSpare(before time.Time) bool {
 // makeRoom evicts until at most limit bytes are used: first what nobody needs, then the oldest fetch, read or not. If that has not had its
 // turn yet, it returns how long that lasts. Otherwise it returns 0.
 func (c *Cache) makeRoom(limit int64, now time.Time) time.Duration {
-	for c.stats.Used > limit && !mutant.On("fetches-without-room") {
+	for c.stats.Used > limit {
 		if c.evictSpare(now) {
 			continue
 		}
-		if c.fetches.Len() == 0 || mutant.On("slow-reader-keeps-its-fetches") { // fetches under way have the room
+		if c.fetches.Len() == 0 { // fetches under way have the room
 			return c.config.Turn
 		}
 		oldest := c.fetches.Front().Value.(*fetch)
@@ -116,7 +114,7 @@ func (c *Cache) makeRoom(limit int64, now time.Time) time.Duration {
 // at most half of the memory is lent.
 func (c *Cache) lend(f *fetch) bool {
 	if f.loans == 0 {
-		if c.stats.Lent+f.size > c.config.Memory/2 && !mutant.On("lends-all-memory") {
+		if c.stats.Lent+f.size > c.config.Memory/2 {
 			return false
 		}
 		c.stats.Lent += f.size

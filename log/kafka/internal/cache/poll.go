@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/loan"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -43,7 +42,7 @@ func (r *Reader) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 	if cap(p.copied) > 4*max(len(p.copied), minCopied/4) {
 		p.copied = nil
 	}
-	p.copied, p.limit, p.long = p.copied[:0], limit, loan.IsLong(ctx) && !mutant.On("lends-for-long")
+	p.copied, p.limit, p.long = p.copied[:0], limit, loan.IsLong(ctx)
 	for {
 		c.mu.Lock()
 		r.returnLoans()

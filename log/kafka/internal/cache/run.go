@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka/internal/streak"
 )
@@ -119,7 +118,7 @@ func (u *run) continues(k *cursor, now time.Time) (*piece, bool) {
 	if p != nil && now.Sub(p.fetch.came) > keepFor { // the log may have lost it since
 		return nil, false
 	}
-	return p, u.sameHistory(k, before) || mutant.On("joins-any-history")
+	return p, u.sameHistory(k, before)
 }
 
 // sameHistory reports whether the run's record before the cursor is the one that the cursor has read. before is the piece that would have it.
@@ -167,9 +166,6 @@ func (c *Cache) doubt(u *run) {
 	for _, k := range slices.Clone(u.cursors) {
 		c.leave(k)
 		k.knows = knowledge{end: unknownEnd}
-		if mutant.On("reads-on-unchecked") {
-			k.pos.Last = crdt.Hash{}
-		}
 		k.reader.unsettle()
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 )
@@ -302,9 +301,6 @@ func unpackFile(fsys vfs.FS, contents io.Reader, path string, f *File) error {
 
 // syncTree makes every file and folder under dir durable, and dir itself.
 func syncTree(fsys vfs.FS, dir string) error {
-	if mutant.On("cut-before-the-checkpoint-is-on-disk") {
-		return nil
-	}
 	names, err := fsys.List(dir)
 	if err != nil {
 		return err

@@ -16,7 +16,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 )
@@ -257,7 +256,7 @@ func (s *Receiver) write(from io.Reader, f File, at int64) error {
 	if err = errors.Join(err, file.Close()); err != nil {
 		return fmt.Errorf("receive %s: %w", f.Name, err)
 	}
-	if sum.digest() != f.Sum && !mutant.On("table-unchecked") {
+	if sum.digest() != f.Sum {
 		err := fmt.Errorf("%w snapshot: %s was damaged in transit", codec.ErrCorrupt, f.Name)
 		return errors.Join(err, s.fs.Remove(part))
 	}

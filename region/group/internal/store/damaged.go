@@ -13,7 +13,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrLogDamaged says that the node's Raft log, which all its groups share, is not what was written: the node may have
@@ -53,7 +52,7 @@ func CheckDamaged(dir string) error {
 // the caller is about to end the process.
 func MarkDamage(dir string, err error) {
 	path := filepath.Join(dir, damagedFile)
-	if !errors.Is(err, ErrLogDamaged) || mutant.On("damage-forgotten") {
+	if !errors.Is(err, ErrLogDamaged) {
 		return
 	}
 	done := make(chan struct{})

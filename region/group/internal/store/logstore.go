@@ -18,7 +18,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
@@ -353,9 +352,7 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 	// The bounds move before the entries go, so that no reader mistakes a deleted entry for a hole; a write that fails ends
 	// the process.
 	l.mu.Lock()
-	if !mutant.On("tail-outlives-its-log") {
-		l.mu.tail = tailCache{}
-	}
+	l.mu.tail = tailCache{}
 	switch {
 	case low <= first && high >= last:
 		l.mu.first, l.mu.last, l.mu.lastTerm = 0, 0, 0
@@ -375,9 +372,6 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 func commit(s *LogStore, what string, batch *pebble.Batch) error {
 	return s.watchdog.do(what, func() error {
 		durably := pebble.Sync
-		if mutant.On("acknowledged-before-fsync") {
-			durably = pebble.NoSync
-		}
 		began := time.Now()
 		if err := batch.Commit(durably); err != nil {
 			return err

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // maxRoundWrite bounds the bytes of a write that joins a round. A larger one gains little by it, and is written by itself.
@@ -79,9 +78,7 @@ func (l *ShardLog) writeInRound(entries []*raft.Log) error {
 		<-r.due
 		l.store.finish(r)
 	}
-	if !mutant.On("round-not-awaited") {
-		<-r.done
-	}
+	<-r.done
 	return r.err
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
@@ -145,7 +144,7 @@ func (s *StableStore) verify(stored map[string][]byte) error {
 	}
 	sum := s.records[string(stableSum)]
 	delete(s.records, string(stableSum))
-	if !bytes.Equal(sum, sumOf(s.records)) && !mutant.On("vote-lost") {
+	if !bytes.Equal(sum, sumOf(s.records)) {
 		return fmt.Errorf("%w: records are missing", codec.ErrCorrupt)
 	}
 	return nil

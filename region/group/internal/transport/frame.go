@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
@@ -80,8 +79,7 @@ func (f *framed) next() error {
 		return err
 	}
 	size := binary.BigEndian.Uint32(header[:])
-	checked := !mutant.On("frame-unchecked")
-	if checked && crc32.Checksum(header[:8], codec.Castagnoli) != binary.BigEndian.Uint32(header[8:]) || size == 0 || size > maxFrame {
+	if crc32.Checksum(header[:8], codec.Castagnoli) != binary.BigEndian.Uint32(header[8:]) || size == 0 || size > maxFrame {
 		return f.damage()
 	}
 	if cap(r.buf) < int(size) {
@@ -91,7 +89,7 @@ func (f *framed) next() error {
 	if _, err := io.ReadFull(r.from, payload); err != nil {
 		return codec.NoEOF(err)
 	}
-	if checked && crc32.Checksum(payload, codec.Castagnoli) != binary.BigEndian.Uint32(header[4:]) {
+	if crc32.Checksum(payload, codec.Castagnoli) != binary.BigEndian.Uint32(header[4:]) {
 		return f.damage()
 	}
 	r.left = payload

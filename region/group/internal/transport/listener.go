@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/secure"
 )
 
@@ -200,7 +199,7 @@ func (m *Listener) streamOf(shard uint32) *stream {
 // certifies is false if a connection has the certificate of another node.
 func certifies(conn net.Conn, node string) bool {
 	c, secured := conn.(secure.Conn)
-	if !secured || mutant.On("first-frame-believed") {
+	if !secured {
 		return true
 	}
 	name := c.Peer().Name.Name

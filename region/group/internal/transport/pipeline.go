@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // unreadAnswers is how many answers of a pipeline may wait for Raft. It reads them at once unless it is about to close the pipeline.
@@ -75,9 +74,6 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	}
 	p.term.Store(args.Term)
 	now := sentState{args.PrevLogEntry + uint64(len(args.Entries)), args.LeaderCommitIndex, p.transport.ended()}
-	if mutant.On("told-once-for-all") {
-		now.ended = 0
-	}
 	if len(args.Entries) == 0 && now == p.sent {
 		select {
 		case <-p.closed:
@@ -95,7 +91,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	p.transport.commitNotices.sent(p.id, p.target, args)
 	burst := p.burst.Swap(nil)
 	k := p.transport.trunkFor(p.id, p.target, args)
-	if k == nil || p.onOwn.Load() > 0 && !mutant.On("small-overtakes-large") {
+	if k == nil || p.onOwn.Load() > 0 {
 		burst.Arrive(nil)
 		<-p.onTrunk
 		p.onOwn.Add(1)

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // transfereeWithin is how long a transferee may take to store the end of the log, which it was sent.
@@ -22,7 +20,7 @@ func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 	term, _ := t.leading()
 	late := time.NewTimer(transfereeWithin)
 	defer late.Stop()
-	for end := t.group().LastIndex(); !mutant.On("heir-behind"); {
+	for end := t.group().LastIndex(); ; {
 		has, moved := t.acks.matchIndex(id)
 		if has >= end {
 			break

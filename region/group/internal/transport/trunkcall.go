@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // trunkFor returns the trunk that a message to a follower can take, or nil.
@@ -45,7 +44,7 @@ func (t *Transport) call(id raft.ServerID, target raft.ServerAddress, args *raft
 			return t.NetworkTransport.AppendEntries(id, target, args, resp)
 		}
 	}
-	if was, _ := t.incarnations.Swap(id, answer.incarnation); was != answer.incarnation && !mutant.On("restart-behind-a-trunk") {
+	if was, _ := t.incarnations.Swap(id, answer.incarnation); was != answer.incarnation {
 		t.stream.ended.Add(1) // the follower's group has started again, which has closed its connections
 	}
 	*resp = answer.resp

@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -129,8 +128,6 @@ func appendTime(b []byte, value string, inBinary bool) ([]byte, error) {
 		return b, err
 	case inBinary:
 		return binary.BigEndian.AppendUint64(b, uint64(t.UnixMicro()-epoch)), nil
-	case mutant.On("sql-time-ends-in-z"):
-		return t.AppendFormat(b, "2006-01-02 15:04:05.999Z07"), nil
 	}
 	return t.AppendFormat(b, "2006-01-02 15:04:05.999999-07"), nil // with a Z, JDBC fails and psycopg2 reads another time
 }

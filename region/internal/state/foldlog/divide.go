@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
 )
 
@@ -86,9 +85,7 @@ func (d *Division) chunk(key []byte, row ownedtable.Row, keep func(int, ownedtab
 		rows[part] = append(rows[part], r)
 	}
 	// A part finds the cursor of the old shard that had its number. No owner has epoch 0, so that cursor names none of these chunks.
-	if !mutant.On("split-fold-believes-old-cursor") {
-		row.Version.Epoch = 0
-	}
+	row.Version.Epoch = 0
 	for part := range d.Parts {
 		c.Rows = rows[part]
 		row.Value = c.encode()

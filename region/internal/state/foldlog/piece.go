@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/failover/ownedtable"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -105,7 +104,7 @@ func (p *piece) add(rows []fold.Row) {
 		if p.rows >= entryBytes {
 			p.entry(&p.whole, []ownedtable.Set{p.seal()})
 		}
-		if row.Time == p.head.Done.End && !mutant.On("fold-numbers-rows-again") {
+		if row.Time == p.head.Done.End {
 			row.Number += p.from
 			if p.stands {
 				p.head.Numbered = max(p.head.Numbered, row.Number+1)
@@ -127,7 +126,7 @@ func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
 	}
 	now := kept{w.Held, w.Due(forgetAfter)}
 	// Visiting a key too early is cheap and rare. So a timer that every event postpones does not move the key each time.
-	stays := was.stored && !w.Empty() && was.due >= end && (was.due <= now.due || mutant.On("fold-due-never-earlier"))
+	stays := was.stored && !w.Empty() && was.due >= end && was.due <= now.due
 	if was.stored {
 		p.head.Keys--
 		if !stays {
@@ -155,9 +154,6 @@ func (p *piece) seal() ownedtable.Set {
 	p.chunk.End = Position{at.Chunks + 1, at.Rows, at.Bytes + uint64(p.rows)}
 	s := ownedtable.Set{Key: chunkKey(at.Chunks), Value: p.chunk.encode()}
 	p.chunk.Rows, p.rows = nil, 0
-	if mutant.On("fold-rows-before-their-keys") {
-		p.whole.Written = p.chunk.End
-	}
 	return s
 }
 

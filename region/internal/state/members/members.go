@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -43,7 +42,7 @@ func (s *State) Stage(region crdt.RegionID) registry.Stage { return s.stages[reg
 
 // Removed reports whether a region was removed from the deployment.
 func (s *State) Removed(region crdt.RegionID) bool {
-	return s.Stage(region) == registry.Removed && !mutant.On("removed-and-goes-on")
+	return s.Stage(region) == registry.Removed
 }
 
 // List returns the members that hold data, sorted, given the sorted founders and the witnesses. The caller must not change it.

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -90,19 +89,13 @@ func (s *Step) Follow(share *Share, e Edit) {
 	skip := s.Debt.Skipped()
 	count := s.Count
 	s.Share = share
-	if !mutant.On("revisions-stay") {
-		s.Count = max(s.Count, e.Count)
-	}
+	s.Count = max(s.Count, e.Count)
 	if e.After == crdt.MaxTime {
 		s.followDebts(Edit{After: e.After}, skip, s.Count)
 		return
 	}
 	contested := Stretch{e.After, e.Shown}
-	if mutant.On("retracts-below-the-switch") {
-		contested.After = crdt.MinTime
-	}
 	switch {
-	case mutant.On("rival-rows-stay"):
 	case !Sweeps(s.Job):
 		s.Contested = s.Contested.with(contested)
 	case s.Emits: // sweeps void the rivals' rows
@@ -110,10 +103,10 @@ func (s *Step) Follow(share *Share, e Edit) {
 	}
 	s.Doubt = max(s.Doubt, e.Doubt)
 	// An outbox that waits for an account does not know its Shown. So all of them ask again: the former owner follows the same edit.
-	if e.From != "" && s.Emits && !mutant.On("edit-passes-the-heir") {
+	if e.From != "" && s.Emits {
 		s.From, s.Since = e.From, 0
 	}
-	if s.Planned() > e.After || mutant.On("switch-always-rewinds") {
+	if s.Planned() > e.After {
 		s.rewindAbove(e.After)
 	}
 	s.followDebts(e, skip, count)
@@ -137,7 +130,7 @@ func (s *Step) rewindAbove(t int64) {
 
 // doubt notes that nobody can tell which generations have sent the windows up to shown.
 func (s *Step) doubt(shown int64) {
-	if s.Share != nil && !mutant.On("takeover-trusts-its-timeline") {
+	if s.Share != nil {
 		s.Contested = s.Contested.with(Stretch{crdt.MinTime, shown})
 		s.Doubt, s.Rescan = uint64(s.Epoch), 0
 	}
@@ -146,7 +139,7 @@ func (s *Step) doubt(shown int64) {
 // returned asks for the last search for rivals' rows after a takeover. Windows above the cursors get theirs when they are sent.
 func (s *Step) returned(shown int64) {
 	s.Contested = s.Contested.with(Stretch{crdt.MinTime, shown})
-	if s.Planned() == crdt.MinTime || mutant.On("no-rescan") {
+	if s.Planned() == crdt.MinTime {
 		s.Doubt = 0
 		return
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -77,7 +76,7 @@ func (f *Feeder) read(r *registry.Reader) {
 
 // disown makes a feeder account for no cursor that a shard has now.
 func (s *Step) disown() {
-	if s.Feeds > 0 && !mutant.On("install-unnoticed") {
+	if s.Feeds > 0 {
 		s.Fed, s.Base = Cursor{}, s.Index
 	}
 }
@@ -129,7 +128,7 @@ func (s *Step) FeedDone(n uint64, at Cursor, floor int64) {
 // cleanUpTo removes the dirty rows that have not changed after an index. If those are many, it clears all and stores the others again:
 // each deleted key would slow the next readers down.
 func (s *Step) cleanUpTo(index uint64) {
-	isClean := func(changed uint64) bool { return changed <= index || mutant.On("feed-done-clears-newer") }
+	isClean := func(changed uint64) bool { return changed <= index }
 	clean := 0
 	for _, changed := range s.dirty.index {
 		if isClean(changed) {

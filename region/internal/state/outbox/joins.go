@@ -2,7 +2,6 @@ package outbox
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -25,9 +24,6 @@ func (s *Step) touchJoin(deltas []crdt.Delta) {
 		default:
 			first, last = w.Windows(slot.Time, slot.Class)
 		}
-		if mutant.On("marks-own-slice") {
-			last = first
-		}
 		if first > s.Planned() {
 			continue
 		}
@@ -48,9 +44,6 @@ func (s *Step) touchJoin(deltas []crdt.Delta) {
 func (s *Step) markFrom(k window, last int64) {
 	w := &s.Job.Window
 	if k.end <= s.Horizon {
-		if mutant.On("expired-slice-marks-nothing") {
-			return
-		}
 		k.end = w.NextEnd(s.Horizon)
 	}
 	if k.end < last && (last-k.end)/w.Period() >= int64(MaxDirty-s.Pending) {

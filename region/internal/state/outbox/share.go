@@ -6,7 +6,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -45,7 +44,7 @@ func (s *Share) Timeline(id crdt.GenerationID) registry.Timeline {
 
 // Digest lets regions compare their timelines. It is 0 if the generation serves all windows.
 func (s *Share) Digest() uint64 {
-	if s == nil || mutant.On("heir-of-another-timeline") {
+	if s == nil {
 		return 0
 	}
 	return s.digest

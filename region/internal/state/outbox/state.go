@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -81,9 +80,6 @@ func (o *State) Sent() int64 {
 		return crdt.MinTime
 	}
 	sent := o.Share.Skip(o.Full)
-	if mutant.On("replay-holds-its-horizon") {
-		sent = o.Full
-	}
 	if o.Debt.Lacks() {
 		sent = min(sent, o.Share.Skip(o.Debt.After))
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -195,7 +194,7 @@ func (s *Step) Done(c *Done) {
 	case c.Index < open.Index || c.Index >= s.Index:
 		s.Refuse("its rows must be of an index in [%d, %d)", open.Index, s.Index)
 		return
-	case s.Void && !mutant.On("cancelled-batch-counts"):
+	case s.Void:
 		s.Changed, s.Open, s.Void = true, nil, false
 		return
 	}
@@ -215,7 +214,7 @@ func (s *Step) Done(c *Done) {
 	}
 	for _, m := range c.Dirty {
 		k := window{m.End, string(m.Key)}
-		if index, ok := s.dirty.index[k]; ok && (index <= c.Index || mutant.On("done-clears-newer")) {
+		if index, ok := s.dirty.index[k]; ok && index <= c.Index {
 			s.dirty.delete(k)
 			s.store(k, 0)
 		}
@@ -231,7 +230,7 @@ func (s *Step) Unsent(c *Unsent) {
 	case s.Open == nil || s.Last != c.N:
 		s.Duplicate("plan %d is not open", c.N)
 	default:
-		if sinks.Exposes(s.Outlet) && !mutant.On("exposed-row-outlives-flip") { // the next owner retracts what `having` hides by then
+		if sinks.Exposes(s.Outlet) { // the next owner retracts what `having` hides by then
 			s.Shown = max(s.Shown, s.Open.To)
 		}
 		s.Changed, s.Open, s.Void = true, nil, false
@@ -247,9 +246,9 @@ func (s *Step) Succeed(former crdt.RegionID, self bool) {
 		s.succeedUnsure()
 	case Sweeps(s.Job):
 		s.beginAgain()
-	case s.Until == s.Epoch && s.Until > 0 && (s.Format < 2 || mutant.On("nobody-in-between")):
+	case s.Until == s.Epoch && s.Until > 0 && s.Format < 2:
 		s.Until = 0
-	case former == "" || self || mutant.On("sends-without-an-account"):
+	case former == "" || self:
 		s.alone(crdt.MinTime)
 	default:
 		s.From, s.Since, s.Until = former, 0, 0
@@ -288,9 +287,7 @@ func (s *Step) suspect(shown int64) {
 	shown = max(shown, s.Sources.Latest())
 	s.Theirs = max(s.Theirs, shown)
 	s.doubt(shown)
-	if !mutant.On("hidden-rows-stay") {
-		s.Shown = max(s.Shown, shown)
-	}
+	s.Shown = max(s.Shown, shown)
 }
 
 // Inherit takes over what was sent by other regions.
@@ -314,7 +311,7 @@ func (s *Step) Inherit(c *Inherit) {
 		s.Refuse("the owners before epoch %v are in doubt", s.Doubt)
 	case (c.Step == InheritDirty || c.Step == InheritEnd) && c.Since != s.Since:
 		s.Refuse("cursors were taken over at index %d", s.Since)
-	case !s.Sources.Reached(at) && !mutant.On("inherits-from-behind"):
+	case !s.Sources.Reached(at):
 		s.Refuse("the shard is behind")
 	default:
 		s.Changed = true
@@ -339,9 +336,7 @@ func (s *Step) takeOver(c *Inherit) {
 	if c.Step == InheritCursors {
 		s.Rewind(crdt.MinTime)
 		s.Repairs = Repairs{Unreadable: s.Unreadable}
-		if !mutant.On("heir-forgets-the-correction") {
-			s.Corrections, s.Rescan = Corrections{max(s.Count, c.Corrections.Count), c.Corrections.Contested, c.Corrections.Doubt}, 0
-		}
+		s.Corrections, s.Rescan = Corrections{max(s.Count, c.Corrections.Count), c.Corrections.Contested, c.Corrections.Doubt}, 0
 		s.Full, s.Partial, s.Since = c.Full, c.Partial, s.Index
 		// The former owner's clock was as far, whatever this region holds against it: what it called complete stays so.
 		if c.Full < GlobalEnd-1 { // the cursor of a global window is not a time

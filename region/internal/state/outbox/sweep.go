@@ -4,7 +4,6 @@ import (
 	"iter"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -17,16 +16,10 @@ func Sweeps(j *job.Job) bool { return j.First() != j && j.Last() == j }
 func (o *State) Swept(id crdt.GenerationID, horizon int64) iter.Seq2[int64, int64] {
 	return func(yield func(after, upTo int64) bool) {
 		timeline := o.Share.Timeline(id)
-		if mutant.On("sweep-beyond-its-stretch") {
-			timeline = (*Share)(nil).Timeline(id)
-		}
-		if mutant.On("sweep-below-the-horizon") {
-			horizon = crdt.MinTime
-		}
 		for after, upTo := range timeline.Stretches(id) {
 			after, upTo = max(after, o.Partial, o.Debt.Skipped(), horizon), min(upTo, o.Open.To)
-			shown := o.Shown > after || o.Doubt != 0 && !mutant.On("sweeps-end-in-doubt")
-			if after < upTo && shown && !mutant.On("no-sweep") && !yield(after, upTo) {
+			shown := o.Shown > after || o.Doubt != 0
+			if after < upTo && shown && !yield(after, upTo) {
 				return
 			}
 		}
@@ -35,9 +28,7 @@ func (o *State) Swept(id crdt.GenerationID, horizon int64) iter.Seq2[int64, int6
 
 // beginAgain makes an outbox that Sweeps send all rows. As an owner's it is in Doubt, since earlier owners may still send.
 func (s *Step) beginAgain() {
-	if !mutant.On("heir-keeps-the-cursors") {
-		s.Rewind(s.Horizon)
-	}
+	s.Rewind(s.Horizon)
 	if !s.Job.Emit.EveryRegion {
 		s.Doubt = uint64(s.Epoch)
 	}
@@ -69,7 +60,7 @@ func (s *Step) inheritSwept(c *Inherit) {
 	case InheritLost:
 		s.Rewind(s.Horizon)
 	case InheritShown:
-		if s.Doubt == 0 && shown > s.Theirs && s.Planned() > s.Theirs && !mutant.On("one-sweep") {
+		if s.Doubt == 0 && shown > s.Theirs && s.Planned() > s.Theirs {
 			s.rewindAbove(s.Theirs)
 		}
 	case InheritReturned: // a region that was removed or restored can't say what it has sent

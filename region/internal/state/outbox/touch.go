@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -89,7 +88,7 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 // byUserKey returns deltas under the keys that dirty rows name. It gives each such slot once, except to sessions, which need every time.
 func byUserKey(j *job.Job, deltas []crdt.Delta) []crdt.Delta {
 	keys := j.Stage().Keys()
-	if !keys.Grouped && !keys.Parts || mutant.On("dirty-row-names-a-record") {
+	if !keys.Grouped && !keys.Parts {
 		return deltas
 	}
 	out := make([]crdt.Delta, 0, len(deltas))
@@ -178,7 +177,7 @@ func (s *Step) touchKey(key []byte, deltas []*crdt.Delta, stored keyspace.Lookup
 			continue
 		}
 		for time := d.Slot.Time - w.Size; time <= d.Slot.Time+w.Size; time += w.Size {
-			if before.Near(time, first, last) && !(time > d.Slot.Time && mutant.On("session-second-half-stays")) {
+			if before.Near(time, first, last) {
 				follow(before, time, &old)
 			}
 		}

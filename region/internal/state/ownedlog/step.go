@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Shard is what a command on the owned log needs of the machine that applies it. A command that is not ended otherwise was applied.
@@ -89,7 +88,7 @@ func (s *Step) holdsEntries(r election.Record) bool {
 // Change carries out a step of the owned log, or refuses it.
 func (s *Step) Change(c *Change) {
 	before := s.Record
-	if c.Revision != s.Revision && !mutant.On("forecast-of-another-record") {
+	if c.Revision != s.Revision {
 		s.Refuse("the record of ownership has revision %d, not %d", s.Revision, c.Revision)
 		return
 	}

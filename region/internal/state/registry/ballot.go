@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -40,9 +39,6 @@ func (b *Ballot) Add(answer []ShardPoint) {
 }
 
 func higher(p, than crdt.Point) bool {
-	if mutant.On("sealed-at-the-least") {
-		return p.Offset < than.Offset
-	}
 	return p.Offset > than.Offset
 }
 

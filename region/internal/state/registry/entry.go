@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -94,9 +93,6 @@ func (e Entry) appendKind(b []byte) []byte {
 		tag = tagged
 	}
 	format := e.format()
-	if mutant.On("pins-of-the-second-format") {
-		format = min(format, 2)
-	}
 	if format > uint32(len(formatMarks)) {
 		return append(binary.AppendUvarint(append(b, formatFollows|tag), uint64(format)), byte(e.Op))
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -136,9 +135,7 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 		return live, NoChange{}
 	}
 	e.Op, e.Name, e.Generation, e.Pinned = JobUpdated, live.Name, live.Generation, Updated(live.Pinned, c.Pinned)
-	if !mutant.On("tag-changes-with-the-file") {
-		e.Tag = live.Tag
-	}
+	e.Tag = live.Tag
 	return e, nil
 }
 

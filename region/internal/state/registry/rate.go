@@ -1,9 +1,6 @@
 package registry
 
-import (
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "github.com/watershed-db/watershed/crdt"
 
 // Paused reports whether a generation reads nothing.
 func (r *Registry) Paused(id crdt.GenerationID) bool { return r.Generation(id).Rate == 0 }
@@ -15,7 +12,7 @@ func (g Generation) StoppedForGood() bool { return g.Retired && g.Rate == 0 }
 func (l *Lineage) SetRate(only *Generation, rate int64) (changed bool) {
 	for i := range l.Generations {
 		g := &l.Generations[i]
-		meant := only == nil && (!g.StoppedForGood() || mutant.On("resume-wakes-the-retired")) || only != nil && only.ID == g.ID
+		meant := only == nil && !g.StoppedForGood() || only != nil && only.ID == g.ID
 		if meant && g.Rate != rate {
 			g.Rate, g.Retired, changed = rate, false, true
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace/table"
 )
 
@@ -117,7 +116,7 @@ func (r *Registry) Job(name string) (Entry, bool) {
 // above the last. name is that of the generation, or of its job.
 func (r *Registry) Gone(id crdt.GenerationID, name string) bool {
 	last := GenerationOf(r.Last())
-	return r.live[name].Generation != id && (r.jobOf[id] == "" || mutant.On("replay-counts-as-gone")) && bytes.Compare(id[:], last[:]) <= 0
+	return r.live[name].Generation != id && r.jobOf[id] == "" && bytes.Compare(id[:], last[:]) <= 0
 }
 
 // Decided lists this region's sources of a generation with their first points, in source order.

@@ -7,7 +7,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // maxSinks bounds the shared sinks of a job. Its generations have fewer outlets together.
@@ -44,7 +43,7 @@ func (l *Lineage) TimelineOf(id crdt.GenerationID, outlet string) Timeline {
 		return Timeline{{crdt.MinTime, id}}
 	}
 	t, stands := slices.Clone(l.Timeline), crdt.GenerationID{}
-	if _, lives := l.Generation(sink.Began); lives && !mutant.On("backfill-ends-when-shared") {
+	if _, lives := l.Generation(sink.Began); lives {
 		stands = sink.Began
 	}
 	for i := range t {
@@ -64,7 +63,7 @@ func (l Lineage) sinksWithout(id crdt.GenerationID) (kept []Sink) {
 	gone, _ := l.Generation(id)
 	for _, s := range l.Sinks {
 		s.Writers = lists.Filter(s.Writers, func(number uint32) bool { return number != gone.Number })
-		if len(s.Writers) > 1 || len(s.Writers) == 1 && !mutant.On("last-writer-owns-the-sink") {
+		if len(s.Writers) > 1 || len(s.Writers) == 1 {
 			kept = append(kept, s)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // MaxVerdictReason bounds the bytes of a Verdict's Reason.
@@ -184,7 +183,7 @@ func (r *Registry) roomForCase(v Verdict) error {
 		}
 	}
 	switch {
-	case lately >= MaxVerdictsPerHour && !mutant.On("verdict-for-every-record"):
+	case lately >= MaxVerdictsPerHour:
 		return fmt.Errorf("%d records of the source have ended the processor within an hour, so it is taken for broken", lately)
 	case len(list) >= MaxVerdictsPerJob:
 		return fmt.Errorf("%d records of the job have ended the processor, and no more are passed over", len(list))

@@ -6,7 +6,6 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -57,7 +56,7 @@ func (s *State) AwaitsSeal() bool { return len(s.frozen) > 0 }
 // EndKnown reports whether the shard knows where a source's log is sealed. The copy that is further then replaces any other,
 // without proof that they share a history, since the log may be unreadable.
 func (s *State) EndKnown(source crdt.Source) bool {
-	return s.Sealed(registry.LogOf(source)) && !mutant.On("sealed-and-unproved")
+	return s.Sealed(registry.LogOf(source))
 }
 
 // Outranks reports whether an origin's state at the points to replaces the shard's own state at the points own, although it
@@ -88,7 +87,7 @@ func (s *State) Bars(id crdt.GenerationID, source crdt.Source, from int64, to cr
 		}
 		return to.Last != crdt.Hash{}
 	}
-	return s.frozen[log] && !mutant.On("promise-forgotten") && to.Offset > from
+	return s.frozen[log] && to.Offset > from
 }
 
 // HasRecordsLeft reports whether a source that stands at an offset has records left before the seal of its log.

@@ -1,9 +1,6 @@
 package tables
 
-import (
-	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/mutant"
-)
+import "github.com/watershed-db/watershed/crdt/table"
 
 // Summary is what another region has told of its copy of the shard's tables, at one moment.
 type Summary struct {
@@ -57,7 +54,7 @@ func (t *State) NextFloor(others []Summary) *RaiseFloor {
 	c.Need.Join(t.Tips)
 	for _, o := range others {
 		own, begun := o.Tips[o.Actor]
-		if !begun && !mutant.On("table-floor-of-those-heard") || t.Trails(o) {
+		if !begun || t.Trails(o) {
 			return nil
 		}
 		if begun {

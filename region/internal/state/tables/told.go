@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -115,7 +114,7 @@ func (s *Step) Tell(c *Tell) {
 // clearDropped clears the values of the tables that were dropped between what the shard was told and is told now. Other regions may
 // have known of tables that it never did.
 func (s *Step) clearDropped(next *Told) {
-	if len(s.Tips) == 0 && s.Staged == nil || mutant.On("dropped-tables-stay") {
+	if len(s.Tips) == 0 && s.Staged == nil {
 		return // nothing was ever written
 	}
 	clear := func(from, to []byte) {

@@ -5,13 +5,12 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // besideAt returns the copy beside where it counts for a row: adopted, and not merged as far as that.
 func (t *State) besideAt(row []byte) *StagedCopy {
-	if x := t.Staged; x != nil && (x.Adopted || mutant.On("table-values-joined-ahead")) && bytes.Compare(row, x.Merged) >= 0 {
+	if x := t.Staged; x != nil && x.Adopted && bytes.Compare(row, x.Merged) >= 0 {
 		return x
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/mutant"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 )
 
@@ -178,9 +177,6 @@ func (s *Step) takeOwn(closed, born int64) {
 func (s *Step) setTips(m table.Tips, actor table.Actor) {
 	t := s.State
 	stored := m[actor]
-	if mutant.On("table-marks-apart") {
-		stored = t.Tips[actor] // the next command brings it
-	}
 	t.Tips = m
 	s.Set(tipKeyOf(actor), table.Tips{actor: stored}.Append(nil))
 	s.ForPeers(actor, m[actor])
@@ -269,7 +265,7 @@ func (s *Step) Begin(c *Begin) {
 		s.Duplicate("")
 		return
 	}
-	if !t.Covers(c.Need) && !mutant.On("table-begins-uncovered") {
+	if !t.Covers(c.Need) {
 		s.refuse(RefusedActor, "the shard does not hold yet what its floor was told with")
 		return
 	}

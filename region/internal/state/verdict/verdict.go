@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -17,8 +16,8 @@ import (
 func Decide(r *registry.Registry, v registry.Verdict, points []crdt.Point) registry.Finding {
 	for _, p := range points {
 		// A shard that has skipped more records than the registry names was told of a decision that a later owner lacks.
-		answered := p.Passed <= passedBelow(r.VerdictsOf(v.Generation), v.Generation, v.Source, p.Offset) || mutant.On("verdict-forgotten-by-the-next-owner")
-		if p.Offset > v.Offset && answered && !mutant.On("verdict-whatever-was-taken") {
+		answered := p.Passed <= passedBelow(r.VerdictsOf(v.Generation), v.Generation, v.Source, p.Offset)
+		if p.Offset > v.Offset && answered {
 			return registry.Dismissed
 		}
 	}
@@ -44,11 +43,11 @@ func passedBelow(list []registry.Verdict, id crdt.GenerationID, s crdt.Source, o
 func Bars(t *registry.TellVerdicts, id crdt.GenerationID, x *crdt.Range) string {
 	list := of(t.Verdicts, id, x.Source)
 	for _, v := range list {
-		if v.Finding == registry.Open && x.From.Offset <= v.Offset && v.Offset < x.To.Offset && !mutant.On("verdict-holds-nothing") {
+		if v.Finding == registry.Open && x.From.Offset <= v.Offset && v.Offset < x.To.Offset {
 			return "it goes over a record that the regions have yet to agree on"
 		}
 	}
-	if x.To.Passed < passedBelow(list, id, x.Source, x.To.Offset) && !mutant.On("verdict-unknown-to-the-worker") {
+	if x.To.Passed < passedBelow(list, id, x.Source, x.To.Offset) {
 		return "it has an answer to a record that is passed over"
 	}
 	return ""
