@@ -33,6 +33,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"watchers":   measureWatchers,
 	"reads":      measureReads,
 	"restart":    measureRestart,
+	"share":      measureShare,
 	"replay":     measureReplay,
 	"sizing":     measureSizing,
 	"many":       measureMany,

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/internal/clock"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// measureShare measures how long a node takes for a write to a table, alone and beside clients that scan a job again and again.
+func measureShare(ctx context.Context, args []string) (err error) {
+	f := flags("share")
+	watershed, jobs := pathFlags(f)
+	clients := f.Int("clients", 100, "clients that scan")
+	keys := f.Int("keys", 100_000, "keys of the job")
+	take := f.Duration("take", 15*time.Second, "for each measurement")
+	_ = f.Parse(args) // exits by itself
+	before := load()
+	r := newLoadedRegion(*keys, 0)
+	r.deployment, err = deployOn(ctx, *watershed, 1, usualShards, "--memory", "1GiB")
+	if err != nil {
+		return err
+	}
+	defer r.stop()
+	if _, err := r.fill(ctx, *jobs, int64(*keys)); err != nil {
+		return err
+	}
+	counter, _, err := r.table(ctx, "writes", "counter", "")
+	if err != nil {
+		return err
+	}
+	fmt.Println("| a write, ms | p50 | p90 | p99 | max | samples |\n|---|---|---|---|---|---|")
+	var rows atomic.Int64
+	for _, n := range []int{0, *clients} {
+		var failed error
+		stop := clock.Beside(ctx, func(ctx context.Context) {
+			failed = workload.Each(n, func(int) error { return r.keepScanning(ctx, &rows) })
+		})
+		took, err := atRate(ctx, 1, 100, *take, func(ctx context.Context) error { return counter.Increment(ctx, "k", 1) })
+		stop()
+		if err := errors.Join(err, failed); err != nil {
+			return err
+		}
+		printQuantiles(fmt.Sprintf("beside %d clients", n), took)
+	}
+	fmt.Printf("\nthe clients read %.0f rows a second; load %s before and %s after\n", float64(rows.Load())/take.Seconds(), before, load())
+	return nil
+}
+
+// keepScanning reads all rows again and again until ctx ends, and counts them.
+func (r loadedRegion) keepScanning(ctx context.Context, rows *atomic.Int64) error {
+	for {
+		scan, err := r.client.Scan(ctx, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{Job: "bench-fill"}})
+		if err == nil {
+			for scan.Next() {
+				rows.Add(1)
+			}
+			err = scan.Err()
+			scan.Close()
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil && (scan != nil || rows.Load() == 0) { // a client may run out of patience in the queue
+			return err
+		}
+	}
+}
