@@ -55,7 +55,7 @@ func printView(ctx context.Context, w io.Writer, files, table string) error {
 // outranks says that the version s ranks above v, whichever of them is complete.
 const outranks = "(s.generation > v.generation OR s.generation = v.generation AND (s.epoch > v.epoch OR s.epoch = v.epoch AND s.revision > v.revision))"
 
-// view returns the query of the current rows, by the rules of docs/guides/sinks.md. It is standard SQL.
+// view returns the query of the current rows, by the rules of docs/reference/sinks.md. It is standard SQL.
 func view(l source.Layout, table string) string {
 	var columns []string
 	for _, c := range l.Columns {

@@ -1,4 +1,4 @@
-// Package versions finds the current rows among the versions that a sink holds, by the rules that docs/guides/sinks.md gives to every
+// Package versions finds the current rows among the versions that a sink holds, by the rules that docs/reference/sinks.md gives to every
 // consumer. It imports nothing of the product, so that it can judge it.
 package versions
 

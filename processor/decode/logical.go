@@ -27,7 +27,6 @@ func decimalOf(b []byte, scale int64, exact bool) (crdt.Value, State) {
 	if len(b) == 0 || len(b) > maxDecimal || scale < -schema.MaxScale || scale > schema.MaxScale {
 		return badDecimal, Unusable
 	}
-	exact = exact
 	for len(b) > 1 && b[0] == byte(int8(b[1])>>7) { // only repeats the sign
 		b = b[1:]
 	}

@@ -37,7 +37,7 @@ func (c *Coordinator) Log(ctx context.Context, log crdt.Source) (out LogState, e
 		stopped, name := reg.Stopped(e.Generation), reg.LineageOf(e).NameOf(e.Generation)
 		reads := !reg.Generation(e.Generation).StoppedForGood()
 		if reg.Paused(e.Generation) { // it will read on from its point, which a seal would move
-			name, reads = name+" (paused: resume it)", reads
+			name += " (paused: resume it)"
 		}
 		for _, d := range reg.Decided(e.Generation) {
 			if registry.LogOf(d.Source) != log {

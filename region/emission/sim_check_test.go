@@ -173,7 +173,7 @@ func (w *simWorld) compareStaged(sent []simSent) {
 	}
 }
 
-// consume follows the rules of docs/guides/sinks.md.
+// consume follows the rules of docs/reference/sinks.md.
 func (w *simWorld) consume(sent []simSent) simTable {
 	last := map[simRow]simSent{}
 	for _, s := range sent {

@@ -36,7 +36,8 @@ func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 		return nil
 	}
 	f, g := testFeed(w), &shard.Generation{}
-	g.Partial = 100
+	g.Job = w.segment.job
+	g.Watermark = 100
 	for i, c := range []struct {
 		start, end int64
 		hidden     bool

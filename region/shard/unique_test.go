@@ -38,7 +38,7 @@ func newWorkedShard(t *testing.T, file string) *workedShard {
 	t.Cleanup(func() { closeMachine(t, w.m) })
 	j, err := job.Parse("test", []byte(file))
 	w.must(err)
-	w.apply(&Raise{Format: format.Stages})
+	w.apply(&Raise{Format: format.Repair})
 	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: j.Builtins()})
 	for _, region := range cfg.Regions {
 		w.feeds[region] = processor.NewFeed(j.Plan().First(), w.id, region, cfg.Shards)

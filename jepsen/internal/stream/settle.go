@@ -146,7 +146,7 @@ func (t *Topic) SettleCopies(ctx context.Context, want map[string][]byte) bool {
 }
 
 // fromOneRegion keeps the copies of each record from the first region that has one. A region that continues another one's source
-// may copy a record too (docs/guides/sinks.md).
+// may copy a record too (docs/reference/sinks.md).
 func fromOneRegion(copies []Record) []Record {
 	first := map[string]string{}
 	return lists.Filter(copies, func(r Record) bool {

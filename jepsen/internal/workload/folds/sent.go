@@ -17,7 +17,7 @@ import (
 
 // The checkers of this package answer as stream.Settle asks.
 
-// checkEpochs judges what any fold has sent to a sink. A row may come again only under another epoch (docs/guides/sinks.md), which
+// checkEpochs judges what any fold has sent to a sink. A row may come again only under another epoch (docs/reference/sinks.md), which
 // a slow machine is enough to cause. Within an epoch, a topic has each key's rows in their order.
 func checkEpochs(sink outlet.Contents) error {
 	if len(sink.Flaws) > 0 {

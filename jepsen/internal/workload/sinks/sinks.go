@@ -1,4 +1,4 @@
-// Package sinks sends the rows of windows to every kind of sink, and judges them by docs/guides/sinks.md.
+// Package sinks sends the rows of windows to every kind of sink, and judges them by docs/reference/sinks.md.
 package sinks
 
 import (
