@@ -60,7 +60,7 @@ func (l *layout) readParquet(key string, body []byte, see func(*emit.Held) error
 	empty := newParquetFile(l)
 	defer spare.Put(empty)
 	r := parquetReader{layout: l, types: empty.types, generation: l.spec.GenerationName(), spellings: make([][]crdt.Value, l.Keys)}
-	var source *parquet.Reader
+	var source *parquet.GenericReader[any]
 	err := safely(key, func() error {
 		file, err := parquet.OpenFile(bytes.NewReader(body), int64(len(body)))
 		if err != nil {
@@ -68,7 +68,7 @@ func (l *layout) readParquet(key string, body []byte, see func(*emit.Held) error
 		}
 		if sameColumns(file.Schema().Fields(), empty.fields()) { // else it is another job's
 			r.spelled, _ = file.Lookup(spelledKey)
-			source = parquet.NewReader(file)
+			source = parquet.NewGenericReader[any](file)
 		}
 		return nil
 	})
