@@ -40,6 +40,8 @@ var corrections = []correction{
 	{sqlCorrected, "a quotient loses places", cutsQuotient},
 	{sqlCorrected, "a text that is cast to numeric becomes a float", inSQL(readsTextAsFloat)},
 	{sqlCorrected, "times lose their microseconds", cutsMicros},
+	{sqlCorrected, "to_timestamp drops microseconds", inSQL(cutsSeconds)},
+	{sqlCorrected, "halves of an average or of seconds round to the even number", roundsToEven},
 	{sqlCorrected, "to_timestamp takes minutes for the month", inSQL(readsMonthTwice)},
 	{sqlCorrected, "a date as a text has a time of day", inSQL(writesMidnight)},
 	{sqlCorrected, "WHERE over a view of SESSION splits sessions", filtersSessions},

@@ -117,3 +117,17 @@ func readsBoundsOfOuterJoin(j *Job) bool {
 	}
 	return j.sqlNulls && j.number == 1 && j.First().Needs().Pairs && j.First().selects.Join.Type != plan.Inner && j.hasPart(bound)
 }
+
+func cutsSeconds(n *expr.Node) bool {
+	return isCall(n, "timestamp") && len(n.Args) > 1 && n.Args[1].Value.Text() == "s" &&
+		(n.Args[0].Numbers == expr.Floats || n.Args[0].Numbers == expr.Decimals)
+}
+
+func roundsToEven(j *Job) bool {
+	numeric := func(n *expr.Node) bool {
+		average := func(a Aggregate) bool { return a.Op == crdt.OpAvg && a.Name == n.Name }
+		return isCall(n, "millis") ||
+			(n.Op == expr.Field && slices.ContainsFunc(j.Stages(), func(s *Job) bool { return slices.ContainsFunc(s.Aggregates, average) }))
+	}
+	return j.sqlNulls && j.hasPart(func(n *expr.Node) bool { return isCall(n, "round_even") && n.Has(numeric) })
+}

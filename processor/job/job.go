@@ -118,7 +118,7 @@ func (j *Job) InAnyOrder() *Job {
 // Warnings lists what a job asks for and does not get, and what it gets without asking.
 func (j *Job) Warnings() []string {
 	return slices.Concat(j.Last().returning(), j.First().recordWarnings(), j.Last().triggerWarnings(), j.Last().nameWarnings(),
-		j.Last().CorrectionWarnings())
+		j.Last().zoneWarnings(), j.Last().CorrectionWarnings())
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a

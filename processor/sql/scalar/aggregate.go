@@ -128,6 +128,8 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 		a.Name = "distinct"
 	case a.Name == "avg" && of.Kind == Decimal:
 		a.Type = of.places(aggregate.QuotientPlaces)
+	case a.Name == "avg" && (of.Kind == Int || of.exact):
+		a.Type.exact = t.corrected()
 	case a.Name == "avg" && of.Kind == Any: // that of decimals would be a decimal
 		a.Args[0] = convert(a.Args[0], a.Type)
 	case a.Name == "quantile":

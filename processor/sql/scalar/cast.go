@@ -218,9 +218,9 @@ func (t *translator) asNumber(x Expr, to Type) Expr {
 		x = apply("trim", x.Type, x)
 	}
 	switch {
-	case to.Kind == Int && from == Float:
+	case to.Kind == Int && from == Float && !x.Type.exact:
 		return apply("int", to, apply("round_even", x.Type, x))
-	case to.Kind == Int && from == Decimal:
+	case to.Kind == Int && (from == Decimal || from == Float):
 		return apply("int", to, apply("round", x.Type, x))
 	case to.Kind == Int:
 		return apply("int", to, decimal(x, 0))

@@ -175,7 +175,7 @@ func rounding(name string) writer {
 func round(t *translator, c *sql.Call, args []Expr) Expr {
 	x := args[0]
 	switch {
-	case len(args) == 1 && x.Type.Kind == Float:
+	case len(args) == 1 && x.Type.Kind == Float && !x.Type.exact:
 		return apply("round_even", x.Type, x)
 	case len(args) == 1:
 		return apply("round", rounded(x.Type), x)

@@ -124,6 +124,7 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	}
 	field := strings.TrimSuffix(strings.ToLower(t.constant(c.Args[0], "a field")), "s")
 	count, seconds := Type{Kind: Int, fraction: true}, Type{Kind: Float}
+	seconds.exact = c.Name == "extract" && t.corrected()
 	if between, ok := c.Args[1].(*sql.Binary); ok && between.Op == "-" && field == "epoch" {
 		if _, shifted := sql.AsInterval(between.Y); !shifted {
 			end, start := t.typed(between.X, Time, "the left of -"), t.typed(between.Y, Time, "the right of -")
@@ -199,7 +200,9 @@ func toChar(t *translator, c *sql.Call, _ []Expr) Expr {
 func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
 	switch typ := (Type{Kind: Time}); len(c.Args) {
 	case 1:
-		return apply("timestamp", typ, t.argument(c, 0, Float), quoted("s"))
+		x := t.argument(c, 0, Float)
+		typ.Micros = t.corrected() && (x.Type.Kind == Float || x.Type.Scale < 0 || x.Type.Scale > 3)
+		return timestamp(typ, x, quoted("s"))
 	case 2:
 		x, layout := t.argument(c, 0, Text), t.layout(c.Args[1], true)
 		if s, _ := text(layout); !times.KeepsDate(s) {

@@ -33,6 +33,7 @@ type Type struct {
 
 	local    bool // a Time that PostgreSQL has without a zone, which AT TIME ZONE reads as a local one
 	fraction bool // an Int that is no integer to PostgreSQL, as what extract gives: / keeps the fraction
+	exact    bool // a Float that is a numeric to PostgreSQL, as an average of integers is: its halves round away from zero
 	date     bool // a Time that is a date to PostgreSQL
 	narrow   bool // an Int of at most 32 bits to PostgreSQL, whose sum is a bigint
 	total    bool // an Int that is a numeric to PostgreSQL, as a sum of bigints is: it may pass 64 bits, and / keeps the fraction
@@ -100,6 +101,7 @@ func common(a, b Type) (Type, bool) {
 	}
 	both := Type{Kind: b.Kind, Scale: b.Scale, local: a.local && b.local, fraction: b.Kind == Int && (a.fraction || b.fraction)}
 	both.Micros = a.Micros || b.Micros
+	both.exact = b.exact && (a.exact || a.Kind == Int)
 	both.date = a.date && b.date
 	both.narrow = a.narrow && b.narrow
 	both.total = b.Kind == Int && (a.total || b.total)
