@@ -57,15 +57,16 @@ func (p *Player) checkReady(ctx context.Context) error {
 	return err
 }
 
-// obstacles returns what is not known of the regions, and an error if one is not ready.
+// obstacles returns what is not known of the regions, and an error if one is not ready. A drill needs no mirror, and Kafka
+// refuses a copy alike whether it exists or not, so a mirror's obstacle only warns.
 func obstacles(answer *watershedv1.ReadinessResponse) (unknown []string, err error) {
 	var unready []string
 	for _, r := range answer.GetRegions() {
 		for _, o := range r.GetObstacles() {
-			switch o.GetLevel() {
-			case "warning":
+			switch level := o.GetLevel(); {
+			case level == "warning" && o.GetCheck() != "mirror":
 				unready = append(unready, r.GetRegion()+" is not ready: "+o.GetText())
-			case "unknown":
+			case level == "warning", level == "unknown":
 				unknown = append(unknown, r.GetRegion()+" may not be ready: "+o.GetText())
 			}
 		}
