@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -221,6 +223,40 @@ func TestAReplacementGoesOnAfterARestartUnderAHigherEpoch(t *testing.T) {
 	s.drain(s.b, nil)
 	if again := lists.Count(s.sent()[before:], func(x simSent) bool { return !x.retracted }); again != rows {
 		t.Errorf("the new owner has sent %d versions of %d rows", again, rows)
+	}
+}
+
+func TestAnOwnerFromOldDisksSendsNothingTwiceWhileItIsCutOff(t *testing.T) {
+	t.Parallel()
+	for _, job := range []string{"tumbling", "session"} {
+		s := newScript(t, job, topics)
+		s.half()
+		s.drain(s.a, nil)
+		s.a.close()
+		old := vfs.NewMem()
+		if _, err := vfs.Clone(s.a.fs, old, "store", "store"); err != nil {
+			t.Fatal(err)
+		}
+		s.a.open()
+		had := s.outbox(s.a).Full
+		s.settle()
+		s.a.close()
+		s.a.fs = old
+		s.a.open()
+		s.setCut(true)
+		before := len(s.sent())
+		s.a.request(s.v1) // so that it opens the sink
+		s.drain(s.a, func() bool { return s.a.runners[s.v1.id].attempts.replaced })
+		s.setCut(false)
+		s.read(s.v1) // before any survey
+		s.settle()
+		s.check()
+		for _, x := range s.sent()[before:] {
+			twice := slices.ContainsFunc(s.sent()[:before], func(y simSent) bool { return x.row == y.row && x.rank == y.rank })
+			if twice || x.row.end > had {
+				t.Errorf("%s: the old disks had sent up to %d, and the sink gets again: %v", job, had, x)
+			}
+		}
 	}
 }
 

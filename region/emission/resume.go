@@ -22,6 +22,7 @@ type evidence struct {
 	stored cursor   // the last one that this runner has committed
 	told   int64    // how far other regions say that they have sent
 	alone  bool     // there are none
+	cutOff bool     // some are silent
 }
 
 // diagnose returns the repair that a sink needs; without Causes it needs none. It is a pure function.
@@ -57,6 +58,10 @@ func diagnose(st *shard.State, g *shard.Generation, e evidence) *outbox.Repair {
 	if sameEpoch {
 		c.Count = e.last.Count
 	}
+	// Records that come again make rows dirty, and batches send those unread, at ranks that the sink has. Stages have cursor.Base for that.
+	if sameEpoch && c.Causes.Has(outbox.OldState) && e.mayReplay(g) && !outbox.Sweeps(g.Job) && !g.Job.Emit.EveryRegion {
+		c.Count++
+	}
 	inherited := !sameEpoch && o.Written == 0 && o.Partial > crdt.MinTime && !g.Job.Emit.EveryRegion
 	if c.Causes == 0 && inherited && sinks.KindOf(o.Outlet).FailsOver {
 		c.Causes = outbox.Flipped
@@ -77,6 +82,13 @@ func (e *evidence) sent(g *shard.Generation) (end int64, shared bool) {
 		}
 	}
 	return end, shared
+}
+
+// mayReplay reports whether the shard may lack records that the last cursor reflects. That has only their sum, in which new records
+// can make up for those of a silent region.
+func (e *evidence) mayReplay(g *shard.Generation) bool {
+	read := recordsRead(g)
+	return read < e.last.Read || (read > e.last.Read && e.cutOff)
 }
 
 // lost reports whether the sink may lack a commit.
@@ -110,6 +122,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	}
 	last, _ := lastCursor(found) // resumePoint has read them
 	e := evidence{found: found, last: last, others: others, stored: r.stored, told: r.e.c.Others.Shown(g), alone: len(r.e.otherRegions(st)) == 0}
+	e.cutOff = len(r.e.c.Others.Silent(silentAfter)) > 0
 	ask := diagnose(st, g, e)
 	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, r.e.now()) {
 		return errReplaying
@@ -182,8 +195,9 @@ func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.Generation
 var errReplaying = errors.New("the sink is ahead of this region's state, which is catching up")
 
 // A region whose state is older than its sink waits until it has caught up, for at most replayWithin, and replayIdle without a record.
+// A region that starts while it is cut off reads its first record only after 3 s.
 const (
-	replayIdle   = 3 * time.Second
+	replayIdle   = 5 * time.Second
 	replayWithin = time.Minute
 )
 

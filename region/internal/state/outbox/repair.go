@@ -307,10 +307,14 @@ func (s *Step) ask(c *Repair) {
 }
 
 // replace leaves the windows beyond the cursors to the batches, which retract and sweep there whatever a lost owner may have sent.
+// An owner from old disks has sent those windows itself. If it can read its own target, they stay with the repair.
 func (s *Step) replace(c *Repair) {
 	s.Unreadable = c.Unreadable
-	s.Debt.Skip = crdt.MinTime
-	s.Debt.UpTo = min(s.Debt.UpTo, s.Partial)
+	sentHere := s.Debt.Causes.Has(OldState) && !s.Debt.Causes.Has(NewOwner)
+	if !sentHere || c.Unreadable || Sweeps(s.Job) {
+		s.Debt.Skip = crdt.MinTime
+		s.Debt.UpTo = min(s.Debt.UpTo, s.Partial)
+	}
 	s.Shown = max(s.Shown, s.Theirs)
 	switch {
 	case !s.Debt.Causes.Has(NewOwner) || s.Job.Emit.EveryRegion:
