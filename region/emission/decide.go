@@ -87,7 +87,7 @@ func (s *situation) decide() action {
 		return action{verb: claim}
 	case o.Debt.Unsure || (s.stale(s.st, s.g) && !s.written(s.g)):
 		return action{verb: release}
-	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.g):
+	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.g) && !s.written(s.g): // it looks only below the cursors
 		return action{verb: retractHidden}
 	case s.cursorExpiring():
 		return action{verb: renewCursor}

@@ -76,6 +76,9 @@ func (h *successor) take(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if h.sentUnnoticed(first) {
+		return fmt.Errorf("%w: region %s has not heard of this one's last rows", shard.ErrNoAccount, h.from)
+	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
 		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
 	if err != nil {
@@ -111,6 +114,20 @@ func (h *successor) take(ctx context.Context) error {
 	c.Step = outbox.InheritEnd
 	_, err = h.reach(ctx, last.Points, c)
 	return err
+}
+
+// sentUnnoticed reports whether this region, as a deposed owner, has sent more than an account knows. Without a repair, nobody would
+// retract those of the rows that `having` hides by now.
+func (h *successor) sentUnnoticed(a *shard.Account) bool {
+	st := h.e.c.Replica.State()
+	g := h.in(st)
+	if g == nil || a.Theirs == nil || g.Outbox.Compares(st.Format) {
+		return false
+	}
+	o := &g.Outbox
+	// Cursors that an earlier try has taken over are at most Theirs. They also set Since, but a switch resets that.
+	ownCursors := o.Partial > o.Theirs || (o.Since == 0 && o.Share == nil)
+	return ownCursors && o.Partial > *a.Theirs
 }
 
 // ask asks until there is an answer, the region is lost, or ctx ends. Without points it is about the cursors alone.

@@ -260,6 +260,37 @@ func TestAnOwnerFromOldDisksSendsNothingTwiceWhileItIsCutOff(t *testing.T) {
 	}
 }
 
+func TestHiddenRowsOfADeposedOwnerAreRetractedWithoutARepair(t *testing.T) {
+	t.Parallel()
+	for name, heal := range map[string]func(s simScript){
+		"the news comes while a batch is open": func(s simScript) {
+			s.drain(s.b, func() bool { return s.b.flying[s.v1.id] != nil })
+			s.setCut(false)
+		},
+		"the shard goes back before the news comes": func(s simScript) {
+			s.drain(s.b, nil)
+			s.setCut(false)
+			s.flip()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScript(t, "having", oldTopics)
+			s.takeOver()
+			s.drain(s.b, nil)
+			for s.a.take(s.v1, s.a) {
+			}
+			s.hurry(s.a, s.v1)
+			s.drain(s.a, nil)
+			s.cut = false // only records cross
+			s.read(s.v1)
+			s.cut = true
+			heal(s)
+			s.settle()
+			s.check()
+		})
+	}
+}
+
 // Of a thousand runs, only these have these orders.
 func TestSinksEqualTheQueryAfterRareHistories(t *testing.T) {
 	t.Parallel()

@@ -99,6 +99,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 		if h := m.GetHead(); h != nil {
 			a.Full, a.Partial, a.Shown, a.Timeline = h.Full, h.Partial, h.Shown, h.Timeline
 			a.RepairOwed = h.RepairOwed
+			a.Theirs = h.Theirs
 			a.Corrections = outbox.Corrections{Count: h.Corrections, Doubt: h.Doubt,
 				Contested: outbox.Stretch{After: h.ContestedAfter, UpTo: h.ContestedUpTo}}
 			a.Points, err = crdt.DecodeFrontier(h.Points)
@@ -146,7 +147,7 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	}
 	out := &peerv1.AccountResponse{Head: &peerv1.AccountHead{Full: a.Full, Partial: a.Partial, Shown: a.Shown,
 		Points: crdt.AppendFrontier(nil, a.Points), Timeline: a.Timeline, Corrections: a.Corrections.Count, Doubt: a.Corrections.Doubt,
-		ContestedAfter: a.Corrections.Contested.After, ContestedUpTo: a.Corrections.Contested.UpTo, RepairOwed: a.RepairOwed}}
+		ContestedAfter: a.Corrections.Contested.After, ContestedUpTo: a.Corrections.Contested.UpTo, RepairOwed: a.RepairOwed, Theirs: a.Theirs}}
 	size := 0
 	for _, m := range a.Dirty {
 		out.Changed = append(out.Changed, &peerv1.ChangedRow{WindowEnd: m.End, Key: m.Key})

@@ -20,7 +20,8 @@ type Account struct {
 	Dirty         []outbox.DirtyRow // their Index is not used
 	Timeline      uint64            // the Digest of its Share: the account is of use only under that timeline
 	Corrections   outbox.Corrections
-	RepairOwed    bool // the sinks may hold rows that are to be retracted
+	RepairOwed    bool   // the sinks may hold rows that are to be retracted
+	Theirs        *int64 // as in its Outbox; nil from a build that does not tell
 }
 
 // SinkRead asks another region what its target holds of the shard's rows.
@@ -67,7 +68,7 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 		return nil, fmt.Errorf("%w: the region is behind", ErrAccountLater)
 	}
 	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
-		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections, RepairOwed: g.Outbox.Away}
+		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections, RepairOwed: g.Outbox.Away, Theirs: &g.Outbox.Theirs}
 	var err error
 	if len(at) > 0 {
 		a.Dirty, err = s.DirtyRows(g, outbox.MaxDirty)

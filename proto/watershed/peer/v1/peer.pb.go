@@ -2709,6 +2709,7 @@ type AccountHead struct {
 	ContestedUpTo  int64  `protobuf:"zigzag64,8,opt,name=contested_up_to,json=contestedUpTo,proto3" json:"contested_up_to,omitempty"`
 	Doubt          uint64 `protobuf:"varint,9,opt,name=doubt,proto3" json:"doubt,omitempty"`                              // the epoch that began without an account, until every lost owner is back
 	RepairOwed     bool   `protobuf:"varint,10,opt,name=repair_owed,json=repairOwed,proto3" json:"repair_owed,omitempty"` // also for a sink that is not shared
+	Theirs         *int64 `protobuf:"zigzag64,11,opt,name=theirs,proto3,oneof" json:"theirs,omitempty"`                   // likewise: how far it knew that other regions had sent
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2811,6 +2812,13 @@ func (x *AccountHead) GetRepairOwed() bool {
 		return x.RepairOwed
 	}
 	return false
+}
+
+func (x *AccountHead) GetTheirs() int64 {
+	if x != nil && x.Theirs != nil {
+		return *x.Theirs
+	}
+	return 0
 }
 
 type ChangedRow struct {
@@ -3725,7 +3733,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x0fAccountResponse\x122\n" +
 	"\x04head\x18\x01 \x01(\v2\x1e.watershed.peer.v1.AccountHeadR\x04head\x127\n" +
 	"\achanged\x18\x02 \x03(\v2\x1d.watershed.peer.v1.ChangedRowR\achanged\x12\x10\n" +
-	"\x03end\x18\x03 \x01(\bR\x03end\"\xaf\x02\n" +
+	"\x03end\x18\x03 \x01(\bR\x03end\"\xd7\x02\n" +
 	"\vAccountHead\x12\x12\n" +
 	"\x04full\x18\x01 \x01(\x12R\x04full\x12\x18\n" +
 	"\apartial\x18\x02 \x01(\x12R\apartial\x12\x14\n" +
@@ -3738,7 +3746,9 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05doubt\x18\t \x01(\x04R\x05doubt\x12\x1f\n" +
 	"\vrepair_owed\x18\n" +
 	" \x01(\bR\n" +
-	"repairOwed\"=\n" +
+	"repairOwed\x12\x1b\n" +
+	"\x06theirs\x18\v \x01(\x12H\x00R\x06theirs\x88\x01\x01B\t\n" +
+	"\a_theirs\"=\n" +
 	"\n" +
 	"ChangedRow\x12\x1d\n" +
 	"\n" +
@@ -3960,6 +3970,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 	}
 	file_watershed_peer_v1_peer_proto_msgTypes[3].OneofWrappers = []any{}
 	file_watershed_peer_v1_peer_proto_msgTypes[33].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[38].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
