@@ -99,8 +99,8 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	if len(r.aggregates) == job.MaxAggregates {
 		return sql.Errorf(call, sql.TooComplex, "", "more than %d aggregates", job.MaxAggregates)
 	}
-	filtered := *call
-	filtered.Filter = both(r.counts, call.Filter)
+	filtered := r.in.byMicros(*call)
+	filtered.Filter = both(r.counts, filtered.Filter)
 	a, err := r.version.TranslateAggregate(&filtered, r.in.scope)
 	if err != nil {
 		return err
@@ -109,8 +109,7 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	if a.Where != "" {
 		n = mapping(call, as.Text, text(call, "of", a.String()), text(cmp.Or[sql.Expr](call.Filter, call), "where", a.Where))
 	}
-	// Extremes can't be subtracted, so a later stage does without them.
-	if a.Name == "quantile" && r.in.before == nil && r.version >= scalar.Corrected {
+	if a.Name == "quantile" && r.version >= scalar.Corrected {
 		least, most := scalar.Extremes(call)
 		r.extremes = append(r.extremes, least, most)
 	}
@@ -189,7 +188,7 @@ func (r *row) write() error {
 		}
 	}
 	if r.aggregates == nil { // a stage needs one
-		if err := r.addAggregate(&sql.Call{Pos: r.Pos, Name: "count"}, sql.Name{}); err != nil {
+		if err := r.addAggregate(r.filler(), sql.Name{}); err != nil {
 			return err
 		}
 	}

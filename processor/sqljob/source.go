@@ -250,16 +250,23 @@ func (s *source) debeziumUnit(def sql.ColumnDef) (unit string, sure bool) {
 // keepsMicros reports whether a column of times has microseconds. Without a precision it does, unless it is the event time, a window's
 // bound, or of a coarser unit or layout.
 func (s *source) keepsMicros(def sql.ColumnDef) bool {
-	switch unit, layout := s.clock.part("unit"), s.clock.part("layout"); {
+	switch {
 	case s.version < scalar.Corrected:
 		return false
 	case len(def.Type.Args) > 0:
 		return def.Type.Args[0] > 3
+	}
+	w := s.create.Watermark
+	return (w == nil || w.Column.Text != def.Name.Text) && s.mayHaveMicros(def)
+}
+
+// mayHaveMicros reports whether records can have microseconds in a column of times.
+func (s *source) mayHaveMicros(def sql.ColumnDef) bool {
+	switch unit, layout := s.clock.part("unit"), s.clock.part("layout"); {
 	case unit != nil && (unit.value == "s" || unit.value == "ms"), layout != nil && !strings.Contains(layout.value, "05"):
 		return false
 	}
-	w := s.create.Watermark
-	return (w == nil || w.Column.Text != def.Name.Text) && !isBound(def.Name.Text)
+	return !isBound(def.Name.Text)
 }
 
 // hasMicros reports whether an expression is a column of times with microseconds.

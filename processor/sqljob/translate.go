@@ -88,6 +88,9 @@ func (s *script) jobFile() (*node, error) {
 		return nil, err
 	}
 	stages, err := plan(s, s.view.Select, false)
+	if err == nil && s.version >= scalar.Corrected && refineEventTimes(stages) {
+		stages, err = plan(s, s.view.Select, false)
+	}
 	if err != nil {
 		return nil, err
 	}
