@@ -78,6 +78,8 @@ func TestNodesAreLostAndMended(t *testing.T) {
 	})
 	differ.must("watershed job replay")
 	differ.until("watershed job switch", "the replay to catch up", func(string) bool { return true })
+	as["JOB"] = "rows" // the job with a sink
+	differ.until("watershed job repair", "the sink to be compared", func(string) bool { return true })
 	load.goesOn()
 	load.whole(first.GRPC, second.GRPC, third.GRPC)
 }
