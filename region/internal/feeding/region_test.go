@@ -203,6 +203,8 @@ func (r *region) flush() {
 }
 
 func (r *region) now() time.Time {
+	r.mu.Lock() // carry reads the clock, while the round goes on
+	defer r.mu.Unlock()
 	r.clock = r.clock.Add(r.tick)
 	return r.clock
 }
