@@ -31,10 +31,10 @@ const (
 
 // bounds limit what the gRPC port accepts at the same time.
 type bounds struct {
-	calls, inner              *limit.Limit // unary, from outside and within the region
-	scans, reads              *limit.Limit // streams of rows, from outside and within the region
-	watchers, peers, remember *limit.Limit
-	health, builtIn           *limit.Limit // of gRPC's own services: unread health checks, and streams
+	calls, inner    *limit.Limit // unary, from outside and within the region
+	scans, reads    *limit.Limit // streams of rows, from outside and within the region
+	watchers, peers *limit.Limit
+	health, builtIn *limit.Limit // of gRPC's own services: unread health checks, and streams
 
 	jobs        int64
 	refusedJobs atomic.Uint64
@@ -49,7 +49,6 @@ func newBounds(c config.Limits, shown *limit.Set) *bounds {
 		reads:    shown.Add(limit.New("region_reads", "reads", int64(c.Calls+c.Scans), callWait)),
 		watchers: shown.Add(limit.New("watchers", "watchers", int64(c.Watchers), streamWait)),
 		peers:    shown.Add(limit.New("peer_streams", "streams", maxPeerStreams, streamWait)),
-		remember: shown.Add(limit.New("watched_rows", "rows", maxRemembered, streamWait)),
 		health:   shown.Add(limit.New("health_checks", "calls", maxHealthCalls, callWait)),
 		builtIn:  shown.Add(limit.New("health_streams", "streams", maxPeerStreams, streamWait)),
 		jobs:     int64(c.Jobs),
@@ -60,7 +59,6 @@ func newBounds(c config.Limits, shown *limit.Set) *bounds {
 func (s *Server) show(shown *limit.Set) {
 	shown.Show("jobs", func() int64 { return s.bounds.jobs }, func() int64 { return int64(s.o.Router.State(0).Registry().Live()) },
 		s.bounds.refusedJobs.Load)
-	shown.Show("whole_watches", func() int64 { return maxWholes }, func() int64 { return int64(len(s.wholes)) }, nil)
 }
 
 // roomForJob is roomForAnother for a job with a new name.

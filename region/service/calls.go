@@ -23,7 +23,6 @@ import (
 type callMetrics struct {
 	seconds *prometheus.HistogramVec
 	panics  prometheus.Counter
-	waited  *prometheus.CounterVec
 }
 
 func newCallMetrics(r prometheus.Registerer) *callMetrics {
@@ -35,13 +34,8 @@ func newCallMetrics(r prometheus.Registerer) *callMetrics {
 		panics: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "watershed_grpc_panics_total", Help: "gRPC calls that ended in a panic.",
 		}),
-		waited: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "watershed_read_flushes_total", Help: "Reads of a shard that waited for a worker's flush, by whether it came in time.",
-		}, []string{"came"}),
 	}
-	m.waited.WithLabelValues("true")
-	m.waited.WithLabelValues("false")
-	r.MustRegister(m.seconds, m.panics, m.waited)
+	r.MustRegister(m.seconds, m.panics)
 	return m
 }
 

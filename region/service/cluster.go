@@ -208,7 +208,7 @@ func (s clusterService) Sources(ctx context.Context, in *watershedv1.SourcesRequ
 // ownSources returns what this region's coordinator knows about its sources.
 func (s clusterService) ownSources(ctx context.Context, in *watershedv1.SourcesRequest) (*watershedv1.SourcesResponse, error) {
 	if len(in.GetEndsOf()) > 0 {
-		return s.ownEnds(ctx, in)
+		return s.reads.OwnEnds(ctx, in)
 	}
 	jobs, err := jobService{Server: s.Server}.List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, Generations: true, After: in.After})
 	if err != nil {

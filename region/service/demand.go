@@ -5,77 +5,17 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strconv"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
-	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/router"
 )
-
-// flushedWithin is how long a read waits for the records that workers flush for it. Then it answers without them.
-const flushedWithin = 40 * time.Millisecond
-
-// prepareLinearizable prepares the leader's replica for a linearizable read: check confirms that it has all that was acknowledged. Meanwhile the
-// workers flush their records of the read's keys, and current waits a moment for those. Nothing but freshness depends on that. A read
-// that names the records it needs, or reads closed windows or a later stage, does not ask.
-func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q *query, check func() error) error {
-	if len(q.sel.seen) > 0 || q.sel.closed || q.serving().Number() > 0 {
-		return check()
-	}
-	asked := lists.Map(q.segments, func(x *segment) *router.Demanded {
-		d := flush.Demand{Generation: x.generation, Shard: int(r.Shard()), Keys: x.keys}
-		if x.job.Stage().Keys().Named { // workers know the keys of slots, which end with a record's name
-			d.Keys = nil
-		}
-		return s.o.Router.Demand(ctx, d)
-	})
-	if err := check(); err != nil {
-		return err
-	}
-	for i, x := range q.segments {
-		if w := asked[i].Wait(ctx); len(w) > 0 {
-			came := await(ctx, r, flushedWithin, x.reaches(w)) == nil
-			s.metrics.waited.WithLabelValues(strconv.FormatBool(came)).Inc()
-		}
-	}
-	return nil
-}
-
-// demandWatch tells the workers that somebody sees a segment in a shard without asking them. A later stage is fed by all shards.
-func (s *Server) demandWatch(ctx context.Context, id keyspace.ShardID, x *segment) {
-	d := flush.Demand{Generation: x.generation, Shard: int(id), Watch: true}
-	if x.stage > 0 {
-		d.Shard = flush.AllShards
-	}
-	s.o.Router.Demand(ctx, d)
-}
-
-// demandRecords tells the workers of the wanted records that a shard lacks, until ctx ends. It repeats that, since a demand may be lost.
-func (s *Server) demandRecords(ctx context.Context, r *replica.Replica, x *segment, wanted flush.Offsets) {
-	for backoff := (clock.Backoff{First: router.AskWithin, Last: 200 * time.Millisecond}); ; {
-		lacking, st := flush.Offsets{}, r.State()
-		for source, offset := range wanted {
-			if !x.reaches(flush.Offsets{source: offset})(st) {
-				lacking[source] = offset
-			}
-		}
-		if len(lacking) > 0 {
-			s.o.Router.Demand(ctx, flush.Demand{Generation: x.generation, Shard: int(r.Shard()), Below: lacking})
-		}
-		if !backoff.Sleep(ctx) {
-			return
-		}
-	}
-}
 
 // Want implements the service.
 func (s shardService) Want(ctx context.Context, in *regionv1.WantRequest) (*regionv1.WantResponse, error) {
@@ -135,42 +75,42 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 	ctx, cancel := context.WithTimeout(ctx, router.AskWithin)
 	defer cancel()
 	out := new(regionv1.UnflushedResponse)
-	var size page
-	for i, read := range in.GetReads() {
-		d, err := s.fromRead(read)
+	var size answer.Page
+	for i, one := range in.GetReads() {
+		d, err := s.fromRead(one)
 		if err != nil {
 			return nil, err
 		}
 		for source, offset := range s.o.Router.DemandHere(ctx, d) {
-			if size.full() { // the records are flushed all the same, but the read does not wait for them
+			if size.Full() { // the records are flushed all the same, but the read does not wait for them
 				break
 			}
 			answer := &regionv1.UnflushedResponse_Flush{Read: uint32(i), Source: crdt.AppendSource(nil, source), Offset: offset}
 			out.Flushes = append(out.Flushes, answer)
-			size.add(answer)
+			size.Add(answer)
 		}
 	}
 	return out, nil
 }
 
-func (s shardService) fromRead(read *regionv1.UnflushedRequest_Read) (d flush.Demand, err error) {
-	d = flush.Demand{Shard: int(read.GetShard()), Watch: read.GetWatch(), Keys: read.GetKeys(), Below: flush.Offsets{}}
-	d.Generation, err = generationID(read.GetGeneration())
+func (s shardService) fromRead(one *regionv1.UnflushedRequest_Read) (d flush.Demand, err error) {
+	d = flush.Demand{Shard: int(one.GetShard()), Watch: one.GetWatch(), Keys: one.GetKeys(), Below: flush.Offsets{}}
+	d.Generation, err = generationID(one.GetGeneration())
 	if err != nil {
 		return d, err
 	}
-	if n := len(read.GetSources()); len(d.Keys) > maxKeys || n > maxSeen || n != len(read.GetOffsets()) || int64(read.GetShard()) >= int64(s.o.Router.Shards()) {
-		return d, status.Errorf(codes.InvalidArgument, "%d keys, and %d sources with %d offsets, are read at shard %d", len(d.Keys), n, len(read.GetOffsets()), read.GetShard())
+	if n := len(one.GetSources()); len(d.Keys) > read.MaxKeys || n > read.MaxSeen || n != len(one.GetOffsets()) || int64(one.GetShard()) >= int64(s.o.Router.Shards()) {
+		return d, status.Errorf(codes.InvalidArgument, "%d keys, and %d sources with %d offsets, are read at shard %d", len(d.Keys), n, len(one.GetOffsets()), one.GetShard())
 	}
-	if d.Watch && read.GetAllShards() {
+	if d.Watch && one.GetAllShards() {
 		d.Shard = flush.AllShards
 	}
-	for i, raw := range read.GetSources() {
+	for i, raw := range one.GetSources() {
 		source, err := crdt.DecodeSource(raw)
 		if err != nil {
 			return d, status.Errorf(codes.InvalidArgument, "wanted source %d is malformed", i)
 		}
-		d.Below[source] = read.GetOffsets()[i]
+		d.Below[source] = one.GetOffsets()[i]
 	}
 	return d, nil
 }

@@ -1,4 +1,4 @@
 // Package service serves a node's ports: the gRPC services for clients, workers and nodes of any region, and the HTTP pages.
-// It translates calls, forwards them to the node that can answer, and merges reads over the shards. Operations that span
-// regions are in region/workflow. All decisions are made in other packages.
+// It guards and translates calls, and forwards them to the node that can answer. Reads of jobs' rows are in region/internal/read,
+// and operations that span regions in region/workflow.
 package service

@@ -54,7 +54,7 @@ func refsOf(r *registry.Registry, others bool) (list []jobRef) {
 
 // findJob is refTo for a name that this node may have yet to hear of.
 func (s jobService) findJob(ctx context.Context, name string) (ref jobRef, err error) {
-	err = s.find(ctx, s.kind(), name, func(st *shard.State) (ok bool) {
+	err = s.reads.Find(ctx, s.kind(), name, func(st *shard.State) (ok bool) {
 		ref, ok = refTo(st.Registry(), name)
 		return ok
 	})

@@ -5,10 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
@@ -52,23 +48,4 @@ func (c replayCall) borrow(ctx context.Context, j *job.Job, id crdt.GenerationID
 		all = append(all, some...)
 	}
 	return all
-}
-
-// checkRetired fails if a shard lacks windows of a segment whose generation has retired. That had closed them in every region, so this
-// one was added or restored since, and has yet to take them from the others.
-func (x *segment) checkRetired(st *shard.State, v view) error {
-	part, _ := v.lineage.Generation(x.generation)
-	g := x.in(st)
-	if g == nil || x.upTo == crdt.MaxTime || !part.StoppedForGood() || (x.stage == 0 && st.Format < format.Repair) {
-		return nil
-	}
-	if g.Watermark != crdt.MinTime || g.Horizon >= x.upTo {
-		return nil
-	}
-	advice := "try again"
-	if st.Format < format.Repair {
-		advice = "run watershed upgrade"
-	}
-	return status.Errorf(codes.Unavailable, "this region has yet to take the windows of %s from the others: %s, or read --from %s",
-		part.Label(), advice, time.UnixMilli(x.upTo).UTC().Format(time.RFC3339Nano))
 }

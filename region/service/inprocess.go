@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/region/internal/answer"
 )
 
 // inProcessWindow bounds what a stream in this process sends ahead of its reader.
@@ -20,7 +21,7 @@ const inProcessWindow = 256 << 10
 func (s *Server) Connect(client net.Conn) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+s.o.Node,
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return s.inProcess.dial(ctx, client) }),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer)),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(answer.MaxBytes)),
 		grpc.WithStaticStreamWindowSize(inProcessWindow), grpc.WithStaticConnWindowSize(inProcessWindow))
 }
 

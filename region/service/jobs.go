@@ -20,6 +20,7 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
@@ -185,34 +186,34 @@ func (s jobService) Delete(ctx context.Context, in *watershedv1.DeleteJobRequest
 func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (out *watershedv1.ListJobsResponse, err error) {
 	err = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error {
 		if there != nil {
-			out, err = there.List(ctx, in, takesAnswers)
+			out, err = there.List(ctx, in, answer.TakesAny)
 			return err
 		}
-		if err := s.syncRegistry(ctx, "which "+s.kind()+"s there are"); err != nil {
+		if err := s.reads.SyncRegistry(ctx, "which "+s.kind()+"s there are"); err != nil {
 			return err
 		}
 		out = &watershedv1.ListJobsResponse{}
 		states := s.states()
-		var size page
+		var size answer.Page
 		for _, ref := range refsFor(states[0].Registry(), in) {
 			e := ref.entry
 			if ref.name() <= in.GetAfter() || !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
 				continue
 			}
-			if in.After != nil && size.full() {
+			if in.After != nil && size.Full() {
 				out.More = true
 				break
 			}
 			j := &watershedv1.Job{
 				Name: ref.name(), Generation: e.Generation[:], File: e.File, Pipe: job.PinsAPipe(e.Pinned),
-				Columns: columnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage),
+				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage),
 			}
 			if !in.GetFilesOnly() {
 				stands, _ := s.remoteStates(ctx, e.Generation)
 				j = s.describe(ref, states, stands)
 			}
 			out.Jobs = append(out.Jobs, j)
-			size.add(j)
+			size.Add(j)
 		}
 		s.addPauses(ctx, out.Jobs...)
 		if stage, _ := states[0].Registry().Region(crdt.RegionID(s.o.Region)); stage > registry.Member {
@@ -242,7 +243,7 @@ func refsFor(r *registry.Registry, in *watershedv1.ListJobsRequest) []jobRef {
 func addLogEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]coordinator.Reach) {
 	for _, j := range jobs {
 		for _, src := range j.GetSources() {
-			if log := registry.LogOf(fromSource(src.GetPoint())); string(log.Region) == region && !src.GetSealed() {
+			if log := registry.LogOf(answer.SourceOf(src.GetPoint())); string(log.Region) == region && !src.GetSealed() {
 				if r, ok := reaches[log]; ok {
 					src.LogEnd, src.Read = r.End, max(src.GetRead(), r.Read(src.GetPoint().GetOffset()))
 				}
@@ -255,7 +256,7 @@ func addLogEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]
 func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (out *watershedv1.ShowJobResponse, err error) {
 	err = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error {
 		if there != nil {
-			out, err = there.Show(ctx, in, takesAnswers)
+			out, err = there.Show(ctx, in, answer.TakesAny)
 			return err
 		}
 		ref, err := s.findJob(ctx, in.GetName())
@@ -311,7 +312,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 	e := ref.entry
 	out := &watershedv1.Job{
 		Name: ref.name(), Generation: e.Generation[:], State: stateOf(ref.lineage, ref.generation), File: e.File, Pipe: job.PinsAPipe(e.Pinned),
-		Warnings: s.o.Coordinator.Warnings(e.Generation), Columns: columnsOf(states[0].Generation(e.Generation)),
+		Warnings: s.o.Coordinator.Warnings(e.Generation), Columns: answer.ColumnsOf(states[0].Generation(e.Generation)),
 		Lineage: toLineage(ref.lineage), Sources: s.sourcesOf(e, states, stands),
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
@@ -329,7 +330,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 		}
 	}
 	addLeftOut(out, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
-		return s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: fromSource(p)})
+		return s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: answer.SourceOf(p)})
 	}, time.Now())
 	return out
 }
@@ -339,7 +340,7 @@ func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[k
 	stopped, expired := states[0].Registry().Stopped(e.Generation), expiredOf(e.Generation, states, stands)
 	there := leastElsewhere(stands)
 	for _, at := range leastPoints(states, e.Generation) {
-		src := &watershedv1.JobSource{Point: toPoint(at.Source, at.Point), LogEnd: -1, Idle: at.Idle}
+		src := &watershedv1.JobSource{Point: answer.Point(at.Source, at.Point), LogEnd: -1, Idle: at.Idle}
 		if p := there[at.Source]; p != nil && p.GetOffset() < src.Point.GetOffset() {
 			src.Point, src.Idle = p, false
 		}

@@ -71,7 +71,7 @@ func (s jobService) parse(name string, file []byte) (*job.Job, error) {
 // unknown name, so a pipe must be known.
 func (s jobService) mayDelete(ctx context.Context, name string) error {
 	if s.pipes {
-		if err := s.syncRegistry(ctx, fmt.Sprintf("whether there is a pipe %q", name)); err != nil {
+		if err := s.reads.SyncRegistry(ctx, fmt.Sprintf("whether there is a pipe %q", name)); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/offsets"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/shard"
@@ -146,7 +147,9 @@ func goalOf(r, serving reading) map[crdt.Source]int64 {
 	return goal
 }
 
-func logOf(src *watershedv1.JobSource) crdt.Source { return registry.LogOf(fromSource(src.GetPoint())) }
+func logOf(src *watershedv1.JobSource) crdt.Source {
+	return registry.LogOf(answer.SourceOf(src.GetPoint()))
+}
 
 // lacks returns how many records a generation is short of a goal, and of which regions. It waits for no region that the serving one waits for.
 func (r reading) lacks(goal map[crdt.Source]int64, serving reading) (records int64, regions []string) {

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/stack"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 )
 
 const (
@@ -54,10 +55,10 @@ func (s shardService) ProposeMany(stream regionv1.ShardService_ProposeManyServer
 // next takes the waiting answers that one message holds. That of a refused Advance has the points of all its sources.
 func (p *proposals) next() *regionv1.ProposeManyResponse {
 	m := new(regionv1.ProposeManyResponse)
-	for size := (page{}); len(p.answers) > 0 && !size.full(); {
+	for size := (answer.Page{}); len(p.answers) > 0 && !size.Full(); {
 		a := <-p.answers
 		m.Answers = append(m.Answers, a)
-		size.add(a)
+		size.Add(a)
 	}
 	return m
 }

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 )
 
 func TestLargeAnswersToProposalsComeInSeveralMessages(t *testing.T) {
@@ -16,7 +17,7 @@ func TestLargeAnswersToProposalsComeInSeveralMessages(t *testing.T) {
 	}
 	for id := uint64(0); id < unsentAnswers; {
 		m := p.next()
-		if n := proto.Size(m); n == 0 || n > 2*pageBytes || m.GetAnswers()[0].GetId() != id {
+		if n := proto.Size(m); n == 0 || n > 2*answer.PageBytes || m.GetAnswers()[0].GetId() != id {
 			t.Fatalf("after %d answers comes a message of %d bytes", id, n)
 		}
 		id += uint64(len(m.GetAnswers()))

@@ -2,18 +2,9 @@ package service
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -23,8 +14,9 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/replica"
-	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/workflow"
 )
@@ -62,9 +54,9 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 		LeftOut:    lists.Map(r.LeftOut(id), toLeftOutRows),
 	}
 	if g := st.Generation(id); g != nil {
-		out.State = toShownState(r, s.o.Region, st, g, omitPoints)
+		out.State = answer.ShownState(r, s.o.Region, st, g, omitPoints)
 		for _, p := range out.State.GetPoints() {
-			at, _ := g.SourceState(fromSource(p))
+			at, _ := g.SourceState(answer.SourceOf(p))
 			out.Expired = append(out.Expired, at.Expired)
 		}
 		if l := st.Lineage(g); l != nil {
@@ -81,7 +73,7 @@ func expiredOf(id crdt.GenerationID, states []*shard.State, stands map[keyspace.
 		if there := stands[keyspace.ShardID(i)]; there != nil {
 			points := there.GetState().GetPoints()
 			for k := range min(len(points), len(there.GetExpired())) {
-				sums[fromSource(points[k])] += there.GetExpired()[k]
+				sums[answer.SourceOf(points[k])] += there.GetExpired()[k]
 			}
 		} else if st != nil && st.Generation(id) != nil {
 			for _, region := range st.Generation(id).Origins() {
@@ -99,16 +91,13 @@ func leastElsewhere(stands map[keyspace.ShardID]*regionv1.StandResponse) map[crd
 	least := map[crdt.Source]*watershedv1.SourcePoint{}
 	for _, x := range stands {
 		for _, p := range x.GetState().GetPoints() {
-			if known := least[fromSource(p)]; known == nil || p.GetOffset() < known.GetOffset() {
-				least[fromSource(p)] = p
+			if known := least[answer.SourceOf(p)]; known == nil || p.GetOffset() < known.GetOffset() {
+				least[answer.SourceOf(p)] = p
 			}
 		}
 	}
 	return least
 }
-
-// askAtOnce is how many shards one call asks at the same time, since each may have to wait for a leader.
-const askAtOnce = 16
 
 // remoteStates asks the leaders of shards without a replica here for their state. Shards whose leaders do not answer are missing
 // from out. all reports whether all answered.
@@ -126,20 +115,20 @@ func (s *Server) atLeaders(ctx context.Context, id crdt.GenerationID, shards []k
 // askLeaders is atLeaders with an order for a repair, which may be nil.
 func (s *Server) askLeaders(ctx context.Context, id crdt.GenerationID, shards []keyspace.ShardID, omitPoints bool, order *peerv1.RepairOrder,
 ) (map[keyspace.ShardID]*regionv1.StandResponse, bool) {
-	ctx, cancel := context.WithTimeout(ctx, readWithin)
+	ctx, cancel := context.WithTimeout(ctx, read.LeaderWithin)
 	defer cancel()
-	answers := workflow.Each(shards, askAtOnce, func(shardID keyspace.ShardID) (answer *regionv1.StandResponse, err error) {
+	answers := workflow.Each(shards, read.AskAtOnce, func(shardID keyspace.ShardID) (stand *regionv1.StandResponse, err error) {
 		err = s.o.Router.AtLeader(ctx, shardID, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) (err error) {
 			if here != nil {
-				answer = s.shardStatus(here, id, omitPoints, order)
+				stand = s.shardStatus(here, id, omitPoints, order)
 				return nil
 			}
-			answer, err = regionv1.NewShardServiceClient(there).Stand(ctx, &regionv1.StandRequest{
+			stand, err = regionv1.NewShardServiceClient(there).Stand(ctx, &regionv1.StandRequest{
 				Deployment: s.o.Deployment, Shard: uint32(shardID), Generation: id[:], OmitPoints: omitPoints, Order: order,
-			}, takesAnswers)
+			}, answer.TakesAny)
 			return err
 		})
-		return answer, err
+		return stand, err
 	})
 	out, all := map[keyspace.ShardID]*regionv1.StandResponse{}, true
 	for i, a := range answers {
@@ -163,96 +152,4 @@ func (s *Server) settledRemote(ctx context.Context, position uint64) uint64 {
 		position = min(position, x.GetRegistry())
 	}
 	return position
-}
-
-// readRemote passes on the answer of any node that holds the shard.
-func (s *Server) readRemote(ctx context.Context, id keyspace.ShardID, q *query, out func(part) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var stream grpc.ServerStreamingClient[regionv1.ReadResponse]
-	var first *regionv1.ReadResponse
-	err := s.atHolder(id, func(_ router.Node, there *grpc.ClientConn) (err error) {
-		stream, err = regionv1.NewShardServiceClient(there).Read(ctx, &regionv1.ReadRequest{Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.forwarded()}, takesAnswers)
-		if err == nil {
-			first, err = stream.Recv()
-		}
-		return err
-	})
-	if err != nil {
-		return s.o.Router.Status(err)
-	}
-	return relay(stream, first, out)
-}
-
-// onlyShards is the header of a watch that another node of this region relays. It lists the shards to watch.
-const onlyShards = "watershed-shards"
-
-// relayed returns the shards of a relayed watch, or nil for a client's watch.
-func relayed(ctx context.Context) ([]keyspace.ShardID, error) {
-	incoming, _ := metadata.FromIncomingContext(ctx)
-	var out []keyspace.ShardID
-	for _, v := range incoming.Get(onlyShards) {
-		n, err := strconv.ParseUint(v, 10, 16)
-		if err != nil {
-			return nil, status.Errorf(codes.InvalidArgument, "%s: %q is not a shard's number", onlyShards, v)
-		}
-		out = append(out, keyspace.ShardID(n))
-	}
-	return out, nil
-}
-
-// beginWithin is how long a holder of a shard may take to begin a watch before the next one is asked, so that a hanging node
-// does not hold up clients.
-const beginWithin = time.Second
-
-// watchRemote relays the watch of one shard from a node that holds it. It relays every change after it has sent to begun,
-// which has room for that.
-func (s *Server) watchRemote(ctx context.Context, id keyspace.ShardID, in *watershedv1.WatchRequest, begun chan<- struct{},
-	send func(context.Context, any) error,
-) error {
-	stream, err := s.beginRemote(ctx, id, in)
-	if err != nil {
-		return s.o.Router.Status(err)
-	}
-	begun <- struct{}{}
-	for {
-		m, err := stream.Recv()
-		switch {
-		case errors.Is(err, io.EOF):
-			err = fmt.Errorf("%w: the watch of shard %d ended", group.ErrUnavailable, id)
-			fallthrough
-		case err != nil: // nobody knows which changes were missed, so the client begins again
-			return s.o.Router.Status(err)
-		}
-		if err := send(ctx, m); err != nil {
-			return err
-		}
-	}
-}
-
-// beginRemote makes a node that holds a shard watch it until ctx ends.
-func (s *Server) beginRemote(ctx context.Context, id keyspace.ShardID, in *watershedv1.WatchRequest,
-) (stream grpc.ServerStreamingClient[watershedv1.WatchResponse], err error) {
-	ctx = metadata.AppendToOutgoingContext(ctx, onlyShards, strconv.Itoa(int(id)))
-	err = s.atHolder(id, func(n router.Node, there *grpc.ClientConn) (err error) {
-		watching, cancel := context.WithCancel(ctx)
-		slow := time.AfterFunc(beginWithin, cancel)
-		stream, err = watershedv1.NewStateServiceClient(there).Watch(watching, in, takesAnswers)
-		if err == nil {
-			_, err = stream.Recv() // the columns: the watch has begun
-		}
-		if !slow.Stop() {
-			err = status.Errorf(codes.Unavailable, "node %s does not begin to watch shard %d", n.ID, id)
-		}
-		if err != nil {
-			cancel()
-		}
-		return err
-	})
-	return stream, err
-}
-
-// contains reports whether a watch includes a shard. A client's watch includes all.
-func contains(only []keyspace.ShardID, id keyspace.ShardID) bool {
-	return only == nil || slices.Contains(only, id)
 }

@@ -21,6 +21,7 @@ import (
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/emission"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/workflow"
 )
@@ -163,7 +164,7 @@ func (s peerService) Repair(ctx context.Context, in *peerv1.RepairRequest) (*pee
 	if _, err := generationID(in.GetOrder().GetGeneration()); err != nil {
 		return nil, err
 	}
-	ctx, cancel := withHalfTimeout(ctx, repairWithin)
+	ctx, cancel := answer.WithHalfTimeout(ctx, repairWithin)
 	defer cancel()
 	return &peerv1.RepairResponse{Sinks: s.repairHere(ctx, in.GetOrder())}, nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -179,7 +180,7 @@ func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.C
 // plan checks the file, and decides the replay.
 func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *job.Job, plan replayPlan, err error) {
 	a := replayAsk{in: c.in, now: time.Now().UnixMilli()}
-	if err := await(ctx, c.o.Router.Replica(0), surelyWithin, func(st *shard.State) bool {
+	if err := read.Await(ctx, c.o.Router.Replica(0), read.SurelyWithin, func(st *shard.State) bool {
 		a.reg, a.serving = st.Registry(), st.Generation(l.Serving().ID)
 		return a.serving != nil
 	}); err != nil {

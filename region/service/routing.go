@@ -100,21 +100,6 @@ func (s *Server) AtRegion(ctx context.Context, region string, call func(ctx cont
 	return err
 }
 
-// atHolder calls call with connections to the nodes that hold a replica of a shard, one after the other, until one answers.
-func (s *Server) atHolder(id keyspace.ShardID, call func(n router.Node, there *grpc.ClientConn) error) error {
-	err := s.o.Router.Elsewhere(id)
-	for _, n := range s.o.Router.Holders(id) {
-		conn, e := s.o.Conns.To(n.GRPC)
-		if err = e; err != nil {
-			continue
-		}
-		if err = call(n, conn); !router.Temporary(err) {
-			break
-		}
-	}
-	return err
-}
-
 // CatchUp returns when this node's replica of shard 0 has applied every command acknowledged before the call.
 func (s *Server) CatchUp(ctx context.Context) error {
 	at, err := s.o.Router.Points(ctx, 0, crdt.GenerationID{})

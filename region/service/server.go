@@ -36,8 +36,10 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/emission"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/audit"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/standby"
 	"github.com/watershed-db/watershed/region/limit"
@@ -132,10 +134,9 @@ type Server struct {
 	refusals  refusals
 	bounds    *bounds
 	isUnary   map[string]bool // by method
-	feeds     feeds
+	reads     *read.Server
 	stopped   chan struct{} // closed by Stop
 	stop      sync.Once
-	wholes    chan struct{} // held by watchers that read all rows
 }
 
 // ErrPortInUse says that another process listens on one of this node's addresses.
@@ -156,8 +157,12 @@ func Listen(what, address string) (net.Listener, error) {
 // New returns a Server that is not serving yet.
 func New(o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), wholes: make(chan struct{}, maxWholes), stopped: make(chan struct{})}
+	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), stopped: make(chan struct{})}
 	s.Workflows = &workflow.Runner{Config: o.Config, Router: o.Router, Coordinator: o.Coordinator, Calls: s, Logger: o.Logger}
+	s.reads = read.New(read.Options{
+		Deployment: o.Deployment, Region: o.Region, Router: o.Router, Conns: o.Conns, Coordinator: o.Coordinator,
+		Workflows: s.Workflows, Readers: o.Readers, Bounds: o.Bounds, Registerer: o.Registerer,
+	})
 	s.Auditor = audit.New(o.Audit, s.Workflows, o.Router, o.Registerer)
 	s.Reporter, s.overview = newReporter(s), newOverviewService(s)
 	s.health = healthService{health.NewServer(), func() bool { return s.NotReady() == "" }}
@@ -202,8 +207,8 @@ func (s *Server) newPublic(maxMessage int) *grpc.Server {
 
 func (s *Server) serverOptions(maxMessage int) []grpc.ServerOption {
 	options := []grpc.ServerOption{
-		grpc.ForceServerCodecV2(newCodec()),
-		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(maxAnswer),
+		grpc.ForceServerCodecV2(read.Codec()),
+		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(answer.MaxBytes),
 		grpc.InTapHandle(s.tap), grpc.ChainUnaryInterceptor(s.unary), grpc.ChainStreamInterceptor(s.stream),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 20 * time.Second, Timeout: 5 * time.Second}),

@@ -134,30 +134,11 @@ func (s shardService) Propose(ctx context.Context, in *regionv1.ProposeRequest) 
 
 // Read answers another node of the region that merges a scan. This node leads the shard.
 func (s shardService) Read(in *regionv1.ReadRequest, stream regionv1.ShardService_ReadServer) error {
-	ctx, cancel := context.WithTimeout(stream.Context(), scanWithin)
-	defer cancel()
 	r, err := s.replica(in.GetDeployment(), in.GetShard())
 	if err != nil {
 		return err
 	}
-	err = s.withQuery(ctx, in.GetScan(), func(q *query) error {
-		if !q.sel.local {
-			if err := s.prepareLinearizable(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.Witness(ctx)) }); err != nil {
-				return err
-			}
-		}
-		return s.readHere(ctx, r, q, func(p part) error {
-			m := &regionv1.ReadResponse{State: p.state}
-			for _, e := range p.rows {
-				m.Rows, m.Keys = append(m.Rows, e.row), append(m.Keys, e.key)
-			}
-			return stream.Send(m)
-		})
-	})
-	if err != nil {
-		return err
-	}
-	return stream.Send(&regionv1.ReadResponse{End: true})
+	return s.reads.Shard(r, in, stream)
 }
 
 // coordinatorService serves workers' sessions.

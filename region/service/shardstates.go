@@ -9,6 +9,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/internal/read"
 )
 
 // shardStates returns the states of a generation that a request asks for, and the shard with which the next page begins, or 0. It
@@ -18,22 +20,22 @@ func (s *Server) shardStates(ctx context.Context, id crdt.GenerationID, in *wate
 	asked map[keyspace.ShardID]*regionv1.StandResponse,
 ) (list []*watershedv1.ShardState, next uint32) {
 	all := keyspace.Shards(s.o.Router.Shards())
-	var size page
-	for some := range slices.Chunk(all[min(in.GetFromShard(), uint32(len(all))):], askAtOnce) {
+	var size answer.Page
+	for some := range slices.Chunk(all[min(in.GetFromShard(), uint32(len(all))):], read.AskAtOnce) {
 		stands := asked
 		if asked == nil {
 			missing := lists.Filter(some, func(id keyspace.ShardID) bool { return s.o.Router.Replica(id) == nil })
 			stands, _ = s.atLeaders(ctx, id, missing, in.GetOmitPoints())
 		}
 		for _, shardID := range some {
-			if in.FromShard != nil && size.full() {
+			if in.FromShard != nil && size.Full() {
 				return list, uint32(shardID)
 			}
 			state := stands[shardID].GetState()
 			if here := s.o.Router.Replica(shardID); here != nil {
 				st := here.State()
 				if g := st.Generation(id); g != nil {
-					state = toShownState(here, s.o.Region, st, g, in.GetOmitPoints())
+					state = answer.ShownState(here, s.o.Region, st, g, in.GetOmitPoints())
 				}
 			}
 			if state == nil {
@@ -43,7 +45,7 @@ func (s *Server) shardStates(ctx context.Context, id crdt.GenerationID, in *wate
 				state.Points = nil
 			}
 			list = append(list, state)
-			size.add(state)
+			size.Add(state)
 		}
 	}
 	return list, 0

@@ -18,6 +18,8 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/workflow"
 )
@@ -48,20 +50,12 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*
 func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error) {
 	j := &watershedv1.Job{Name: name}
 	if ref, known := refTo(s.o.Router.State(0).Registry(), name); known {
-		ctx, cancel := withHalfTimeout(ctx, readWithin)
+		ctx, cancel := answer.WithHalfTimeout(ctx, read.LeaderWithin)
 		defer cancel()
 		_, j.Warnings = s.addStalls(ctx, ref.generation.ID, j)
 		j.Warnings = append(j.Warnings, s.Reporter.takeoverWarnings(ref.name())...)
 	}
 	return &watershedv1.ShowJobResponse{Job: j}, nil
-}
-
-// withHalfTimeout returns a context that leaves half of a call's time for its answer, and lasts no longer than most.
-func withHalfTimeout(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
-	if deadline, ok := ctx.Deadline(); ok {
-		most = min(most, time.Until(deadline)/2)
-	}
-	return context.WithTimeout(ctx, most)
 }
 
 // addStalls asks the leaders of all shards for a generation's stalls and repairs. It returns the errors that its rows wait for. warnings tell
@@ -107,7 +101,7 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 		id := crdt.RegionID(r.Name)
 		return !r.Witness && slices.Contains(members, id) && !slices.Contains(st.Unreachable, id)
 	})
-	ctx, cancel := withHalfTimeout(ctx, stallsWithin)
+	ctx, cancel := answer.WithHalfTimeout(ctx, stallsWithin)
 	defer cancel()
 	in := &watershedv1.ShowJobRequest{Name: name, OwnStalls: true}
 	for i, answer := range workflow.Each(others, workflow.All, func(region config.Region) (out *watershedv1.ShowJobResponse, err error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/replica"
@@ -208,7 +209,7 @@ func (s *Server) ownedRows(r *replica.Replica, snap *shard.Snapshot, view *owned
 		}
 		out.Values, out.Keys = append(out.Values, v), append(out.Keys, key)
 		size += len(key) + len(row.Value)
-		return size < pageBytes
+		return size < answer.PageBytes
 	})
 	return out, errors.Join(err, failed)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
@@ -19,7 +20,7 @@ func setPage(view tables.View, id table.ID, of crdttable.Type, key []byte, page 
 	if page >= table.MaxParts {
 		return nil, status.Errorf(codes.InvalidArgument, "page %d: want 0, or the next_page of an answer", page)
 	}
-	elements, next, err := view.Elements(id, of, key, uint16(page), pageBytes)
+	elements, next, err := view.Elements(id, of, key, uint16(page), answer.PageBytes)
 	if err != nil || len(elements) == 0 && page == 0 {
 		return nil, err
 	}
@@ -39,7 +40,7 @@ func scanSets(view tables.View, id table.ID, of crdttable.Type, from []byte) (*r
 	out := &regionv1.ReadTableResponse{}
 	for keys, size := 0, 0; ; keys++ {
 		key, err := view.NextSet(id, from)
-		if err != nil || key == nil || keys == tablePage || size >= pageBytes {
+		if err != nil || key == nil || keys == tablePage || size >= answer.PageBytes {
 			out.Next = key
 			return out, err
 		}
@@ -61,5 +62,5 @@ func wholeSet(name string, v *watershedv1.TableValue) error {
 		return nil
 	}
 	return status.Errorf(codes.ResourceExhausted, "table %s: the set of key %.100s takes more than %d bytes: read it in pages, "+
-		"with `page` of GetValue or `paged` of ScanTable", name, v.GetKey(), pageBytes)
+		"with `page` of GetValue or `paged` of ScanTable", name, v.GetKey(), answer.PageBytes)
 }

@@ -20,6 +20,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
@@ -83,10 +85,10 @@ func (s *Server) readTable(ctx context.Context, d table.Def, in *regionv1.ReadTa
 		if here := s.o.Router.Replica(id); here != nil {
 			return s.readTableHere(ctx, here, d, in)
 		}
-		err = s.atHolder(id, func(_ router.Node, there *grpc.ClientConn) error { return ask(ctx, there) })
+		err = s.reads.AtHolder(id, func(_ router.Node, there *grpc.ClientConn) error { return ask(ctx, there) })
 		return out, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, readWithin)
+	ctx, cancel := context.WithTimeout(ctx, read.LeaderWithin)
 	defer cancel()
 	err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), func(ctx context.Context, region string) error {
 		if region != s.o.Region {
@@ -127,7 +129,7 @@ func (s *Server) readTableHere(ctx context.Context, r *replica.Replica, d table.
 	out = &regionv1.ReadTableResponse{}
 	size := 0
 	next, err := snap.Tables().Scan(id, of, in.GetFrom(), tablePage, func(key []byte, v crdttable.Value) error {
-		if size >= pageBytes {
+		if size >= answer.PageBytes {
 			out.Next = key
 			return errPageFull
 		}
@@ -266,7 +268,7 @@ func (s *Server) fill(ctx context.Context, d table.Def, c *tableCursor) (more bo
 
 // ScanTable implements the service.
 func (s stateService) ScanTable(in *watershedv1.ScanTableRequest, stream watershedv1.StateService_ScanTableServer) error {
-	ctx, cancel := context.WithTimeout(stream.Context(), scanWithin)
+	ctx, cancel := context.WithTimeout(stream.Context(), read.ScanWithin)
 	defer cancel()
 	e, err := s.table(ctx, in.GetTable())
 	if err != nil {
@@ -286,7 +288,7 @@ func (s stateService) ScanTable(in *watershedv1.ScanTableRequest, stream watersh
 	defer place.Release()
 	cursors := make([]*tableCursor, s.o.Router.Shards())
 	filling, fillCtx := errgroup.WithContext(ctx)
-	filling.SetLimit(askAtOnce)
+	filling.SetLimit(read.AskAtOnce)
 	for i := range cursors {
 		c := &tableCursor{in: &regionv1.ReadTableRequest{
 			Deployment: s.o.Deployment, Shard: uint32(i), Table: id[:], From: from,
@@ -308,7 +310,7 @@ func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableC
 	send func(*watershedv1.ScanTableResponse) error,
 ) error {
 	out, limit := &watershedv1.ScanTableResponse{}, int(in.GetLimit())
-	live := cursorHeap[*tableCursor](slices.DeleteFunc(cursors, func(c *tableCursor) bool { return len(c.page.GetKeys()) == 0 }))
+	live := lists.Heap[*tableCursor](slices.DeleteFunc(cursors, func(c *tableCursor) bool { return len(c.page.GetKeys()) == 0 }))
 	heap.Init(&live)
 	for sent, size := 1, 0; len(live) > 0; sent++ {
 		least := live[0]
@@ -320,7 +322,7 @@ func (s *Server) mergeTables(ctx context.Context, d table.Def, cursors []*tableC
 		}
 		least.page.Keys, least.page.Values = least.page.GetKeys()[1:], least.page.GetValues()[1:]
 		out.Values = append(out.Values, v)
-		if size += proto.Size(v); size >= pageBytes || len(out.GetValues()) >= batchRows {
+		if size += proto.Size(v); size >= answer.PageBytes || len(out.GetValues()) >= read.BatchRows {
 			if err := send(out); err != nil {
 				return err
 			}

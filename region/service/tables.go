@@ -92,7 +92,7 @@ func (s tableService) Drop(ctx context.Context, in *watershedv1.DropTableRequest
 
 // List implements the service.
 func (s tableService) List(ctx context.Context, _ *watershedv1.ListTablesRequest) (*watershedv1.ListTablesResponse, error) {
-	if err := s.syncRegistry(ctx, "which tables there are"); err != nil {
+	if err := s.reads.SyncRegistry(ctx, "which tables there are"); err != nil {
 		return nil, err
 	}
 	out := &watershedv1.ListTablesResponse{}
@@ -115,7 +115,7 @@ func (s tableService) Show(ctx context.Context, in *watershedv1.ShowTableRequest
 
 // table finds a table by name. It waits a moment for a table that was just applied and may not have reached this node.
 func (s *Server) table(ctx context.Context, name string) (found registry.Entry, err error) {
-	err = s.find(ctx, "table", name, func(st *shard.State) (ok bool) {
+	err = s.reads.Find(ctx, "table", name, func(st *shard.State) (ok bool) {
 		found, ok = st.Registry().Table(name)
 		return ok
 	})

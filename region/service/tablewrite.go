@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/router"
@@ -53,7 +54,7 @@ func (s stateService) OpenSession(ctx context.Context, in *watershedv1.OpenSessi
 
 // tableKey converts a client's key of a table.
 func tableKey(v *watershedv1.Value) ([]byte, error) {
-	key, err := fromValue(v)
+	key, err := answer.KeyValue(v)
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "the key: %v", err)
 	}

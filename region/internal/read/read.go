@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"bytes"
@@ -21,23 +21,24 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 const (
-	// readWithin bounds the search for a shard's leader.
-	readWithin = 4 * time.Second
+	// LeaderWithin bounds the search for a shard's leader.
+	LeaderWithin = 4 * time.Second
 	// seenWithin bounds the wait for points that a client has seen.
 	seenWithin = 5 * time.Second
 	// knownWithin bounds the wait for a job that this node does not know yet.
 	knownWithin = 500 * time.Millisecond
-	// surelyWithin bounds the wait for everything that the region has acknowledged, before a node says that something does not
+	// SurelyWithin bounds the wait for everything that the region has acknowledged, before a node says that something does not
 	// exist.
-	surelyWithin = time.Second
-	// batchRows bounds the rows in one message.
-	batchRows = 256
+	SurelyWithin = time.Second
+	// BatchRows bounds the rows in one message.
+	BatchRows = 256
 	// scanRows is about how many rows the batches of all shards of one scan have together. Each has at least leastBatchRows.
 	scanRows       = 2048
 	leastBatchRows = 16
@@ -69,14 +70,14 @@ type part struct {
 	rows  []sortedRow
 }
 
-// find waits a moment until look finds something in shard 0's state. A node that was away, or whose region has no majority,
-// may not know about it. So find says that it does not exist only if the state holds everything that the region has
+// Find waits a moment until look finds something in shard 0's state. A node that was away, or whose region has no majority,
+// may not know about it. So Find says that it does not exist only if the state holds everything that the region has
 // acknowledged.
-func (s *Server) find(ctx context.Context, what, name string, look func(*shard.State) bool) error {
-	if await(ctx, s.o.Router.Replica(0), knownWithin, look) == nil {
+func (s *Server) Find(ctx context.Context, what, name string, look func(*shard.State) bool) error {
+	if Await(ctx, s.o.Router.Replica(0), knownWithin, look) == nil {
 		return nil
 	}
-	if err := s.syncRegistry(ctx, fmt.Sprintf("whether there is a %s %q", what, name)); err != nil {
+	if err := s.SyncRegistry(ctx, fmt.Sprintf("whether there is a %s %q", what, name)); err != nil {
 		return err
 	}
 	if look(s.o.Router.State(0)) {
@@ -85,19 +86,19 @@ func (s *Server) find(ctx context.Context, what, name string, look func(*shard.S
 	return status.Errorf(codes.NotFound, "there is no %s %q", what, name)
 }
 
-// syncRegistry returns when this node's replica of shard 0 holds everything that the region acknowledged before the call. If that
+// SyncRegistry returns when this node's replica of shard 0 holds everything that the region acknowledged before the call. If that
 // can't be reached it fails with Unavailable, since this node can't answer the question.
-func (s *Server) syncRegistry(ctx context.Context, asked string) error {
-	ctx, cancel := context.WithTimeout(ctx, surelyWithin)
+func (s *Server) SyncRegistry(ctx context.Context, asked string) error {
+	ctx, cancel := context.WithTimeout(ctx, SurelyWithin)
 	defer cancel()
-	if err := s.CatchUp(ctx); err != nil {
+	if err := s.o.Workflows.Calls.CatchUp(ctx); err != nil {
 		return status.Errorf(codes.Unavailable, "this node can't say %s: %s", asked, status.Convert(s.o.Router.Status(err)).Message())
 	}
 	return nil
 }
 
-// await waits until a replica's state is as wanted, but at most for within.
-func await(ctx context.Context, r *replica.Replica, within time.Duration, wanted func(*shard.State) bool) error {
+// Await waits until a replica's state is as wanted, but at most for within.
+func Await(ctx context.Context, r *replica.Replica, within time.Duration, wanted func(*shard.State) bool) error {
 	if wanted(r.State()) { // the usual case, in which Changed would wait for the command being applied
 		return nil
 	}
@@ -127,7 +128,7 @@ func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, v view, x 
 	}
 	stop := clock.Beside(ctx, func(ctx context.Context) { s.demandRecords(ctx, r, x, w) })
 	defer stop()
-	if err := await(ctx, r, seenWithin, reached); err != nil {
+	if err := Await(ctx, r, seenWithin, reached); err != nil {
 		return status.Errorf(codes.Unavailable, "shard %d has not reached the points that the client has seen", r.Shard())
 	}
 	return nil
@@ -183,16 +184,16 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 	meter := s.o.Readers.Meter(ctx)
 	meter.Start()
 	snap.Interrupt(meter.Check)
-	most := min(max(scanRows/len(q.shards), leastBatchRows), batchRows)
+	most := min(max(scanRows/len(q.shards), leastBatchRows), BatchRows)
 	var rows []sortedRow
-	var size page
+	var size answer.Page
 	add := func(e sortedRow) error {
 		rows = append(rows, e)
-		if size.add(e.row); len(rows) < most && !size.full() {
+		if size.Add(e.row); len(rows) < most && !size.Full() {
 			return ctx.Err()
 		}
 		full := rows
-		rows, size = nil, page{}
+		rows, size = nil, answer.Page{}
 		meter.Stop()
 		if err := out(part{rows: full}); err != nil {
 			return err
@@ -204,7 +205,7 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 		g := x.in(snap.State)
 		name := generationName(snap.State, g)
 		err := x.rows(snap, g, func(row *job.Row) error {
-			return each(toSortedRow(toRow(row, uint32(id), name), bytes.Clone(row.Key)))
+			return each(toSortedRow(answer.Row(row, uint32(id), name), bytes.Clone(row.Key)))
 		})
 		if err != nil {
 			return err
@@ -247,7 +248,7 @@ func (s *Server) readShard(ctx context.Context, id keyspace.ShardID, q *query, o
 func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) (
 	stream grpc.ServerStreamingClient[regionv1.ReadResponse], first *regionv1.ReadResponse, err error,
 ) {
-	search, cancel := context.WithTimeout(ctx, readWithin)
+	search, cancel := context.WithTimeout(ctx, LeaderWithin)
 	defer cancel()
 	err = s.o.Router.AtLeader(search, id, func(try context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		stream = nil
@@ -259,7 +260,7 @@ func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) 
 		var err error
 		stream, err = regionv1.NewShardServiceClient(there).Read(reading, &regionv1.ReadRequest{
 			Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.forwarded(),
-		}, takesAnswers)
+		}, answer.TakesAny)
 		if err == nil {
 			first, err = stream.Recv()
 		}
@@ -298,3 +299,6 @@ func relay(from grpc.ServerStreamingClient[regionv1.ReadResponse], m *regionv1.R
 	}
 	return nil
 }
+
+// AskAtOnce is how many shards one call asks at the same time, since each may have to wait for a leader.
+const AskAtOnce = 16

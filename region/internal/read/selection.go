@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"bytes"
@@ -13,14 +13,15 @@ import (
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 const (
-	// maxKeys bounds the keys that a text filter may stand for. If there are more, rows are filtered instead.
-	maxKeys = 64
-	// maxSeen bounds the points that a client can ask an answer to reflect.
-	maxSeen = 1 << 12
+	// MaxKeys bounds the keys that a text filter may stand for. If there are more, rows are filtered instead.
+	MaxKeys = 64
+	// MaxSeen bounds the points that a client can ask an answer to reflect.
+	MaxSeen = 1 << 12
 )
 
 // selection is a request's choice of rows, checked against its job.
@@ -54,8 +55,8 @@ func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
 	if in.ToMs != nil {
 		s.to = in.GetToMs()
 	}
-	if len(s.seen) > maxSeen {
-		return nil, status.Errorf(codes.InvalidArgument, "the answer should reflect %d points, the limit is %d", len(s.seen), maxSeen)
+	if len(s.seen) > MaxSeen {
+		return nil, status.Errorf(codes.InvalidArgument, "the answer should reflect %d points, the limit is %d", len(s.seen), MaxSeen)
 	}
 	for _, f := range in.GetKey() {
 		i := slices.Index(j.KeyNames, f.GetName())
@@ -81,7 +82,7 @@ func filterValue(v *watershedv1.Value) (crdt.Value, error) {
 	if v.GetDecimal() != "" {
 		return apivalue.Read(&watershedv1.Value{Decimal: v.GetDecimal()})
 	}
-	return fromValue(v)
+	return answer.KeyValue(v)
 }
 
 // filterValues lists the values that a filter may stand for: a text also stands for the number, boolean or null that it spells.
@@ -116,11 +117,11 @@ func filterValues(v crdt.Value, exact bool, column job.RowType) []crdt.Value {
 // enumerate returns all keys that can match, or nil if a part of the key is not given or there are too many.
 func (s *selection) enumerate() [][]byte {
 	keys, allowed := [][]byte{nil}, s.allowed
-	if selects(s.job) && len(allowed) > 1 {
+	if answer.Selects(s.job) && len(allowed) > 1 {
 		allowed = allowed[:len(allowed)-1]
 	}
 	for _, values := range allowed {
-		if values == nil || len(keys)*len(values) > maxKeys {
+		if values == nil || len(keys)*len(values) > MaxKeys {
 			return nil
 		}
 		var next [][]byte
@@ -133,12 +134,6 @@ func (s *selection) enumerate() [][]byte {
 	}
 	slices.SortFunc(keys, bytes.Compare)
 	return slices.CompactFunc(keys, bytes.Equal)
-}
-
-// selects reports whether a stage's rows come from a select.
-func selects(j *job.Job) bool {
-	slots := j.Stage().Keys()
-	return slots.Named && !slots.Grouped || j.Needs().Pairs
 }
 
 // shards lists the shards that may have matching rows.

@@ -1,9 +1,8 @@
-package service
+package read
 
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,10 +12,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/rows"
-	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
@@ -71,7 +68,7 @@ func (q *query) checkStages() error {
 // awaitFed waits a moment until all shards have fed the stage that a segment reads.
 func (x *segment) awaitFed(ctx context.Context, r *replica.Replica) {
 	if x.stage > 0 {
-		_ = await(ctx, r, knownWithin, func(st *shard.State) bool { return checkFed(x.in(st)) == nil }) // the read checks again
+		_ = Await(ctx, r, knownWithin, func(st *shard.State) bool { return checkFed(x.in(st)) == nil }) // the read checks again
 	}
 }
 
@@ -82,57 +79,12 @@ func checkFed(g *shard.Generation) error {
 	}
 	from, _ := g.SlowestFeeder()
 	return status.Errorf(codes.Unavailable, "job %s has no rows yet: shard %d has not fed the stage %s; try again, or see `watershed explain %[1]s`",
-		g.Job.Name, from, stageLabel(g.Job))
+		g.Job.Name, from, answer.StageLabel(g.Job))
 }
 
-func stageLabel(j *job.Job) string { return plan.StageLabel(j.Stage().Name, j.Last() == j) }
-
-// toAnswerState is toShardState for rows of the stage that g shows. Those of a later stage reflect no points.
+// toAnswerState is answer.ShardState for rows of the stage that g shows. Those of a later stage reflect no points.
 func toAnswerState(r *replica.Replica, region string, st *shard.State, g *shard.Generation, omitPoints bool) *watershedv1.ShardState {
-	state := toShardState(r, region, st, g, omitPoints || g.Number() > 0)
+	state := answer.ShardState(r, region, st, g, omitPoints || g.Number() > 0)
 	state.Cut = appendCuts(nil, g.Inherited().After(g.Horizon))
 	return state
-}
-
-// toShownState is toShardState for a whole generation: with the times of its rows, and with its stages.
-func toShownState(r *replica.Replica, region string, st *shard.State, g *shard.Generation, omitPoints bool) *watershedv1.ShardState {
-	out := toShardState(r, region, st, g.Result(), omitPoints)
-	for i := 0; i < g.Stages() && g.Stages() > 1; i++ {
-		s := g.Stage(i)
-		from, _ := s.SlowestFeeder()
-		out.Stages = append(out.Stages, &watershedv1.StageState{Name: s.Job.Stage().Name, WatermarkMs: s.Watermark, HorizonMs: s.Horizon, Fed: s.Fed(),
-			WaitsFor: uint32(from)})
-	}
-	return out
-}
-
-func toLeftOutRows(l shard.LeftOut) *regionv1.LeftOutRows {
-	return &regionv1.LeftOutRows{Stage: uint32(l.Stage), Crowded: l.Crowded, Rows: l.Rows, Latest: strings.ToValidUTF8(l.Latest, "?")}
-}
-
-// leftOutWarnings adds up the rows that the leaders of a region's shards have left out.
-func leftOutWarnings(g *shard.Generation, region string, all []*regionv1.LeftOutRows) (warnings []string) {
-	for len(all) > 0 {
-		first, sum := all[0], uint64(0)
-		all = slices.DeleteFunc(all, func(l *regionv1.LeftOutRows) bool {
-			alike := l.GetStage() == first.GetStage() && l.GetCrowded() == first.GetCrowded()
-			if alike {
-				sum += l.GetRows()
-			}
-			return alike
-		})
-		stage := g.Stage(int(first.GetStage()))
-		if stage == nil {
-			continue
-		}
-		what := "rows of the stage " + stageLabel(stage.Job) + " that are left out because an expression fails"
-		if stage.Job.Derived != nil || stage.Job.Having != nil {
-			what = "rows of the stage " + stageLabel(stage.Job) + " that lack a value or are left out because an expression fails"
-		}
-		if first.GetCrowded() {
-			what = fmt.Sprintf("keys that give no rows in a window, because they have more than %d pairs there", rows.MaxPairs)
-		}
-		warnings = append(warnings, fmt.Sprintf("%s: %d, as found in %s; one is %s", what, sum, region, first.GetLatest()))
-	}
-	return warnings
 }

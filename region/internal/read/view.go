@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"context"
@@ -72,7 +72,7 @@ func (v view) compare(st *shard.State) int {
 // await waits a moment for a replica that is behind the view. Its rows would be right, but the next read, at a node that is behind
 // too, could go back to the earlier timeline.
 func (v view) await(ctx context.Context, r *replica.Replica) (at *shard.State, err error) {
-	err = await(ctx, r, knownWithin, func(st *shard.State) bool {
+	err = Await(ctx, r, knownWithin, func(st *shard.State) bool {
 		at = st
 		order := v.compare(st)
 		return order > 0 || v.knownTo(st) && order == 0
@@ -104,7 +104,7 @@ func (s *Server) view(ctx context.Context, name string) (v view, err error) {
 	if s.o.Router.Replica(0).Damage() != nil { // a damaged replica may know no jobs
 		return s.viewElsewhere(name)
 	}
-	err = s.find(ctx, "job", name, func(st *shard.State) bool {
+	err = s.Find(ctx, "job", name, func(st *shard.State) bool {
 		l, only, ok := st.Registry().Resolve(name)
 		v = newView(l, only, st)
 		return ok && v.knownTo(st)

@@ -10,54 +10,6 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// cursorsOver returns the answers of some shards, which have the rows of keys below n between them.
-func cursorsOver(shards, n int) []*cursor {
-	cursors := make([]*cursor, shards)
-	for i := range cursors {
-		cursors[i] = &cursor{parts: make(chan part, n/shards+1)}
-	}
-	rows := make([][]sortedRow, shards)
-	for key := range uint32(n) {
-		i := key * 2654435761 >> 8 % uint32(shards)
-		if rows[i] = append(rows[i], sortedRow{key: binary.BigEndian.AppendUint32(nil, key)}); len(rows[i]) == 16 {
-			cursors[i].parts <- part{rows: rows[i]}
-			rows[i] = nil
-		}
-	}
-	for i, c := range cursors {
-		c.parts <- part{rows: rows[i]}
-		close(c.parts)
-	}
-	return cursors
-}
-
-func TestTheRowsOfManyShardsComeInOrder(t *testing.T) {
-	next := uint32(0)
-	err := inOrder(t.Context(), cursorsOver(100, 5000), func(e sortedRow) error {
-		if key := binary.BigEndian.Uint32(e.key); key != next {
-			return fmt.Errorf("key %d in place of %d", key, next)
-		}
-		next++
-		return nil
-	})
-	if err != nil || next != 5000 {
-		t.Errorf("after %d rows: %v", next, err)
-	}
-}
-
-// BenchmarkMergeShards should grow with no more than the logarithm of the shards.
-func BenchmarkMergeShards(b *testing.B) {
-	for _, shards := range []int{8, 64, 1024} {
-		b.Run(fmt.Sprint("shards=", shards), func(b *testing.B) {
-			cursors := cursorsOver(shards, max(b.N, 10*shards))
-			b.ResetTimer()
-			if err := inOrder(b.Context(), cursors, func(sortedRow) error { return nil }); err != nil {
-				b.Fatal(err)
-			}
-		})
-	}
-}
-
 // scanned is the stream of a table's scan.
 type scanned struct {
 	watershedv1.StateService_ScanTableServer
@@ -70,7 +22,7 @@ func (s *scanned) Send(m *watershedv1.ScanTableResponse) error {
 	return nil
 }
 
-// tableCursorsOver is cursorsOver for a table, whose values are their keys.
+// tableCursorsOver returns the pages of some shards, which have the keys below n between them. Each value is its key.
 func tableCursorsOver(shards, n int) []*tableCursor {
 	cursors := make([]*tableCursor, shards)
 	for i := range cursors {
@@ -98,7 +50,7 @@ func TestTheValuesOfManyShardsComeInOrderUpToTheLimit(t *testing.T) {
 	}
 }
 
-// BenchmarkMergeTables should grow like BenchmarkMergeShards.
+// BenchmarkMergeTables should grow with no more than the logarithm of the shards.
 func BenchmarkMergeTables(b *testing.B) {
 	for _, shards := range []int{8, 64, 1024} {
 		b.Run(fmt.Sprint("shards=", shards), func(b *testing.B) {

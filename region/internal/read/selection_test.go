@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"math"
@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -43,7 +44,7 @@ func TestWrongSelectionsAreRefused(t *testing.T) {
 		"city is given twice":           {Key: []*watershedv1.KeyFilter{city, city}},
 		"NaN is not a valid value":      {Key: []*watershedv1.KeyFilter{nan}},
 		"beyond 64 bits":                {Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Big("99999999999999999999"))}},
-		"the limit is":                  {Seen: make([]*watershedv1.SourcePoint, maxSeen+1)},
+		"the limit is":                  {Seen: make([]*watershedv1.SourcePoint, MaxSeen+1)},
 	} {
 		if _, err := newSelection(minutes, in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
 			t.Errorf("got %v, want InvalidArgument that says %s", err, says)
@@ -175,7 +176,7 @@ func TestColumnsHaveTheirTypesAndSayWhetherTheWindowIsGlobal(t *testing.T) {
 			{Kind: watershedv1.ColumnType_KIND_TIME}, {Kind: watershedv1.ColumnType_KIND_LIST},
 		},
 	}
-	if got := columnsOf(&shard.Generation{Job: j}); !proto.Equal(got, want) || toColumns(minutes).GetGlobal() {
+	if got := answer.ColumnsOf(&shard.Generation{Job: j}); !proto.Equal(got, want) || answer.Columns(minutes).GetGlobal() {
 		t.Errorf("got %v", got)
 	}
 }

@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // maxPlans bounds how often one read is planned, each time with a later timeline.
@@ -48,7 +50,7 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 		case plans == maxPlans:
 			return errBeginAgain
 		}
-		if err := s.syncRegistry(ctx, "which timeline the job has"); err != nil {
+		if err := s.SyncRegistry(ctx, "which timeline the job has"); err != nil {
 			return err
 		}
 	}
@@ -79,7 +81,7 @@ func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error)
 	if scan.GetTop() == 0 {
 		return q, nil
 	}
-	names := toColumns(g.Job).GetValues()
+	names := answer.Columns(g.Job).GetValues()
 	q.by = slices.Index(names, scan.GetBy())
 	if q.by < 0 {
 		return nil, status.Errorf(codes.InvalidArgument, "%q is not a value of job %s, which has %q", scan.GetBy(), g.Job.Name, names)
@@ -107,4 +109,12 @@ func (q *query) rank(out func(sortedRow) error) (each func(sortedRow) error, don
 	}
 	t := &topN{n: int(q.scan.GetTop()), by: q.by, out: out}
 	return t.add, t.flush
+}
+
+// readable fails for a job whose rows no shard keeps.
+func readable(g *shard.Generation) error {
+	if !g.Job.Needs().Owner {
+		return nil
+	}
+	return status.Errorf(codes.FailedPrecondition, "job %s has a fold, whose rows go to its sinks alone; watershed job show says how far it has come", g.Name)
 }

@@ -1,10 +1,9 @@
-package service
+package read
 
 import (
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/rows"
-	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -26,24 +25,4 @@ func appendCuts(texts []string, caveats []rows.Caveat) []string {
 		}
 	}
 	return texts
-}
-
-// caveatWarnings tells of the caveats that the leaders of shards know, unless one of them has counted the rows.
-func caveatWarnings(answers []*regionv1.StandResponse) (warnings []string) {
-	var known, counted uint32
-	for _, a := range answers {
-		known |= a.GetCaveats()
-		if a.GetOverflowed() > 0 {
-			counted |= 1 << rows.TopKCut
-		}
-		if slices.ContainsFunc(a.GetLeftOut(), (*regionv1.LeftOutRows).GetCrowded) {
-			counted |= 1 << rows.PairsCut
-		}
-	}
-	for c := range rows.Caveat(rows.CaveatKinds) {
-		if (known&^counted)&(1<<c) != 0 {
-			warnings = append(warnings, c.String())
-		}
-	}
-	return warnings
 }

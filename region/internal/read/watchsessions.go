@@ -1,10 +1,11 @@
-package service
+package read
 
 import (
 	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/answer"
 )
 
 // sentSession is a session that a watcher was sent.
@@ -60,13 +61,13 @@ func (b *watchBatch) retractParts(r *job.Row) (stale bool) {
 		return stale
 	}
 	for _, part := range list[from:to] {
-		row := toRow(&job.Row{Start: part.start, End: part.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard(), b.name)
+		row := answer.Row(&job.Row{Start: part.start, End: part.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard(), b.name)
 		row.Retracted = true
 		b.push(row)
 		b.own = true
 		delete(b.sent, sentKey{part.end, string(r.Key)})
 	}
-	b.server.bounds.remember.Give(int64(to - from))
+	b.server.remembered.Give(int64(to - from))
 	b.sessions.keep(string(r.Key), slices.Delete(list, from, to))
 	return false
 }

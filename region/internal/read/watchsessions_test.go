@@ -1,17 +1,17 @@
-package service
+package read
 
 import (
 	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -19,7 +19,7 @@ import (
 func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 	var got []string
 	w := watcher("x")
-	w.server = &Server{bounds: newBounds(config.Limits{}, limit.NewSet())}
+	w.server = New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry()})
 	w.segment.job = &job.Job{Window: keyspace.Window{Kind: keyspace.Session, Size: 10}}
 	w.segment.from, w.segment.to = crdt.MinTime, crdt.MaxTime
 	w.send = func(m any) error {

@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"container/heap"
@@ -71,7 +71,7 @@ func (s *Server) merge(ctx context.Context, q *query, each func(sortedRow) error
 
 // inOrder calls each with the rows of all cursors, until ctx ends. A read that has failed has ended it, and has the reason.
 func inOrder(ctx context.Context, cursors []*cursor, each func(sortedRow) error) error {
-	live := cursorHeap[*cursor](slices.DeleteFunc(slices.Clone(cursors), func(c *cursor) bool { return !c.next() }))
+	live := lists.Heap[*cursor](slices.DeleteFunc(slices.Clone(cursors), func(c *cursor) bool { return !c.next() }))
 	for heap.Init(&live); len(live) > 0 && ctx.Err() == nil; {
 		least := live[0]
 		if err := each(least.rows[0]); err != nil {
@@ -85,20 +85,6 @@ func inOrder(ctx context.Context, cursors []*cursor, each func(sortedRow) error)
 		}
 	}
 	return nil
-}
-
-// cursorHeap is a heap.Interface of cursors that have rows, so that finding the next row does not cost by the shards.
-type cursorHeap[C interface{ Before(C) bool }] []C
-
-func (h cursorHeap[C]) Len() int           { return len(h) }
-func (h cursorHeap[C]) Less(i, j int) bool { return h[i].Before(h[j]) }
-func (h cursorHeap[C]) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *cursorHeap[C]) Push(c any)        { *h = append(*h, c.(C)) }
-
-func (h *cursorHeap[C]) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return last
 }
 
 // readOne is merge for a single shard.

@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"google.golang.org/grpc/encoding"
@@ -12,7 +12,8 @@ type encoded []byte
 // codec is gRPC's own codec, which also accepts encoded messages.
 type codec struct{ encoding.CodecV2 }
 
-func newCodec() codec { return codec{encoding.GetCodecV2("proto")} }
+// Codec returns the codec that a gRPC server needs to serve Watch.
+func Codec() encoding.CodecV2 { return codec{encoding.GetCodecV2("proto")} }
 
 // Marshal returns the encoding of v.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {

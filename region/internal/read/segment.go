@@ -1,13 +1,19 @@
-package service
+package read
 
 import (
 	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -33,7 +39,7 @@ func segmentsOf(v view, sel *selection) (list []*segment) {
 			continue
 		}
 		x := &segment{*sel, g.ID, g.Number(), s.After, upTo, newShape(g.Job, sel.job)}
-		if !slices.Equal(g.Job.KeyColumns(), sel.job.KeyColumns()) || selects(g.Job) != selects(sel.job) {
+		if !slices.Equal(g.Job.KeyColumns(), sel.job.KeyColumns()) || answer.Selects(g.Job) != answer.Selects(sel.job) {
 			x.keys = nil
 		}
 		x.job = g.Job
@@ -73,7 +79,7 @@ func (x *segment) wanted(v view, members []crdt.RegionID) flush.Offsets {
 	w := flush.Offsets{}
 	first := v.lineage.Generations[len(v.lineage.Generations)-1].Number == 1
 	for _, p := range x.seen {
-		source := fromSource(p)
+		source := answer.SourceOf(p)
 		if first {
 			w[source] = max(w[source], p.GetOffset())
 			continue
@@ -152,7 +158,7 @@ func (v view) reflects(st *shard.State, alone func(*shard.Generation) *watershed
 // lowerPoints lowers points to those of a generation that serves the windows up to an end, where what it has not read may count in them.
 func lowerPoints(points []*watershedv1.SourcePoint, g *shard.Generation, end int64) {
 	for i := range points {
-		source := fromSource(points[i])
+		source := answer.SourceOf(points[i])
 		for input, in := range g.Job.First().Inputs {
 			if in.Topic != source.Topic {
 				continue
@@ -160,8 +166,27 @@ func lowerPoints(points []*watershedv1.SourcePoint, g *shard.Generation, end int
 			own := source
 			own.Input = uint16(input)
 			if at, ok := g.Point(own); ok && at.Offset < points[i].GetOffset() && !isFinal(g.Job, end, at.Watermark) {
-				points[i] = toPoint(source, at)
+				points[i] = answer.Point(source, at)
 			}
 		}
 	}
+}
+
+// checkRetired fails if a shard lacks windows of a segment whose generation has retired. That had closed them in every region, so this
+// one was added or restored since, and has yet to take them from the others.
+func (x *segment) checkRetired(st *shard.State, v view) error {
+	part, _ := v.lineage.Generation(x.generation)
+	g := x.in(st)
+	if g == nil || x.upTo == crdt.MaxTime || !part.StoppedForGood() || (x.stage == 0 && st.Format < format.Repair) {
+		return nil
+	}
+	if g.Watermark != crdt.MinTime || g.Horizon >= x.upTo {
+		return nil
+	}
+	advice := "try again"
+	if st.Format < format.Repair {
+		advice = "run watershed upgrade"
+	}
+	return status.Errorf(codes.Unavailable, "this region has yet to take the windows of %s from the others: %s, or read --from %s",
+		part.Label(), advice, time.UnixMilli(x.upTo).UTC().Format(time.RFC3339Nano))
 }

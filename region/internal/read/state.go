@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"context"
@@ -9,26 +9,24 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/router"
 )
 
 const (
-	// scanWithin bounds a scan without a deadline: an answer that nobody reads keeps old data from being removed.
-	scanWithin = 10 * time.Minute
+	// ScanWithin bounds a scan without a deadline: an answer that nobody reads keeps old data from being removed.
+	ScanWithin = 10 * time.Minute
 	// MaxGet bounds the rows of one Get.
 	MaxGet = 10_000
 	// maxGetBytes bounds their size, and leaves room for the shard's state.
-	maxGetBytes = maxAnswer / 2
+	maxGetBytes = answer.MaxBytes / 2
 )
 
-// stateService serves reads of rows.
-type stateService struct {
-	watershedv1.UnsafeStateServiceServer
-	*Server
-}
-
-// Get implements the service.
-func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (out *watershedv1.GetResponse, err error) {
+// Get returns the rows of one key.
+func (s *Server) Get(ctx context.Context, in *watershedv1.GetRequest) (out *watershedv1.GetResponse, err error) {
 	by := completeBy(ctx, in.GetSelection().GetComplete())
 	err = s.withQuery(ctx, &watershedv1.ScanRequest{Selection: in.GetSelection()}, func(q *query) (err error) {
 		out, err = s.get(ctx, q, by)
@@ -37,7 +35,7 @@ func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (out 
 	return out, err
 }
 
-func (s stateService) get(ctx context.Context, q *query, by time.Time) (*watershedv1.GetResponse, error) {
+func (s *Server) get(ctx context.Context, q *query, by time.Time) (*watershedv1.GetResponse, error) {
 	if q.sel.keys == nil {
 		return nil, status.Errorf(codes.InvalidArgument, "Get needs every part of the key of job %s: %q", q.sel.job.Name,
 			q.sel.job.KeyNames)
@@ -45,13 +43,13 @@ func (s stateService) get(ctx context.Context, q *query, by time.Time) (*watersh
 	if err := s.awaitComplete(ctx, q, by); err != nil {
 		return nil, err
 	}
-	out := &watershedv1.GetResponse{Columns: toColumns(q.sel.job), Complete: q.scan.GetSelection().GetComplete() != nil}
-	var size page
+	out := &watershedv1.GetResponse{Columns: answer.Columns(q.sel.job), Complete: q.scan.GetSelection().GetComplete() != nil}
+	var size answer.Page
 	states, err := s.merge(ctx, q, func(e sortedRow) error {
 		if len(out.Rows) == MaxGet {
 			return status.Errorf(codes.ResourceExhausted, "the key has more than %d rows: bound the windows, or scan", MaxGet)
 		}
-		if size.add(e.row); size.bytes > maxGetBytes {
+		if size.Add(e.row); size.Bytes > maxGetBytes {
 			return status.Errorf(codes.ResourceExhausted, "the key has more than %d MiB of rows: bound the windows, or scan", maxGetBytes>>20)
 		}
 		out.Rows = append(out.Rows, e.row)
@@ -72,15 +70,15 @@ func (s stateService) get(ctx context.Context, q *query, by time.Time) (*watersh
 	return out, nil
 }
 
-// Scan implements the service.
-func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.StateService_ScanServer) error {
-	ctx, cancel := context.WithTimeout(stream.Context(), scanWithin)
+// Scan sends the selected rows in order, and then what they reflect.
+func (s *Server) Scan(in *watershedv1.ScanRequest, stream watershedv1.StateService_ScanServer) error {
+	ctx, cancel := context.WithTimeout(stream.Context(), ScanWithin)
 	defer cancel()
 	complete := in.GetSelection().GetComplete()
 	by := completeBy(ctx, complete)
 	var sent *watershedv1.Columns // before any shard is asked, so that the client knows that this node answers
 	return s.withQuery(ctx, in, func(q *query) error {
-		switch columns := toColumns(q.sel.job); {
+		switch columns := answer.Columns(q.sel.job); {
 		case sent == nil:
 			sent = columns
 			first := &watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Columns{Columns: columns}, Complete: complete != nil}
@@ -98,27 +96,27 @@ func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.State
 }
 
 // scan sends what follows the columns.
-func (s stateService) scan(ctx context.Context, q *query, stream watershedv1.StateService_ScanServer) error {
+func (s *Server) scan(ctx context.Context, q *query, stream watershedv1.StateService_ScanServer) error {
 	place, err := s.o.Readers.Admit(ctx, len(q.shards))
 	if err != nil {
 		return err
 	}
 	defer place.Release()
 	var batch []*watershedv1.Row
-	var size page
+	var size answer.Page
 	flush := func() error {
 		if len(batch) == 0 {
 			return nil
 		}
 		rows := &watershedv1.Rows{Rows: batch}
-		batch, size = nil, page{}
+		batch, size = nil, answer.Page{}
 		return place.Send(func() error {
 			return stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Rows{Rows: rows}})
 		})
 	}
 	each, done := q.rank(func(e sortedRow) error {
 		batch = append(batch, e.row)
-		if size.add(e.row); len(batch) < batchRows && !size.full() {
+		if size.Add(e.row); len(batch) < BatchRows && !size.Full() {
 			return nil
 		}
 		return flush()
@@ -148,4 +146,28 @@ func endScan(stream watershedv1.StateService_ScanServer, states []*watershedv1.S
 		}
 	}
 	return stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Summary{Summary: summary}})
+}
+
+// Shard answers another node of the region, which merges a scan, from a replica here.
+func (s *Server) Shard(r *replica.Replica, in *regionv1.ReadRequest, stream regionv1.ShardService_ReadServer) error {
+	ctx, cancel := context.WithTimeout(stream.Context(), ScanWithin)
+	defer cancel()
+	err := s.withQuery(ctx, in.GetScan(), func(q *query) error {
+		if !q.sel.local {
+			if err := s.prepareLinearizable(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.Witness(ctx)) }); err != nil {
+				return err
+			}
+		}
+		return s.readHere(ctx, r, q, func(p part) error {
+			m := &regionv1.ReadResponse{State: p.state}
+			for _, e := range p.rows {
+				m.Rows, m.Keys = append(m.Rows, e.row), append(m.Keys, e.key)
+			}
+			return stream.Send(m)
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return stream.Send(&regionv1.ReadResponse{End: true})
 }

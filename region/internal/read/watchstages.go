@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"maps"
@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -21,7 +22,7 @@ func watchable(j *job.Job) error {
 	if !j.Needs().Pairs {
 		return nil
 	}
-	return status.Errorf(codes.InvalidArgument, "the stage %s is a join, which can't be watched: watch the stage after it, or the job", stageLabel(j))
+	return status.Errorf(codes.InvalidArgument, "the stage %s is a join, which can't be watched: watch the stage after it, or the job", answer.StageLabel(j))
 }
 
 // noteEmptied remembers the rows that may have vanished with a deleted slot. f.mu is held.

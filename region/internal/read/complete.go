@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/workflow"
@@ -38,7 +39,7 @@ const (
 
 // completeBy returns until when a read that begins now waits for the records that make it complete.
 func completeBy(ctx context.Context, c *watershedv1.Completeness) time.Time {
-	wait := scanWithin
+	wait := ScanWithin
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
 		wait = min(wait, left-min(left/10, tellWithin))
@@ -112,7 +113,7 @@ func (s *Server) awaitComplete(ctx context.Context, q *query, by time.Time) erro
 
 func (s *Server) newCompletion(q *query, in *watershedv1.Completeness) (*completion, error) {
 	c := &completion{Server: s, q: q, to: in.GetToMs()}
-	all := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })
+	all := lists.Map(s.o.Workflows.Holders(), func(r config.Region) string { return r.Name })
 	if other, ok := lists.Find(in.GetRegions(), func(name string) bool { return !slices.Contains(all, name) }); ok {
 		return nil, status.Errorf(codes.InvalidArgument, "%.64q is not a region with data, which %s are", other, strings.Join(all, ", "))
 	}
@@ -132,7 +133,7 @@ func (s *Server) newCompletion(q *query, in *watershedv1.Completeness) (*complet
 // look asks the pending shards for their points, and keeps those that lack records. It returns the regions of these records, and
 // one reason for each.
 func (c *completion) look(ctx context.Context) (lacking []*regionEnds, why []string) {
-	answers := workflow.Each(c.pending, askAtOnce, func(p shardSegment) (router.Progress, error) {
+	answers := workflow.Each(c.pending, AskAtOnce, func(p shardSegment) (router.Progress, error) {
 		return c.o.Router.Points(ctx, p.shard, p.generation)
 	})
 	var pending []shardSegment
@@ -229,7 +230,7 @@ func (c *completion) askEnds(ctx context.Context, regions []*regionEnds) bool {
 	}
 	slices.Sort(topics)
 	topics = slices.Compact(topics)
-	ctx, cancel := withHalfTimeout(ctx, endsWithin)
+	ctx, cancel := answer.WithHalfTimeout(ctx, endsWithin)
 	defer cancel()
 	var asking sync.WaitGroup
 	for _, r := range due {
@@ -238,7 +239,7 @@ func (c *completion) askEnds(ctx context.Context, regions []*regionEnds) bool {
 			if time.Now().UnixMilli() < c.to {
 				r.silent = "may still get records, since that time is in the future"
 			} else {
-				r.hear(workflow.AtRegion(ctx, c.Workflows, in.Region, in, watershedv1.ClusterServiceClient.Sources, c.ownEnds))
+				r.hear(workflow.AtRegion(ctx, c.o.Workflows, in.Region, in, watershedv1.ClusterServiceClient.Sources, c.OwnEnds))
 			}
 			r.asked = time.Now()
 		})
@@ -248,8 +249,8 @@ func (c *completion) askEnds(ctx context.Context, regions []*regionEnds) bool {
 }
 
 // hear notes a region's answer. Each answer covers all that the logs had when the call began, so the least end counts.
-func (r *regionEnds) hear(answer *watershedv1.SourcesResponse, err error) {
-	switch of := answer.GetRegions(); {
+func (r *regionEnds) hear(told *watershedv1.SourcesResponse, err error) {
+	switch of := told.GetRegions(); {
 	case err != nil:
 		r.silent = "does not say where its logs end: " + status.Convert(err).Message()
 	case len(of) == 0 || of[0].GetEnds() == nil:
@@ -257,22 +258,22 @@ func (r *regionEnds) hear(answer *watershedv1.SourcesResponse, err error) {
 	default:
 		ends := map[crdt.Source]int64{}
 		for _, p := range of[0].GetEnds().GetLogs() {
-			end, known := r.ends[fromSource(p)]
+			end, known := r.ends[answer.SourceOf(p)]
 			if !known || p.GetOffset() < end {
 				end = p.GetOffset()
 			}
-			ends[fromSource(p)] = end
+			ends[answer.SourceOf(p)] = end
 		}
 		r.ends = ends
 	}
 }
 
-// ownEnds answers a SourcesRequest with ends_of.
-func (s *Server) ownEnds(ctx context.Context, in *watershedv1.SourcesRequest) (*watershedv1.SourcesResponse, error) {
+// OwnEnds answers a SourcesRequest with ends_of.
+func (s *Server) OwnEnds(ctx context.Context, in *watershedv1.SourcesRequest) (*watershedv1.SourcesResponse, error) {
 	if n := len(in.GetEndsOf()); n > maxEndsOf {
 		return nil, status.Errorf(codes.InvalidArgument, "the ends of %d topics are asked for, the limit is %d", n, maxEndsOf)
 	}
-	if err := s.syncRegistry(ctx, "which logs have stopped"); err != nil {
+	if err := s.SyncRegistry(ctx, "which logs have stopped"); err != nil {
 		return nil, err
 	}
 	ends, err := s.o.Coordinator.Ends(ctx, in.GetEndsOf())

@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"fmt"
@@ -7,12 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/shard"
@@ -91,7 +92,7 @@ func TestWatchersShareAMessage(t *testing.T) {
 	ws := make([]*watch, len(sent))
 	for i := range ws {
 		ws[i] = watcher("x")
-		ws[i].server = &Server{bounds: newBounds(config.Limits{}, limit.NewSet())}
+		ws[i].server = New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry()})
 		ws[i].segment.job = &job.Job{}
 		ws[i].segment.from, ws[i].segment.to = crdt.MinTime, crdt.MaxTime
 		ws[i].send = func(m any) error { sent[i] = m; return nil }
@@ -116,7 +117,7 @@ func TestWatchersShareAMessage(t *testing.T) {
 		}
 	}
 	var m watershedv1.WatchResponse
-	data, err := newCodec().Marshal(first)
+	data, err := Codec().Marshal(first)
 	if err != nil || proto.Unmarshal(data.Materialize(), &m) != nil || len(m.GetRows()) != 1 ||
 		m.GetRows()[0].GetRevision() != 7 || m.GetRows()[0].GetShard() != 3 {
 		t.Errorf("sent: %v", &m)
@@ -181,16 +182,16 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 	for name, apart := range map[string]bool{"shared": false, "own": true} {
 		b.Run(name, func(b *testing.B) {
 			w := watcher("x")
-			w.server = &Server{bounds: newBounds(config.Limits{}, limit.NewSet())}
+			w.server = New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry()})
 			w.segment.job, w.segment.from, w.segment.to = &job.Job{}, crdt.MinTime, crdt.MaxTime
 			w.send = func(m any) error {
-				_, err := newCodec().Marshal(m)
+				_, err := Codec().Marshal(m)
 				return err
 			}
 			row := &job.Row{Key: []byte("x"), KeyValues: []crdt.Value{crdt.Text("x")}, Values: []crdt.Value{crdt.Int(7), crdt.Text("note")}}
 			state := &watershedv1.ShardState{Shard: 3}
 			for p := range int32(8) { // partitions: points are most of a message
-				state.Points = append(state.Points, toPoint(crdt.Source{Topic: "rides", Region: "us-east", Partition: p}, crdt.Point{Offset: 1 << 20}))
+				state.Points = append(state.Points, answer.Point(crdt.Source{Topic: "rides", Region: "us-east", Partition: p}, crdt.Point{Offset: 1 << 20}))
 			}
 			t := &changes{g: &shard.Generation{}, state: state, rows: []*job.Row{row}}
 			b.ReportAllocs()

@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"cmp"
@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -179,7 +180,7 @@ func (t *changes) reflects(omitPoints bool) *watershedv1.ShardState {
 // shown returns the rows as they are sent. Nobody may modify them.
 func (t *changes) shown() []*watershedv1.Row {
 	t.converting.Do(func() {
-		t.as = lists.Map(t.rows, func(r *job.Row) *watershedv1.Row { return toRow(r, t.state.GetShard(), t.name) })
+		t.as = lists.Map(t.rows, func(r *job.Row) *watershedv1.Row { return answer.Row(r, t.state.GetShard(), t.name) })
 	})
 	return t.as
 }

@@ -1,4 +1,4 @@
-package service
+package read
 
 import (
 	"cmp"
@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -33,11 +34,11 @@ const (
 	wholeWithin = 5 * time.Second
 )
 
-// Watch implements the service. Whatever the consistency, rows come from this node's replicas, or from another node's for
+// Watch sends rows as they change. Whatever the consistency, rows come from this node's replicas, or from another node's for
 // shards without a replica here. If a row changes again before it was sent, only the last change is sent.
 //
 // A watch ends when its timeline changes, and the client begins again.
-func (s stateService) Watch(in *watershedv1.WatchRequest, stream watershedv1.StateService_WatchServer) error {
+func (s *Server) Watch(in *watershedv1.WatchRequest, stream watershedv1.StateService_WatchServer) error {
 	ctx := stream.Context()
 	if in.GetSelection().GetComplete() != nil {
 		return status.Error(codes.InvalidArgument, "a watch is never complete: use Get or Scan")
@@ -60,7 +61,7 @@ func (s stateService) Watch(in *watershedv1.WatchRequest, stream watershedv1.Sta
 }
 
 // watchShards watches each segment of a query in each of its shards.
-func (s stateService) watchShards(ctx context.Context, q *query, only []keyspace.ShardID, h *header) error {
+func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.ShardID, h *header) error {
 	shards, ctx := errgroup.WithContext(ctx)
 	waiting := 0
 	begun := make(chan struct{}, len(q.shards)*len(q.segments))
@@ -70,7 +71,7 @@ func (s stateService) watchShards(ctx context.Context, q *query, only []keyspace
 		case here != nil && here.Damage() == nil:
 			for _, x := range q.segments {
 				waiting++
-				w := newWatch(s.Server, here, q.view, x, func(m any) error { return h.follow(ctx, m) })
+				w := newWatch(s, here, q.view, x, func(m any) error { return h.follow(ctx, m) })
 				shards.Go(func() error { return w.run(ctx, begun) })
 			}
 		case only != nil:
@@ -88,7 +89,7 @@ func (s stateService) watchShards(ctx context.Context, q *query, only []keyspace
 				return err
 			}
 		}
-		return h.send(toColumns(q.sel.job))
+		return h.send(answer.Columns(q.sel.job))
 	})
 	return shards.Wait()
 }
@@ -317,12 +318,12 @@ func (w *watch) expire(g *shard.Generation) {
 	if len(w.sent) < before {
 		w.sessions.expire(g.Horizon)
 	}
-	w.server.bounds.remember.Give(int64(before - len(w.sent)))
+	w.server.remembered.Give(int64(before - len(w.sent)))
 }
 
 // forget frees the memory of sent rows. From then on every hidden row that changes is retracted, whether it was sent or not.
 func (w *watch) forget() {
-	w.server.bounds.remember.Give(int64(len(w.sent)))
+	w.server.remembered.Give(int64(len(w.sent)))
 	w.sent, w.sessions = nil, nil
 }
 
@@ -330,7 +331,7 @@ func (w *watch) forget() {
 func (w *watch) remember(k sentKey) {
 	switch _, known := w.sent[k]; {
 	case w.sent == nil || known:
-	case len(w.sent) >= maxSent || w.server.bounds.remember.Take(1) != nil:
+	case len(w.sent) >= maxSent || w.server.remembered.Take(1) != nil:
 		w.forget()
 	default:
 		w.sent[k] = struct{}{}
@@ -346,7 +347,7 @@ type watchBatch struct {
 	of    *changes // the changes that shared rows come from; nil if there are none
 	own   bool     // there is a row that does not come from them
 	rows  []*watershedv1.Row
-	size  page // of rows
+	size  answer.Page // of rows
 }
 
 // add adds a row that only this watcher gets.
@@ -365,21 +366,21 @@ func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
 		return b.ctx.Err()
 	}
 	if row == nil || r.Hidden || b.segment.shape != nil {
-		row, b.own = toRow(r, b.state.GetShard(), b.name), true
+		row, b.own = answer.Row(r, b.state.GetShard(), b.name), true
 	}
 	switch {
 	case r.Hidden:
 		row.Retracted, row.Values = true, nil
 		if known {
 			delete(b.sent, k)
-			b.server.bounds.remember.Give(1)
+			b.server.remembered.Give(1)
 		}
 	default:
 		if b.remember(k); b.sent != nil && b.segment.job.Window.Kind == keyspace.Session {
 			b.sessions.add(r)
 		}
 	}
-	if b.push(row); len(b.rows) < batchRows && !b.size.full() {
+	if b.push(row); len(b.rows) < BatchRows && !b.size.Full() {
 		return b.ctx.Err()
 	}
 	return b.flush()
@@ -387,7 +388,7 @@ func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
 
 func (b *watchBatch) push(row *watershedv1.Row) {
 	b.rows = append(b.rows, row)
-	b.size.add(row)
+	b.size.Add(row)
 }
 
 func (b *watchBatch) flush() error {
@@ -395,7 +396,7 @@ func (b *watchBatch) flush() error {
 		return nil
 	}
 	rows := b.rows
-	b.rows, b.size = nil, page{}
+	b.rows, b.size = nil, answer.Page{}
 	if b.of != nil && !b.own && len(rows) == len(b.of.rows) {
 		m, err := b.of.message(b.segment.omitPoints)
 		if err != nil {

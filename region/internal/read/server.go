@@ -1,0 +1,51 @@
+package read
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/workflow"
+)
+
+// Options configures a Server.
+type Options struct {
+	Deployment  string
+	Region      string
+	Router      *router.Router
+	Conns       *router.Conns
+	Coordinator *coordinator.Coordinator
+	Workflows   *workflow.Runner
+	Readers     *limit.Readers
+	Bounds      *limit.Set // exports the bounds of watches
+	Registerer  prometheus.Registerer
+}
+
+// Server answers the reads that come to one node.
+type Server struct {
+	o          Options
+	feeds      feeds
+	wholes     chan struct{} // held by watchers that read all rows
+	remembered *limit.Limit  // the sent rows of all watchers
+	waited     *prometheus.CounterVec
+}
+
+// New returns a Server. It needs no stop, since all its work ends with the calls.
+func New(o Options) *Server {
+	s := &Server{
+		o:          o,
+		wholes:     make(chan struct{}, maxWholes),
+		remembered: o.Bounds.Add(limit.New("watched_rows", "rows", maxRemembered, time.Second)),
+		waited: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "watershed_read_flushes_total", Help: "Reads of a shard that waited for a worker's flush, by whether it came in time.",
+		}, []string{"came"}),
+	}
+	s.waited.WithLabelValues("true")
+	s.waited.WithLabelValues("false")
+	o.Registerer.MustRegister(s.waited)
+	o.Bounds.Show("whole_watches", func() int64 { return maxWholes }, func() int64 { return int64(len(s.wholes)) }, nil)
+	return s
+}
