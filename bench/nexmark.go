@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/watershed-db/watershed/bench/nexmark"
+	"github.com/watershed-db/watershed/jepsen/nexmark"
 )
 
 const (

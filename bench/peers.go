@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/watershed-db/watershed/bench/nexmark"
 	"github.com/watershed-db/watershed/bench/peers"
 	"github.com/watershed-db/watershed/internal/lists"
 	broker "github.com/watershed-db/watershed/jepsen/kafka"
+	"github.com/watershed-db/watershed/jepsen/nexmark"
 )
 
 // comparison is a run of `bench peers`.

@@ -7,7 +7,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/zeebo/xxh3"
 
-	"github.com/watershed-db/watershed/bench/nexmark"
+	"github.com/watershed-db/watershed/jepsen/nexmark"
 )
 
 // Form says how the records of a topic make rows.

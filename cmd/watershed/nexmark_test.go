@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/bench/nexmark"
 	"github.com/watershed-db/watershed/internal/leftout"
+	"github.com/watershed-db/watershed/jepsen/nexmark"
 )
 
 // nexmarkEvents returns half a minute of events, with labels that change. All have one timestamp, as the records of files do.
@@ -72,7 +72,7 @@ func TestEveryNexmarkQueryGivesTheRowsOfSQLite(t *testing.T) {
 		dir := nexmarkFiles(t, events, c.regions, c.delay)
 		for i, q := range nexmark.Queries() {
 			t.Run(c.name+"/"+q.Name, func(t *testing.T) {
-				args := []string{"run", "--strict", "--job", "../../bench/nexmark/queries/" + q.Name + ".sql", "--record-time", logged.Format(time.RFC3339)}
+				args := []string{"run", "--strict", "--job", "../../jepsen/nexmark/queries/" + q.Name + ".sql", "--record-time", logged.Format(time.RFC3339)}
 				for _, topic := range q.Topics() {
 					for _, region := range c.regions {
 						args = append(args, "--input", fmt.Sprintf("%s/%s=%s", region, topic, filepath.Join(dir, region+"-"+topic)))

@@ -235,9 +235,9 @@ var may = map[string][]string{
 	"jepsen/cases":    {"jepsen/oracle"},
 	"jepsen/e2e":      {"proto", "region/shard", "jepsen/cases", "jepsen/internal", "jepsen/oracle"},
 	// Workloads and faults know nothing of each other: they meet in the journal.
-	"jepsen/internal": {"bench/nexmark", "crdt", "crdt/table", "failover/drill", "failover/workload", "internal/objects", "internal/secure", "jepsen/child", "jepsen/oracle",
+	"jepsen/internal": {"jepsen/nexmark", "crdt", "crdt/table", "failover/drill", "failover/workload", "internal/objects", "internal/secure", "jepsen/child", "jepsen/oracle",
 		"jepsen/iceberg", "jepsen/port", "jepsen/pulsar", "jepsen/valkey", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
-	"jepsen/internal/workload": {"bench/nexmark", "failover/drill", "jepsen/internal", "jepsen/oracle", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
+	"jepsen/internal/workload": {"jepsen/nexmark", "failover/drill", "jepsen/internal", "jepsen/oracle", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
 	"jepsen/internal/nemesis":  {"jepsen/internal", "proto", "proto/client"},
 	"jepsen/internal/play": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/workload", "jepsen/kafka", "jepsen/port",
 		"jepsen/iceberg", "jepsen/postgres", "jepsen/pulsar", "jepsen/s3", "jepsen/valkey", "log", "proto", "proto/client"},
@@ -247,9 +247,9 @@ var may = map[string][]string{
 
 	"examples/api":        {"proto", "proto/client"},
 	"examples/processors": {"processor/sdk/go"},
-	"bench/nexmark":       {},
-	"bench/peers":         {"bench/nexmark", "jepsen/child"},
-	"bench":               {"bench/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/kafka", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey"},
+	"jepsen/nexmark":      {},
+	"bench/peers":         {"jepsen/nexmark", "jepsen/child"},
+	"bench":               {"jepsen/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/kafka", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

@@ -11,7 +11,7 @@ var levels = [][]string{
 	{"internal"},
 	{"crdt"},
 	{"keyspace", "log", "proto"},
-	{"processor", "failover", "bench/nexmark"},
+	{"processor", "failover"},
 	{"region", "jepsen"},
 	{"cmd", "bench", "deploy", "examples"},
 }
@@ -19,13 +19,11 @@ var levels = [][]string{
 // levelOf returns the folder of the picture that holds a package, and its level.
 func levelOf(t *testing.T, pkg string) (string, int) {
 	top, _, _ := strings.Cut(pkg, "/")
-	for _, folder := range []string{pkg, top} {
-		if i := slices.IndexFunc(levels, func(l []string) bool { return slices.Contains(l, folder) }); i >= 0 {
-			return folder, i
-		}
+	level := slices.IndexFunc(levels, func(l []string) bool { return slices.Contains(l, top) })
+	if level < 0 {
+		t.Fatalf("%s is in no folder of the picture", pkg)
 	}
-	t.Fatalf("%s is in no folder of the picture", pkg)
-	return "", 0
+	return top, level
 }
 
 func TestNoImportRunsUpwardBetweenFolders(t *testing.T) {

@@ -179,7 +179,7 @@ func TestViewsThatDoubleEachOtherAreRefused(t *testing.T) {
 }
 
 func TestEveryQueryOfNEXMarkCanBeApplied(t *testing.T) {
-	names, _ := filepath.Glob(root + "bench/nexmark/queries/*.sql")
+	names, _ := filepath.Glob(root + "jepsen/nexmark/queries/*.sql")
 	if len(names) != 23 {
 		t.Fatalf("%d queries", len(names))
 	}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 
-	"github.com/watershed-db/watershed/bench/nexmark"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/jepsen/nexmark"
 	"github.com/watershed-db/watershed/jepsen/versions"
 )
 

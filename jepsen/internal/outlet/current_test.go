@@ -3,7 +3,7 @@ package outlet
 import (
 	"testing"
 
-	"github.com/watershed-db/watershed/bench/nexmark"
+	"github.com/watershed-db/watershed/jepsen/nexmark"
 )
 
 func TestRowsThatAreWrongMissingOrRepeatedAreFound(t *testing.T) {

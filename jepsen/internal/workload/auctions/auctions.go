@@ -13,13 +13,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/watershed-db/watershed/bench/nexmark"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/jepsen/nexmark"
 	"github.com/watershed-db/watershed/proto/client"
 )
 

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/watershed-db/watershed/bench/nexmark"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
+	"github.com/watershed-db/watershed/jepsen/nexmark"
 )
 
 type order struct {
