@@ -173,7 +173,7 @@ var (
 func plainName(name string) string {
 	name = strings.Trim(oddLetters.ReplaceAllString(name, "_"), "_")
 	name = name[:min(len(name), 40)]
-	if slices.Contains(reserved, name) || scalar.Field(name) != name {
+	if slices.Contains(reserved, name) || !scalar.IsPlain(name) {
 		return strings.TrimSuffix("the_"+name, "_")
 	}
 	return name

@@ -78,7 +78,7 @@ func (s *source) byMicros(call sql.Call) sql.Call {
 		return call
 	}
 	by := &column{Expr: scalar.Row(scalar.Pack(at.Expr), s.find(sql.Name{Written: "$offset"}).Expr)}
-	present := &column{Expr: scalar.Expr{Text: "!isnull(" + x.Text + ")", Type: scalar.Type{Kind: scalar.Bool}}}
+	present := &column{Expr: scalar.Not(scalar.IsNull(x))}
 	call.Name = name
 	call.Args = []sql.Expr{call.Args[0], by.at(call.Pos)}
 	call.Filter = both(call.Filter, present.at(call.Pos)) // first and last skip null

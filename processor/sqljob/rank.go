@@ -48,7 +48,7 @@ func (b *binder) over(call *sql.Call) *ranking {
 	for i := range r.order {
 		r.order[i].Expr = b.bind(r.order[i].Expr)
 	}
-	r.place = &column{Expr: scalar.Expr{Text: "1", Type: scalar.Type{Kind: scalar.Int}}, name: call.Name, notNull: true}
+	r.place = &column{Expr: scalar.Whole(1).As(bigint), name: call.Name, notNull: true}
 	return r
 }
 
@@ -192,11 +192,11 @@ func (r *ranking) addTo(row *row) error {
 		values = append(values, by)
 	}
 	if values == nil {
-		values = []scalar.Expr{{Text: "true"}}
+		values = []scalar.Expr{scalar.True}
 	}
 	name := r.add(row, "best", r.aggregate(row.stage, scalar.Row(values...), by, greatest))
 	for i, c := range used {
-		c.Expr = scalar.Item(name, i, len(values), c.Type)
+		c.Expr = scalar.Item(untyped(name), i, len(values), c.Type)
 		if !r.explodes() {
 			c.Expr = scalar.Typed(c.Expr)
 		}
@@ -207,9 +207,10 @@ func (r *ranking) addTo(row *row) error {
 	switch {
 	case counted: // rows that tie have the place of the first of them
 		places := r.add(row, "places", r.aggregate(row.stage, by, by, greatest))
-		r.place.Text = "index_of(" + places + ", " + scalar.Item(name, len(used), len(values), scalar.Type{}).Text + ") + 1"
+		own := scalar.Item(untyped(name), len(used), len(values), scalar.Type{})
+		r.place.Expr = scalar.Infix(scalar.Call("index_of", bigint, untyped(places), own), "+", scalar.Whole(1), bigint)
 	case r.n > 1:
-		r.place.Text = "$rank"
+		r.place.Expr = scalar.Field(bigint, "$rank")
 	}
 	return nil
 }
@@ -217,9 +218,9 @@ func (r *ranking) addTo(row *row) error {
 // add adds an aggregate to a row, and returns its name.
 func (r *ranking) add(row *row, stem string, a scalar.Aggregate) string {
 	name := row.freeName(stem)
-	n := text(r.call, name, a.String())
-	if r.where.Text != "" {
-		n = mapping(r.call, name, text(r.call, "of", a.String()), text(row.counts, "where", r.where.Text))
+	n := formula(r.call, name, a.Call())
+	if !r.where.IsZero() {
+		n = mapping(r.call, name, formula(r.call, "of", a.Call()), formula(row.counts, "where", r.where))
 	}
 	row.aggregates = append(row.aggregates, member{node: n, of: r.call})
 	if r.explodes() {
@@ -236,10 +237,10 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 		}
 		return scalar.Aggregate{Name: least, Args: args}
 	}
-	n := scalar.Expr{Text: strconv.Itoa(r.n)}
+	n := scalar.Whole(int64(r.n))
 	switch {
 	case r.ties():
-		return either("topn", "bottomn", x, by, n, scalar.Expr{Text: `"ties"`})
+		return either("topn", "bottomn", x, by, n, scalar.Quoted("ties"))
 	case r.n > 1:
 		return either("topn", "bottomn", x, by, n)
 	case len(r.order) == 1 && s.in.isEventTime(r.order[0].Expr) && hasMicros(r.order[0].Expr): // first and last go by milliseconds
@@ -247,7 +248,7 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 	case len(r.order) == 1 && s.in.isEventTime(r.order[0].Expr):
 		return either("last", "first", x)
 	case len(r.order) == 1 && s.version >= scalar.Corrected && s.in.before != nil && wasEventTime(r.order[0].Expr):
-		by = scalar.Row(by, scalar.Expr{Text: "$order"}) // equal times go by the order of the records, as in the first stage
+		by = scalar.Row(by, untyped("$order")) // equal times go by the order of the records, as in the first stage
 	}
 	return either("argmax", "argmin", by, x)
 }
@@ -284,7 +285,7 @@ func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 		x, ok := terms[i], true
 		// Null is the least of all values.
 		if nullsFirst := o.SaysNulls && o.NullsFirst; nullsFirst == greatest && !s.neverNull(o.Expr) {
-			parts = append(parts, scalar.Expr{Text: "isnull(" + x.Text + ")"})
+			parts = append(parts, scalar.IsNull(x))
 		}
 		if o.Descending != greatest {
 			x, ok = scalar.Reversed(x)

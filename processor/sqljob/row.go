@@ -88,7 +88,7 @@ func (r *row) addKeys(groups []sql.Expr) error {
 
 func addMember(v scalar.Version, to *[]member, item sql.Item, scope scalar.Scope) error {
 	x, err := v.Translate(item.Expr, scalar.Type{}, scope)
-	n := text(item.Expr, item.As.Text, x.Text)
+	n := formula(item.Expr, item.As.Text, x)
 	n.nameAt = item.As.Pos
 	*to = append(*to, member{n, item.Expr, x.Type, true})
 	return err
@@ -105,9 +105,9 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	if err != nil {
 		return err
 	}
-	n := text(call, as.Text, a.String())
-	if a.Where != "" {
-		n = mapping(call, as.Text, text(call, "of", a.String()), text(cmp.Or[sql.Expr](call.Filter, call), "where", a.Where))
+	n := formula(call, as.Text, a.Call())
+	if !a.Where.IsZero() {
+		n = mapping(call, as.Text, formula(call, "of", a.Call()), formula(cmp.Or[sql.Expr](call.Filter, call), "where", a.Where))
 	}
 	if a.Name == "quantile" && r.version >= scalar.Corrected {
 		least, most := scalar.Extremes(call)
@@ -115,8 +115,8 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	}
 	if as.Text == "" {
 		stem := a.Name
-		if len(a.Args) > 0 && shortName.MatchString(a.Args[0].Text) {
-			stem += "_" + strings.ReplaceAll(a.Args[0].Text, ".", "_")
+		if len(a.Args) > 0 && shortName.MatchString(a.Args[0].String()) {
+			stem += "_" + strings.ReplaceAll(a.Args[0].String(), ".", "_")
 		}
 		n.name = r.freeName(stem)
 	} else {
@@ -160,7 +160,7 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 	}
 	_, constant := e.(*sql.Literal) // its type comes from its context, even if it is grouped by
 	if i := slices.IndexFunc(members, is); i >= 0 && !constant {
-		x := scalar.Expr{Text: scalar.Field(members[i].name), Type: members[i].typ}
+		x := scalar.Field(members[i].typ, members[i].name)
 		if slices.ContainsFunc(r.keys, is) {
 			x = r.version.OfKey(x)
 		}
@@ -206,7 +206,7 @@ func (r *row) write() error {
 
 // keyNode returns a source's key. It is a list if each member is a field under its own name. A field of CSV may lose its type in a list.
 func (s *source) keyNode(at sql.Node, members []*node) *node {
-	if slices.ContainsFunc(members, func(m *node) bool { return m.value != s.reference(m.name) || s.format == "csv" }) {
+	if slices.ContainsFunc(members, func(m *node) bool { return !m.expr.Equal(s.reference(m.name)) || s.format == "csv" }) {
 		return mapping(at, "key", members...)
 	}
 	return list(at, "key", lists.Map(members, func(m *node) *node { return text(m, "", m.name) })...)

@@ -110,7 +110,7 @@ func (s *stage) findKey(on []sql.Expr) ([]sql.Expr, error) {
 		for _, c := range side.in.key {
 			at := slices.IndexFunc(key, func(e sql.Expr) bool {
 				pair, _ := j.pair(e)
-				return columnOf(pair[i]) != nil && columnOf(pair[i]).Text == c.Text
+				return columnOf(pair[i]) != nil && columnOf(pair[i]).Equal(c.Expr)
 			})
 			if at < 0 {
 				return nil, sql.Errorf(j, sql.Unsupported, "an equality for each column of its PRIMARY KEY", "the join does not say which %s of the table %s it reads",

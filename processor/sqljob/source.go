@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -67,6 +66,14 @@ const (
 	watermarkExample = "WATERMARK FOR ts AS ts - INTERVAL '5' SECOND"
 )
 
+var (
+	bigint    = scalar.Type{Kind: scalar.Int}
+	timestamp = scalar.Type{Kind: scalar.Time}
+)
+
+// untyped returns the expression that reads a field of any type.
+func untyped(path ...string) scalar.Expr { return scalar.Field(scalar.Type{Kind: scalar.Any}, path...) }
+
 // typeNames has the name in a job file of each type without parameters.
 var typeNames = map[scalar.Kind]string{scalar.Bool: "bool", scalar.Int: "int", scalar.Float: "float", scalar.Text: "text"}
 
@@ -108,7 +115,7 @@ func (s *source) declareGiven() {
 		return
 	}
 	for _, n := range process.part("gives").parts {
-		c := &column{Expr: scalar.Expr{Text: s.path(n.name), Type: scalar.Type{Kind: scalar.Any}}, name: n.name, source: s, field: n.name, given: true}
+		c := &column{Expr: s.path(n.name), name: n.name, source: s, field: n.name, given: true}
 		for kind, name := range typeNames {
 			if name == n.value {
 				c.Type.Kind = kind
@@ -160,7 +167,7 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 		}
 		return c, nil
 	}
-	name, c := typeNames[t.Kind], &column{Expr: scalar.Expr{Text: s.reference(field), Type: t}, field: field}
+	name, c := typeNames[t.Kind], &column{Expr: s.reference(field).As(t), field: field}
 	switch {
 	case t.Kind == scalar.Decimal && len(def.Type.Args) > 0:
 		name = fmt.Sprintf("decimal(%d,%d)", def.Type.Args[0], t.Scale)
@@ -187,32 +194,32 @@ func (s *source) appendTo(empty, part *node) {
 }
 
 // reference returns the expression that reads a field of the records' values.
-func (s *source) reference(field string) string {
+func (s *source) reference(field string) scalar.Expr {
 	if s.format == "csv" {
 		return s.path(field)
 	}
 	return s.path(strings.Split(field, ".")...)
 }
 
-func (s *source) path(names ...string) string { return scalar.Field(slices.Concat(s.prefix, names)...) }
+func (s *source) path(names ...string) scalar.Expr { return untyped(slices.Concat(s.prefix, names)...) }
 
 // timeColumn returns the column of a field that holds times, which are written as the options say.
 func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
-	c := &column{Expr: scalar.Expr{Type: scalar.Type{Kind: scalar.Time}}, field: field}
-	function, arguments := "timestamp", []string{s.reference(field)}
+	c := &column{Expr: scalar.Expr{Type: timestamp}, field: field}
+	function, arguments := "timestamp", []scalar.Expr{s.reference(field)}
 	unit, layout, zone := s.clock.part("unit"), s.clock.part("layout"), s.clock.part("zone")
 	switch own, sure := s.debeziumUnit(def); {
 	case sure:
-		arguments = append(arguments, strconv.Quote(own))
+		arguments = append(arguments, scalar.Quoted(own))
 	case own != "":
-		arguments[0] = fmt.Sprintf("fit_time(%s, %q)", arguments[0], own)
+		arguments[0] = scalar.Call("fit_time", timestamp, arguments[0], scalar.Quoted(own))
 	case unit != nil:
-		arguments = append(arguments, strconv.Quote(unit.value))
+		arguments = append(arguments, scalar.Quoted(unit.value))
 	case def.Name.Text == s.watermarked: // timestamp() reads the event time as the source does
 	case layout != nil:
-		function, arguments = "parse_time", append(arguments, strconv.Quote(layout.value))
+		function, arguments = "parse_time", append(arguments, scalar.Quoted(layout.value))
 		if zone != nil {
-			arguments = append(arguments, strconv.Quote(zone.value))
+			arguments = append(arguments, scalar.Quoted(zone.value))
 		}
 	case zone != nil && zone.value != "UTC":
 		c.needsLayout = true
@@ -221,7 +228,7 @@ func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 		c.Type.Micros = true
 		function += "_us"
 	}
-	c.Text = function + "(" + strings.Join(arguments, ", ") + ")"
+	c.Expr = scalar.Call(function, c.Type, arguments...)
 	return c
 }
 
@@ -274,19 +281,19 @@ func hasMicros(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).Type.
 
 // newMetadata returns the column of what a record has besides its value, or nil.
 func (s *source) newMetadata(name string) *column {
-	read := func(format string, kind scalar.Kind) *column {
-		field := s.path(strings.SplitN(name, ".", 2)...)
-		return &column{Expr: scalar.Expr{Text: fmt.Sprintf(format, field), Type: scalar.Type{Kind: kind}}, name: name, source: s, field: name}
+	field := s.path(strings.SplitN(name, ".", 2)...)
+	read := func(function string, typ scalar.Type, args ...scalar.Expr) *column {
+		return &column{Expr: scalar.Call(function, typ, args...), name: name, source: s, field: name}
 	}
 	switch envelope := s.node.part("envelope"); {
 	case isBound(name) && envelope != nil && envelope.value == "rows":
-		return read("timestamp(%s)", scalar.Time)
+		return read("timestamp", timestamp, field)
 	case name == recordTime:
-		return read(`timestamp(%s, "ms")`, scalar.Time)
+		return read("timestamp", timestamp, field, scalar.Quoted("ms"))
 	case name == "$partition" || name == "$offset":
-		return read("int(%s)", scalar.Int)
+		return read("int", bigint, field)
 	case name == "$key" || strings.HasPrefix(name, job.HeaderPrefix):
-		return read("string(%s)", scalar.Text)
+		return read("string", scalar.Type{Kind: scalar.Text}, field)
 	}
 	return nil
 }
@@ -336,7 +343,7 @@ func (s *source) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 // read is the answer of a scalar.Scope for the column.
 func (c *column) read(at sql.Node) (scalar.Expr, bool, error) {
 	switch {
-	case c.Text == "":
+	case c.IsZero():
 		return scalar.Expr{}, false, misplacedBound(at, c.name)
 	case c.needsLayout:
 		return scalar.Expr{}, false, sql.Errorf(at, sql.Unsupported, "time.layout too, such as '2006-01-02 15:04:05'",
@@ -398,7 +405,7 @@ func (s *source) setUnique() error {
 	if wrong, ok := errors.AsType[*sql.Error](err); ok {
 		return sql.Errorf(n, wrong.Code, "the columns of a record's id: 'order_id', or 'shop, number'", "unique: %s", wrong.What)
 	}
-	n.value = x.Text
+	n.value = x.String() // no formula: its places are within the option's value
 	return err
 }
 

@@ -135,7 +135,7 @@ func (s *stage) newColumn(to *[]*column, e sql.Expr, stem string) (*column, erro
 	}
 	name := freeName(stem, lists.Map(*to, func(c *column) string { return c.name }))
 	typ, err := s.typeOf(e)
-	c := &column{Expr: scalar.Expr{Text: name, Type: typ}, name: name, of: e, notNull: s.neverNull(e)}
+	c := &column{Expr: scalar.Field(typ, name), name: name, of: e, notNull: s.neverNull(e)}
 	if indexOf(s.groups, e) >= 0 {
 		c.Expr = s.version.OfKey(c.Expr)
 	}
@@ -157,7 +157,7 @@ func (s *stage) typeOf(e sql.Expr) (scalar.Type, error) {
 			return record(e, want)
 		}
 		a, err := s.version.TranslateAggregate(e.(*sql.Call), record)
-		return scalar.Expr{Text: a.Name, Type: a.Type}, true, err
+		return scalar.Field(a.Type, a.Name), true, err
 	})
 	return x.Type, err
 }

@@ -39,11 +39,11 @@ type windowing struct {
 	ofStarts *windowing
 }
 
-// newWindowing returns the windows of a call. Their bounds have no text, since no expression of their own stage can read them.
+// newWindowing returns the windows of a call. Their bounds have only a type, since no expression of their own stage can read them.
 func newWindowing(call *sql.Window) *windowing {
 	w := &windowing{call: call}
 	for _, name := range []string{windowStart, windowEnd, windowTime} {
-		w.bounds = append(w.bounds, &column{Expr: scalar.Expr{Type: scalar.Type{Kind: scalar.Time}}, name: name, notNull: true})
+		w.bounds = append(w.bounds, &column{Expr: scalar.Expr{Type: timestamp}, name: name, notNull: true})
 	}
 	return w
 }
@@ -54,9 +54,10 @@ func (w *windowing) next() *windowing {
 		return nil
 	}
 	next := newWindowing(w.call)
-	for i, text := range []string{windowStart, windowEnd, `timestamp(millis(window_end) - 1, "ms")`} {
-		next.bounds[i].Text = text
-	}
+	end := scalar.Field(timestamp, windowEnd)
+	next.find(windowStart).Expr = scalar.Field(timestamp, windowStart)
+	next.find(windowEnd).Expr = end
+	next.find(windowTime).Expr = scalar.Unpack(scalar.Infix(scalar.Pack(end), "-", scalar.Whole(1), bigint), timestamp)
 	return next
 }
 

@@ -65,7 +65,7 @@ func (s *stage) addCondition(to *node, name, clause string, e sql.Expr, scope sc
 	if k := x.Type.Kind; err == nil && k != scalar.Bool && k != scalar.Unknown && k != scalar.Any {
 		err = sql.Errorf(e, sql.WrongType, "a condition such as x > 0", "%s is neither true nor false", clause)
 	}
-	to.add(text(e, name, x.Text))
+	to.add(formula(e, name, x))
 	return err
 }
 
@@ -115,7 +115,8 @@ func (s *stage) writeSelect(items []sql.Item, scope scalar.Scope) error {
 		}
 		if m := values[len(values)-1]; s.next != nil {
 			c, _ := lists.Find(s.next.in.columns, func(c *column) bool { return c.name == m.name })
-			m.value, c.Expr = scalar.Pack(scalar.Expr{Text: m.value, Type: m.typ}).Text, scalar.Unpack(c.name, c.Type)
+			m.expr = scalar.Pack(m.expr)
+			c.Expr = scalar.Unpack(scalar.Field(c.Type, c.name), c.Type)
 		}
 	}
 	s.node.add(tall(mapping(s, "select", nodesOf(values)...)))

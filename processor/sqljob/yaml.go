@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // node is a part of a job file, which knows the SQL that it comes from.
@@ -18,6 +19,7 @@ type node struct {
 	name    string  // "" for an item of a list
 	kind    kind
 	value   string
+	expr    scalar.Expr // of a formula, in place of value
 	parts   []*node
 	tall    bool // each part gets a line, however short they are
 }
@@ -27,6 +29,7 @@ type kind uint8
 const (
 	textKind kind = iota
 	bareKind      // a number, true or false
+	formulaKind
 	mappingKind
 	listKind
 )
@@ -39,6 +42,11 @@ func bare(at sql.Node, name, value string) *node {
 	n := text(at, name, value)
 	n.kind = bareKind
 	return n
+}
+
+// formula returns the node of an expression.
+func formula(at sql.Node, name string, x scalar.Expr) *node {
+	return &node{Pos: at.Place(), nameAt: at.Place(), name: name, kind: formulaKind, expr: x}
 }
 
 func mapping(at sql.Node, name string, parts ...*node) *node {
@@ -169,6 +177,8 @@ func (w *writer) inline(n *node, nested bool) {
 	switch n.kind {
 	case textKind:
 		w.put(quoted(n.value, nested))
+	case formulaKind:
+		w.put(quoted(n.expr.String(), nested))
 	case bareKind:
 		w.put(n.value)
 	default:

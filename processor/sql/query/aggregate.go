@@ -47,7 +47,7 @@ func (g *grouping) add(c *sql.Call, call scalar.Aggregate) (_ scalar.Expr, err e
 	if call.Name == "sum" && call.Type.Kind == scalar.Int { // as in PostgreSQL, so that it can't overflow
 		call.Type = scalar.Type{Kind: scalar.Decimal}
 	}
-	i := slices.IndexFunc(g.aggregates, func(a *aggregation) bool { return a.String() == call.String() && a.Where == call.Where })
+	i := slices.IndexFunc(g.aggregates, func(a *aggregation) bool { return a.Call().Equal(call.Call()) && a.Where.Equal(call.Where) })
 	if i >= 0 {
 		return g.field(ofGroup, len(g.keys)+i, call.Type), nil
 	}
@@ -63,8 +63,8 @@ func (g *grouping) add(c *sql.Call, call scalar.Aggregate) (_ scalar.Expr, err e
 }
 
 func (a *aggregation) compile(p *planner) (err error) {
-	if a.Where != "" {
-		a.filter, err = p.compile(scalar.Expr{Text: a.Where, Type: boolType}, a.at)
+	if !a.Where.IsZero() {
+		a.filter, err = p.compile(a.Where.As(boolType), a.at)
 		if err != nil {
 			return err
 		}

@@ -3,7 +3,6 @@ package query
 import (
 	"context"
 	"errors"
-	"strconv"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -30,7 +29,10 @@ var (
 )
 
 // standIns has what takes the place of a parameter while a query is described. One of the texts fits each place that wants a constant.
-var standIns = map[scalar.Kind][]string{scalar.Int: {"1"}, scalar.Text: {`""`, `"UTC"`, `"second"`}}
+var standIns = map[scalar.Kind][]scalar.Expr{
+	scalar.Int:  {scalar.Whole(1)},
+	scalar.Text: {scalar.Quoted(""), scalar.Quoted("UTC"), scalar.Quoted("second")},
+}
 
 // maxRefused bounds the places for which the first stand-in does not fit, since each costs another translation.
 const maxRefused = 32
@@ -128,13 +130,13 @@ func (p *planner) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
 		t.Scale = -1
 	}
 	if t.Kind == scalar.Time {
-		return scalar.Expr{Text: "null", Type: scalar.Type{Kind: scalar.Time, Micros: true}}, nil
+		return scalar.Null.As(scalar.Type{Kind: scalar.Time, Micros: true}), nil
 	}
 	p.texts[e.Pos] = t.Kind == scalar.Text
 	if tries := standIns[t.Kind]; tries != nil {
-		return scalar.Expr{Text: tries[p.refused[e.Pos]], Type: *t}, nil
+		return tries[p.refused[e.Pos]].As(*t), nil
 	}
-	return scalar.Expr{Text: "null", Type: *t}, nil
+	return scalar.Null.As(*t), nil
 }
 
 // constant writes a value of a type as an expression.
@@ -142,13 +144,13 @@ func constant(at sql.Node, v crdt.Value, t scalar.Type) (scalar.Expr, error) {
 	var kind scalar.Kind
 	switch v.Kind() {
 	case crdt.KindNull:
-		return scalar.Expr{Text: "null", Type: t}, nil
+		return scalar.Null.As(t), nil
 	case crdt.KindText:
 		if t.Kind != scalar.Time {
-			return scalar.Expr{Text: strconv.Quote(v.Text()), Type: t}, nil
+			return scalar.Quoted(v.Text()).As(t), nil
 		}
 		t.Micros = true
-		return scalar.Expr{Text: "timestamp_us(" + strconv.Quote(v.Text()) + ")", Type: t}, nil
+		return scalar.Call("timestamp_us", t, scalar.Quoted(v.Text())), nil
 	case crdt.KindList:
 		return scalar.Expr{}, sql.Errorf(at, sql.Unsupported, "a parameter for each item", "a list is not supported as a parameter")
 	case crdt.KindBool:

@@ -59,7 +59,7 @@ func (g *grouping) scope(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error
 	}
 	// Translations are compared, so that t.a is a. What fails here fails again in one of its parts, or is no key.
 	x, err := scalar.Translate(e, scalar.Type{}, g.rows)
-	if i := slices.IndexFunc(g.keys, func(key *term) bool { return key.Text == x.Text }); i >= 0 && err == nil {
+	if i := slices.IndexFunc(g.keys, func(key *term) bool { return key.Equal(x) }); i >= 0 && err == nil {
 		if x.Type.Kind == scalar.Unknown { // a cast may change the type, and not the translation
 			x.Type = g.keys[i].Type
 		}

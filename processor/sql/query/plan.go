@@ -145,7 +145,7 @@ func (p *planner) sortBy(out *plan, e sql.Expr, s scalar.Scope) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if i := slices.IndexFunc(out.values, func(v *term) bool { return v.Text == t.Text }); i >= 0 {
+	if i := slices.IndexFunc(out.values, func(v *term) bool { return v.Equal(t.Expr) }); i >= 0 {
 		return i, nil
 	}
 	if p.sel.Distinct {

@@ -44,7 +44,7 @@ func (p *planner) field(of string, i int, t scalar.Type) scalar.Expr {
 	}
 	name := of + strconv.Itoa(i)
 	p.fields[name] = b
-	return scalar.Expr{Text: name, Type: t}
+	return scalar.Field(t, name)
 }
 
 // term translates an expression. One that has no type of its own gets want.
@@ -83,12 +83,12 @@ func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
 		return t, nil
 	}
 	fields := expr.Scope{What: "the row", Field: func(path []string) (expr.Binding, string) { return p.fields[path[0]], "" }}
-	_, t.bare = p.fields[x.Text]
+	t.bare = x.Path() != nil
 	if t.bare { // most are, and a read of one key would spend its time parsing them
-		t.program, _ = expr.Named([]string{x.Text}, fields)
+		t.program, _ = expr.Named(x.Path(), fields)
 		return t, nil
 	}
-	parsed, problem := p.checker.Parse(x.Text, "the expression")
+	parsed, problem := p.checker.Parse(x.String(), "the expression")
 	if problem != nil {
 		return nil, sql.Errorf(at, sql.TooComplex, problem.Expected, "%s", problem.What)
 	}

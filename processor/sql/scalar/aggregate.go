@@ -9,12 +9,12 @@ import (
 type Aggregate struct {
 	Name  string // as in a job file
 	Args  []Expr // as in a job file
-	Where string // the condition of FILTER; "" without
+	Where Expr   // the condition of FILTER; zero without
 	Type  Type
 }
 
-// String returns the call, without its condition.
-func (a Aggregate) String() string { return apply(a.Name, a.Type, a.Args...).Text }
+// Call returns the call, without its condition.
+func (a Aggregate) Call() Expr { return Call(a.Name, a.Type, a.Args...) }
 
 // signature is an aggregate of SQL.
 type signature struct {
@@ -79,7 +79,7 @@ func (v Version) TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
 	t := &translator{version: v, scope: s}
 	a := t.aggregate(c)
 	if c.Filter != nil {
-		a.Where = t.typed(c.Filter, Bool, "the condition of FILTER").Text
+		a.Where = t.typed(c.Filter, Bool, "the condition of FILTER")
 	}
 	return a, t.err
 }
@@ -150,7 +150,7 @@ func Extremes(quantile *sql.Call) (least, most *sql.Call) {
 
 // Clamp returns a float, or the nearest one between two numbers.
 func Clamp(x, least, most Expr) Expr {
-	return apply("min", x.Type, apply("max", x.Type, x, convert(least, x.Type)), convert(most, x.Type))
+	return Call("min", x.Type, Call("max", x.Type, x, convert(least, x.Type)), convert(most, x.Type))
 }
 
 func isStar(e sql.Expr) bool {

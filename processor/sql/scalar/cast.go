@@ -16,9 +16,9 @@ import (
 func (t *translator) literal(e *sql.Literal, want Type) Expr {
 	switch e.Kind {
 	case sql.Null:
-		return null
+		return Null
 	case sql.Bool:
-		return Expr{e.Text, boolean}
+		return truths[e.Text]
 	case sql.Number:
 		if x, ok := t.number(e.Text); ok {
 			return x
@@ -32,15 +32,15 @@ func (t *translator) literal(e *sql.Literal, want Type) Expr {
 	return x
 }
 
-var truths = map[string]string{"true": "true", "t": "true", "yes": "true", "y": "true", "on": "true", "1": "true",
-	"false": "false", "f": "false", "no": "false", "n": "false", "off": "false", "0": "false"}
+var truths = map[string]Expr{"true": True, "t": True, "yes": True, "y": True, "on": True, "1": True,
+	"false": False, "f": False, "no": False, "n": False, "off": False, "0": False}
 
 // read returns the constant that a text in quotes stands for where a kind is wanted.
 func (t *translator) read(s string, kind Kind) (Expr, bool) {
 	switch bare := strings.TrimSpace(s); kind {
 	case Bool:
 		truth, ok := truths[strings.ToLower(bare)]
-		return Expr{truth, boolean}, ok
+		return truth, ok
 	case Int, Float, Decimal:
 		x, ok := t.number(bare)
 		if kind == Decimal && x.Type.Kind == Int {
@@ -52,13 +52,13 @@ func (t *translator) read(s string, kind Kind) (Expr, bool) {
 	case Time:
 		at, ok := instant(bare)
 		if us := at.UnixMicro(); us%1000 != 0 && t.corrected() {
-			return apply("timestamp_us", Type{Kind: Time, Micros: true}, quoted(times.MicroText(us))), ok
+			return Call("timestamp_us", Type{Kind: Time, Micros: true}, Quoted(times.MicroText(us))), ok
 		}
-		return apply("timestamp", Type{Kind: Time}, quoted(at.UTC().Format("2006-01-02T15:04:05.000Z"))), ok
+		return Call("timestamp", Type{Kind: Time}, Quoted(at.UTC().Format("2006-01-02T15:04:05.000Z"))), ok
 	case Unknown:
-		return Expr{Text: quoted(s).Text}, true
+		return Quoted(s).As(Type{}), true
 	}
-	return quoted(s), kind != List
+	return Quoted(s), kind != List
 }
 
 // instant reads a time as ISO 8601 and PostgreSQL write it. Without an offset it is in UTC.
@@ -83,12 +83,12 @@ var numeral = regexp.MustCompile(`^([+-]?)([0-9]*)(?:\.([0-9]*))?([eE][+-]?[0-9]
 // more places than a decimal can have.
 func (t *translator) number(s string) (Expr, bool) {
 	if n, err := strconv.ParseInt(s, 10, 64); err == nil {
-		return whole(n), true
+		return Whole(n), true
 	}
 	m := numeral.FindStringSubmatch(s)
 	f, err := strconv.ParseFloat(s, 64)
 	if m == nil || err != nil {
-		return null, false
+		return Null, false
 	}
 	digits, places := strings.TrimLeft(m[2], "0"), m[3]
 	if m[4] != "" || (places != "" && len(digits)+len(places) > t.mostDigits()) {
@@ -98,7 +98,7 @@ func (t *translator) number(s string) (Expr, bool) {
 		digits = "0"
 	}
 	digits = strings.TrimPrefix(m[1], "+") + strings.TrimSuffix(digits+"."+places, ".")
-	return decimal(quoted(digits), len(places)), true
+	return decimal(Quoted(digits), len(places)), true
 }
 
 // mostDigits bounds the digits of a decimal that is written, or cast to.
@@ -114,40 +114,42 @@ func float(f float64) Expr {
 	if f == math.Trunc(f) && math.Abs(f) < 1e15 {
 		s = strconv.FormatFloat(f, 'f', 1, 64)
 	}
-	return Expr{s, Type{Kind: Float}}
+	return build(numberForm, s, Type{Kind: Float})
 }
 
 func decimal(x Expr, scale int) Expr {
-	if inner, ok := strings.CutPrefix(x.Text, "numeric("); ok && levelOf(x.Text) == levelAtom { // decimal reads it as well
-		x.Text = strings.TrimSuffix(inner, ")")
+	if inner, ok := argumentOf("numeric", x); ok { // decimal reads it as well
+		x = inner
 	}
-	return apply("decimal", Type{Kind: Decimal, Scale: scale}, x, whole(int64(scale)))
+	return Call("decimal", Type{Kind: Decimal, Scale: scale}, x, Whole(int64(scale)))
 }
 
-var decimalConstant = regexp.MustCompile(`^decimal\("(-?[0-9]+\.?([0-9]*))", ([0-9]+)\)$`)
+var plainDigits = regexp.MustCompile(`^-?[0-9]+\.?([0-9]*)$`)
 
 // digitsOf returns the digits of a constant that is an integer or a decimal.
 func digitsOf(x Expr) (string, bool) {
-	if m := decimalConstant.FindStringSubmatch(x.Text); m != nil && len(m[2]) <= x.Type.Scale {
-		return m[1], true
+	if written, ok := argumentOf("decimal", x); ok {
+		digits, _ := text(written)
+		m := plainDigits.FindStringSubmatch(digits)
+		return digits, m != nil && len(m[1]) <= x.Type.Scale
 	}
 	_, ok := integer(x)
-	return x.Text, ok
+	return x.root.name, ok
 }
 
 // convert gives x a type that it has in common with others.
 func convert(x Expr, to Type) Expr {
 	digits, constant := digitsOf(x)
 	switch from := x.Type; {
-	case x.Text == null.Text:
+	case x.Equal(Null):
 	case to.Kind == Float && constant:
 		f, _ := strconv.ParseFloat(digits, 64)
 		return float(f)
 	case to.Kind == Float && from.Kind != Float:
-		return apply("float", to, x)
+		return Call("float", to, x)
 	case to.Kind == Decimal && to.Scale >= 0 && (from.Kind != Decimal || from.Scale != to.Scale):
 		if constant && from.Kind == Decimal {
-			x = quoted(digits)
+			x = Quoted(digits)
 		}
 		return decimal(x, to.Scale)
 	case to.Kind == Decimal && from.Kind == Int:
@@ -155,17 +157,17 @@ func convert(x Expr, to Type) Expr {
 	case to.Kind == Time && from.Kind != Time:
 		return timestamp(to, x)
 	}
-	return Expr{x.Text, to}
+	return x.As(to)
 }
 
 func (t *translator) cast(e *sql.Cast) Expr {
 	if e.To.Name == "date" { // there is no type of dates: one is its first instant
-		return apply("truncate_time", Type{Kind: Time, local: true, date: t.corrected()}, t.castTo(e, Type{Kind: Time}), quoted("day"))
+		return Call("truncate_time", Type{Kind: Time, local: true, date: t.corrected()}, t.castTo(e, Type{Kind: Time}), Quoted("day"))
 	}
 	to, err := typeOf(e.To, t.mostDigits())
 	if err != nil {
 		t.err = err
-		return null
+		return Null
 	}
 	if to.Kind == Time && len(e.To.Args) > 0 && e.To.Args[0] < 3 {
 		return t.fail(e.To, sql.Unsupported, "date_trunc('second', t), or the type without a precision", "a cast to a time of less than three places is not supported")
@@ -174,7 +176,7 @@ func (t *translator) cast(e *sql.Cast) Expr {
 	to.Micros = to.Kind == Time && t.corrected() && (len(e.To.Args) == 0 || e.To.Args[0] > 3)
 	x := t.castTo(e, to)
 	if to.Kind == Text && len(e.To.Args) > 0 {
-		return apply("left", to, x, whole(int64(e.To.Args[0])))
+		return Call("left", to, x, Whole(int64(e.To.Args[0])))
 	}
 	return x
 }
@@ -190,15 +192,15 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 	case x.Type.Micros && to.Kind == Time && !to.Micros:
 		return timestamp(to, x)
 	case x.Type.total && to.Kind == Int:
-		return apply("int", to, x)
-	case x.Text == null.Text, from == to.Kind && from != Decimal, from == Any && to.Kind == Bool:
-		return Expr{x.Text, to}
+		return Call("int", to, x)
+	case x.Equal(Null), from == to.Kind && from != Decimal, from == Any && to.Kind == Bool:
+		return x.As(to)
 	case to.Kind == Text && from != List:
 		return asText(x)
 	case to.Kind == Bool && from == Int:
-		return infix(x, "!=", whole(0), to)
+		return Infix(x, "!=", Whole(0), to)
 	case to.Kind == Int && from == Bool:
-		return Expr{apply("isnull", boolean, x).Text + " ? null : " + operand(x, levelOr) + " ? 1 : 0", to}
+		return Choice(IsNull(x), Null, Choice(x, Whole(1), Whole(0), to), to)
 	case to.Kind == Time && (from == Text || from == Any):
 		return convert(x, to)
 	case to.Kind.numeric() && readable:
@@ -215,23 +217,23 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 func (t *translator) asNumber(x Expr, to Type) Expr {
 	from := x.Type.Kind
 	if from == Text {
-		x = apply("trim", x.Type, x)
+		x = Call("trim", x.Type, x)
 	}
 	switch {
 	case to.Kind == Int && from == Float && !x.Type.exact:
-		return apply("int", to, apply("round_even", x.Type, x))
+		return Call("int", to, Call("round_even", x.Type, x))
 	case to.Kind == Int && (from == Decimal || from == Float):
-		return apply("int", to, apply("round", x.Type, x))
+		return Call("int", to, Call("round", x.Type, x))
 	case to.Kind == Int:
-		return apply("int", to, decimal(x, 0))
+		return Call("int", to, decimal(x, 0))
 	case to.Kind == Float || to.Scale >= 0:
 		return convert(x, to)
 	case from == Int:
 		return decimal(x, 0)
 	case from != Decimal && t.corrected():
-		return apply("numeric", to, x)
+		return Call("numeric", to, x)
 	case from == Text:
-		return apply("float", Type{Kind: Float}, x)
+		return Call("float", Type{Kind: Float}, x)
 	}
 	return x // numeric without a scale leaves a number as it is
 }
@@ -240,11 +242,11 @@ func (t *translator) asNumber(x Expr, to Type) Expr {
 func asText(x Expr) Expr {
 	switch typ := (Type{Kind: Text}); {
 	case x.Type.Kind == Text || x.Type.Kind == Unknown:
-		return Expr{x.Text, typ}
+		return x.As(typ)
 	case x.Type.Kind != Time:
-		return apply("string", typ, x)
+		return Call("string", typ, x)
 	default:
-		return apply("format_time", typ, x, quoted(x.Type.layout()))
+		return Call("format_time", typ, x, Quoted(x.Type.layout()))
 	}
 }
 

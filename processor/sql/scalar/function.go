@@ -26,7 +26,7 @@ type writer func(t *translator, c *sql.Call, args []Expr) Expr
 // as writes a call of a job file's function with the same arguments.
 func as(name string, gives Kind) writer {
 	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
-		return apply(name, Type{Kind: gives, narrow: gives == Int}, args...)
+		return Call(name, Type{Kind: gives, narrow: gives == Int}, args...)
 	}
 }
 
@@ -41,7 +41,7 @@ func init() {
 		"nullif":   {"nullif(x, y)", nil, 0, nullif},
 		"row":      {"row(x, y, ...)", nil, 0, row},
 
-		"abs":     {"abs(x)", []Kind{Float}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return apply("abs", x[0].Type, x...) }},
+		"abs":     {"abs(x)", []Kind{Float}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("abs", x[0].Type, x...) }},
 		"ceil":    {"ceil(x)", []Kind{Float}, 0, rounding("ceil")},
 		"ceiling": {"ceiling(x)", []Kind{Float}, 0, rounding("ceil")},
 		"floor":   {"floor(x)", []Kind{Float}, 0, rounding("floor")},
@@ -85,7 +85,7 @@ func (t *translator) call(c *sql.Call) Expr {
 		return t.fail(c, sql.WrongGrouping, "aggregates in the select list and in HAVING, and not inside each other", "aggregate %s can't stand here", c.Name)
 	case !ok:
 		t.err = RefuseUnknown(c)
-		return null
+		return Null
 	case c.Distinct || c.Filter != nil || c.OrderBy != nil:
 		return t.fail(c, sql.Syntax, f.usage, "DISTINCT, ORDER BY and FILTER are for aggregates, and %s is none", c.Name)
 	case given > expr.MaxArguments:
@@ -140,7 +140,7 @@ func (t *translator) constant(e sql.Expr, what string) string {
 
 func oneOf(t *translator, c *sql.Call, _ []Expr) Expr {
 	args, typ := t.either(c.Args, Type{}, c.Name)
-	return apply(c.Name, typ, args...)
+	return Call(c.Name, typ, args...)
 }
 
 func nullif(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -151,7 +151,7 @@ func nullif(t *translator, c *sql.Call, _ []Expr) Expr {
 	if typ.Kind == Decimal && args[0].Type.Kind == Decimal {
 		typ = args[0].Type
 	}
-	return apply("nullif", typ, convert(args[0], typ), args[1])
+	return Call("nullif", typ, convert(args[0], typ), args[1])
 }
 
 func row(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -159,7 +159,7 @@ func row(t *translator, c *sql.Call, _ []Expr) Expr {
 	for i := range args {
 		args[i] = t.argument(c, i, Any)
 	}
-	return apply("row", Type{Kind: List}, args...)
+	return Call("row", Type{Kind: List}, args...)
 }
 
 // rounded returns the type of a number that is made whole. PostgreSQL rounds an integer as a float.
@@ -169,33 +169,33 @@ func rounded(typ Type) Type {
 }
 
 func rounding(name string) writer {
-	return func(_ *translator, _ *sql.Call, args []Expr) Expr { return apply(name, rounded(args[0].Type), args...) }
+	return func(_ *translator, _ *sql.Call, args []Expr) Expr { return Call(name, rounded(args[0].Type), args...) }
 }
 
 func round(t *translator, c *sql.Call, args []Expr) Expr {
 	x := args[0]
 	switch {
 	case len(args) == 1 && x.Type.Kind == Float && !x.Type.exact:
-		return apply("round_even", x.Type, x)
+		return Call("round_even", x.Type, x)
 	case len(args) == 1:
-		return apply("round", rounded(x.Type), x)
+		return Call("round", rounded(x.Type), x)
 	}
 	places, ok := integer(args[1])
 	switch {
 	case !ok || places > maxDigits || places < -maxDigits:
 		return t.fail(c.Args[1], sql.Unsupported, fmt.Sprintf("a constant from -%d to %[1]d", maxDigits), "these places of round are not supported")
 	case places < 0:
-		x = apply("round", x.Type, args...)
+		x = Call("round", x.Type, args...)
 	}
 	return decimal(x, int(max(places, 0)))
 }
 
 func sign(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return apply("sign", Type{Kind: Int, fraction: true}, args...)
+	return Call("sign", Type{Kind: Int, fraction: true}, args...)
 }
 
 func div(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return apply("div", Type{Kind: Int, fraction: true}, args...)
+	return Call("div", Type{Kind: Int, fraction: true}, args...)
 }
 
 func mod(t *translator, c *sql.Call, _ []Expr) Expr {

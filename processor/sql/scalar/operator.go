@@ -12,20 +12,20 @@ func (t *translator) unary(e *sql.Unary, want Type) Expr {
 	switch e.Op {
 	case "IS NULL":
 		t.refuseRow(e.X, "IS NULL")
-		return apply("isnull", boolean, t.expr(e.X, Type{}))
+		return IsNull(t.expr(e.X, Type{}))
 	case "NOT":
-		return not(t.typed(e.X, Bool, "the operand of NOT"))
+		return Not(t.typed(e.X, Bool, "the operand of NOT"))
 	case "IS TRUE":
-		return apply("coalesce", boolean, t.typed(e.X, Bool, "the operand of IS TRUE"), Expr{Text: "false"})
+		return Call("coalesce", boolean, t.typed(e.X, Bool, "the operand of IS TRUE"), False)
 	case "IS FALSE":
-		return not(apply("coalesce", boolean, t.typed(e.X, Bool, "the operand of IS FALSE"), Expr{Text: "true"}))
+		return Not(Call("coalesce", boolean, t.typed(e.X, Bool, "the operand of IS FALSE"), True))
 	}
 	x := t.expr(e.X, want)
 	t.wantNumber(e, x.Type, "the operand of "+e.Op)
 	if e.Op == "+" {
 		return x
 	}
-	return Expr{"-" + operand(x, levelAtom), x.Type}
+	return negative(x)
 }
 
 func (t *translator) wantNumber(at sql.Node, typ Type, what string) {
@@ -41,20 +41,20 @@ func (t *translator) binary(e *sql.Binary) Expr {
 	switch e.Op {
 	case "AND", "OR":
 		x, y := both(Bool)
-		return infix(x, map[string]string{"AND": "&&", "OR": "||"}[e.Op], y, boolean)
+		return Infix(x, map[string]string{"AND": "&&", "OR": "||"}[e.Op], y, boolean)
 	case "=", "<>", "<", "<=", ">", ">=":
 		return t.comparison(e)
 	case "IS DISTINCT FROM":
 		operands, _ := t.comparable([]sql.Expr{e.X, e.Y}, e.Op)
-		return not(apply("same", boolean, operands...))
+		return Not(Call("same", boolean, operands...))
 	case "||":
 		return t.concatenation(e)
 	case "LIKE":
 		x, y := both(Text)
-		return apply("like", boolean, x, y)
+		return Call("like", boolean, x, y)
 	case "ILIKE":
 		x, y := both(Text)
-		return apply("like", boolean, apply("lower", x.Type, x), apply("lower", y.Type, y))
+		return Call("like", boolean, Call("lower", x.Type, x), Call("lower", y.Type, y))
 	case "~", "~*":
 		return t.matches(t.typed(e.X, Text, "the left of "+e.Op), e.Y, e.Op == "~*")
 	case "AT TIME ZONE":
@@ -93,10 +93,10 @@ func (t *translator) comparison(e *sql.Binary) Expr {
 	if !equality && (typ.Kind == Bool || typ.Kind == List) {
 		return t.fail(e, sql.Unsupported, "= or <>", "%s of %s is not supported", e.Op, typ)
 	}
-	if operands[0].Text == null.Text || operands[1].Text == null.Text { // a job file refuses == null
-		return Expr{null.Text, boolean}
+	if operands[0].Equal(Null) || operands[1].Equal(Null) { // a job file refuses == null
+		return Null.As(boolean)
 	}
-	return infix(operands[0], cmp.Or(op, e.Op), operands[1], boolean)
+	return Infix(operands[0], cmp.Or(op, e.Op), operands[1], boolean)
 }
 
 func (t *translator) in(e *sql.In) Expr {
@@ -106,11 +106,11 @@ func (t *translator) in(e *sql.In) Expr {
 		}
 	}
 	items, _ := t.comparable(slices.Concat([]sql.Expr{e.X}, e.List), "IN")
-	list := Expr{Text: "[" + joined(items[1:]) + "]"}
+	list := build(listForm, "", Type{Kind: List}, items[1:]...)
 	if !slices.ContainsFunc(items[1:], func(x Expr) bool { _, isText := text(x); _, isInteger := integer(x); return !isText && !isInteger }) {
-		t.listed += len(list.Text)
+		t.listed += list.root.size
 	}
-	return infix(items[0], "in", list, boolean)
+	return Infix(items[0], "in", list, boolean)
 }
 
 // concatenation translates ||, which casts to text what stands beside a text.
@@ -121,7 +121,7 @@ func (t *translator) concatenation(e *sql.Binary) Expr {
 	if slices.Contains(kinds, List) || !slices.ContainsFunc(kinds, func(k Kind) bool { return k == Text || k == Any || k == Unknown }) {
 		return t.fail(e, sql.WrongType, "a text on one side", "|| between %s and %s", x.Type, y.Type)
 	}
-	return infix(asText(x), "+", asText(y), typ)
+	return Infix(asText(x), "+", asText(y), typ)
 }
 
 func (t *translator) arithmetic(e *sql.Binary) Expr {
@@ -136,15 +136,15 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 	case e.Op == "%" && typ.Kind == Float:
 		return t.fail(e, sql.WrongType, "integers or decimals", "%% of %s", typ)
 	case e.Op == "/" && (typ.Kind == Decimal || typ.total) && t.corrected():
-		return apply("quotient", Type{Kind: Decimal, Scale: -1}, x, y)
+		return Call("quotient", Type{Kind: Decimal, Scale: -1}, x, y)
 	case e.Op == "/" && typ.Kind == Int && typ.fraction:
 		typ = Type{Kind: Float}
 	case e.Op == "/" && typ.Kind == Int:
-		return apply("div", typ, x, y)
+		return Call("div", typ, x, y)
 	case e.Op == "/" && typ.Kind == Decimal && typ.Scale >= 0:
 		typ = x.Type.places(aggregate.QuotientPlaces)
 	case e.Op == "*" && typ.Kind == Decimal:
 		typ = x.Type.places(y.Type.Scale)
 	}
-	return infix(x, e.Op, y, typ)
+	return Infix(x, e.Op, y, typ)
 }

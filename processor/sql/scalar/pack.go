@@ -14,19 +14,18 @@ func Pack(x Expr) Expr {
 	return x
 }
 
-// Unpack returns the value of a type whose packed form a field holds.
-func Unpack(field string, typ Type) Expr {
-	x := Expr{field, typ}
+// Unpack returns the value of a type whose packed form x gives.
+func Unpack(x Expr, typ Type) Expr {
 	if typ.Kind == Time {
 		return ofTicks(x, typ)
 	}
-	return x
+	return x.As(typ)
 }
 
 // Row returns one value that holds others. Those that are too many for one call are put into rows within it.
 func Row(items ...Expr) Expr {
 	if len(items) <= expr.MaxArguments {
-		return apply("row", Type{Kind: List}, items...)
+		return Call("row", Type{Kind: List}, items...)
 	}
 	var rows []Expr
 	for some := range slices.Chunk(items, expr.MaxArguments) {
@@ -36,17 +35,17 @@ func Row(items ...Expr) Expr {
 }
 
 // Item returns item i of a Row of n packed values.
-func Item(row string, i, n int, typ Type) Expr { return Unpack(row+indexes(i, n), typ) }
+func Item(row Expr, i, n int, typ Type) Expr { return Unpack(nested(row, i, n), typ) }
 
 // Typed returns an Item so that a job file knows its type. In derive, the items of a list have none.
 func Typed(x Expr) Expr {
 	switch name := map[Kind]string{Int: "int", Float: "float", Text: "string"}[x.Type.Kind]; {
 	case x.Type.total:
-		return apply("numeric", x.Type, x)
+		return Call("numeric", x.Type, x)
 	case name != "":
-		return apply(name, x.Type, x)
+		return Call(name, x.Type, x)
 	case x.Type.Kind == Bool:
-		return infix(x, "==", Expr{Text: "true"}, x.Type)
+		return Infix(x, "==", True, x.Type)
 	case x.Type.Kind == Decimal && x.Type.Scale >= 0:
 		return decimal(x, x.Type.Scale)
 	}
@@ -56,24 +55,24 @@ func Typed(x Expr) Expr {
 // OfKey returns a member of a key in its type. A decimal without fixed places comes back from a key as the float that prints the same.
 func (v Version) OfKey(x Expr) Expr {
 	if v >= Corrected && (x.Type.total || (x.Type.Kind == Decimal && x.Type.Scale < 0)) {
-		return apply("numeric", x.Type, x)
+		return Call("numeric", x.Type, x)
 	}
 	return x
 }
 
-func indexes(i, n int) string {
+// nested returns item i of a Row of n values, through the rows within it.
+func nested(row Expr, i, n int) Expr {
 	const most = expr.MaxArguments
-	last := "[" + whole(int64(i%most)).Text + "]"
-	if n <= most {
-		return last
+	if n > most {
+		row = nested(row, i/most, (n+most-1)/most)
 	}
-	return indexes(i/most, (n+most-1)/most) + last
+	return item(row, Whole(int64(i%most)))
 }
 
 // Reversed returns a packed value that sorts the other way round, and whether its type has one.
 func Reversed(x Expr) (Expr, bool) {
 	if x.Type.Kind == Bool {
-		return not(x), true
+		return Not(x), true
 	}
-	return Expr{"-" + operand(x, levelAtom), x.Type}, x.Type.Kind.numeric()
+	return negative(x), x.Type.Kind.numeric()
 }

@@ -72,15 +72,15 @@ var values = map[string][]string{
 	"w": {"2026-03-29T00:59:59.999Z", "2026-11-01T05:30:00.010Z", "2025-08-31T12:00:00.000Z", "1970-01-01T00:00:00.000Z"},
 }
 
-// part is an expression, and the numbers of the parts that it is made of.
-type part struct {
+// sample is an expression, and the numbers of the parts that it is made of.
+type sample struct {
 	text  string
 	parts []int
 }
 
 type generator struct {
 	*rand.Rand
-	all []part // each after its own parts
+	all []sample // each after its own parts
 }
 
 func (g *generator) pick(list []string) string { return list[g.IntN(len(list))] }
@@ -89,7 +89,7 @@ var hole = regexp.MustCompile(`\{[^{}]*\}`)
 
 // expression adds an expression of a type, and returns its number.
 func (g *generator) expression(typ byte, depth int) int {
-	p := part{text: g.pick(grammar[typ])}
+	p := sample{text: g.pick(grammar[typ])}
 	if g.IntN(5) == 0 && typ != 'B' {
 		p.text = strings.ReplaceAll(g.pick(choices), "*", string(typ))
 	}
@@ -163,7 +163,7 @@ func TestExpressionsGiveWhatPostgreSQLGives(t *testing.T) {
 	server.Query(t, "CREATE TABLE r (id int, "+strings.Join(declared, ", ")+")")
 	server.Query(t, "INSERT INTO r VALUES "+strings.Join(inserted, ", "))
 	server.Query(t, answers)
-	texts := strings.Join(lists.Map(g.all, func(p part) string { return literal(p.text) }), ", ")
+	texts := strings.Join(lists.Map(g.all, func(p sample) string { return literal(p.text) }), ", ")
 	decoder := json.NewDecoder(strings.NewReader(server.Query(t, "SELECT jsonb_agg(answers(e) ORDER BY n)::text FROM unnest(ARRAY["+texts+"]) WITH ORDINALITY a(e, n)")))
 	decoder.UseNumber()
 	var theirs [][]any
@@ -174,18 +174,18 @@ func TestExpressionsGiveWhatPostgreSQLGives(t *testing.T) {
 }
 
 // compare excuses an expression on a row where one of its parts fails, unless both sides have a value.
-func compare(t *testing.T, all []part, rows [][]crdt.Value, inserted []string, theirs [][]any) {
-	type place struct{ part, row int }
+func compare(t *testing.T, all []sample, rows [][]crdt.Value, inserted []string, theirs [][]any) {
+	type place struct{ sample, row int }
 	failed, counts := make(map[place]bool), make(map[string]int)
 	for i, p := range all {
 		x, err := translate(p.text)
-		program, err2 := compile(x.Text)
+		program, err2 := compile(x.String())
 		if err != nil || err2 != nil {
-			t.Errorf("%s\n  as %s: %v, %v", p.text, x.Text, err, err2)
+			t.Errorf("%s\n  as %s: %v, %v", p.text, x, err, err2)
 			continue
 		}
 		if numbers := expr.Tree(program).Numbers; x.Type.Kind == Int && !x.Type.fraction && numbers != expr.Integers {
-			t.Errorf("%s\n  as %s is no column of integers", p.text, x.Text)
+			t.Errorf("%s\n  as %s is no column of integers", p.text, x)
 		}
 		for r, row := range rows {
 			v, err := program.Eval(row)
@@ -200,7 +200,7 @@ func compare(t *testing.T, all []part, rows [][]crdt.Value, inserted []string, t
 			case (err != nil || !has) && inPart:
 				counts["excused"]++
 			case counts["different"] < 20:
-				t.Errorf("%s\n  as %s\n  of %q\n  gives %s, %v; PostgreSQL %q", p.text, x.Text, inserted[r], v.AppendJSON(nil), err, theirs[i][r])
+				t.Errorf("%s\n  as %s\n  of %q\n  gives %s, %v; PostgreSQL %q", p.text, x, inserted[r], v.AppendJSON(nil), err, theirs[i][r])
 				fallthrough
 			default:
 				counts["different"]++

@@ -1,20 +1,14 @@
-// Package scalar types the expressions of SQL as PostgreSQL does, and writes them as the expressions of a job file with `nulls: sql`.
+// Package scalar types the expressions of SQL as PostgreSQL does, and translates them into the expressions of a job file with `nulls: sql`.
 // What a Version writes for a text never changes, since a running job must apply again. The package is pure.
 package scalar
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 )
-
-// Expr is a translated expression.
-type Expr struct {
-	Text string // an expression of a job file with `nulls: sql`
-	Type Type
-}
 
 // Scope is asked first about every node, and answers for columns, parameters, aggregates and what is grouped by. want is what the
 // context suggests.
@@ -55,36 +49,34 @@ type translator struct {
 
 func (t *translator) corrected() bool { return t.version >= Corrected }
 
-var null = Expr{Text: "null"}
-
 func (t *translator) fail(at sql.Node, code sql.Code, expected, format string, args ...any) Expr {
 	if t.err == nil {
 		t.err = sql.Errorf(at, code, expected, format, args...)
 	}
-	return null
+	return Null
 }
 
 func (t *translator) expr(e sql.Expr, want Type) Expr {
 	if t.err != nil {
-		return null
+		return Null
 	}
-	x := null
+	x := Null
 	t.parts++
 	if t.parts <= maxParts {
 		x = t.node(e, want)
 	}
-	if t.parts > maxParts || len(x.Text) > expr.MaxBytes+t.listed {
+	if t.parts > maxParts || x.root.size > expr.MaxBytes+t.listed {
 		return t.fail(e, sql.TooComplex, fmt.Sprintf("at most %d parts and %d bytes as a job file writes it, beside the constants after IN", maxParts, expr.MaxBytes),
 			"the expression is too large")
 	}
-	return x
+	return x.placed(e.Place())
 }
 
 func (t *translator) node(e sql.Expr, want Type) Expr {
 	switch x, ok, err := t.scope(e, want); {
 	case err != nil:
 		t.err = err
-		return null
+		return Null
 	case ok:
 		return x
 	}
@@ -188,11 +180,11 @@ func (t *translator) choice(e *sql.Case, want Type) Expr {
 		otherwise = &sql.Literal{Pos: e.Pos, Kind: sql.Null}
 	}
 	results, typ := t.either(append(e.Then[:len(e.Then):len(e.Then)], otherwise), want, "CASE")
-	var b strings.Builder
-	for i, condition := range conditions {
-		b.WriteString(operand(condition, levelOr) + " ? " + operand(results[i], levelOr) + " : ")
+	x := results[len(conditions)]
+	for i, condition := range slices.Backward(conditions) {
+		x = Choice(condition, results[i], x, typ)
 	}
-	return Expr{b.String() + results[len(conditions)].Text, typ}
+	return x
 }
 
 // index translates x[n], which counts from 1.
@@ -201,5 +193,5 @@ func (t *translator) index(e *sql.Index) Expr {
 	if n, ok := integer(at); !ok || n < 1 {
 		return t.fail(e.At, sql.Unsupported, "a constant from 1", "this index is not supported")
 	}
-	return Expr{operand(list, levelAtom) + "[" + fromZero(at).Text + "]", Type{Kind: Any}}
+	return item(list, fromZero(at))
 }

@@ -36,10 +36,10 @@ func scope(e sql.Expr, want Type) (Expr, bool, error) {
 	switch e := e.(type) {
 	case *sql.Column:
 		if i := slotOf(e.Path[0].Text); i >= 0 {
-			return Expr{columns[i].name, columns[i].Type}, true, nil
+			return Field(columns[i].Type, columns[i].name), true, nil
 		}
 	case *sql.Param:
-		return Expr{"x", want}, true, nil
+		return Field(want, "x"), true, nil
 	}
 	return Expr{}, false, nil
 }
@@ -104,21 +104,23 @@ func translation(t *testing.T, v Version, text string, aggregate bool) string {
 	}
 	x, err := v.Translate(e, Type{}, scope)
 	parts := []Expr{x}
+	written := x.String()
 	if aggregate {
 		var a Aggregate
 		a, err = v.TranslateAggregate(e.(*sql.Call), scope)
-		x = Expr{strings.TrimSuffix(a.String()+" where "+a.Where, " where "), a.Type}
+		x = a.Call()
+		written = strings.TrimSuffix(x.String()+" where "+a.Where.String(), " where ")
 		parts = a.Args
 	}
 	if err != nil {
 		return err.Error()
 	}
 	for _, part := range parts {
-		if _, err := compile(part.Text); err != nil {
-			t.Errorf("%s: a job refuses %s: %v", text, part.Text, err)
+		if _, err := compile(part.String()); err != nil {
+			t.Errorf("%s: a job refuses %s: %v", text, part.String(), err)
 		}
 	}
-	return x.Text + "  -- " + describe(x.Type)
+	return written + "  -- " + describe(x.Type)
 }
 
 func TestAnExpressionThatRepeatsItsOperandsIsRefusedBeforeItGrows(t *testing.T) {
@@ -139,7 +141,7 @@ func expectRefused(t *testing.T, texts ...string) {
 	for _, text := range texts {
 		x, err := translate(text)
 		if e, ok := errors.AsType[*sql.Error](err); !ok || e.Code != sql.Unsupported {
-			t.Errorf("%s becomes %s, %v", text, x.Text, err)
+			t.Errorf("%s becomes %s, %v", text, x.String(), err)
 		}
 	}
 }
@@ -157,15 +159,15 @@ func TestACastThatWouldRoundATimeIsRefused(t *testing.T) {
 
 func TestAConstantBesideALocalTimeIsLocal(t *testing.T) {
 	x, err := translate("greatest(t AT TIME ZONE 'Asia/Tokyo', '2026-01-01') AT TIME ZONE 'Asia/Tokyo'")
-	if !strings.HasPrefix(x.Text, "from_zone(") {
-		t.Errorf("it becomes %s, %v", x.Text, err)
+	if !strings.HasPrefix(x.String(), "from_zone(") {
+		t.Errorf("it becomes %s, %v", x.String(), err)
 	}
 }
 
 func TestALongListOfConstantsIsWithinTheBounds(t *testing.T) {
 	x, err := translate("i NOT IN (" + strings.Repeat("12345, -1, ", 5000) + "0) OR s IN (" + strings.Repeat("'abc', ", 5000) + "'')")
 	if err == nil {
-		_, err = compile(x.Text)
+		_, err = compile(x.String())
 	}
 	if err != nil {
 		t.Error(err)
@@ -178,10 +180,25 @@ func TestAFieldIsQuotedWhereItMustBe(t *testing.T) {
 	} {
 		var read []string
 		k := expr.Checker{Version: 2}
-		parsed, _ := k.Parse(Field(path...), "it")
+		parsed, _ := k.Parse(Field(Type{}, path...).String(), "it")
 		k.Check(parsed, expr.Use{Want: expr.Any, Scope: expr.Scope{Field: func(p []string) (expr.Binding, string) { read = p; return expr.Binding{}, "" }}})
-		if got := Field(path...); got != want || !slices.Equal(read, path) {
+		if got := Field(Type{}, path...).String(); got != want || !slices.Equal(read, path) {
 			t.Errorf("%q is written %s, want %s, and read as %q", path, got, want, read)
+		}
+	}
+}
+
+func TestEachPartKnowsItsPlaceInTheSQL(t *testing.T) {
+	const text = "CASE WHEN s = 'é' THEN 10 / i ELSE CAST(u AS BIGINT) % j END"
+	x, err := translate(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for printed, written := range map[string]string{"div(": "/ i", "trim(": "CAST(", "% j": "% j", "10": "10", "?": "CASE"} {
+		before, _, _ := strings.Cut(x.String(), printed)
+		at := x.Origin(len([]rune(before)))
+		if found := string([]rune(text)[at.Character-1:]); !strings.HasPrefix(found, written) {
+			t.Errorf("%s of %s comes from %q", printed, x, found)
 		}
 	}
 }

@@ -40,12 +40,12 @@ var textFunctions = map[string]function{
 // trimming writes a function that takes only spaces off by default, where a job file's takes all white space.
 func trimming(name string) writer {
 	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
-		return apply(name, Type{Kind: Text}, append(args, quoted(" "))[:2]...)
+		return Call(name, Type{Kind: Text}, append(args, Quoted(" "))[:2]...)
 	}
 }
 
 func concat(t *translator, c *sql.Call, _ []Expr) Expr {
-	return apply("concat", Type{Kind: Text}, t.printed(c.Args)...)
+	return Call("concat", Type{Kind: Text}, t.printed(c.Args)...)
 }
 
 // concatWith puts the separator before each part that is not null, and takes the first one off again.
@@ -57,9 +57,9 @@ func concatWith(t *translator, c *sql.Call, _ []Expr) Expr {
 	separator := t.argument(c, 0, Text)
 	parts := t.printed(c.Args[1:])
 	for i, x := range parts {
-		parts[i] = infix(separator, "+", asText(x), typ)
+		parts[i] = Infix(separator, "+", asText(x), typ)
 	}
-	return apply("substring", typ, apply("concat", typ, parts...), apply("len", Type{Kind: Int}, separator))
+	return Call("substring", typ, Call("concat", typ, parts...), Call("len", Type{Kind: Int}, separator))
 }
 
 // printed translates values that are joined as PostgreSQL prints them.
@@ -70,18 +70,18 @@ func (t *translator) printed(list []sql.Expr) []Expr {
 		case Time:
 			args[i] = asText(args[i])
 		case Bool: // t or f
-			args[i] = apply("left", Type{Kind: Text}, asText(args[i]), whole(1))
+			args[i] = Call("left", Type{Kind: Text}, asText(args[i]), Whole(1))
 		}
 	}
 	return args
 }
 
 func strpos(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return infix(apply("position", Type{Kind: Int}, args...), "+", whole(1), Type{Kind: Int, narrow: true})
+	return Infix(Call("position", Type{Kind: Int}, args...), "+", Whole(1), Type{Kind: Int, narrow: true})
 }
 
 func startsWith(_ *translator, _ *sql.Call, args []Expr) Expr {
-	return infix(args[0], "startsWith", args[1], boolean)
+	return Infix(args[0], "startsWith", args[1], boolean)
 }
 
 func splitPart(t *translator, c *sql.Call, args []Expr) Expr {
@@ -91,12 +91,12 @@ func splitPart(t *translator, c *sql.Call, args []Expr) Expr {
 	case n > 0:
 		args[2] = fromZero(args[2])
 	}
-	return apply("split", Type{Kind: Text}, args...)
+	return Call("split", Type{Kind: Text}, args...)
 }
 
 func substr(_ *translator, _ *sql.Call, args []Expr) Expr {
 	args[1] = fromZero(args[1])
-	return apply("substring", Type{Kind: Text}, args...)
+	return Call("substring", Type{Kind: Text}, args...)
 }
 
 func substring(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -129,12 +129,12 @@ func (t *translator) pattern(e sql.Expr, ignoreCase bool) (_ Expr, groups int) {
 	if problem != nil {
 		return t.fail(e, sql.WrongValue, problem.Expected, "%s", problem.What), 0
 	}
-	return quoted(s), re.NumSubexp()
+	return Quoted(s), re.NumSubexp()
 }
 
 func (t *translator) matches(x Expr, pattern sql.Expr, ignoreCase bool) Expr {
 	translated, _ := t.pattern(pattern, ignoreCase)
-	return infix(x, "matches", translated, boolean)
+	return Infix(x, "matches", translated, boolean)
 }
 
 // flags returns the flags in an argument, which a call may leave out.
@@ -169,7 +169,7 @@ func regexpExtract(t *translator, c *sql.Call, _ []Expr) Expr {
 			return t.fail(c.Args[2], sql.WrongValue, fmt.Sprintf("a constant from 0 to %d", groups), "the regular expression has no such group")
 		}
 	}
-	return apply("extract", Type{Kind: Text}, args...)
+	return Call("extract", Type{Kind: Text}, args...)
 }
 
 var replacementEscape = regexp.MustCompile(`\\[1-9&\\]|\$`)
@@ -194,9 +194,9 @@ func regexpReplace(t *translator, c *sql.Call, _ []Expr) Expr {
 		}
 		return "$" + escape[1:]
 	})
-	args := []Expr{x, pattern, quoted(with)}
+	args := []Expr{x, pattern, Quoted(with)}
 	if !strings.Contains(flags, "g") {
-		args = append(args, whole(1))
+		args = append(args, Whole(1))
 	}
-	return apply("regexp_replace", Type{Kind: Text}, args...)
+	return Call("regexp_replace", Type{Kind: Text}, args...)
 }

@@ -32,9 +32,9 @@ var timeFunctions = map[string]function{
 // timestamp reads a time of a type.
 func timestamp(typ Type, args ...Expr) Expr {
 	if typ.Micros {
-		return apply("timestamp_us", typ, args...)
+		return Call("timestamp_us", typ, args...)
 	}
-	return apply("timestamp", typ, args...)
+	return Call("timestamp", typ, args...)
 }
 
 // tick returns the unit that a type of times is counted in: its function, its name, and how many make a millisecond.
@@ -48,19 +48,19 @@ func (t Type) tick() (function, unit string, perMilli int64) {
 // ticks counts a time since 1970, in the unit of a type.
 func ticks(x Expr, typ Type) Expr {
 	function, _, _ := typ.tick()
-	return apply(function, Type{Kind: Int}, x)
+	return Call(function, Type{Kind: Int}, x)
 }
 
 // ofTicks undoes ticks.
 func ofTicks(x Expr, typ Type) Expr {
 	_, unit, _ := typ.tick()
-	return timestamp(typ, x, quoted(unit))
+	return timestamp(typ, x, Quoted(unit))
 }
 
 // inTicks returns some milliseconds in the unit of a type.
 func inTicks(ms int64, typ Type) Expr {
 	_, _, perMilli := typ.tick()
-	return whole(ms * perMilli)
+	return Whole(ms * perMilli)
 }
 
 // zone translates the name of a time zone, in any letter case.
@@ -70,7 +70,7 @@ func (t *translator) zone(e sql.Expr) Expr {
 	if i < 0 {
 		return t.fail(e, sql.WrongValue, "a name such as 'Europe/Zurich'", "unknown time zone '%s'%s", strict.Shorten(name), strict.DidYouMean(name, names))
 	}
-	return quoted(names[i])
+	return Quoted(names[i])
 }
 
 // atTimeZone gives what the clocks of a zone show at an instant, or the instant at which they show a local time.
@@ -79,7 +79,7 @@ func (t *translator) atTimeZone(at, in sql.Expr) Expr {
 	if x.Type.local {
 		name = "from_zone"
 	}
-	return apply(name, Type{Kind: Time, Micros: x.Type.Micros, local: !x.Type.local}, x, t.zone(in))
+	return Call(name, Type{Kind: Time, Micros: x.Type.Micros, local: !x.Type.local}, x, t.zone(in))
 }
 
 func timezone(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -98,7 +98,7 @@ func (t *translator) shift(e *sql.Binary) (Expr, bool) {
 		by, ok = sql.AsInterval(e.X)
 	}
 	if !ok || e.Op != "+" && e.Op != "-" {
-		return null, false
+		return Null, false
 	}
 	x, months := t.typed(from, Time, "what an interval is added to"), by.Months
 	typ := Type{Kind: Time, Micros: x.Type.Micros, local: x.Type.local}
@@ -106,10 +106,10 @@ func (t *translator) shift(e *sql.Binary) (Expr, bool) {
 		months = -months
 	}
 	if months != 0 {
-		x = apply("add_months", typ, x, whole(months))
+		x = Call("add_months", typ, x, Whole(months))
 	}
 	if by.Millis != 0 {
-		x = ofTicks(infix(ticks(x, typ), e.Op, inTicks(by.Millis, typ), Type{Kind: Int}), typ)
+		x = ofTicks(Infix(ticks(x, typ), e.Op, inTicks(by.Millis, typ), Type{Kind: Int}), typ)
 	}
 	return x, true
 }
@@ -129,29 +129,29 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 		if _, shifted := sql.AsInterval(between.Y); !shifted {
 			end, start := t.typed(between.X, Time, "the left of -"), t.typed(between.Y, Time, "the right of -")
 			both, _ := common(end.Type, start.Type)
-			return infix(infix(ticks(end, both), "-", ticks(start, both), count), "/", inTicks(1000, both), seconds)
+			return Infix(Infix(ticks(end, both), "-", ticks(start, both), count), "/", inTicks(1000, both), seconds)
 		}
 	}
 	x := t.argument(c, 1, Time)
-	ofMinute := infix(ticks(x, x.Type), "-", ticks(apply("truncate_time", x.Type, x, quoted("minute")), x.Type), count)
+	ofMinute := Infix(ticks(x, x.Type), "-", ticks(Call("truncate_time", x.Type, x, Quoted("minute")), x.Type), count)
 	switch field {
 	case "epoch":
-		return infix(ticks(x, x.Type), "/", inTicks(1000, x.Type), seconds)
+		return Infix(ticks(x, x.Type), "/", inTicks(1000, x.Type), seconds)
 	case "second":
-		return infix(ofMinute, "/", inTicks(1000, x.Type), seconds)
+		return Infix(ofMinute, "/", inTicks(1000, x.Type), seconds)
 	case "millisecond":
 		if x.Type.Micros {
-			return infix(ofMinute, "/", whole(1000), seconds)
+			return Infix(ofMinute, "/", Whole(1000), seconds)
 		}
 		return ofMinute
 	case "dow":
-		return infix(apply("weekday", count, x), "%", whole(7), count)
+		return Infix(Call("weekday", count, x), "%", Whole(7), count)
 	}
 	if timeParts[field] == "" {
 		return t.fail(c.Args[0], sql.Unsupported, "epoch, dow, second, milliseconds, "+strings.Join(slices.Sorted(maps.Keys(timeParts)), ", "),
 			"the field '%s' is not supported", strict.Shorten(field))
 	}
-	return apply(timeParts[field], count, x)
+	return Call(timeParts[field], count, x)
 }
 
 func date(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -173,9 +173,9 @@ func dateTrunc(t *translator, c *sql.Call, _ []Expr) Expr {
 	}
 	x := t.argument(c, 1, Time)
 	if len(c.Args) == 3 {
-		return apply("truncate_time", Type{Kind: Time}, x, quoted(unit), t.zone(c.Args[2]))
+		return Call("truncate_time", Type{Kind: Time}, x, Quoted(unit), t.zone(c.Args[2]))
 	}
-	return apply("truncate_time", Type{Kind: Time, local: x.Type.local}, x, quoted(unit))
+	return Call("truncate_time", Type{Kind: Time, local: x.Type.local}, x, Quoted(unit))
 }
 
 func dateBin(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -187,14 +187,14 @@ func dateBin(t *translator, c *sql.Call, _ []Expr) Expr {
 		return t.fail(c.Args[0], sql.WrongValue, "a positive interval without months, such as INTERVAL '5' MINUTE", "date_bin can't have this stride")
 	}
 	x, origin := t.argument(c, 1, Time), t.argument(c, 2, Time)
-	return apply("bin_time", Type{Kind: Time, Micros: origin.Type.Micros, local: x.Type.local}, x, whole(stride.Millis), origin)
+	return Call("bin_time", Type{Kind: Time, Micros: origin.Type.Micros, local: x.Type.local}, x, Whole(stride.Millis), origin)
 }
 
 func toChar(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) != 2 {
 		return t.misuse(c)
 	}
-	return apply("format_time", Type{Kind: Text}, t.argument(c, 0, Time), t.layout(c.Args[1], false))
+	return Call("format_time", Type{Kind: Text}, t.argument(c, 0, Time), t.layout(c.Args[1], false))
 }
 
 func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
@@ -202,16 +202,17 @@ func toTimestamp(t *translator, c *sql.Call, _ []Expr) Expr {
 	case 1:
 		x := t.argument(c, 0, Float)
 		typ.Micros = t.corrected() && (x.Type.Kind == Float || x.Type.Scale < 0 || x.Type.Scale > 3)
-		return timestamp(typ, x, quoted("s"))
+		return timestamp(typ, x, Quoted("s"))
 	case 2:
 		x, layout := t.argument(c, 0, Text), t.layout(c.Args[1], true)
-		if s, _ := text(layout); !times.KeepsDate(s) {
+		s, _ := text(layout)
+		if !times.KeepsDate(s) {
 			return t.fail(c.Args[1], sql.Unsupported, "a year, a month and a day", "a pattern without a date is not supported")
 		}
-		if strings.Contains(layout.Text, ".000000") && t.corrected() {
-			return apply("parse_time_us", Type{Kind: Time, Micros: true}, x, layout)
+		if strings.Contains(s, ".000000") && t.corrected() {
+			return Call("parse_time_us", Type{Kind: Time, Micros: true}, x, layout)
 		}
-		return apply("parse_time", typ, x, layout)
+		return Call("parse_time", typ, x, layout)
 	}
 	return t.misuse(c)
 }
@@ -263,7 +264,7 @@ func (t *translator) layout(e sql.Expr, reads bool) Expr {
 	if probe.Format(layout.String()) != wanted.String() {
 		return t.fail(e, sql.Unsupported, "its digits and names joined to it with ||", "the pattern '%s' is not supported", strict.Shorten(pattern))
 	}
-	return quoted(layout.String())
+	return Quoted(layout.String())
 }
 
 // cutPattern returns the size of what a pattern begins with, 0 if that is not known, and its layout, "" for text.
