@@ -64,9 +64,9 @@ type Coordinator struct {
 	o        Options
 	topics   topics
 	warnings warningLog
-	told     []*registry.Registry // by shard: for a shard without a copy here, the registry it was last told completely; used by Run only
-	level    []upToDate           // by shard; used by Run only
-	wrote    time.Time            // when EmptyRangesNote was written; used by Run only
+	told     []told     // by shard, for those without a copy here; used by Run only
+	level    []upToDate // by shard; used by Run only
+	wrote    time.Time  // when EmptyRangesNote was written; used by Run only
 
 	mu struct {
 		sync.Mutex
@@ -145,7 +145,8 @@ func (c *Coordinator) Run(ctx context.Context) {
 	}()
 	c.warnings.clear()
 	c.topics.clear()
-	c.told, c.level = make([]*registry.Registry, c.o.Shards.Shards()), make([]upToDate, c.o.Shards.Shards())
+	c.told = make([]told, c.o.Shards.Shards())
+	c.level = make([]upToDate, c.o.Shards.Shards())
 
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
@@ -188,44 +189,37 @@ func (c *Coordinator) updateShards(ctx context.Context, reg *registry.Registry) 
 	defer shards.Wait()
 	for i := range c.o.Shards.Shards() {
 		id := keyspace.ShardID(i)
-		todo, noCopy := c.todo(id, reg)
-		if len(todo) == 0 {
+		state := c.o.Shards.State(id)
+		if state == nil {
+			if c.told[id].registry != reg {
+				shards.Go(func() { c.tell(ctx, id, reg) })
+			}
 			continue
 		}
-		shards.Go(func() {
-			for _, command := range todo {
-				if !c.propose(ctx, id, command) {
-					return
+		c.told[id] = told{}
+		if todo := c.todo(id, state, reg); len(todo) > 0 {
+			shards.Go(func() {
+				for _, command := range todo {
+					if !c.propose(ctx, id, command) {
+						return
+					}
 				}
-			}
-			if noCopy {
-				c.told[id] = reg
-			}
-		})
+			})
+		}
 	}
 }
 
-// todo lists the commands that a shard lacks. If this node has no copy of the shard, todo lists all commands, once per
-// registry.
-func (c *Coordinator) todo(id keyspace.ShardID, reg *registry.Registry) (list []shard.Command, noCopy bool) {
-	if state := c.o.Shards.State(id); state != nil {
-		if at := (upToDate{reg, state.Index, state.Chain}); c.level[id] != at {
-			if list = Lacking(reg, state, c.o.Region); len(list) == 0 {
-				c.level[id] = at
-			}
-		}
-		return list, false
+// todo lists the commands that a shard with a copy here lacks.
+func (c *Coordinator) todo(id keyspace.ShardID, state *shard.State, reg *registry.Registry) []shard.Command {
+	at := upToDate{reg, state.Index, state.Chain}
+	if c.level[id] == at {
+		return nil
 	}
-	if c.told[id] == reg {
-		return nil, true
+	list := Lacking(reg, state, c.o.Region)
+	if len(list) == 0 {
+		c.level[id] = at
 	}
-	list = Everything(reg, c.o.Region)
-	for _, k := range registry.Tells {
-		if t := k.Of(reg); t.Empty() && t.AsOf() != (crdt.GenerationID{}) && c.o.Shards.State(0).Format >= uint32(k.Format) {
-			list = append(list, t) // the shard may know of an entry that was rolled back
-		}
-	}
-	return list, true
+	return list
 }
 
 // propose reports whether a command took effect.

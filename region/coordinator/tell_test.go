@@ -1,0 +1,81 @@
+package coordinator
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// elsewhere hides the states of all shards but the first, and counts what shard 1 is sent.
+type elsewhere struct {
+	*fakeShards
+	sent int
+	mute bool // shard 1 applies commands, and its answers are lost
+}
+
+func (e *elsewhere) State(id keyspace.ShardID) *shard.State {
+	if id > 0 {
+		return nil
+	}
+	return e.fakeShards.State(id)
+}
+
+func (e *elsewhere) Propose(ctx context.Context, id keyspace.ShardID, c shard.Command) (shard.Result, error) {
+	result, err := e.fakeShards.Propose(ctx, id, c)
+	if id != 1 {
+		return result, err
+	}
+	e.sent++
+	if e.mute && result.Code == shard.Applied {
+		return shard.Result{}, errNotLeader
+	}
+	return result, err
+}
+
+func withShardsElsewhere(t *testing.T) (*fixture, *elsewhere) {
+	f := newFixture(t)
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
+	e := &elsewhere{fakeShards: f.shards}
+	f.c.o.Shards = e
+	f.c.warnings.clear()
+	f.c.told = make([]told, e.Shards())
+	f.c.level = make([]upToDate, e.Shards())
+	return f, e
+}
+
+func TestEachJobCostsAShardElsewhereAsManyCommands(t *testing.T) {
+	f, e := withShardsElsewhere(t)
+	for i := range 10 {
+		j, err := job.Parse("job.yaml", bytes.Replace(jobFile(""), []byte("toy"), fmt.Append(nil, "toy", i), 1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		id := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()}).Generation
+		e.sent = 0
+		f.c.reconcile(t.Context())
+		if e.sent != 3 || f.sources(id) != 2 || !f.settled() {
+			t.Fatalf("job %d took %d commands, and has %d sources", i, e.sent, f.sources(id))
+		}
+	}
+}
+
+func TestAShardElsewhereGetsAFileThatComesBack(t *testing.T) {
+	for _, mute := range []bool{false, true} {
+		f, e := withShardsElsewhere(t)
+		for i, extra := range []string{"", "retention: 2h\n", ""} {
+			e.mute = mute && i == 1
+			f.apply(extra)
+			f.c.reconcile(t.Context())
+			if !f.settled() {
+				t.Errorf("with a lost answer %t: file %d has not arrived", mute, i)
+			}
+		}
+	}
+}
