@@ -37,8 +37,9 @@ type partCopy struct {
 	region  crdt.RegionID
 	holder  string // region/node
 	head    digest.Head
-	settled int64 // of a later stage; see peerv1.DigestResponse
-	inParts bool  // it can digest large sets part by part
+	settled int64         // of a later stage; see peerv1.DigestResponse
+	inParts bool          // it can digest large sets part by part
+	reading time.Duration // that its pages have taken
 }
 
 // openHere opens the copy that a replica of this node holds.
@@ -131,7 +132,9 @@ func (c *partCopy) pages(ctx context.Context, inParts bool) digest.Copy {
 		if r.After != nil {
 			in.After = toSlot(*r.After)
 		}
+		began := time.Now()
 		out, err := c.ask(ctx, &peerv1.DigestRequest{Page: in})
+		c.reading += time.Since(began)
 		if err == nil && len(out.GetSum()) != len(crdt.Hash{}) {
 			err = errMalformed
 		}

@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -17,15 +18,15 @@ import (
 	"github.com/watershed-db/watershed/region/internal/digest"
 )
 
-// What Sample costs, however many jobs and cells there are. docs/operations/audit.md derives its times from these.
 const (
-	visitEvery  = 50 * time.Millisecond
-	sampleRate  = 4 << 20 // bytes a second
+	// visitEvery is the least time between the beginnings of two visits.
+	visitEvery = 50 * time.Millisecond
+	// samplePause is that between two passes over one part.
 	samplePause = 20 * time.Second
 )
 
 // visit is the budget of one visit to a part. A larger part takes several, so it does not hold up the others.
-var visit = digest.Budget{Bytes: 4 << 20, Differences: 1}
+var visit = digest.Budget{Bytes: 1 << 20, Differences: 1}
 
 // pass is Sample's walk over one part.
 type pass struct {
@@ -33,8 +34,19 @@ type pass struct {
 	rest    digest.Range // empty between passes
 	due     time.Time    // of the next pass
 	number  int
-	misses  int  // visits in a row that could not compare all the rest
-	differs bool // as far as is known
+	misses  int   // visits in a row that could not compare all the rest
+	differs bool  // as far as is known
+	offsets int64 // the sum of its points' at the last visit
+}
+
+// moveTo notes the part's points, and reports whether it has taken records since the last visit.
+func (p *pass) moveTo(points crdt.Frontier) bool {
+	before := p.offsets
+	p.offsets = 0
+	for _, point := range points {
+		p.offsets += point.Offset
+	}
+	return p.offsets != before
 }
 
 type passKey struct {
@@ -48,7 +60,7 @@ func (a *Auditor) Sample(ctx context.Context) {
 	every := cmp.Or(a.o.Every, samplePause)
 	pause := min(visitEvery, every/20)
 	var passes map[passKey]*pass
-	var owed atomic.Int64 // bytes that were read, and not waited for yet
+	var owed atomic.Int64 // ns of rest that ended visits call for
 	for rest := every; clock.Sleep(ctx, rest); {
 		rest, passes = every/20, a.passes(passes)
 		var visits errgroup.Group
@@ -57,14 +69,15 @@ func (a *Auditor) Sample(ctx context.Context) {
 			if p.rest.Empty() && time.Now().Before(p.due) {
 				continue
 			}
-			if rest = 0; !clock.Sleep(ctx, pause+time.Duration(owed.Swap(0))*time.Second/sampleRate) {
+			rest = 0
+			if !clock.Sleep(ctx, pause) || !clock.Sleep(ctx, time.Duration(owed.Swap(0))) {
 				break
 			}
 			if p.rest.Empty() {
 				p.rest, p.due, p.number = digest.Everything(), time.Now().Add(every), p.number+1
 			}
 			visits.Go(func() error {
-				owed.Add(a.visit(ctx, p))
+				owed.Add(int64(max(0, a.visit(ctx, p).rest(runtime.GOMAXPROCS(0))-pause)))
 				return nil
 			})
 		}
@@ -99,24 +112,25 @@ func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 	return now
 }
 
-// visit continues a pass, and returns how many bytes it has read. A pass ends at its first difference, and the next one asks
+// visit continues a pass, and returns what that has cost. A pass ends at its first difference, and the next one asks
 // another region. So where there are several, only a copy that differs from them all is shown as differing all the time.
-func (a *Auditor) visit(ctx context.Context, p *pass) (read int64) {
+func (a *Auditor) visit(ctx context.Context, p *pass) (cost visitCost) {
 	rest, r := p.rest, a.router.Replica(p.shard)
 	p.rest = digest.Range{}
 	if r == nil {
-		return 0
+		return cost
 	}
 	away := r.State().Unreachable
 	regions := lists.Filter(a.others(), func(region crdt.RegionID) bool { return !slices.Contains(away, region) })
 	if len(regions) == 0 {
-		return 0
+		return cost
 	}
 	x, err := a.openPair(ctx, p.part, regions[p.number%len(regions)], func() (*partCopy, error) { return a.openHere(ctx, r, p.part) })
 	var found digest.Result
 	if err == nil {
 		defer x.close()
 		found, err = x.compare(ctx, rest, visit)
+		cost = visitCost{reading: x.own.reading, bytes: found.Bytes, idle: !p.moveTo(x.own.head.Points)}
 	}
 	if err != nil {
 		a.logger.Debug("copies were not compared", "job", p.name, "shard", p.shard, "origin", p.origin, "error", err)
@@ -136,7 +150,7 @@ func (a *Auditor) visit(ctx context.Context, p *pass) (read int64) {
 	case rest.After != nil && misses < tries: // a long pass does not begin again because its copies failed to meet once
 		p.rest, p.misses = rest, misses
 	}
-	return found.Bytes
+	return cost
 }
 
 func (a *Auditor) logDifference(d *watershedv1.AuditDifference) {
