@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,15 +16,23 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	broker "github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/nexmark"
+	"github.com/watershed-db/watershed/log/embedded"
 )
 
 // comparison is a run of `bench peers`.
 type comparison struct {
-	watershed, flink, dir, broker string
-	settings                      []peers.Setting
-	records                       int // of a round
-	leastRounds, mostRounds       int
-	within                        time.Duration // for a turn
+	flink, dir, broker      string
+	builds                  []build
+	settings                []peers.Setting
+	records                 int // of a round
+	leastRounds, mostRounds int
+	within                  time.Duration // for a turn
+}
+
+// build is a region of Watershed in a comparison.
+type build struct {
+	name, binary string
+	nodes        int // each has a replica of every shard
 }
 
 // comparePeers runs NEXMark, and a plain tumbling job, in Watershed and in Flink SQL in turn. RESULTS.md has the method.
@@ -32,7 +41,10 @@ func comparePeers(ctx context.Context, args []string) (err error) {
 	f := flags("peers")
 	watershed, jobs := pathFlags(f)
 	names := f.String("queries", "", "some of rides and q0 to q22, with commas; all by default")
-	settings := f.String("flink", "", "some of heap, heap-mini-batch, rocksdb and rocksdb-mini-batch, with commas; all by default")
+	settings := f.String("flink", "", "some of heap, heap-mini-batch, rocksdb and rocksdb-mini-batch, with commas; all by default. "+
+		"none runs Watershed alone on an embedded broker, and needs no Java")
+	copies := f.String("copies", "three", "of Watershed's state, with commas: three, on three nodes; one, on one node, as Flink keeps it")
+	baseline := f.String("baseline", "", "another binary of watershed, which runs in turn")
 	f.IntVar(&c.records, "records", 1_000_000, "records of each round")
 	f.IntVar(&c.leastRounds, "least-rounds", 4, "rounds at least; more follow while Flink gets faster")
 	f.IntVar(&c.mostRounds, "most-rounds", 12, "rounds at most")
@@ -46,23 +58,48 @@ func comparePeers(ctx context.Context, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	c.settings, err = chosen(peers.Settings, *settings, func(s peers.Setting) string { return s.Name })
-	if err != nil {
-		return err
-	}
-	c.watershed = *watershed
-	if c.watershed == "" || min(c.leastRounds, c.mostRounds) < countedRounds {
+	if *watershed == "" || min(c.leastRounds, c.mostRounds) < countedRounds {
 		return fmt.Errorf("--watershed is needed, and at least %d rounds", countedRounds)
 	}
-	c.flink, err = peers.FetchFlink(ctx)
+	c.builds, err = chosen([]build{{"three", *watershed, 3}, {"one", *watershed, 1}}, *copies, func(b build) string { return b.name })
 	if err != nil {
 		return err
+	}
+	if *baseline != "" {
+		c.builds = append(c.builds, lists.Map(c.builds, func(b build) build { return build{"baseline-" + b.name, *baseline, b.nodes} })...)
 	}
 	c.dir, err = os.MkdirTemp("", "bench")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(c.dir)
+	if *settings == "none" {
+		return c.alone(ctx, queries)
+	}
+	return c.besideFlink(ctx, queries, *settings)
+}
+
+// alone measures only Watershed.
+func (c *comparison) alone(ctx context.Context, queries []nexmark.Query) error {
+	b, err := embedded.Start(embedded.Config{})
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	c.broker = b.Addrs()[0]
+	return c.table(ctx, queries)
+}
+
+// besideFlink measures Watershed and Flink with some settings, on a real broker.
+func (c *comparison) besideFlink(ctx context.Context, queries []nexmark.Query, settings string) (err error) {
+	c.settings, err = chosen(peers.Settings, settings, func(s peers.Setting) string { return s.Name })
+	if err != nil {
+		return err
+	}
+	c.flink, err = peers.FetchFlink(ctx)
+	if err != nil {
+		return err
+	}
 	b, err := broker.Start(ctx, broker.Options{DataDir: filepath.Join(c.dir, "kafka"), JVM: []string{"-Xmx1g", "-XX:TieredStopAtLevel=4"},
 		Properties: map[string]string{"log.segment.delete.delay.ms": "0"}})
 	if err != nil {
@@ -91,8 +128,15 @@ func chosen[T any](all []T, names string, name func(T) string) (some []T, err er
 // table measures queries, and prints a line for each. One that fails does not stop the others.
 func (c *comparison) table(ctx context.Context, queries []nexmark.Query) (failed error) {
 	fmt.Printf("\n**Thousand records per second and core**: rounds of %d, load %s\n\n", c.records, load())
-	fmt.Println("| query | Watershed | Flink SQL | its fastest setting | ratio | rounds | rows, equal in all |\n|---|---|---|---|---|---|---|")
-	logs, measured := 0.0, 0
+	head := append([]string{"query"}, lists.Map(c.builds, func(b build) string { return b.name })...)
+	if len(c.settings) > 0 {
+		head = append(head, "Flink SQL", "its fastest setting", "on RocksDB")
+		head = append(head, lists.Map(c.builds, func(b build) string { return "ratio of " + b.name })...)
+	}
+	head = append(head, "rounds", "rows, equal in all")
+	fmt.Printf("| %s |\n%s|\n", strings.Join(head, " | "), strings.Repeat("|---", len(head)))
+	logs := make([]float64, len(c.builds)) // the sums of their ratios' logarithms
+	measured := 0
 	for _, q := range queries {
 		systems, err := c.race(ctx, q)
 		if ctx.Err() != nil {
@@ -103,18 +147,38 @@ func (c *comparison) table(ctx context.Context, queries []nexmark.Query) (failed
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", q.Name, err))
 			continue
 		}
-		ours := systems[0]
-		best := slices.MinFunc(systems[1:], func(a, b *system) int { return int(a.cost() - b.cost()) })
-		ratio := best.cost().Seconds() / ours.cost().Seconds()
-		fmt.Printf("| %s | %.0f | %.0f | %s | %.2f | %d | %d |\n", q.Name, c.rate(ours.cost()), c.rate(best.cost()), best.name, ratio, len(ours.rounds), ours.digest.Rows)
-		if q.Name != ridesQuery {
-			logs, measured = logs+math.Log(ratio), measured+1
+		cells, ratios := c.row(systems)
+		fmt.Printf("| %s | %s | %d | %d |\n", q.Name, strings.Join(cells, " | "), len(systems[0].rounds), systems[0].digest.Rows)
+		if q.Name != ridesQuery && len(ratios) > 0 {
+			measured++
+			for i, ratio := range ratios {
+				logs[i] += math.Log(ratio)
+			}
 		}
 	}
-	if measured > 0 {
-		fmt.Printf("\nThe geometric mean of the ratios of %d NEXMark queries is %.2f. Load %s.\n", measured, math.Exp(logs/float64(measured)), load())
+	for i := 0; i < len(logs) && measured > 0; i++ {
+		fmt.Printf("\n%s: the geometric mean of the ratios of %d NEXMark queries is %.2f. Load %s.\n", c.builds[i].name, measured,
+			math.Exp(logs[i]/float64(measured)), load())
 	}
 	return failed
+}
+
+// row returns the figures of a race, and each build's rate divided by that of the fastest Flink, if one has run.
+func (c *comparison) row(systems []*system) (cells []string, ratios []float64) {
+	rate := func(s *system) string { return fmt.Sprintf("%.0f", c.rate(s.cost())) }
+	ours := systems[:len(c.builds)]
+	cells = lists.Map(ours, rate)
+	flinks := slices.SortedFunc(slices.Values(systems[len(ours):]), func(a, b *system) int { return cmp.Compare(a.cost(), b.cost()) })
+	if len(flinks) == 0 {
+		return cells, nil
+	}
+	onDisk := "-"
+	if s, ok := lists.Find(flinks, func(s *system) bool { return strings.HasPrefix(s.name, "rocksdb") }); ok {
+		onDisk = rate(s)
+	}
+	cells = append(cells, rate(flinks[0]), flinks[0].name, onDisk)
+	ratios = lists.Map(ours, func(s *system) float64 { return flinks[0].cost().Seconds() / s.cost().Seconds() })
+	return append(cells, lists.Map(ratios, func(ratio float64) string { return fmt.Sprintf("%.2f", ratio) })...), ratios
 }
 
 // rate returns thousand records per second and core, given the processor time of a round.

@@ -26,8 +26,8 @@ const (
 	countedRounds = 2
 	// The first system's turn ends when its new rows have stood for standFor. Rows that change are sent each second.
 	standFor = 2500 * time.Millisecond
-	// nodeMemory gives the three nodes together about what a Flink's JVM has.
-	nodeMemory = "1536MiB"
+	// regionMiB is the memory of all nodes together: about what a Flink's JVM has.
+	regionMiB = 4608
 )
 
 // system runs one query, on topics of its own.
@@ -72,7 +72,7 @@ type race struct {
 	stops   []func()
 }
 
-// race returns Watershed and then each Flink, with the cost of their rounds.
+// race returns each build and then each Flink, with the cost of their rounds.
 func (c *comparison) race(ctx context.Context, q nexmark.Query) ([]*system, error) {
 	r := &race{comparison: c, query: q}
 	defer func() {
@@ -92,7 +92,7 @@ func (c *comparison) race(ctx context.Context, q nexmark.Query) ([]*system, erro
 	stopReading := r.read(ctx, kgo.ReadUncommitted())
 	r.stops = append(r.stops, stopReading)
 	events := eventsOf(q)
-	for n := 0; n < c.leastRounds || n < c.mostRounds && slices.ContainsFunc(r.systems[1:], (*system).warming); n++ {
+	for n := 0; n < c.leastRounds || (n < c.mostRounds && slices.ContainsFunc(r.systems[len(c.builds):], (*system).warming)); n++ {
 		if err := r.round(ctx, producer, nextRound(events, c.records)); err != nil {
 			return nil, fmt.Errorf("round %d: %w", n+1, err)
 		}
@@ -110,11 +110,12 @@ func (c *comparison) race(ctx context.Context, q nexmark.Query) ([]*system, erro
 // start makes the topics, and starts all systems.
 func (r *race) start(ctx context.Context, admin *kadm.Client) error {
 	settings := lists.Filter(r.settings, func(s peers.Setting) bool { return s.Matters(r.query.Name) })
-	if len(settings) == 0 {
+	if len(settings) == 0 && len(r.settings) > 0 {
 		return errors.New("none of the settings of --flink is for this query")
 	}
 	var topics []string
-	for _, name := range append(lists.Map(settings, func(s peers.Setting) string { return s.Name }), "watershed") {
+	names := lists.Map(r.builds, func(b build) string { return b.name })
+	for _, name := range append(names, lists.Map(settings, func(s peers.Setting) string { return s.Name })...) {
 		for _, topic := range append(r.query.Topics(), sink) {
 			topics = append(topics, r.prefix(name)+topic)
 		}
@@ -124,8 +125,10 @@ func (r *race) start(ctx context.Context, admin *kadm.Client) error {
 		return fmt.Errorf("make topics: %w", err)
 	}
 	r.stops = append(r.stops, func() { _, _ = admin.DeleteTopics(ctx, topics...) }) // only to save space
-	if err := r.startWatershed(ctx); err != nil {
-		return err
+	for _, b := range r.builds {
+		if err := r.startWatershed(ctx, b); err != nil {
+			return err
+		}
 	}
 	for _, setting := range settings {
 		prefix := r.prefix(setting.Name)
@@ -155,13 +158,13 @@ func (r *race) prefix(system string) string { return r.query.Name + "-" + system
 
 var sourceOptions = regexp.MustCompile(`(?s)CREATE (?:SOURCE|TABLE) (\w+).*?WITH \(`)
 
-func (r *race) startWatershed(ctx context.Context) error {
-	d, err := deploy(ctx, r.watershed, usualShards, "--kafka", region+"="+r.broker, "--memory", nodeMemory)
+func (r *race) startWatershed(ctx context.Context, b build) error {
+	d, err := deployOn(ctx, b.binary, b.nodes, usualShards, "--kafka", region+"="+r.broker, "--memory", fmt.Sprint(regionMiB/b.nodes, "MiB"))
 	if err != nil {
 		return err
 	}
 	r.stops = append(r.stops, d.stop)
-	s, noun := &system{name: "watershed", prefix: r.prefix("watershed"), form: peers.Versions, cpu: d.cpu, failure: func() error { return nil }}, "job"
+	s, noun := &system{name: b.name, prefix: r.prefix(b.name), form: peers.Versions, cpu: d.cpu, failure: func() error { return nil }}, "job"
 	if r.query.Pipe() {
 		s.form, noun = peers.Appends, "pipe"
 	}
@@ -172,7 +175,7 @@ func (r *race) startWatershed(ctx context.Context) error {
 	if err := os.WriteFile(file, []byte(sql), 0o644); err != nil {
 		return err
 	}
-	_, err = measure(ctx, true, r.watershed, noun, "apply", file, "--endpoint", strings.Join(d.grpc, ","))
+	_, err = measure(ctx, true, b.binary, noun, "apply", file, "--endpoint", strings.Join(d.grpc, ","))
 	return err
 }
 

@@ -142,7 +142,7 @@ func (j FlinkJob) options(updates bool) []string {
 		"table.exec.sink.upsert-materialize=NONE", "rest.bind-address=127.0.0.1"}, j.Setting.options...)
 	sink := []string{"topic=" + j.Sink, "properties.bootstrap.servers=" + j.Broker, "value.format=json", "value.json.timestamp-format.standard=ISO-8601",
 		"sink.delivery-guarantee=exactly-once", "sink.transactional-id-prefix=" + j.Sink, "properties.transaction.timeout.ms=600000",
-		"properties.batch.size=262144", "properties.linger.ms=20"}
+		"properties.batch.size=262144", "properties.linger.ms=20", "properties.compression.type=snappy"} // as Watershed does
 	if updates {
 		sink = append(sink, "key.format=json", "sink.buffer-flush.max-rows=100000", "sink.buffer-flush.interval=1s")
 	}

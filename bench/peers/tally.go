@@ -41,7 +41,8 @@ type row struct {
 	hash, shard, revision uint64
 }
 
-// NewTally returns an empty Tally of some columns.
+// NewTally returns an empty Tally of some columns. Without any, rows count by their text after the key, which only builds of
+// Watershed have in common.
 func NewTally(form Form, columns []string) *Tally {
 	return &Tally{form: form, printer: nexmark.Printer{Columns: columns}, rows: map[uint64]row{}}
 }
@@ -64,11 +65,17 @@ func (t *Tally) Add(key, value []byte) (err error) {
 	if value == nil {
 		return nil
 	}
-	t.line, err = t.printer.Append(t.line[:0], value)
-	if err != nil {
-		return err
+	switch {
+	case t.printer.Columns != nil:
+		t.line, err = t.printer.Append(t.line[:0], value)
+		if err != nil {
+			return err
+		}
+		value = t.line
+	case t.form == Versions:
+		value, _, _ = bytes.Cut(value[len(key):], []byte(`"revision":`))
 	}
-	r.hash = xxh3.Hash(t.line)
+	r.hash = xxh3.Hash(value)
 	t.Rows, t.Hash = t.Rows+1, t.Hash+r.hash
 	if t.form != Appends {
 		t.rows[name] = r
