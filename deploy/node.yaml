@@ -22,7 +22,7 @@ node: us-east-1
 data: ./watershed-node
 
 # The number of shards that the keys are spread over, 1 to 1024. It is the same in every region, and only a restore can multiply it:
-# docs/operations/restore.md. 8 to 32 is right for most.
+# docs/operations/more-shards.md. 8 to 32 is right for most.
 shards: 8
 
 # All regions of the deployment: the same list in every node's file, even if there is only one region.
@@ -264,7 +264,7 @@ kafka:
 #  rate: 64MiB                 # limit for this node's uploads per second. Default: no limit
 #  restore: latest             # what a node without data begins with: an id, a savepoint's name or latest. Leave it out to
                               # begin empty. A restored region needs a new member number in every region's files, see above
-#  split: 4                    # with restore: divide each shard of the checkpoint into so many: docs/operations/restore.md. Default: none
+#  split: 4                    # with restore: divide each shard of the checkpoint into so many: docs/operations/more-shards.md. Default: none
 #  from: "s3://rides-checkpoints/old"  # with split: where that checkpoint is; url is a new prefix then. Default: none
 #  alone: false                # true only if every region is lost, for the first one to be restored: docs/operations/restore.md. Default: false
 

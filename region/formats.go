@@ -23,7 +23,7 @@ import (
 const FolderVersion = datadir.Version
 
 // Formats returns the versions of everything that a node writes to disks, stores and connections, by name. Each package
-// lists its own; docs/upgrade.md describes them.
+// lists its own; internal/format/DESIGN.md describes them.
 func Formats() map[string]int {
 	all := map[string]int{
 		"data folder": FolderVersion, "checkpoint": checkpoint.FormatVersion, "placement": placement.Version, "probe": probe.Version,

@@ -30,7 +30,7 @@ type versionJSON struct {
 	Go       string `json:"go"`
 	API      string `json:"api"`
 	Folder   int    `json:"data_folder"`
-	// Formats are the versions of everything written to disks, stores and connections; docs/upgrade.md names them.
+	// Formats are the versions of everything written to disks, stores and connections; internal/format/DESIGN.md names them.
 	Formats map[string]int `json:"formats"`
 	// Builtins are the versions of everything that affects a job's results.
 	Builtins map[string]uint16 `json:"builtins"`

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestEveryFormatIsDocumented compares the table in docs/upgrade.md with the versions of this binary.
+// TestEveryFormatIsDocumented compares the table in internal/format/DESIGN.md with the versions of this binary.
 func TestEveryFormatIsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/upgrade.md")
+	text, err := os.ReadFile("../../internal/format/DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
 	}

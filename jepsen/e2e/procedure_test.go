@@ -84,7 +84,7 @@ func TestEveryProcedureIsPlayed(t *testing.T) {
 		}
 		tests.Write(text)
 	}
-	for _, page := range []string{"operations/restore.md", "operations/regions.md", "runbook.md", "upgrade.md"} {
+	for _, page := range []string{"operations/restore.md", "operations/more-shards.md", "operations/regions.md", "runbook.md", "upgrade.md"} {
 		for title, text := range sections(t, page) {
 			if slices.ContainsFunc(printed(text), placeholder.MatchString) && !strings.Contains(tests.String(), fmt.Sprintf("t, %q, %q, ", page, title)) {
 				t.Errorf("%s: no test plays %q", page, title)

@@ -72,7 +72,7 @@ func valuesUpTo(jsonl, to string) (rows []string) {
 	return rows
 }
 
-// Two regions go from two shards to six, as docs/operations/restore.md says. The fold's topic is missing until then, so its rows wait.
+// Two regions go from two shards to six, as docs/operations/more-shards.md says. The fold's topic is missing until then, so its rows wait.
 func TestASplitDeploymentHasTheSameRowsAndTablesAndGoesOn(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)
@@ -139,7 +139,7 @@ func TestASplitDeploymentHasTheSameRowsAndTablesAndGoesOn(t *testing.T) {
 	before := tables(east)
 
 	words := map[string]string{"OLD": fmt.Sprintf("%q", proxy.Place("two"))}
-	page := readProcedure(t, "operations/restore.md", "More shards", words)
+	page := readProcedure(t, "operations/more-shards.md", "Split them", words)
 	for _, r := range regions {
 		words["E"] = r.nodes[0].GRPC
 		page.must("watershed conflicts list")

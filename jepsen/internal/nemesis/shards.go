@@ -15,7 +15,7 @@ var splitShards = Kind{Name: "split-shards", About: "all regions stop, and are r
 	Reshapes: true, weight: 3, alone: true, final: true, takes: nothing,
 	plan: func(*planner, *schedule.Step) bool { return true }, play: playSplitShards}
 
-// playSplitShards follows docs/operations/restore.md, "More shards". Rows are sent on for the step's length after the savepoints.
+// playSplitShards follows docs/operations/more-shards.md. Rows are sent on for the step's length after the savepoints.
 func playSplitShards(a *act) error {
 	c := a.stage.Cluster
 	first := c.DataRegions()[0]

@@ -130,7 +130,7 @@ func (j judge) mayRepeat(region string) bool {
 }
 
 // startsOver reports whether a region may send again in an epoch what it has forgotten: one with every-region that is restored
-// (docs/reference/delivery.md), or one from old disks that a force had left alone (docs/operations/restore.md).
+// (docs/reference/delivery.md), or one from old disks that a force had left alone (docs/reference/checkpoints.md).
 func (j judge) startsOver() bool {
 	return j.everyRegion && j.costs.Restored || j.costs.OldDisks && j.costs.Forced
 }
