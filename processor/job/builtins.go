@@ -117,6 +117,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"record", 1, 5},
 	{"row_order", 1, 7},
 	{"select", 1, 10},
+	{"semi_join", 1, format.Repair},
 	{"show", 1, 8},
 	{"sink.filtered", 1, 5},
 	{"sink.global", 1, 5},

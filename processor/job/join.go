@@ -18,7 +18,7 @@ import (
 // An interval join's reach is cut into at most this many slices, each of whole seconds.
 const intervalSlices, second = 16, 1000
 
-var joinTypes = []string{plan.Inner: "inner", plan.Left: "left", plan.Full: "full"}
+var joinTypes = []string{plan.Inner: "inner", plan.Left: "left", plan.Full: "full", plan.Semi: "semi", plan.Anti: "anti"}
 
 // Selection returns the body of a stage with a select or a join, and otherwise nil.
 func (j *Job) Selection() *plan.Select { return j.selects }
@@ -67,7 +67,7 @@ func (p *parser) join(at strict.Pair, values *yaml.Node, b *plan.Select) {
 		}
 		return
 	}
-	b.Join = &plan.Join{Kind: plan.InWindow, Type: plan.JoinType(max(0, slices.Index(joinTypes, p.choice(m["type"], what+".type", joinTypes...))))}
+	b.Join = &plan.Join{Kind: plan.InWindow, Type: p.joinType(m["type"], what+".type")}
 	switch {
 	case m["lookup"].Given():
 		p.without(m, "a lookup", "either lookup or between", "between", "every")
@@ -80,6 +80,14 @@ func (p *parser) join(at strict.Pair, values *yaml.Node, b *plan.Select) {
 	if values != nil {
 		p.pairs(m["on"], values, b)
 	}
+}
+
+func (p *parser) joinType(m strict.Pair, what string) plan.JoinType {
+	known := joinTypes
+	if !p.job.versions.has("semi_join") {
+		known = known[:plan.Semi]
+	}
+	return plan.JoinType(max(0, slices.Index(known, p.choice(m, what, known...))))
 }
 
 func (p *parser) lookup(m map[string]strict.Pair, what string, join *plan.Join) {
@@ -97,7 +105,7 @@ func (p *parser) lookup(m map[string]strict.Pair, what string, join *plan.Join) 
 	case events.Table:
 		p.Fail(n, "a join of two tables without lookup", "%s.lookup needs events, and the first source is a table", what)
 	case join.Type == plan.Full:
-		p.Fail(m["type"].Value, "inner | left", "%s.type is full, and a table's row has no time at which it lacks a record", what)
+		p.Fail(m["type"].Value, "inner | left | semi | anti", "%s.type is full, and a table's row has no time at which it lacks a record", what)
 	}
 }
 
@@ -152,9 +160,11 @@ func (p *parser) pairs(on strict.Pair, values *yaml.Node, b *plan.Select) {
 		pair.sides[i] = side{name: p.job.Inputs[i].As, scope: source.after}
 	}
 	read := func() {
+		pair.firstOnly = false
 		if on.Given() {
 			b.Join.On = p.expression(on.Value, p.stage.prefix+"join.on", s, expr.Bool)
 		}
+		pair.firstOnly = b.Join.Type.Filters()
 		b.Join.Values, b.Gives = p.selected(values, s)
 	}
 	names, checker := maps.Clone(p.names), p.expressions
@@ -170,7 +180,10 @@ func (p *parser) pairs(on strict.Pair, values *yaml.Node, b *plan.Select) {
 }
 
 // pairScope resolves the names of a join, such as o.amount. It gathers what each side has to keep.
-type pairScope struct{ sides [2]side }
+type pairScope struct {
+	sides     [2]side
+	firstOnly bool // the expression is over a record of the first source
+}
 
 // side is one source of a join.
 type side struct {
@@ -202,6 +215,10 @@ func (s *pairScope) bind(path []string, exact bool) (b expr.Binding, problem str
 	} else if name := strict.Shorten(strings.Join(path, ".")); i < 0 {
 		return expr.Binding{}, fmt.Sprintf("%s names no source's field: write %s.FIELD or %s.FIELD", name, a, b)
 	}
+	if i == 1 && s.firstOnly {
+		return b, fmt.Sprintf("%s: the rows of a semi or anti join have only the fields of %s; an inner or left join has those of both",
+			strict.Shorten(strings.Join(path, ".")), s.sides[0].name)
+	}
 	if b, problem = s.sides[i].scope.binder(exact)(path[1:]); problem != "" {
 		return b, problem
 	}
@@ -211,7 +228,7 @@ func (s *pairScope) bind(path []string, exact bool) (b expr.Binding, problem str
 
 func (s *pairScope) timeOf(path []string) (slot int, ok bool) {
 	i := s.sideOf(path)
-	if i < 0 {
+	if i < 0 || (i == 1 && s.firstOnly) {
 		return 0, false
 	}
 	if slot, ok = s.sides[i].scope.timeOf(path[1:]); !ok {

@@ -46,15 +46,20 @@ const (
 	Lookup // the table's row as of the record's time
 )
 
-// JoinType says which records without a partner give a row.
+// JoinType says what gives a row.
 type JoinType uint8
 
 // The types of joins.
 const (
-	Inner JoinType = iota // none
-	Left                  // those of the first input
-	Full                  // all
+	Inner JoinType = iota // each pair
+	Left                  // also each record of the first input without a partner
+	Full                  // also those of the second
+	Semi                  // only each record of the first input that has a partner
+	Anti                  // only each that has none
 )
+
+// Filters reports whether the rows are records of the first input, and never pairs.
+func (t JoinType) Filters() bool { return t == Semi || t == Anti }
 
 // Reach returns how long after its own time a record of an Interval join may get a partner, in ms. It is 0 for other joins and for nil.
 func (j *Join) Reach() int64 {
@@ -127,6 +132,7 @@ func (b *Select) pin(p *pins, _ bool) {
 	p.functions(b.Values()...)
 	if b.Join != nil {
 		p.use("join")
+		p.useIf(b.Join.Type.Filters(), "semi_join")
 		p.functions(b.Join.On)
 	}
 }

@@ -70,6 +70,7 @@ type pass struct {
 	low, high int64 // bound a partner's time minus the record's
 	pairs     bool  // each pair is a row
 	alone     bool  // a record without a partner is a row
+	semi      bool  // with alone: a record that has a partner is the row instead
 }
 
 // NewJoinReader returns a reader of the slots of a stage whose Join is not nil.
@@ -102,12 +103,13 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 // passesOf returns the passes of a join. Those that look for partners in the first input come first, as its slots do.
 func passesOf(j *plan.Join) (passes []pass) {
 	left, full := j.Type != plan.Inner, j.Type == plan.Full
+	pairs, semi := !j.Type.Filters(), j.Type == plan.Semi
 	add := func(wanted bool, p pass) {
 		if wanted {
 			passes = append(passes, p)
 		}
 	}
-	add(j.Kind == plan.InWindow, pass{input: 0, low: -2 * far, high: 2 * far, pairs: true, alone: left})
+	add(j.Kind == plan.InWindow, pass{input: 0, low: -2 * far, high: 2 * far, pairs: pairs, alone: left, semi: semi})
 	add(j.Kind == plan.InWindow && full, pass{input: 1, low: -2 * far, high: 2 * far, alone: true})
 	if j.Kind != plan.Interval {
 		return passes
@@ -116,10 +118,10 @@ func passesOf(j *plan.Join) (passes []pass) {
 	// the slice of its last chance.
 	before := int64(-1)
 	firstWaits, secondWaits := j.Wait(0), j.Wait(1)
-	add(j.High >= 0, pass{input: 1, low: -j.High, high: min(-j.Low, 0), pairs: true})
+	add(pairs && j.High >= 0, pass{input: 1, low: -j.High, high: min(-j.Low, 0), pairs: true})
 	add(full, pass{input: 1, ago: secondWaits, low: -j.High, high: -j.Low, alone: true})
-	add(j.Low <= before, pass{input: 0, low: j.Low, high: min(j.High, before), pairs: true})
-	add(left, pass{input: 0, ago: firstWaits, low: j.Low, high: j.High, alone: true})
+	add(pairs && j.Low <= before, pass{input: 0, low: j.Low, high: min(j.High, before), pairs: true})
+	add(left, pass{input: 0, ago: firstWaits, low: j.Low, high: j.High, alone: true, semi: semi})
 	return passes
 }
 
@@ -253,7 +255,7 @@ func (r *JoinReader) run(p *pass) {
 			r.search(p, run, math.MaxInt)
 		}
 		for i := range run {
-			if p.alone && !r.matched[i] {
+			if p.alone && r.matched[i] == p.semi {
 				r.alone(p.input, &run[i])
 			}
 		}
@@ -283,11 +285,16 @@ func (r *JoinReader) pairUp(p *pass, run []kept) {
 // search notes which records of a run have any partner, and returns how many `on` has rejected. It gives up after more than limit.
 func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 	left := len(run)
+	tells := limit == math.MaxInt && r.body.Join.Type.Filters() // other joins tell of an error where its pair belongs
 	r.meet(p, run, func(i int, partners []kept) bool {
 		copy(r.side(p.input), run[i].values)
 		for j := 0; j < len(partners) && !r.matched[i]; j++ {
 			copy(r.side(1-p.input), partners[j].values)
-			if fits, _ := r.fits(); fits && !r.parted(p, &run[i], &partners[j]) { // an error is told where the pair belongs
+			fits, err := r.fits()
+			if err != nil && tells {
+				r.leaveOut(fmt.Errorf("join.on: %w", err))
+			}
+			if fits && !r.parted(p, &run[i], &partners[j]) {
 				r.matched[i] = true
 				left--
 			} else {
@@ -300,12 +307,12 @@ func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 }
 
 // crowded reports whether the present key has more than MaxPairs in the present window. An interval join also counts the pairs that `on`
-// rejects while a record looks back over its reach for any partner: no single window bounds those.
+// rejects while a record looks back over its reach for any partner: no single window bounds those. A semi or anti join counts no others.
 func (r *JoinReader) crowded() bool {
 	switch {
 	case r.null:
 		return false
-	case r.body.Join.Kind == plan.InWindow:
+	case r.body.Join.Kind == plan.InWindow && !r.body.Join.Type.Filters():
 		const root = 1000 // of MaxPairs: a key with many records in both inputs is known from its first pages
 		firsts, seconds := r.scan(0, -far, far), r.scan(1, -far, far)
 		n := firsts.count(root)
@@ -327,10 +334,10 @@ func (r *JoinReader) crowded() bool {
 	return pairs > MaxPairs
 }
 
-// partnerless reports whether the present key can have no row of an inner join in a window, however many records its first input has.
+// partnerless reports whether the present key can have no row of an inner or semi join in a window, however many records its first input has.
 func (r *JoinReader) partnerless() bool {
 	j := r.body.Join
-	return j.Kind == plan.InWindow && j.Type == plan.Inner && (r.null || r.scan(1, -far, far).count(0) == 0)
+	return j.Kind == plan.InWindow && (j.Type == plan.Inner || j.Type == plan.Semi) && (r.null || r.scan(1, -far, far).count(0) == 0)
 }
 
 // tries returns how many pairs a pass makes or rejects, or some number above limit.

@@ -20,16 +20,19 @@ import (
 // they are named as bundled.
 func joinOf(t testing.TB, rest string, bundled ...int) *plan.Stage {
 	t.Helper()
-	more := []any{rest, "unique: id", "unique: id"}
+	more := []any{rest, "unique: id", "unique: id", "r.v"}
+	if strings.Contains(rest, "semi") || strings.Contains(rest, "anti") {
+		more[3] = `"nullif(l.v, l.v)"`
+	}
 	for _, input := range bundled {
 		more[1+input] = ""
 	}
 	if strings.Contains(rest, "lookup") {
 		more[2] = "table: true, envelope: debezium"
 	}
-	j, err := job.Parse("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, select: {l: l.v, r: r.v}, %s, sources: [
+	j, err := job.Parse("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, sources: [
 		{as: l, topic: l, format: json, time: {field: ts, unit: ms}, key: [k], %s},
-		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], %s}]}`, more...))
+		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], %s}], select: {l: l.v, r: %s}}`, more...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,6 +56,9 @@ func deltasOf(stage *plan.Stage, arrivals []arrival) [][]crdt.Delta {
 		slot := crdt.Slot{Key: a.key.AppendKey(nil)}
 		cell := record.Cell{Copies: 1, Values: crdt.AppendValues(nil, crdt.Int(a.v)), Time: a.time, Offset: int64(offset),
 			Source: crdt.AppendSource(nil, joinSources[a.origin])}
+		if len(stage.Body.(*plan.Select).Kept[a.input]) == 0 {
+			cell.Values = crdt.AppendValues(nil)
+		}
 		source := joinSources[a.origin]
 		source.Input = uint16(a.input)
 		at := crdt.Order{Time: a.time, Source: &source, Offset: 3 * int64(offset)}
@@ -163,10 +169,12 @@ func naiveJoin(stage *plan.Stage, arrivals []arrival) (out []joinRow) {
 			case j.Kind == plan.Lookup && r.deleted:
 			default:
 				matched[l], matched[r] = true, true
-				add(max(l.time, r.time), l.time, l.key, crdt.Int(l.v), crdt.Int(r.v))
+				if !j.Type.Filters() {
+					add(max(l.time, r.time), l.time, l.key, crdt.Int(l.v), crdt.Int(r.v))
+				}
 			}
 		}
-		if !matched[l] && j.Type != plan.Inner {
+		if matched[l] == (j.Type == plan.Semi) && j.Type != plan.Inner {
 			add(l.time+max(j.High, 0), l.time, l.key, crdt.Int(l.v), crdt.Null())
 		}
 	}
@@ -182,7 +190,7 @@ const joinOn = `on: "(l.v + r.v) % 3 != 0"`
 
 // anyJoin returns the members of a random join.
 func anyJoin(rng *rand.Rand) string {
-	kind, on := []string{"inner", "left", "full"}[rng.IntN(3)], []string{"", joinOn}[rng.IntN(2)]
+	kind, on := []string{"inner", "left", "full", "semi", "anti"}[rng.IntN(5)], []string{"", joinOn}[rng.IntN(2)]
 	switch rng.IntN(6) {
 	case 0:
 		return fmt.Sprintf("window: {tumbling: 2s}, join: {type: %s, %s}", kind, on)
@@ -236,7 +244,7 @@ func joinRows(t *testing.T, read func(emit func(*rows.Row) error) error) map[str
 }
 
 func TestJoinsGiveThePairsThatTryingAllOfThemFinds(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range uint64(400) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		members := anyJoin(rng)
 		stage, arrivals := joinOf(t, members, [][]int{nil, {0}, {1}, {0, 1}}[seed%4]...), anyArrivals(rng)
@@ -422,6 +430,24 @@ func TestAPairWhoseExpressionFailsIsLeftOutAndNamed(t *testing.T) {
 	rights := []arrival{{input: 1, key: crdt.Int(7), id: 1, v: 1}, {input: 1, key: crdt.Int(7), id: 2}}
 	got, leftOut, _ := tally(t, `window: {tumbling: 1s}, join: {on: "1 / r.v > l.v"}`, rows.Everything(), steady(0, 7, 1, 0, 1), rights)
 	if got[7] != 1 || len(leftOut) != 1 || !strings.HasPrefix(leftOut[0], "7 at 1000: join.on: ") {
+		t.Errorf("rows by key %v, and left out %q", got, leftOut)
+	}
+}
+
+func TestSemiAndAntiJoinsAreNotCrowdedByPairsThatTheyNeverMake(t *testing.T) {
+	for kind, want := range map[string][2]int{"semi": {2000, 0}, "anti": {0, 3}} {
+		got, leftOut, _ := tally(t, "window: {global: true}, join: {type: "+kind+"}", rows.Everything(),
+			steady(0, 1, 2000, 0, 1), steady(1, 1, 2000, 0, 1), steady(0, 2, 3, 0, 1))
+		if [2]int{got[1], got[2]} != want || leftOut != nil {
+			t.Errorf("%s: rows by key %v, and left out %q", kind, got, leftOut)
+		}
+	}
+}
+
+func TestAnAntiJoinTellsOfAConditionThatFails(t *testing.T) {
+	const members = `window: {tumbling: 1s}, join: {type: anti, on: "1 / r.v > l.v"}`
+	got, leftOut, _ := tally(t, members, rows.Everything(), steady(0, 7, 1, 0, 1), steady(1, 7, 1, 0, 1))
+	if got[7] != 1 || len(leftOut) != 1 {
 		t.Errorf("rows by key %v, and left out %q", got, leftOut)
 	}
 }

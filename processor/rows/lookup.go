@@ -22,11 +22,11 @@ func (r *JoinReader) lookUp() {
 				since = r.versionAsOf(run[i].time)
 			}
 			copy(r.side(1-table), run[i].values)
-			switch {
-			case r.meetsVersion():
+			switch met, typ := r.meetsVersion(), r.body.Join.Type; {
+			case met && typ != plan.Anti:
 				r.row.Key = append(r.openKey(), run[i].name...) // a correction then replaces the row
 				r.give(&run[i], nil)
-			case r.body.Join.Type != plan.Inner:
+			case !met && (typ == plan.Left || typ == plan.Anti):
 				r.alone(1-table, &run[i])
 			}
 		}
