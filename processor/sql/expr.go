@@ -56,6 +56,9 @@ func (p *parser) comparison() Expr {
 		return x
 	}
 	t := p.operator()
+	if p.creating && p.seesAny("any", "some", "all") && p.peek(1).is("(") && (p.peek(2).is("select") || p.peek(2).is("with")) {
+		return p.quantified(t, x)
+	}
 	if p.sees("any", "(") || p.sees("all", "(") {
 		return p.inArray(t, x)
 	}
@@ -64,6 +67,16 @@ func (p *parser) comparison() Expr {
 		fail(p.next(), Syntax, "AND between them, or BETWEEN", "two comparisons in a row")
 	}
 	return x
+}
+
+// quantified reads = ANY (SELECT ...) and <> ALL (SELECT ...), which are IN and NOT IN.
+func (p *parser) quantified(op token, x Expr) Expr {
+	t := p.advance()
+	negated := t.is("all") && (op.is("<>") || op.is("!="))
+	if !negated && (t.is("all") || !op.is("=")) {
+		refuse(t, op.text+" "+strings.ToUpper(t.text), "EXISTS, or a comparison with (SELECT max(x) FROM ...)")
+	}
+	return notIf(negated, &Subquery{Pos: op.Pos, In: x, Query: p.subquery()})
 }
 
 // inArray reads = ANY (ARRAY[a, b]), which drivers write for a list.
@@ -88,7 +101,11 @@ func (p *parser) match() Expr {
 	t := p.operator()
 	switch t.text {
 	case "in":
-		x = &In{t.Pos, x, enclosed(p, p.expr)}
+		if p.creating && p.seesSubquery() {
+			x = &Subquery{Pos: t.Pos, In: x, Query: p.subquery()}
+		} else {
+			x = &In{t.Pos, x, enclosed(p, p.expr)}
+		}
 	case "between":
 		p.repeat(size)
 		low := p.joined()
@@ -168,9 +185,13 @@ func (p *parser) operand() Expr {
 		return &Param{t.Pos, int(n)}
 	case p.take("null"):
 		return &Literal{Pos: t.Pos}
-	case p.sees("select") || p.sees("exists", "("):
+	case p.sees("select"):
 		p.requireCreate("a subquery")
-		refuse(t, "a subquery in an expression", "a JOIN; or RANK() OVER (...) for the rows that have the greatest value")
+		fail(t, Syntax, "parentheses of its own around it", "a subquery can't begin here")
+	case p.sees("exists", "(") || (p.creating && p.seesSubquery()):
+		p.requireCreate("a subquery")
+		exists := p.take("exists")
+		return &Subquery{Pos: t.Pos, Exists: exists, Query: p.subquery()}
 	case p.sees("("):
 		items := enclosed(p, p.expr)
 		if len(items) > 1 {

@@ -1,6 +1,9 @@
 package sql
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 var windows = setOf("tumble hop cumulate session")
 
@@ -42,11 +45,49 @@ func (p *parser) subquery() *Select {
 	return q.(*Select)
 }
 
+// seesSubquery reports whether a query in parentheses comes next. In ((SELECT ...) x JOIN y ON ...) and ((SELECT ...) + 1) only the inner
+// parentheses hold one.
+func (p *parser) seesSubquery() bool {
+	opened := 0
+	for opened <= maxDepth && p.peek(opened).is("(") {
+		opened++
+	}
+	if opened == 0 || !(p.peek(opened).is("select") || p.peek(opened).is("with")) {
+		return false
+	}
+	depth := opened
+	for i := opened; opened > 1 && p.peek(i).kind != end; i++ {
+		if p.peek(i).is("(") {
+			depth++
+		} else if p.peek(i).is(")") {
+			depth--
+		}
+		if depth < opened {
+			opened = depth
+			if !slices.ContainsFunc(afterQuery, p.peek(i+1).is) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// afterQuery has what may follow a query in parentheses within a larger query.
+var afterQuery = strings.Fields(") union intersect except order limit offset fetch")
+
 func (p *parser) from() *From {
 	f := new(From)
 	switch t := p.next(); {
 	case p.sees("lateral") && (p.peek(1).is("(") || p.peek(1).is("table")) || p.sees("unnest", "("):
 		refuse(t, strings.ToUpper(t.text), "a JOIN with ON; or the source's option explode = 'items' for the elements of an array")
+	case p.creating && p.sees("(") && !p.seesSubquery():
+		p.expect("(")
+		p.nested(func() Expr {
+			f = p.joins()
+			return nil
+		})
+		p.expect(")")
+		return f
 	case p.take("table", "("):
 		p.window(f)
 		p.expect(")")
@@ -84,41 +125,50 @@ func (p *parser) relation(f *From) {
 	}
 }
 
-func (p *parser) seesJoin() bool {
-	return p.seesAny(",", "join", "inner", "left", "right", "full", "cross", "natural")
+// fromList reads all that follows FROM. A comma binds more loosely than JOIN.
+func (p *parser) fromList() *From {
+	f := p.joins()
+	for p.sees(",") {
+		p.requireCreate("JOIN, which a comma after FROM stands for,")
+		j := &Join{Pos: p.operator().Pos, Type: "inner", Left: f}
+		j.Right = p.joins()
+		f = &From{Name: Name{Pos: j.Pos}, Join: j}
+	}
+	return f
 }
 
-// join reads a second relation, and returns nil if none comes next.
-func (p *parser) join() *Join {
-	if !p.seesJoin() {
-		return nil
+// joins reads relations with JOIN between them, which group to the left.
+func (p *parser) joins() *From {
+	f := p.from()
+	for p.seesAny("join", "inner", "left", "right", "full", "cross", "natural") {
+		p.requireCreate("JOIN")
+		j := p.join(f)
+		f = &From{Name: Name{Pos: j.Pos}, Join: j}
 	}
-	if p.sees(",") {
-		p.requireCreate("JOIN, which a comma after FROM stands for,")
-	}
-	p.requireCreate("JOIN")
-	j := &Join{Pos: p.next().Pos, Type: "inner"}
-	switch {
-	case p.sees("natural"):
+	return f
+}
+
+func (p *parser) join(left *From) *Join {
+	t := p.operator()
+	j := &Join{Pos: t.Pos, Type: "inner", Left: left}
+	switch t.text {
+	case "natural":
 		refuse(j, "NATURAL", "JOIN with ON or USING")
-	case p.take(",") || p.take("cross", "join"):
-		j.With = p.from()
-	default:
-		if p.seesAny("inner", "left", "right", "full") {
-			j.Type = p.advance().text
-			p.take("outer")
-		}
+	case "cross":
 		p.expect("join")
-		j.With = p.from()
-		if p.take("using") {
-			j.Using = enclosed(p, func() Name { return p.name("a column") })
-		} else {
-			p.expect("on")
-			j.On = p.expr()
-		}
+		j.Right = p.from()
+		return j
+	case "inner", "left", "right", "full":
+		j.Type = t.text
+		p.take("outer")
+		p.expect("join")
 	}
-	if p.seesJoin() {
-		refuse(p.next(), "a join of three relations", "a join of two, and a second job that joins its rows with the third")
+	j.Right = p.from()
+	if p.take("using") {
+		j.Using = enclosed(p, func() Name { return p.name("a column") })
+	} else {
+		p.expect("on")
+		j.On = p.expr()
 	}
 	return j
 }

@@ -114,17 +114,21 @@ func TestPlacesCountCharactersWhateverTheLineEnds(t *testing.T) {
 func TestATextBeyondABoundIsRefused(t *testing.T) {
 	const n = 10_000
 	for name, text := range map[string]string{
-		"parentheses": strings.Repeat("(", n) + "1" + strings.Repeat(")", n),
-		"calls":       strings.Repeat("f(", n),
-		"position":    strings.Repeat("position(", n),
-		"NOT":         strings.Repeat("NOT ", n) + "a",
-		"signs":       strings.Repeat("- ", n) + "a",
-		"CASE":        strings.Repeat("CASE ", n),
-		"a chain":     "1" + strings.Repeat("+1", n),
-		"casts":       "1" + strings.Repeat("::int", n),
-		"BETWEEN":     strings.Repeat("(", 40) + "a" + strings.Repeat(" BETWEEN 1 AND 2)", 40),
-		"tokens":      "a IN (" + strings.Repeat("1,", maxTokens) + "1)",
-		"bytes":       "'" + strings.Repeat("a", MaxBytes) + "'",
+		"parentheses":  strings.Repeat("(", n) + "1" + strings.Repeat(")", n),
+		"calls":        strings.Repeat("f(", n),
+		"position":     strings.Repeat("position(", n),
+		"NOT":          strings.Repeat("NOT ", n) + "a",
+		"signs":        strings.Repeat("- ", n) + "a",
+		"CASE":         strings.Repeat("CASE ", n),
+		"a chain":      "1" + strings.Repeat("+1", n),
+		"casts":        "1" + strings.Repeat("::int", n),
+		"BETWEEN":      strings.Repeat("(", 40) + "a" + strings.Repeat(" BETWEEN 1 AND 2)", 40),
+		"joins":        "1; CREATE VIEW v AS SELECT 1 FROM a" + strings.Repeat(", a", n),
+		"nested joins": "1; CREATE VIEW v AS SELECT 1 FROM " + strings.Repeat("(", n),
+		"unions":       "1; CREATE VIEW v AS SELECT 1" + strings.Repeat(" UNION SELECT 1", n),
+		"subqueries":   "1; CREATE VIEW v AS " + strings.Repeat("(SELECT ", n),
+		"tokens":       "a IN (" + strings.Repeat("1,", maxTokens) + "1)",
+		"bytes":        "'" + strings.Repeat("a", MaxBytes) + "'",
 	} {
 		_, err := Parse("SELECT " + text)
 		if e, ok := errors.AsType[*Error](err); !ok || e.Code != TooComplex {

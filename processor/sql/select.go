@@ -3,8 +3,64 @@ package sql
 import "strings"
 
 func (p *parser) query() *Select {
-	s := &Select{With: p.with()}
-	s.Pos = p.next().Pos
+	with := p.with()
+	s := p.compound(p.intersection, "union", "except")
+	var tail Select
+	tail.OrderBy = p.orderBy()
+	p.limits(&tail)
+	if p.sees("for") {
+		refuse(p.next(), "FOR after a query", "no locks: a read changes nothing")
+	}
+	if p.creating && p.seesAny("union", "intersect", "except") {
+		fail(p.next(), Syntax, "parentheses around the query that has them", "ORDER BY or LIMIT stands before %s", strings.ToUpper(p.next().text))
+	}
+	// A query in parentheses may have these clauses already.
+	if (with != nil && s.With != nil) || (tail.Limited() && s.Limited()) || (tail.OrderBy != nil && s.Limited()) {
+		s = AllOf(s)
+	}
+	if with != nil {
+		s.With = with
+	}
+	if tail.OrderBy != nil {
+		s.OrderBy = tail.OrderBy
+	}
+	if tail.Limited() {
+		s.Limit = tail.Limit
+		s.Offset = tail.Offset
+		s.WithTies = tail.WithTies
+	}
+	return s
+}
+
+// Limited reports whether a query has LIMIT, FETCH or OFFSET.
+func (s *Select) Limited() bool { return s.Limit != nil || s.Offset != nil }
+
+// AllOf returns SELECT * FROM (q).
+func AllOf(q *Select) *Select {
+	return &Select{Pos: q.Pos, Items: []Item{{Expr: &Star{Pos: q.Pos}}}, From: &From{Name: Name{Pos: q.Pos}, Query: q}}
+}
+
+func (p *parser) intersection() *Select { return p.compound(p.simpleQuery, "intersect") }
+
+// compound reads queries with operators of one precedence between them, which group to the left.
+func (p *parser) compound(operand func() *Select, operators ...string) *Select {
+	s := operand()
+	for p.creating && p.seesAny(operators...) {
+		t := p.operator()
+		c := &Compound{Pos: t.Pos, Op: strings.ToUpper(t.text), Left: s}
+		c.All = !p.take("distinct") && p.take("all")
+		c.Right = operand()
+		s = &Select{Pos: s.Pos, Compound: c}
+	}
+	return s
+}
+
+// simpleQuery reads a query in parentheses, or a SELECT up to its HAVING.
+func (p *parser) simpleQuery() *Select {
+	if p.sees("(") {
+		return p.subquery()
+	}
+	s := &Select{Pos: p.next().Pos}
 	p.expect("select")
 	if p.sees("distinct", "on") {
 		refuse(p.next(), "DISTINCT ON", "GROUP BY, with argmax(v, x) or last(x)")
@@ -14,7 +70,7 @@ func (p *parser) query() *Select {
 	}
 	s.Items = list(p, p.item)
 	if p.take("from") {
-		s.From, s.Join = p.from(), p.join()
+		s.From = p.fromList()
 	}
 	if p.take("where") {
 		s.Where = p.expr()
@@ -25,11 +81,6 @@ func (p *parser) query() *Select {
 	}
 	if p.take("having") {
 		s.Having = p.expr()
-	}
-	s.OrderBy = p.orderBy()
-	p.limits(s)
-	if p.sees("for") {
-		refuse(p.next(), "FOR after a query", "no locks: a read changes nothing")
 	}
 	return s
 }
@@ -96,8 +147,12 @@ func (p *parser) limits(s *Select) {
 			if !p.seesAny("row", "rows") {
 				s.Limit = p.expr()
 			}
-			if !p.take("row", "only") {
-				p.expect("rows", "only")
+			if !p.take("row") {
+				p.expect("rows")
+			}
+			s.WithTies = p.creating && p.take("with", "ties")
+			if !s.WithTies {
+				p.expect("only")
 			}
 		case s.Offset == nil && p.take("offset"):
 			s.Offset = p.expr()

@@ -18,18 +18,27 @@ type Name struct {
 	Written string // before folding: the fields of records tell upper case from lower
 }
 
-// Select is a query. Only within CREATE can it have With, Join, a subquery, AsOf and Over: a read is of at most one relation.
+// Select is a query. Only within CREATE can it have With, Compound, a join, a subquery, AsOf and Over: a read is of at most one relation.
 type Select struct {
 	Pos
 	With          []*CreateView
+	Compound      *Compound // in place of all from Distinct to GroupBy
 	Distinct      bool
 	Items         []Item
 	From          *From // nil without
-	Join          *Join // nil without
 	Where, Having Expr  // nil without
 	GroupBy       []Expr
 	OrderBy       []Order
 	Limit, Offset Expr // nil without
+	WithTies      bool
+}
+
+// Compound is UNION, INTERSECT or EXCEPT.
+type Compound struct {
+	Pos
+	Op          string // in upper case
+	All         bool
+	Left, Right *Select
 }
 
 // Item is one entry of a select list.
@@ -46,21 +55,22 @@ type Order struct {
 	SaysNulls  bool // NULLS is written
 }
 
-// From is a relation, perhaps cut into windows.
+// From is a relation, perhaps cut into windows, or a join.
 type From struct {
 	Schema, Name, As Name    // Text is "" where none is written
 	Query            *Select // in place of Name, which then has only its place
+	Join             *Join   // the same
 	Window           *Window
 	AsOf             Expr // of FOR SYSTEM_TIME; nil without
 }
 
-// Join is a second relation after FROM. After a comma or CROSS JOIN it is an inner one without a condition.
+// Join is a join of two relations. After a comma or CROSS JOIN it is an inner one without a condition.
 type Join struct {
 	Pos
-	Type  string // inner, left, right or full
-	With  *From
-	On    Expr // nil without
-	Using []Name
+	Type        string // inner, left, right or full
+	Left, Right *From
+	On          Expr // nil without
+	Using       []Name
 }
 
 // Window is a call of TUMBLE, HOP, CUMULATE or SESSION, in Flink's form or the short one.
@@ -150,7 +160,7 @@ type Control struct {
 	Name string // a savepoint, the statement of DEALLOCATE, or what is discarded; "" for all
 }
 
-// Expr is *Literal, *Interval, *Column, *Ref, *Star, *Param, *Unary, *Binary, *In, *Case, *Cast, *Index or *Call. What these can say has no
+// Expr is *Literal, *Interval, *Column, *Ref, *Star, *Param, *Unary, *Binary, *In, *Subquery, *Case, *Cast, *Index or *Call. What these can say has no
 // node of its own: BETWEEN is two comparisons, and NOT IN, NOT LIKE and IS NOT are a NOT around the rest.
 type Expr interface{ Node }
 
@@ -221,6 +231,14 @@ type In struct {
 	Pos
 	X    Expr
 	List []Expr
+}
+
+// Subquery is EXISTS (Query), In IN (Query), or else (Query) as a value. Equal, Walk and Rewrite don't look into the query.
+type Subquery struct {
+	Pos
+	Exists bool
+	In     Expr
+	Query  *Select
 }
 
 // Case is CASE. `CASE x WHEN 1` is given as `CASE WHEN x = 1`.

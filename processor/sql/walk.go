@@ -28,6 +28,8 @@ func parts(e Expr) (label any, list []Expr) {
 		return e.Op, []Expr{e.X, e.Y}
 	case *In:
 		return "in", append([]Expr{e.X}, e.List...)
+	case *Subquery:
+		return e.Query, []Expr{e.In}
 	case *Case:
 		return "case", slices.Concat(e.When, e.Then, []Expr{e.Else})
 	case *Cast:
@@ -76,6 +78,8 @@ func Rewrite(e Expr, replace func(Expr) Expr) Expr {
 		return &Binary{e.Pos, e.Op, one(e.X), one(e.Y)}
 	case *In:
 		return &In{e.Pos, one(e.X), lists.Map(e.List, one)}
+	case *Subquery:
+		return &Subquery{e.Pos, e.Exists, one(e.In), e.Query}
 	case *Case:
 		return &Case{e.Pos, lists.Map(e.When, one), lists.Map(e.Then, one), one(e.Else)}
 	case *Cast:
