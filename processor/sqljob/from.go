@@ -2,54 +2,85 @@ package sqljob
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // Bounds of the work on one file. Views that name each other's columns twice would double it each time.
 const (
-	maxViews = 100 // within each other
+	maxViews = 100  // within each other
+	maxReads = 1000 // of sources and views
 	maxParts = 200_000
 )
 
-// planner turns queries into a chain of stages.
+// planner turns queries into a graph of stages.
 type planner struct {
 	version scalar.Version
 	inPipe  bool
-	defined []*definition // all that the file has
-	depth   int
-	parts   int // of the expressions so far
-	bytes   int // of their constants
+	defined []*definition     // all that the file has
+	read    map[sql.Name]bool // by their place, since a view that is planned twice defines its WITH twice
+	// shared has the views whose stages have several readers, each with its rows once they are planned.
+	shared map[*sql.Select]*stage
+	once   map[*sql.Select]bool // the views with stages that were planned for one reader
+	around []namespace          // of the queries that the current one is a subquery of
+	lost   error                // why a name could not follow its rows
+	depth  int
+	reads  int
+	joins  int
+	parts  int // of the expressions so far
+	bytes  int // of their constants
 }
 
 // definition is a source, a view or a query of WITH.
 type definition struct {
-	name       sql.Name
-	source     *sql.CreateSource // nil for the others
-	query      *sql.Select
-	sees       []*definition // what the query can read, the nearest first
-	read, open bool
+	name   sql.Name
+	source *sql.CreateSource // nil for the others
+	query  *sql.Select
+	sees   []*definition // what the query can read, the nearest first
+	open   bool
 }
 
-// plan returns the stages of a query, each with its node.
+// errReadAgain ends a try at the second reader of a view, since the first may have added its own work to the view's stage.
+var errReadAgain = errors.New("a view is read again")
+
+// plan returns the stages of a query, each with its node, and after those that it reads.
 func plan(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {
-	p := &planner{version: file.version, inPipe: inPipe}
+	shared := map[*sql.Select]*stage{}
+	for len(shared) <= job.MaxStages {
+		for view := range shared {
+			shared[view] = nil
+		}
+		p := &planner{version: file.version, inPipe: inPipe, read: map[sql.Name]bool{}, shared: shared, once: map[*sql.Select]bool{}}
+		if stages, err := p.try(file, q); !errors.Is(err, errReadAgain) {
+			return stages, err
+		}
+	}
+	return nil, tooManyStages(q)
+}
+
+func tooManyStages(at sql.Node) error {
+	return sql.Errorf(at, sql.TooComplex, "a second job that reads this one's rows, with envelope = 'rows'", "the query takes more than %d stages", job.MaxStages+1)
+}
+
+func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 	if err := p.defineAll(file.relations); err != nil {
 		return nil, err
 	}
-	s, err := p.query(q, slices.Clone(p.defined), true)
-	if err != nil {
+	s, err := p.query(q, slices.Clone(p.defined), true, nil)
+	if err = cmp.Or(p.lost, err); err != nil {
 		return nil, err
 	}
-	if d, ok := lists.Find(p.defined, func(d *definition) bool { return !d.read }); ok {
+	if d, ok := lists.Find(p.defined, func(d *definition) bool { return !p.read[d.name] }); ok {
 		return nil, sql.Errorf(d.name, sql.Unsupported, "only what the job reads; CREATE SINK says where rows go", "nothing reads %s", d.name.Written)
 	}
-	if inPipe && (s.grouped || s.join != nil || s.in.before != nil || s.in.table) {
-		return nil, sql.Errorf(q, sql.Unsupported, viewAndSink, "a sink's own query is a pipe, which has no aggregates, rankings, joins or tables")
+	if p.inPipe && (!s.readsTopic() || s.in.table) {
+		return nil, sql.Errorf(q, sql.Unsupported, viewAndSink, "a sink's own query is a pipe, which has no aggregates, rankings, joins, unions or tables")
 	}
 	return s.finish()
 }
@@ -92,6 +123,10 @@ func (p *planner) with(views []*sql.CreateView, sees []*definition) ([]*definiti
 
 // from returns the rows of one relation after FROM.
 func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, err error) {
+	p.reads++
+	if p.reads > maxReads {
+		return nil, nil, sql.Errorf(f.Name, sql.TooComplex, "", "sources and views are read more than %d times", maxReads)
+	}
 	d := &definition{name: f.Name, query: f.Query, sees: sees}
 	if f.Query == nil {
 		if d, err = findDefinition(f, sees); err != nil {
@@ -107,9 +142,12 @@ func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, 
 	if err != nil {
 		return nil, nil, err
 	}
-	d.read = true
+	p.read[d.name] = true
 	if d.source != nil {
 		r.source, s.in.names = s.in, r.names
+	}
+	if len(p.around) > 0 { // the name may be that of an outer relation
+		r.dropName()
 	}
 	if r.show(s); f.Window != nil {
 		if s.ranking.pending() {
@@ -148,20 +186,46 @@ func (p *planner) topic(c *sql.CreateSource, f *sql.From) (*stage, error) {
 }
 
 // view returns the rows of a view. A stage that ends in it gets its name.
-func (p *planner) view(d *definition, f *sql.From) (*stage, error) {
+func (p *planner) view(d *definition, f *sql.From) (_ *stage, err error) {
+	s, shared := p.shared[d.query]
 	switch {
 	case d.open:
 		return nil, sql.Errorf(f.Name, sql.Unsupported, "views that each read a source or another view", "%s reads itself", d.name.Written)
-	case p.depth == maxViews:
-		return nil, sql.Errorf(f.Name, sql.TooComplex, "", "more than %d queries within each other", maxViews)
+	case p.once[d.query]:
+		p.shared[d.query] = nil
+		return nil, errReadAgain
+	case s == nil:
+		d.open = true
+		s, err = p.nested(d.query, d.sees, nil)
+		d.open = false
+		if err != nil {
+			return nil, err
+		}
 	}
-	d.open, p.depth = true, p.depth+1
-	s, err := p.query(d.query, d.sees, false)
-	d.open, p.depth = false, p.depth-1
-	if err == nil && (s.grouped || s.join != nil) {
+	if s.combines() {
 		s.name = cmp.Or(s.name, d.name.Text, f.As.Text)
 	}
-	return s, err
+	if !shared {
+		// What has no stage yet, or is completed by its reader, is planned anew for each.
+		p.once[d.query] = !s.readsTopic() && !s.ranking.pending() && (s.combines() || !s.cuts())
+		return s, nil
+	}
+	if s, err = s.reader(); err != nil {
+		return nil, err
+	}
+	p.shared[d.query] = s
+	s, _ = s.fork(s.windows.next())
+	return s, nil
+}
+
+// nested returns the rows of a query within another one. l is nil, unless that is in an expression.
+func (p *planner) nested(q *sql.Select, sees []*definition, l *link) (*stage, error) {
+	if p.depth == maxViews {
+		return nil, sql.Errorf(q, sql.TooComplex, "", "more than %d queries within each other", maxViews)
+	}
+	p.depth++
+	defer func() { p.depth-- }()
+	return p.query(q, sees, false, l)
 }
 
 // count takes an expression from what a file may have.

@@ -2,10 +2,12 @@ package sqljob
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -15,11 +17,12 @@ const lookupExample = "FROM orders o JOIN rates FOR SYSTEM_TIME AS OF o.ts AS r 
 // join is the two sources of a stage. settle sorts its conditions.
 type join struct {
 	sql.Pos
-	typ     string // inner, left or full
+	typ     string // inner, left, full, semi or anti
 	sides   [2]*side
 	lookup  bool
 	on      sql.Expr
 	settled bool
+	timed   bool // a later stage goes by the time of the first side, so the sides keep their order
 	// low and high bound the second side's time minus the first's, if interval is set. Both are included.
 	low, high int64
 	interval  bool
@@ -31,68 +34,104 @@ type side struct {
 	as   string
 	asOf sql.Expr
 	key  []sql.Expr
-	// inPair is the source as expressions over a pair name its fields.
+	// inPair is a topic as expressions over a pair name its fields.
 	inPair *source
 }
 
-// join returns the join of a SELECT, whose first relation is known, and the names that its other clauses see.
-func (p *planner) join(q *sql.Select, first *stage, left *relation, sees []*definition) (*stage, namespace, error) {
-	second, right, err := p.from(q.Join.With, sees)
-	if err != nil {
-		return nil, nil, err
+// input returns what the join reads for the side. A table that is joined by other columns than its primary key is a stage of its own.
+func (s *side) input() *stage { return cmp.Or(s.next, s.stage) }
+
+// has reports whether a column is the side's.
+func (s *side) has(c *column) bool { return c != nil && cmp.Or(c.source, c.fork) == s.in }
+
+// join returns the join of two operands. open has the conditions that are tested on its rows next.
+func (p *planner) join(written *sql.Join, left, right *operand, open []*conditions) (*operand, error) {
+	p.joins++
+	if p.joins > job.MaxStages+1 {
+		return nil, tooManyStages(written)
 	}
-	j, names := &join{Pos: q.Join.Pos, typ: q.Join.Type}, namespace{left, right}
-	for i, f := range []*sql.From{q.From, q.Join.With} {
-		j.sides[i], err = j.newSide([]*stage{first, second}[i], f)
+	if err := cmp.Or(p.advance(left, (*stage).reader), p.advance(right, (*stage).reader)); err != nil {
+		return nil, err
+	}
+	w, err := windowsOf(written, left, right, open)
+	if err != nil {
+		return nil, err
+	}
+	j := &join{Pos: written.Pos, typ: written.Type}
+	operands := [2]*operand{left, right}
+	for i, o := range operands {
+		j.sides[i], err = j.newSide(o, w)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
-	s := &stage{Pos: q.Pos, version: p.version, join: j, windows: first.windows}
-	if err := j.shareWindows(right); err != nil {
-		return nil, nil, err
-	}
-	b := &binder{planner: p, names: names}
-	j.on = b.record(q.Join.On)
+	b := &binder{planner: p, names: slices.Concat(left.names, right.names)}
+	j.on = b.record(written.On)
 	for _, side := range j.sides {
 		side.asOf = b.record(side.asOf)
 	}
-	shared, err := j.using(q.Join.Using, names)
+	pairs, err := pairsOf(written.Using, operands)
 	if err = cmp.Or(b.err, err); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	for i, r := range names {
-		if j.typ == "full" || j.typ == []string{"right", "left"}[i] {
-			r.present = j.sides[i].in.always()
+	for i, o := range operands {
+		if mayLack(j.typ, i) {
+			o.names.pass(j.sides[i].orNull)
 		}
+	}
+	for _, r := range b.names {
+		r.joined = true
+		r.merged = append(r.merged, lists.Map(written.Using, func(n sql.Name) string { return n.Text })...)
+	}
+	if pairs != nil {
+		b.names = slices.Insert(b.names, 0, j.using(written.Using, pairs))
 	}
 	if j.typ == "right" {
 		j.typ = "left"
 		j.swap()
 	}
-	if shared.items != nil {
-		names = namespace{shared, left, right}
-	}
-	return s, names, j.checkLookup()
+	s := &stage{Pos: j.Pos, version: p.version, join: j, windows: w}
+	return &operand{from: &sql.From{Name: sql.Name{Pos: j.Pos}}, names: b.names, rows: s}, j.checkLookup()
 }
 
-func (j *join) newSide(s *stage, f *sql.From) (_ *side, err error) {
-	if s.grouped || s.join != nil || s.in.before != nil {
-		return nil, sql.Errorf(f.Name, sql.Unsupported, "the join first, and GROUP BY after it; or a job for these rows, whose topic this one reads with envelope = 'rows'",
-			"a join of aggregates, of a ranking or of another join is not supported")
-	}
+// newSide makes an operand a side of the join, whose rows are in the windows w.
+func (j *join) newSide(o *operand, w *windowing) (_ *side, err error) {
 	var taken []string
 	if j.sides[0] != nil {
 		taken = []string{j.sides[0].as}
 	}
-	side := &side{stage: s, as: freeName(plainName(cmp.Or(f.As.Text, f.Name.Text, s.in.create.Name.Text)), taken), asOf: f.AsOf}
-	s.in.node.add(text(f.Name, "as", side.as))
-	side.inPair, err = newSource(s.version, s.in.create, false, side.as)
+	s := o.rows
+	side := &side{stage: s, as: freeName(plainName(cmp.Or(o.from.As.Text, o.from.Name.Text, s.kind())), taken), asOf: o.from.AsOf}
+	move := func(e sql.Expr) sql.Expr { return s.windows.as(w, e) }
+	if s.readsTopic() {
+		side.inPair, err = newSource(s.version, s.in.create, false, side.as)
+	} else {
+		side.stage, move = s.fork(w)
+	}
+	o.names.move(move)
 	return side, err
+}
+
+// orNull is the passage into an outer join whose rows may lack the side. The join makes its fields null there. What is computed from them
+// must be null too.
+func (s *side) orNull(e sql.Expr, at sql.Pos, asValue bool) sql.Expr {
+	c := columnOf(e)
+	computed := c == nil || (c.source != nil && c.field == "")
+	if before := s.in.before; before != nil && before.ranking != nil && c != nil {
+		computed = c.original() == before.ranking.place
+	}
+	if computed || (asValue && isWindow(e) && s.version >= scalar.Corrected) {
+		return &sql.Case{Pos: at, When: []sql.Expr{isNotNull(s.in.always().at(at))}, Then: []sql.Expr{e}}
+	}
+	return e
 }
 
 // always returns a column that has a value in each record.
 func (s *source) always() *column {
+	if before := s.before; before != nil {
+		c, _ := before.newColumn(&before.next.in.columns, truthAt(before), "present") // a constant has its type, and the job's parser counts columns
+		return s.copyOf(c, before)
+	}
 	if s.version >= scalar.Corrected && (s.table || s.time == recordTime) { // a file has no timestamps, and a table's row may lack its time
 		return s.find(sql.Name{Written: "$partition"})
 	}
@@ -104,56 +143,77 @@ func (j *join) swap() {
 	j.low, j.high = -j.high, -j.low
 }
 
-// shareWindows checks that both sides are in the same windows or in none, and gives the second one the bounds of the first.
-func (j *join) shareWindows(second *relation) error {
-	a, b := j.sides[0].windows, j.sides[1].windows
-	switch {
-	case a == nil && b == nil:
-		return nil
-	case a == nil || b == nil:
-		return sql.Errorf(cmp.Or(a, b).call, sql.Unsupported, "the same TUMBLE on both sides; or the join in a view, and windows of that view",
-			"only one side of the join has windows")
-	case a.call.Kind != "tumble" || b.call.Kind != "tumble" || !slices.EqualFunc(a.call.Args, b.call.Args, sql.Equal):
-		return sql.Errorf(b.call, sql.Unsupported, "TUMBLE with the same intervals on both sides; or BETWEEN, to bound the time between two records",
-			"a join of these windows is not supported")
+// windowsOf returns the windows that the rows of a join are in, or nil: the bounds of a side's windows are then values like others.
+func windowsOf(j *sql.Join, left, right *operand, open []*conditions) (*windowing, error) {
+	a, b := left.rows.windows, right.rows.windows
+	if left.rows.cuts() || right.rows.cuts() {
+		switch {
+		case a == nil || b == nil:
+			return nil, sql.Errorf(cmp.Or(a, b).call, sql.Unsupported, "the same TUMBLE on both sides; or the join in a view, and windows of that view",
+				"only one side of the join has windows")
+		case a.call.Kind != "tumble" || !a.same(b):
+			return nil, sql.Errorf(b.call, sql.Unsupported, "TUMBLE with the same intervals on both sides; or BETWEEN, to bound the time between two records",
+				"a join of these windows is not supported")
+		case left.rows.cuts():
+			return a, nil
+		}
+		return b, nil
 	}
-	second.windows, second.items = a, slices.Clone(second.items)
-	for i, item := range second.items {
-		second.items[i].Expr = sql.Rewrite(item.Expr, func(e sql.Expr) sql.Expr {
-			if bound := b.nameOf(e); bound != "" {
-				return a.find(bound).at(e)
-			}
-			return nil
-		})
+	w := cmp.Or(a, b)
+	lookup := left.from.AsOf != nil || right.from.AsOf != nil
+	if (lookup && w != nil && w.call.Kind != "session") || (a.same(b) && equatesWindows(j, left, right, open)) {
+		return newWindowing(w.call), nil
 	}
-	return nil
+	return nil, nil
 }
 
-// using adds the equalities of USING, and returns the columns that stand for both sides.
-func (j *join) using(columns []sql.Name, sides namespace) (*relation, error) {
-	shared := &relation{shared: true}
-	for _, name := range columns {
+// equatesWindows reports whether a join's conditions let only rows of one window meet.
+func equatesWindows(j *sql.Join, left, right *operand, open []*conditions) bool {
+	all := []*conditions{{slices.Concat(left.names, right.names), conjuncts(j.On)}}
+	if j.Type == "inner" {
+		all = append(all, open...)
+	}
+	pairs, _ := pairsOf(j.Using, [2]*operand{left, right}) // the join reports an unknown name
+	for _, names := range equalities(all, left, right) {
+		pairs = append(pairs, [2]sql.Expr{left.names.value(names[0]), right.names.value(names[1])})
+	}
+	return slices.ContainsFunc(pairs, func(pair [2]sql.Expr) bool {
+		_, apart := left.rows.windows.apart(pair[:1])
+		return apart && left.rows.windows.nameOf(pair[0]) == right.rows.windows.nameOf(pair[1])
+	})
+}
+
+// pairsOf returns the columns of both sides for each name of USING.
+func pairsOf(using []sql.Name, sides [2]*operand) (pairs [][2]sql.Expr, _ error) {
+	for _, name := range using {
 		var pair [2]sql.Expr
-		for i := range pair {
-			item, err := sides[i : i+1].find(&sql.Column{Pos: name.Pos, Path: []sql.Name{name}})
+		for i, side := range sides {
+			item, err := side.names.find(&sql.Column{Pos: name.Pos, Path: []sql.Name{name}})
 			if err != nil {
 				return nil, err
 			}
 			pair[i] = item.Expr
 		}
-		j.on = both(j.on, &sql.Binary{Pos: name.Pos, Op: "=", X: pair[0], Y: pair[1]})
+		pairs = append(pairs, pair)
+	}
+	return pairs, nil
+}
+
+// using adds the equalities of USING, and returns the columns that stand for both sides.
+func (j *join) using(names []sql.Name, pairs [][2]sql.Expr) *relation {
+	shared := new(relation)
+	for n, pair := range pairs {
+		at := names[n].Pos
+		j.on = both(j.on, &sql.Binary{Pos: at, Op: "=", X: pair[0], Y: pair[1]})
 		e := pair[0]
 		if j.typ == "right" {
 			e = pair[1]
 		} else if j.typ == "full" && !sql.Equal(pair[0], pair[1]) {
-			for i := range pair {
-				pair[i] = (&relation{present: j.sides[i].in.always()}).mention(sql.Item{Expr: pair[i]}, name.Pos).Expr
-			}
-			e = &sql.Call{Pos: name.Pos, Name: "coalesce", Args: pair[:]}
+			e = &sql.Call{Pos: at, Name: "coalesce", Args: []sql.Expr{j.sides[0].orNull(pair[0], at, false), j.sides[1].orNull(pair[1], at, false)}}
 		}
-		shared.items = append(shared.items, sql.Item{Expr: e, As: name})
+		shared.items = append(shared.items, sql.Item{Expr: e, As: names[n]})
 	}
-	return shared, nil
+	return shared
 }
 
 // checkLookup checks FOR SYSTEM_TIME, and makes its table the second side.
@@ -168,10 +228,16 @@ func (j *join) checkLookup() error {
 		return sql.Errorf(j, sql.Unsupported, "JOIN or LEFT JOIN, with the table second", "a table's row has no time at which it lacks a record")
 	case !j.lookup:
 		return nil
+	case table.in.before != nil:
+		return sql.Errorf(table.asOf, sql.Unsupported, "a join without it, for the current rows", "FOR SYSTEM_TIME reads a table from a topic: only that has a history")
 	case !table.in.table:
 		return sql.Errorf(table.asOf, sql.WrongValue, "a PRIMARY KEY in CREATE TABLE "+table.in.create.Name.Written, "FOR SYSTEM_TIME reads a table, and this is a source of events")
 	case events.in.table:
 		return sql.Errorf(table.asOf, sql.Unsupported, "a join without it, for the current rows of both", "FOR SYSTEM_TIME needs events, and the other side is a table")
+	case events.windows.nameOf(table.asOf) == windowTime:
+		return nil
+	case events.windows != nil:
+		return sql.Errorf(table.asOf, sql.WrongValue, "window_time, the last millisecond of a row's window", "FOR SYSTEM_TIME names no time of these rows")
 	case j.sideOf(table.asOf) != 0:
 		return sql.Errorf(table.asOf, sql.WrongValue, "the event time of "+events.as, "FOR SYSTEM_TIME names no time of the events")
 	}
@@ -181,12 +247,15 @@ func (j *join) checkLookup() error {
 // sideOf returns the side whose columns alone an expression has, or -1.
 func (j *join) sideOf(e sql.Expr) int {
 	return slices.IndexFunc(j.sides[:], func(s *side) bool {
-		return !isConstant(e) && first(e, func(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).source != s.in }) == nil
+		return !isConstant(e) && first(e, func(e sql.Expr) bool { return columnOf(e) != nil && !s.has(columnOf(e)) }) == nil
 	})
 }
 
 // lacks reports whether a row may lack the side of a column.
 func (j *join) lacks(e sql.Expr) bool { return j.typ == "full" || j.typ == "left" && j.sideOf(e) != 0 }
+
+// fed reports whether a side is the rows of a stage.
+func (j *join) fed() bool { return j.sides[0].in.before != nil || j.sides[1].in.before != nil }
 
 // global reports whether records meet whatever their times are.
 func (j *join) global() bool { return !j.lookup && !j.interval }
@@ -197,7 +266,7 @@ func (s *stage) requirePairTime(e sql.Expr, name sql.Name) error {
 		return err
 	}
 	j := s.join
-	if j.interval && j.typ == "inner" && j.sideOf(e) == 1 {
+	if j.interval && j.typ == "inner" && !j.timed && j.sideOf(e) == 1 && (!j.fed() || j.sides[1].in.isTime(e)) {
 		j.swap()
 	}
 	switch {
@@ -208,19 +277,53 @@ func (s *stage) requirePairTime(e sql.Expr, name sql.Name) error {
 	case j.sideOf(e) == 1:
 		return sql.Errorf(name, sql.WrongValue, "the event time of "+j.sides[0].as, "%s is not the time of the join's rows", name.Written)
 	}
-	return j.sides[0].in.requireEventTime(e, name)
+	err := j.sides[0].in.requireEventTime(e, name)
+	j.timed = j.timed || err == nil
+	return err
+}
+
+// useOwn marks the columns that decide which pairs there are. A table with a stage of its own then hands on all that is used of it.
+func (j *join) useOwn() error {
+	use(j.on)
+	for _, side := range j.sides {
+		for _, e := range side.key {
+			use(e)
+		}
+		if side.next == nil {
+			continue
+		}
+		metadata := lists.Map(slices.Sorted(maps.Keys(side.in.metadata)), func(name string) *column { return side.in.metadata[name] })
+		for _, c := range lists.Filter(slices.Concat(side.in.columns, metadata), func(c *column) bool { return c != nil && c.used }) {
+			handed, err := side.handOn(c.at(side), "")
+			if err != nil {
+				return err
+			}
+			use(handed)
+		}
+	}
+	return nil
+}
+
+// inInput returns a used expression of the side as the join's source has it.
+func (s *side) inInput(e sql.Expr) sql.Expr {
+	if s.next != nil {
+		e, _ = s.handOn(e, "") // useOwn has made its columns
+	}
+	return e
 }
 
 // writeJoin writes a stage that has a join.
 func (s *stage) writeJoin(items []sql.Item) error {
 	j := s.join
 	named := j.sides[0] // the side whose columns name the key
-	if j.lookup || columnOf(named.key[0]) == nil {
+	if j.lookup || (named.key != nil && columnOf(named.key[0]) == nil) {
 		named = j.sides[1]
 	}
 	names, rest := takeKey(items, named.key, j.isKey)
 	for _, side := range j.sides {
-		if err := side.in.addKey(names, side.key); err != nil {
+		in := side.input().in
+		in.node.add(text(side, "as", side.as))
+		if err := in.addKey(names, lists.Map(side.key, side.inInput)); err != nil {
 			return err
 		}
 	}
@@ -231,12 +334,15 @@ func (s *stage) writeJoin(items []sql.Item) error {
 		n.add(list(j, "between", text(j, "", strict.FormatDuration(j.low)), text(j, "", strict.FormatDuration(j.high))))
 	}
 	s.node.add(n)
-	return cmp.Or(s.addCondition(n, "on", "ON", j.on, j.scope), s.writeSelect(rest, j.scope))
+	return cmp.Or(s.addCondition(n, "on", "ON", j.on, j.scope), s.writeSelect(s.node, rest, j.scope))
 }
 
 // isKey reports whether an expression is a member of the key in every row, also in those that lack a side.
 func (j *join) isKey(member int, e sql.Expr) bool {
 	a, b := j.sides[0].key[member], j.sides[1].key[member]
+	if c := columnOf(e); c != nil && j.fed() && !j.sides[0].version.OfKey(c.Expr).Equal(c.Expr) { // a key would lose its type
+		return false
+	}
 	either := func(x, y sql.Expr) bool { return sql.Equal(e, &sql.Call{Name: "coalesce", Args: []sql.Expr{x, y}}) }
 	plain := columnOf(a) != nil && columnOf(b) != nil && columnOf(a).field != "" && columnOf(b).field != ""
 	return sql.Equal(e, a) && j.typ != "full" || sql.Equal(e, b) && j.typ == "inner" ||
@@ -246,8 +352,12 @@ func (j *join) isKey(member int, e sql.Expr) bool {
 // scope is the scalar.Scope of a pair.
 func (j *join) scope(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
 	c := columnOf(e)
-	if side, ok := lists.Find(j.sides[:], func(s *side) bool { return c != nil && c.source == s.in }); ok {
+	switch side, ok := lists.Find(j.sides[:], func(s *side) bool { return s.has(c) }); {
+	case !ok:
+		return j.sides[0].in.scope(e, want)
+	case side.input().readsTopic():
 		return side.inPair.find(sql.Name{Text: c.name, Written: c.name}).read(e)
+	default:
+		return columnOf(side.inInput(e)).Under(side.as), true, nil
 	}
-	return j.sides[0].in.scope(e, want)
 }

@@ -18,10 +18,15 @@ type relation struct {
 	items   []sql.Item
 	windows *windowing // their bounds can be named, selected or not
 	source  *source    // if it is read as it is; it has more spellings than items
-	shared  bool       // it has the columns of USING
-	// present is nil, unless it is a side that a row of an outer join may lack. Then it is a column that is null only in such a row.
-	present *column
+	unnamed bool       // it is a subquery in an expression, whose columns no text names
+	joined  bool       // its join is made, with its ON
+	merged  []string   // the columns that USING has replaced, unless the relation's name stands before them
+	// path has what has happened to its rows since. A column follows it only when it is named, so joins hand on no others.
+	path []passage
 }
+
+// passage takes an expression through a stage or into a join. A window's bound is the row's window, unless it is asked for as a value.
+type passage func(e sql.Expr, at sql.Pos, asValue bool) sql.Expr
 
 // find returns the columns of a name.
 func (r *relation) find(path []sql.Name) []sql.Item {
@@ -46,41 +51,104 @@ func (r *relation) find(path []sql.Name) []sql.Item {
 
 // mention returns a column as it is named at a place.
 func (r *relation) mention(item sql.Item, at sql.Pos) sql.Item {
-	item.As = sql.Name{Pos: at, Text: item.As.Text}
-	c := columnOf(item.Expr)
-	if c != nil {
-		item.Expr = c.at(at)
+	e := r.follow(item.Expr, at, false)
+	if isWindow(item.Expr) && !isWindow(e) {
+		e = r.follow(item.Expr, at, true)
 	}
-	// A join makes the fields of a missing side null. What is computed from them must be null too.
-	if computed := c == nil || c.source != nil && c.field == ""; r.present != nil && computed {
-		item.Expr = r.ifPresent(item.Expr, at)
+	if r.unnamed {
+		item.As.Text = ""
 	}
-	return item
+	return sql.Item{Expr: e, As: sql.Name{Pos: at, Text: item.As.Text}}
 }
 
-// ifPresent returns an expression that is null in a row which lacks the relation.
-func (r *relation) ifPresent(e sql.Expr, at sql.Pos) sql.Expr {
-	there := &sql.Unary{Pos: at, Op: "NOT", X: &sql.Unary{Pos: at, Op: "IS NULL", X: r.present.at(at)}}
-	return &sql.Case{Pos: at, When: []sql.Expr{there}, Then: []sql.Expr{e}}
+// follow takes an expression along the relation's path.
+func (r *relation) follow(e sql.Expr, at sql.Pos, asValue bool) sql.Expr {
+	placed := func(e sql.Expr) sql.Expr {
+		if c := columnOf(e); c != nil {
+			return c.at(at)
+		}
+		return e
+	}
+	for _, pass := range r.path {
+		e = pass(placed(e), at, asValue)
+	}
+	return placed(e)
 }
 
-// namespace has the relations of a FROM. After USING, the first has the columns that stand for those of both sides.
+// dropName leaves the relation only its alias, if it has one.
+func (r *relation) dropName() {
+	r.names = r.names[max(len(r.names)-1, 0):]
+	if r.source != nil {
+		r.source.names = r.names
+	}
+}
+
+// namespace has the relations of a FROM. Before the sides of a join with USING stands one that has the columns of both.
 type namespace []*relation
+
+// preferAliases gives a name to the relation that has no other, as in FROM v JOIN v AS w.
+func (n namespace) preferAliases() {
+	for _, r := range n {
+		if len(r.names) == 2 && slices.ContainsFunc(n, func(other *relation) bool { return slices.Equal(other.names, r.names[:1]) }) {
+			r.dropName()
+		}
+	}
+}
+
+// pass adds to the path of each relation.
+func (n namespace) pass(p passage) {
+	for _, r := range n {
+		r.path = append(r.path, p)
+	}
+}
+
+// move is pass for what treats all expressions alike.
+func (n namespace) move(rewrite func(sql.Expr) sql.Expr) {
+	n.pass(func(e sql.Expr, _ sql.Pos, _ bool) sql.Expr { return rewrite(e) })
+}
+
+func isName(e sql.Expr) bool {
+	_, ok := e.(*sql.Column)
+	return ok
+}
+
+// having returns the relations that have a column of the name that an expression is. It is nil for other expressions.
+func (n namespace) having(e sql.Expr) namespace {
+	name, ok := e.(*sql.Column)
+	if !ok {
+		return nil
+	}
+	return lists.Filter(n, func(r *relation) bool { return r.find(name.Path) != nil })
+}
 
 // lookUp returns the different columns of a name.
 func (n namespace) lookUp(name *sql.Column) (found []sql.Item) {
 	for _, r := range n {
+		if slices.Contains(r.merged, dotted(name.Path)) {
+			continue
+		}
 		for _, item := range r.find(name.Path) {
 			item = r.mention(item, name.Pos)
 			if !slices.ContainsFunc(found, func(other sql.Item) bool { return sql.Equal(other.Expr, item.Expr) }) {
 				found = append(found, item)
 			}
 		}
-		if r.shared && found != nil {
-			break
-		}
 	}
 	return found
+}
+
+// value returns the column that an expression names, or nil. A window's bound is a value here: null if the row lacks its side of a join.
+func (n namespace) value(e sql.Expr) sql.Expr {
+	name, ok := e.(*sql.Column)
+	if !ok {
+		return nil
+	}
+	item, err := n.find(name)
+	having := lists.Filter(n.having(name), func(r *relation) bool { return !slices.Contains(r.merged, dotted(name.Path)) })
+	if err == nil && len(having) == 1 {
+		return having[0].follow(having[0].find(name.Path)[0].Expr, name.Pos, true)
+	}
+	return item.Expr
 }
 
 // find returns the column of a name.
@@ -111,7 +179,7 @@ func (n namespace) all(star *sql.Star) (items []sql.Item, _ error) {
 	}
 	for _, r := range of {
 		for _, item := range r.items {
-			if r.shared || !of[0].shared || of[0].find([]sql.Name{item.As}) == nil {
+			if !r.unnamed && (star.Of.Text != "" || !slices.Contains(r.merged, item.As.Text)) {
 				items = append(items, r.mention(item, star.Pos))
 			}
 		}

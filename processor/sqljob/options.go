@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -14,7 +15,7 @@ var (
 	sourceSays = map[string]string{
 		"columns": "columns in the parentheses after the source's name", "not_null": "NOT NULL after a column's type",
 		"time.field": watermarkExample, "where": "WHERE in the view", "key": "GROUP BY in the view", "aggregates": "aggregates in the view's SELECT",
-		"table": "PRIMARY KEY", "as": "a name after the source in FROM", "stage": "CREATE VIEW",
+		"table": "PRIMARY KEY", "as": "a name after the source in FROM", "stage": "CREATE VIEW", "select": "the list of the SELECT",
 	}
 	viewSays = map[string]string{
 		"name": "the view's name", "sources": "CREATE SOURCE", "schemas": "schema = 'FILE' among the source's options",
@@ -60,8 +61,9 @@ func setViewOptions(stages []*stage, options []sql.Option) error {
 	for _, o := range options {
 		var to []*stage
 		switch path := strings.Join(o.Path, "."); {
-		case o.Path[0] == "join" && stages[0].join != nil:
-			to = stages[:1]
+		case o.Path[0] == "join":
+			intervals := slices.ContainsFunc(stages, func(s *stage) bool { return s.join != nil && s.join.interval })
+			to = lists.Filter(stages, func(s *stage) bool { return s.join != nil && s.join.interval == intervals })
 		case path == "window.zone":
 			to = lists.Filter(stages, func(s *stage) bool { return s.windows.ofDays() })
 		case o.Path[0] == "window" && root.node.part("window") == nil && root.windows == nil:

@@ -12,9 +12,11 @@ import (
 // refineEventTimes declares as TIMESTAMP(6) each event time without a precision that orders rows or tells them apart. It reports
 // whether there was one: the stages must then be planned again. Other jobs don't pay for microseconds.
 func refineEventTimes(stages []*stage) (refined bool) {
+	seen := map[*column]bool{}
 	var refine func(e sql.Expr) bool
 	refine = func(e sql.Expr) bool {
-		if c := columnOf(e); c != nil {
+		if c := columnOf(e); c != nil && !seen[c] {
+			seen[c] = true
 			sql.Walk(c.of, refine)
 			if c.source != nil && c.source.isEventTime(e) && c.source.refineEventTime() {
 				refined = true
@@ -88,14 +90,20 @@ func (s *source) byMicros(call sql.Call) sql.Call {
 // filler returns the aggregate of a stage that asks for none, as with DISTINCT. If a later stage goes by the order of events, it is
 // one that gives each row the place of its first record.
 func (s *stage) filler() *sql.Call {
-	if s.version >= scalar.Corrected && len(s.groups) > 0 {
-		for later := s.next; later != nil; later = later.next {
-			if later.calls("first", "first_value", "last", "last_value", "collect") != nil {
-				return &sql.Call{Pos: s.Pos, Name: "first", Args: []sql.Expr{&sql.Literal{Pos: s.Pos, Kind: sql.Number, Text: "1"}}}
-			}
-		}
+	if s.version >= scalar.Corrected && len(s.groups) > 0 && s.inOrder {
+		return &sql.Call{Pos: s.Pos, Name: "first", Args: []sql.Expr{number(s, 1)}}
 	}
 	return &sql.Call{Pos: s.Pos, Name: "count"}
+}
+
+// askForOrder tells the stages that s reads if it or a later one goes by the order of events.
+func (s *stage) askForOrder() {
+	needs := s.inOrder || s.calls("first", "first_value", "last", "last_value", "collect") != nil
+	for _, input := range s.inputs() {
+		if before := input.in.before; before != nil && needs {
+			before.inOrder = true
+		}
+	}
 }
 
 // calls returns the stage's calls of some aggregates.

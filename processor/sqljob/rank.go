@@ -48,8 +48,13 @@ func (b *binder) over(call *sql.Call) *ranking {
 	for i := range r.order {
 		r.order[i].Expr = b.bind(r.order[i].Expr)
 	}
-	r.place = &column{Expr: scalar.Whole(1).As(bigint), name: call.Name, notNull: true}
+	r.place = newPlace(call)
 	return r
+}
+
+// newPlace returns the column of a ranking's call. It is 1 until the ranking knows of other places.
+func newPlace(call *sql.Call) *column {
+	return &column{Expr: scalar.Whole(1).As(bigint), name: call.Name, notNull: true}
 }
 
 // parts returns the places of the ranking's expressions. r may be nil.
@@ -78,7 +83,7 @@ func (r *ranking) gives(c *column) bool {
 
 // rank returns the stage that ranks the rows of s, which is s itself if that only reads records.
 func (s *stage) rank(r *ranking) (_ *stage, err error) {
-	if s.grouped || s.join != nil || s.in.table {
+	if s.combines() || s.in.table {
 		if s, err = s.close(r.parts()...); err != nil {
 			return nil, err
 		}

@@ -38,6 +38,9 @@ func (s *stage) writeGroups(items []sql.Item) error {
 			return err
 		}
 	}
+	if s.union != nil {
+		s.union.addCounts(r)
+	}
 	var rest []sql.Item // they may use all keys and aggregates, wherever those stand
 	for _, item := range items {
 		var err error
@@ -143,7 +146,7 @@ func nodesOf(members []member) []*node {
 
 // scope is the scalar.Scope of a row. It adds the aggregates that are asked for.
 func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
-	if c := columnOf(e); r.ranking.gives(c) {
+	if c := columnOf(e); r.ranking.gives(c) || r.union.gives(c) {
 		return c.Expr, true, nil
 	}
 	is := func(m member) bool { return sql.Equal(m.of, e) }
@@ -192,7 +195,11 @@ func (r *row) write() error {
 			return err
 		}
 	}
-	r.in.node.add(r.in.keyNode(r.stage, nodesOf(r.keys)), tall(mapping(r.stage, "aggregates", nodesOf(r.aggregates)...)))
+	if r.union == nil {
+		r.in.node.add(r.in.keyNode(r.stage, nodesOf(r.keys)), tall(mapping(r.stage, "aggregates", nodesOf(r.aggregates)...)))
+	} else if err := r.writeCounts(); err != nil {
+		return err
+	}
 	if r.derived != nil {
 		r.node.add(tall(mapping(r.stage, "derive", nodesOf(r.derived)...)))
 	}

@@ -11,61 +11,83 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// query returns the rows of a SELECT. It adds to the last stage of what it reads wherever that can do the work too.
-func (p *planner) query(q *sql.Select, sees []*definition, outermost bool) (*stage, error) {
+// query returns the rows of a query. l is as for nested.
+func (p *planner) query(q *sql.Select, sees []*definition, outermost bool, l *link) (*stage, error) {
+	sees, err := p.with(q.With, sees)
+	switch {
+	case err != nil:
+		return nil, err
+	case q.OrderBy != nil || q.Limited():
+		return p.ordered(q, sees)
+	case q.Compound != nil:
+		return p.compound(q.Compound, sees)
+	}
+	return p.selection(q, sees, outermost, l)
+}
+
+// selection returns the rows of one SELECT. It adds to the last stage of what it reads wherever that can do the work too.
+func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l *link) (*stage, error) {
 	if err := refuseClauses(q); err != nil {
 		return nil, err
 	}
-	sees, err := p.with(q.With, sees)
+	o, err := p.gather(q.From, sees)
+	if err == nil && l != nil {
+		q, err = l.detach(q, o.names)
+	}
 	if err != nil {
 		return nil, err
 	}
-	s, r, err := p.from(q.From, sees)
-	if err != nil {
+	where := q.Where
+	direct, nested := take(conjuncts(where), func(e sql.Expr) bool { return first(e, isSubquery) != nil })
+	if nested != nil {
+		where = allOf(direct)
+	}
+	if err := p.fromWhere(o, where); err != nil {
 		return nil, err
 	}
-	b := &binder{planner: p, names: namespace{r}}
-	if q.Join != nil {
-		s, b.names, err = p.join(q, s, r, sees)
-	} else if q.From.AsOf != nil {
-		err = sql.Errorf(q.From.AsOf, sql.Unsupported, lookupExample, "FOR SYSTEM_TIME outside a join is not supported")
+	around := outer{p, o, sees}
+	for _, e := range nested {
+		if err := around.where(e); err != nil {
+			return nil, err
+		}
 	}
-	if err != nil {
+	if q, err = around.items(q); err != nil {
 		return nil, err
 	}
 	aggregates := hasAggregates(q)
-	b.plain = outermost && aggregates && q.Join == nil && r.source != nil && !r.source.table && rankingOf(q) == nil
-	where := b.record(q.Where)
-	if b.err != nil {
-		return nil, b.err
+	if aggregates && o.rows.grouped {
+		if err := p.advance(o, (*stage).reader); err != nil {
+			return nil, err
+		}
 	}
-	if q.From.Window == nil && s.cutsSessions() && p.version >= scalar.Corrected {
-		s.counts = both(s.counts, where)
-		where = nil
+	b := &binder{planner: p, names: o.names}
+	b.plain = outermost && aggregates && len(o.names) == 1 && o.names[0].source != nil && !o.rows.in.table && rankingOf(q) == nil
+	return b.selectFrom(o.rows, q, aggregates)
+}
+
+// fromWhere makes the rows of FROM for which a condition without subqueries is true.
+func (p *planner) fromWhere(o *operand, where sql.Expr) error {
+	switch {
+	case o.parts != nil:
+		open, err := p.conditionsOf(where, o.names)
+		if err != nil {
+			return err
+		}
+		return p.build(o, []*conditions{open})
+	case o.from.AsOf != nil:
+		return sql.Errorf(o.from.AsOf, sql.Unsupported, lookupExample, "FOR SYSTEM_TIME outside a join is not supported")
+	case o.from.Window == nil && o.rows.cutsSessions() && p.version >= scalar.Corrected:
+		b := &binder{planner: p, names: o.names}
+		o.rows.counts = both(o.rows.counts, b.record(where))
+		return b.err
 	}
-	if s, err = s.filter(where); err == nil && aggregates && s.grouped {
-		s, err = s.close()
-	}
-	if err != nil {
-		return nil, err
-	}
-	if q.Join == nil {
-		r.show(s)
-	}
-	return b.selectFrom(s, q, aggregates)
+	return p.filter(o, where)
 }
 
 func refuseClauses(q *sql.Select) error {
-	const ranking = "ROW_NUMBER() OVER (ORDER BY x) AS place in a subquery, and WHERE place <= 10; or the same in a query of the rows"
 	switch {
 	case q.From == nil:
 		return sql.Errorf(q, sql.Syntax, "FROM and the name of a source", "the view reads nothing")
-	case q.OrderBy != nil:
-		return sql.Errorf(q.OrderBy[0].Expr, sql.Unsupported, ranking, "ORDER BY is not supported in a view")
-	case q.Limit != nil:
-		return sql.Errorf(q.Limit, sql.Unsupported, ranking, "LIMIT is not supported in a view")
-	case q.Offset != nil:
-		return sql.Errorf(q.Offset, sql.Unsupported, ranking, "OFFSET is not supported in a view")
 	case q.Distinct && (groups(q) || rankingOf(q) != nil):
 		return sql.Errorf(q, sql.Unsupported, "SELECT DISTINCT from a subquery that has them", "DISTINCT beside aggregates or a ranking is not supported")
 	}
@@ -76,7 +98,7 @@ func hasAggregates(q *sql.Select) bool { return q.Distinct || groups(q) }
 
 // groups reports whether a SELECT has GROUP BY, HAVING or an aggregate.
 func groups(q *sql.Select) bool {
-	all := lists.Map(q.Items, func(item sql.Item) sql.Expr { return item.Expr })
+	all := expressions(q.Items)
 	if call := rankingOf(q); call != nil {
 		all = append(all, lists.Map(call.Over.OrderBy, func(o sql.Order) sql.Expr { return o.Expr })...)
 	}
@@ -107,6 +129,8 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 				return b.column(e)
 			}
 			return b.value(e)
+		case *sql.Subquery:
+			b.err = sql.Errorf(e, sql.Unsupported, "it in WHERE, or in a SELECT without GROUP BY; a view can have the rest", "a subquery can't be used here")
 		case *sql.Call:
 			if e.Over != nil {
 				b.err = sql.Errorf(e, sql.Unsupported, "one ranking, as an item of its own in a subquery's SELECT", "a ranking can't be used here")
@@ -118,7 +142,7 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 	if b.err != nil { // what an unknown function takes may be no column, as in timestampdiff(DAY, a, b)
 		b.err = cmp.Or(refuseUnknownCall(whole), b.err)
 	} else if e != nil {
-		b.err = b.count(e)
+		b.err = cmp.Or(b.lost, b.count(e))
 	}
 	return e
 }
@@ -133,6 +157,9 @@ func (b *binder) column(name *sql.Column) sql.Expr {
 			return alias.Expr
 		}
 	}
+	if err != nil && b.names.having(name) == nil && slices.Concat(b.around...).having(name) != nil {
+		err = sql.Errorf(name, sql.Unsupported, "it in the WHERE of a subquery of its own query, without UNION and LIMIT", "a column of an outer query can't be used here")
+	}
 	b.err = err
 	if err != nil {
 		return name
@@ -143,9 +170,8 @@ func (b *binder) column(name *sql.Column) sql.Expr {
 // value is column where a window's bound is a value, and not the row's window. It is then null if the row lacks its side of a join.
 func (b *binder) value(name *sql.Column) sql.Expr {
 	e := b.column(name)
-	having := lists.Filter(b.names, func(r *relation) bool { return r.find(name.Path) != nil })
-	if len(having) == 1 && having[0].present != nil && having[0].windows.nameOf(e) != "" && b.version >= scalar.Corrected {
-		return having[0].ifPresent(e, name.Pos)
+	if isWindow(e) {
+		return cmp.Or(b.names.value(name), e)
 	}
 	return e
 }
@@ -166,8 +192,14 @@ func (b *binder) sameBounds(c *sql.Call) sql.Expr {
 	if c.Name != "coalesce" || len(c.Args) == 0 || len(b.names) == 1 {
 		return nil
 	}
+	// After several joins, a row may lack all relations that the call names.
+	for _, r := range b.names {
+		if b.joins > 1 && r.joined && r.names != nil && first(c, func(e sql.Expr) bool { return namespace{r}.having(e) != nil }) == nil {
+			return nil
+		}
+	}
 	if name, ok := c.Args[0].(*sql.Column); ok {
-		if found := b.names.lookUp(name); len(found) == 1 && b.names[1].windows.nameOf(found[0].Expr) != "" {
+		if found := b.names.lookUp(name); len(found) == 1 && isWindow(found[0].Expr) {
 			return found[0].Expr
 		}
 	}
@@ -190,11 +222,11 @@ func (b *binder) selectFrom(s *stage, q *sql.Select, aggregates bool) (_ *stage,
 		return nil, b.err
 	}
 	if q.Distinct {
-		by = lists.Map(items, func(item sql.Item) sql.Expr { return item.Expr })
+		by = expressions(items)
 	}
 	s.items = items
 	if aggregates {
-		if s.join != nil || s.in.table {
+		if s.combines() || s.in.table {
 			if s, err = s.close(slices.Concat(pointers(by), over.parts(), []*sql.Expr{&having})...); err != nil {
 				return nil, err
 			}

@@ -3,6 +3,7 @@ package sqljob
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -25,8 +26,11 @@ func (s *stage) settle() error {
 		x, y, ok := equality(e)
 		return ok && s.windows.nameOf(x) != "" && sql.Equal(x, y)
 	})
-	if s.windows != nil && windowed == nil {
+	if s.windows != nil && windowed == nil && !j.lookup {
 		return sql.Errorf(j, sql.Unsupported, "a.window_start = b.window_start among its conditions", "a join across windows is not supported")
+	}
+	if j.typ == "inner" && j.fed() {
+		on, after = take(on, s.needsBounds)
 	}
 	boundless := on
 	if s.version < scalar.Corrected { // its missing sides have bounds
@@ -47,8 +51,9 @@ func (s *stage) settle() error {
 		return err
 	}
 	// A record without a partner still gives a row on a side that an outer join keeps. So ON can't drop it, and only WHERE can.
+	keepsFirst := j.typ == "left" || j.typ == "anti"
 	for _, e := range on {
-		if i := j.sideOf(e); j.typ == "full" || (j.typ == "left" && i == 0) || !j.push(e) {
+		if i := j.sideOf(e); j.typ == "full" || (keepsFirst && i == 0) || !j.push(e) {
 			j.on = both(j.on, e)
 		}
 	}
@@ -98,32 +103,26 @@ func (j *join) pair(e sql.Expr) (pair [2]sql.Expr, ok bool) {
 	return [2]sql.Expr{x, y}, ok && j.sideOf(x) == 0 && j.sideOf(y) == 1
 }
 
-// findKey makes the join's key of the equalities between its sides, and returns the other conditions. A table's key is its primary key.
+// findKey makes the join's key of the equalities between its sides, and returns the other conditions. A table lies where its primary key
+// says, so that is the key if it can be. Otherwise the table gets a stage, whose rows go to any key.
 func (s *stage) findKey(on []sql.Expr) ([]sql.Expr, error) {
 	j := s.join
-	rest, key := take(on, func(e sql.Expr) bool { _, ok := j.pair(e); return ok })
+	rest, all := take(on, func(e sql.Expr) bool { _, ok := j.pair(e); return ok })
+	key := all
 	for i, side := range j.sides {
-		if side.in.key == nil {
-			continue
+		primary, lacking := j.primary(i, all)
+		if lacking != nil && j.lookup {
+			return nil, sql.Errorf(j, sql.Unsupported, "an equality for each column of its PRIMARY KEY", "the join does not say which %s of the table %s it reads",
+				lacking.name, side.in.create.Name.Written)
 		}
-		var primary []sql.Expr
-		for _, c := range side.in.key {
-			at := slices.IndexFunc(key, func(e sql.Expr) bool {
-				pair, _ := j.pair(e)
-				return columnOf(pair[i]) != nil && columnOf(pair[i]).Equal(c.Expr)
-			})
-			if at < 0 {
-				return nil, sql.Errorf(j, sql.Unsupported, "an equality for each column of its PRIMARY KEY", "the join does not say which %s of the table %s it reads",
-					c.name, side.in.create.Name.Written)
-			}
-			primary, key = append(primary, key[at]), slices.Delete(key, at, at+1)
+		if narrower, _ := j.primary(i, key); narrower != nil {
+			key = narrower
+		} else if primary != nil {
+			key = primary
 		}
-		if i == 1 && len(key) > 0 && j.sides[0].in.key != nil {
-			return nil, sql.Errorf(key[0], sql.Unsupported, "equal primary keys", "a join of two tables by other columns is not supported")
-		}
-		rest, key = append(rest, key...), primary
 	}
-	if key == nil {
+	rest = append(rest, lists.Filter(all, func(e sql.Expr) bool { return !slices.Contains(key, e) })...)
+	if key == nil && !j.sides[0].isSingle() && !j.sides[1].isSingle() && (s.windows == nil || !j.fed()) {
 		return nil, sql.Errorf(j, sql.Unsupported, "ON a.id = b.id, also beside other conditions", "a join without an equality between its sides is not supported")
 	}
 	for _, e := range key {
@@ -133,7 +132,39 @@ func (s *stage) findKey(on []sql.Expr) ([]sql.Expr, error) {
 		}
 		j.sides[0].key, j.sides[1].key = append(j.sides[0].key, pair[0]), append(j.sides[1].key, pair[1])
 	}
+	for i, side := range j.sides {
+		if primary, _ := j.primary(i, key); side.in.table && (key == nil || len(primary) < len(key)) && !side.joinsByRowKey() {
+			side.items = nil
+			if _, err := side.close(); err != nil {
+				return nil, err
+			}
+		}
+	}
 	return rest, nil
+}
+
+// primary returns an equality for each column of a side's primary key, or else the first column that has none.
+func (j *join) primary(side int, equalities []sql.Expr) (key []sql.Expr, lacking *column) {
+	for _, c := range j.sides[side].in.key {
+		e, ok := lists.Find(equalities, func(e sql.Expr) bool {
+			pair, _ := j.pair(e)
+			return columnOf(pair[side]) != nil && columnOf(pair[side]).Equal(c.Expr)
+		})
+		if !ok {
+			return nil, c
+		}
+		key = append(key, e)
+	}
+	return key, nil
+}
+
+// joinsByRowKey reports whether the side is another job's rows, and is joined only by what all versions of a row share.
+func (s *side) joinsByRowKey() bool {
+	isValue := func(e sql.Expr) bool {
+		c := columnOf(e)
+		return c != nil && c.field != "" && !strings.HasPrefix(c.field, "key.") && !isBound(c.field)
+	}
+	return s.in.key == nil && s.key != nil && first(allOf(s.key), isValue) == nil
 }
 
 // checkKey checks that both sides have one type for a member of the key. Values of two types would be in different places.
@@ -225,9 +256,12 @@ func (t *timeSum) add(j *join, e sql.Expr, sign int64) bool {
 	case *sql.Binary:
 		return signs[e.Op] != 0 && t.add(j, e.X, sign) && t.add(j, e.Y, signs[e.Op])
 	}
-	i := slices.IndexFunc(j.sides[:], func(s *side) bool { return s.in.isEventTime(e) })
-	if i >= 0 {
-		t.times[i] += sign
+	i := j.sideOf(e)
+	if i < 0 {
+		return false
 	}
-	return i >= 0
+	ms, ok := j.sides[i].in.timeIn(e)
+	t.times[i] += sign
+	t.ms += sign * ms
+	return ok
 }

@@ -20,8 +20,10 @@ type source struct {
 	node    *node
 	columns []*column
 
-	before *stage // nil for a topic, which alone has the rest
+	before *stage    // nil for a topic
+	copies []*column // of a fork, in place of columns
 
+	// Only a topic has the rest.
 	create   *sql.CreateSource
 	names    []string           // that may stand before a column's
 	metadata map[string]*column // as far as it was named
@@ -47,8 +49,10 @@ type column struct {
 	// needsLayout says that it holds local times, which only the event time can without a layout.
 	needsLayout bool
 
-	of   sql.Expr // what the step before computes for it; nil if it is a topic's or a bound
-	used bool     // the job's rows depend on it
+	of      sql.Expr   // what the step before computes for it; nil if it is a topic's or a bound
+	fork    *source    // if it is a copy of another column, which is then its of
+	windows *windowing // if it is a bound
+	used    bool       // the job's rows depend on it
 }
 
 func (c *column) at(place sql.Node) *sql.Ref { return &sql.Ref{Pos: place.Place(), To: c} }
@@ -456,8 +460,10 @@ func (s *source) watermark(w *sql.Watermark) error {
 // requireEventTime checks the column that a window or a lookup goes by.
 func (s *source) requireEventTime(e sql.Expr, name sql.Name) error {
 	switch {
-	case s.isEventTime(e):
+	case s.isTime(e):
 		return nil
+	case s.before != nil:
+		return notTheTime(name)
 	case s.time == recordTime:
 		return sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(watermarkExample, "ts", name.Written)+" among the source's columns",
 			"%s is not the event time, since the source has no WATERMARK for it", name.Written)

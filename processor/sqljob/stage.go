@@ -18,6 +18,7 @@ type stage struct {
 	name    string
 	in      *source // nil with a join
 	join    *join
+	union   *union // nil without; in is then empty
 	where   sql.Expr
 	windows *windowing // nil if the rows are in none
 	// counts is a condition on records that are in their sessions already. The others prolong a session, and add nothing to it.
@@ -30,8 +31,10 @@ type stage struct {
 	having  sql.Expr
 
 	items []sql.Item // the columns of its rows, as the latest query names them
-	next  *stage     // nil until it is closed
-	node  *node      // once it is written
+	next  *stage     // nil until it is closed; other readers are forks of it
+	// inOrder says that a later stage goes by the order of events.
+	inOrder bool
+	node    *node // once it is written
 }
 
 // filter returns the rows for which a condition is true. That may be nil.
@@ -180,7 +183,10 @@ func (s *stage) finish() (stages []*stage, err error) {
 		return nil, s.ranking.unbounded()
 	}
 	if s.join != nil {
-		computes := func(item sql.Item) bool { return s.windows.nameOf(item.Expr) == "" && s.needsBounds(item.Expr) }
+		computes := func(item sql.Item) bool {
+			bound := s.windows.nameOf(item.Expr)
+			return (bound == "" || (s.join.fed() && (bound != item.As.Text || bound == windowTime))) && s.needsBounds(item.Expr)
+		}
 		if err = s.settle(); err == nil && (s.where != nil || (s.version >= scalar.Corrected && slices.ContainsFunc(s.items, computes))) {
 			s, err = s.close()
 		}
@@ -195,9 +201,15 @@ func (s *stage) finish() (stages []*stage, err error) {
 	for _, item := range items {
 		use(item.Expr)
 	}
-	for ; s != nil; s = s.before() {
-		stages = append([]*stage{s}, stages...)
-		s.useOwn()
+	stages = s.appendTo(nil)
+	if len(stages) > job.MaxStages+1 {
+		return nil, tooManyStages(stages[job.MaxStages+1])
+	}
+	for _, s := range slices.Backward(stages) {
+		if err := s.useOwn(); err != nil {
+			return nil, err
+		}
+		s.askForOrder()
 	}
 	var names []string
 	for _, s := range stages[:len(stages)-1] {
@@ -212,22 +224,19 @@ func (s *stage) finish() (stages []*stage, err error) {
 	return stages, last.write(items)
 }
 
-func (s *stage) before() *stage {
-	if s.in == nil {
-		return nil
-	}
-	return s.in.before
-}
-
 // kind returns a name for a stage that ends in no view.
 func (s *stage) kind() string {
 	switch {
 	case s.join != nil:
 		return "joined"
+	case s.union != nil:
+		return "united"
 	case s.ranking != nil:
 		return "ranked"
 	case s.grouped:
 		return "grouped"
+	case s.in.before != nil:
+		return cmp.Or(s.in.before.name, s.in.before.kind())
 	}
 	return s.in.create.Name.Text
 }
@@ -244,14 +253,21 @@ func use(e sql.Expr) {
 }
 
 // useOwn marks the columns that decide which rows the stage has.
-func (s *stage) useOwn() {
+func (s *stage) useOwn() error {
 	own := append([]sql.Expr{s.where, s.having}, s.groups...)
 	if s.ranking != nil {
 		own = append(own, lists.Map(s.ranking.order, func(o sql.Order) sql.Expr { return o.Expr })...)
 	}
+	for _, input := range s.inputs() {
+		own = append(own, input.where)
+	}
 	for _, e := range own {
 		use(e)
 	}
+	if s.join != nil {
+		return s.join.useOwn()
+	}
+	return nil
 }
 
 // handed returns the items that the next stage reads.

@@ -43,7 +43,7 @@ type windowing struct {
 func newWindowing(call *sql.Window) *windowing {
 	w := &windowing{call: call}
 	for _, name := range []string{windowStart, windowEnd, windowTime} {
-		w.bounds = append(w.bounds, &column{Expr: scalar.Expr{Type: timestamp}, name: name, notNull: true})
+		w.bounds = append(w.bounds, &column{Expr: scalar.Expr{Type: timestamp}, name: name, notNull: true, windows: w})
 	}
 	return w
 }
@@ -76,6 +76,38 @@ func (w *windowing) nameOf(e sql.Expr) string {
 		return c.name
 	}
 	return ""
+}
+
+// isWindow reports whether an expression is a bound of any windows.
+func isWindow(e sql.Expr) bool { return columnOf(e) != nil && columnOf(e).windows != nil }
+
+// as returns an expression with the bounds of other windows in place of its own. It changes nothing if either is nil.
+func (w *windowing) as(other *windowing, e sql.Expr) sql.Expr {
+	return sql.Rewrite(e, func(e sql.Expr) sql.Expr {
+		if bound := other.find(w.nameOf(e)); bound != nil {
+			return bound.at(e)
+		}
+		return nil
+	})
+}
+
+// same reports whether both are windows, and the same ones whatever the records are.
+func (w *windowing) same(other *windowing) bool {
+	return w != nil && other != nil && w.call.Kind != "session" && w.call.Kind == other.call.Kind && slices.EqualFunc(w.call.Args, other.call.Args, sql.Equal)
+}
+
+// afterTime returns by how many milliseconds a bound follows window_time, and whether that is the same in all windows.
+func (w *windowing) afterTime(bound string) (ms int64, ok bool) {
+	switch {
+	case bound == windowTime:
+		return 0, true
+	case bound == windowEnd:
+		return 1, true
+	case w.call.Kind != "tumble" && w.call.Kind != "hop":
+		return 0, false
+	}
+	size := w.call.Args[len(windows[w.call.Kind].fields)-2].(*sql.Interval).Millis
+	return 1 - size, size%day != 0 // local days differ in length
 }
 
 // apart reports whether expressions tell the windows apart, and returns those that are no bounds. w may be nil.
@@ -148,13 +180,11 @@ func cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
 		}
 		w.partition = append(w.partition, item.Expr)
 	}
-	if s.grouped || s.join != nil {
-		if call.Kind == "session" {
-			return nil, sql.Errorf(call, sql.Unsupported, "a second job that reads these rows", "sessions of aggregates or of a join are not supported")
-		}
-		if s, err = s.close(); err != nil {
-			return nil, err
-		}
+	if call.Kind == "session" && !s.readsTopic() {
+		return nil, sql.Errorf(call, sql.Unsupported, "a second job that reads these rows", "sessions of aggregates, of a join or of a union are not supported")
+	}
+	if s, err = s.reader(); err != nil {
+		return nil, err
 	}
 	s.windows = w
 	s.items = lists.Filter(s.items, func(item sql.Item) bool {
@@ -182,11 +212,20 @@ func (s *stage) requireTime(e sql.Expr, name sql.Name, w *windowing) error {
 		return sql.Errorf(name, sql.WrongValue, "window_time, the last millisecond of a row's window", "%s is not the time of these rows", name.Written)
 	case s.join != nil:
 		return s.requirePairTime(e, name)
+	case s.goesBy(e):
+		return nil
+	case !s.grouped && (s.union != nil || (s.in.before != nil && !s.in.before.grouped)):
+		return notTheTime(name)
 	case s.grouped || s.in.before != nil || s.in.table:
 		return sql.Errorf(w.call, sql.Unsupported, "windows in the query that these rows come from; or the source's option unique, to drop repeats",
 			"these rows are for all time, and have no time of their own")
 	}
 	return s.in.requireEventTime(e, name)
+}
+
+func notTheTime(name sql.Name) error {
+	return sql.Errorf(name, sql.WrongValue, "an event time that has only passed lookups, joins within an interval and UNION ALL of events; or window_time",
+		"%s is not the time of these rows", name.Written)
 }
 
 func misplacedBound(at sql.Node, name string) error {

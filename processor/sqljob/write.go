@@ -11,22 +11,21 @@ import (
 // write makes the node of a stage whose rows have some items.
 func (s *stage) write(items []sql.Item) (err error) {
 	s.node = tall(mapping(s, s.name))
-	sides := []*stage{s}
-	if s.join != nil {
-		sides = lists.Map(s.join.sides[:], func(side *side) *stage { return side.stage })
-	}
-	sources := tall(list(sides[0].in.node, "sources"))
-	for _, side := range sides {
-		if err := side.writeWhere(); err != nil {
-			return err
+	inputs := s.inputs()
+	sources := tall(list(inputs[0].in.node, "sources"))
+	for _, input := range inputs {
+		if input.in.before != nil {
+			input.in.connect(s)
 		}
-		sources.add(side.in.node)
-	}
-	if before := s.before(); before != nil {
-		s.in.node.add(text(s, "stage", before.name))
+		if s.union == nil { // a branch also gets the union's condition
+			if err := input.writeWhere(); err != nil {
+				return err
+			}
+		}
+		sources.add(input.in.node)
 	}
 	s.node.add(sources)
-	switch own := s.windows != nil && s.windows.node != nil; {
+	switch own := s.cuts(); {
 	case own && !s.grouped && s.join == nil:
 		return sql.Errorf(s.windows.call, sql.Unsupported, "GROUP BY window_start, window_end; or date_bin(INTERVAL '1' HOUR, ts, '2000-01-03') for a record's window",
 			"a window without aggregates, a ranking or a join is not supported")
@@ -40,11 +39,13 @@ func (s *stage) write(items []sql.Item) (err error) {
 		err = s.writeGroups(items)
 	case s.join != nil:
 		err = s.writeJoin(items)
+	case s.union != nil:
+		err = s.eachBranch(func(_ int, b *stage) error { return s.writeSelect(b.in.node, items, b.in.scope) })
 	default:
 		err = s.writeRecords(items)
 	}
 	for _, n := range sources.parts {
-		n.order("as", "stage", "topic", "format", "*", "columns", "not_null", "time", "out_of_orderness", "where", "process", "key", "aggregates")
+		n.order("as", "stage", "topic", "format", "*", "columns", "not_null", "time", "out_of_orderness", "where", "process", "key", "aggregates", "select")
 	}
 	return err
 }
@@ -78,7 +79,7 @@ func (s *stage) writeRecords(items []sql.Item) error {
 			return err
 		}
 	}
-	return s.writeSelect(rest, s.in.scope)
+	return s.writeSelect(s.node, rest, s.in.scope)
 }
 
 // takeKey names the members of a key. One that an item is has its name, and takes its place. It returns the other items too.
@@ -102,12 +103,12 @@ func (s *source) addKey(names []sql.Name, key []sql.Expr) error {
 			return err
 		}
 	}
-	s.node.add(s.keyNode(s.create, nodesOf(members)))
+	s.node.add(s.keyNode(s.node, nodesOf(members)))
 	return nil
 }
 
 // writeSelect writes the values of a stage without aggregates. Those for the next stage are packed.
-func (s *stage) writeSelect(items []sql.Item, scope scalar.Scope) error {
+func (s *stage) writeSelect(to *node, items []sql.Item, scope scalar.Scope) error {
 	var values []member
 	for _, item := range items {
 		if err := addMember(s.version, &values, item, scope); err != nil {
@@ -119,6 +120,6 @@ func (s *stage) writeSelect(items []sql.Item, scope scalar.Scope) error {
 			c.Expr = scalar.Unpack(scalar.Field(c.Type, c.name), c.Type)
 		}
 	}
-	s.node.add(tall(mapping(s, "select", nodesOf(values)...)))
+	to.add(tall(mapping(s, "select", nodesOf(values)...)))
 	return nil
 }

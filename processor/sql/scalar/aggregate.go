@@ -74,6 +74,9 @@ func IsAggregate(c *sql.Call) bool {
 	return aggregates[c.Name].name != "" || lackingAggregates[c.Name] != ""
 }
 
+// Counts reports whether an aggregate of no rows is 0, and not null.
+func Counts(c *sql.Call) bool { return aggregates[c.Name].gives == Int }
+
 // TranslateAggregate translates a call of an aggregate, whose arguments are in the scope s.
 func (v Version) TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
 	t := &translator{version: v, scope: s}

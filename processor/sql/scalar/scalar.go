@@ -38,6 +38,22 @@ func (v Version) Translate(e sql.Expr, want Type, s Scope) (Expr, error) {
 // Translate is that of the Newest version.
 func Translate(e sql.Expr, want Type, s Scope) (Expr, error) { return Newest.Translate(e, want, s) }
 
+// Common returns the type that holds the values of some expressions, as for a column of UNION. what names their place in messages.
+func (v Version) Common(list []sql.Expr, s Scope, what string) (Type, error) {
+	t := &translator{version: v, scope: s}
+	_, typ := t.alike(list, Type{}, what)
+	if typ.Kind == Unknown {
+		typ.Kind = Text
+	}
+	return typ, t.err
+}
+
+// TranslateAs translates an expression, and gives it the type that it has in Common with others.
+func (v Version) TranslateAs(e sql.Expr, typ Type, s Scope) (Expr, error) {
+	x, err := v.Translate(e, typ, s)
+	return convert(x, typ).As(typ), err
+}
+
 // translator keeps the first error. After it, all that is translated is null.
 type translator struct {
 	version Version

@@ -106,6 +106,17 @@ func fromZero(x Expr) Expr {
 // As returns the same expression with another type.
 func (x Expr) As(typ Type) Expr { return Expr{x.root, typ} }
 
+// Under returns the expression with a name before each of its fields, as a join reads those of a source.
+func (x Expr) Under(name string) Expr { return Expr{x.root.under(name), x.Type} }
+
+func (p *part) under(name string) *part {
+	q := &part{form: p.form, name: p.name, at: p.at, args: lists.Map(p.args, func(arg *part) *part { return arg.under(name) })}
+	if p.form == fieldForm {
+		q.path = append([]string{name}, p.path...)
+	}
+	return q.measured()
+}
+
 // placed returns x at a place of the SQL, unless it has one.
 func (x Expr) placed(at sql.Pos) Expr {
 	if x.root.at == (sql.Pos{}) {

@@ -1,0 +1,172 @@
+package sqljob
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// fork returns one more reader of the rows that s reads, with its condition and items, and what rewrites an expression of s to be over
+// that reader. The bounds of the windows of s become those of w, or plain values if w is nil.
+func (s *stage) fork(w *windowing) (*stage, func(sql.Expr) sql.Expr) {
+	in := &source{version: s.version, before: s.in.before, node: tall(mapping(s, ""))}
+	copied := func(e sql.Expr) sql.Expr {
+		return sql.Rewrite(e, func(e sql.Expr) sql.Expr {
+			if c := columnOf(e); c != nil && (w == nil || w.nameOf(e) == "") {
+				return in.copyOf(c, e).at(e)
+			}
+			return nil
+		})
+	}
+	move := func(e sql.Expr) sql.Expr { return copied(s.windows.as(w, e)) }
+	other := &stage{Pos: s.Pos, version: s.version, in: in, windows: w, where: copied(s.where)}
+	for _, item := range s.items {
+		other.items = append(other.items, sql.Item{Expr: move(item.Expr), As: item.As})
+	}
+	return other, move
+}
+
+// copyOf returns a fork's own column for one of the stage that it reads. That tells apart two readers of one stage.
+func (s *source) copyOf(c *column, at sql.Node) *column {
+	c = c.original()
+	own, ok := lists.Find(s.copies, func(own *column) bool { return own.original() == c })
+	if !ok {
+		own = &column{Expr: c.Expr, name: c.name, notNull: c.notNull, fork: s, of: c.at(at)}
+		s.copies = append(s.copies, own)
+	}
+	return own
+}
+
+// original returns the column that c is a copy of, or else c.
+func (c *column) original() *column {
+	if c.fork != nil {
+		return columnOf(c.of)
+	}
+	return c
+}
+
+// connect makes the source read the stage before it, which is written: only then is it known where its values are.
+func (s *source) connect(at sql.Node) {
+	s.node.add(text(at, "stage", s.before.name))
+	if explode := s.before.next.in.node.part("explode"); explode != nil && s != s.before.next.in {
+		s.node.add(explode)
+	}
+	for _, c := range s.copies {
+		c.Expr = c.original().Expr
+	}
+}
+
+// combines reports whether the stage does more than compute and filter what one source gives.
+func (s *stage) combines() bool { return s.grouped || s.join != nil || s.union != nil }
+
+// readsTopic reports whether the stage only computes and filters what one topic gives.
+func (s *stage) readsTopic() bool { return !s.combines() && s.in.before == nil }
+
+// cuts reports whether the stage puts its rows into windows of its own.
+func (s *stage) cuts() bool { return s.windows != nil && s.windows.node != nil }
+
+// reader returns a stage with the same rows that only reads one source.
+func (s *stage) reader() (*stage, error) {
+	switch {
+	case s.ranking.pending():
+		return nil, s.ranking.unbounded()
+	case s.combines():
+		return s.close()
+	}
+	return s, nil
+}
+
+// inputs returns what has the stage's sources, each with its condition.
+func (s *stage) inputs() []*stage {
+	switch {
+	case s.join != nil:
+		return lists.Map(s.join.sides[:], (*side).input)
+	case s.union != nil:
+		return s.union.branches
+	}
+	return []*stage{s}
+}
+
+// appendTo adds the stage to a list that lacks it, after all that it reads.
+func (s *stage) appendTo(stages []*stage) []*stage {
+	if s == nil || slices.Contains(stages, s) {
+		return stages
+	}
+	for _, input := range s.inputs() {
+		stages = input.in.before.appendTo(stages)
+	}
+	return append(stages, s)
+}
+
+// timeIn reports whether an expression is the time of the source's rows plus a constant, and returns that in milliseconds.
+func (s *source) timeIn(e sql.Expr) (ms int64, ok bool) {
+	c := columnOf(e)
+	switch {
+	case c == nil:
+		return 0, false
+	case s.before == nil:
+		return 0, s.isEventTime(e) && !s.table
+	}
+	c = c.original()
+	if c.windows != nil {
+		return c.windows.afterTime(c.name)
+	}
+	return 0, c.of != nil && s.before.goesBy(c.of)
+}
+
+// isTime reports whether an expression is the time of the source's rows.
+func (s *source) isTime(e sql.Expr) bool {
+	ms, ok := s.timeIn(e)
+	return ok && ms == 0
+}
+
+// goesBy reports whether an expression is the time of the rows that the stage gives.
+func (s *stage) goesBy(e sql.Expr) bool {
+	switch {
+	case s.grouped || s.windows != nil:
+		return false
+	case s.join != nil:
+		return s.requirePairTime(e, sql.Name{}) == nil
+	case s.union != nil:
+		return s.union.goesBy(e)
+	}
+	return s.in.isTime(e)
+}
+
+// isSingle reports whether the stage has at most one row.
+func (s *stage) isSingle() bool {
+	if s.grouped {
+		return s.windows == nil && len(s.groups) == 0 && !s.ranking.explodes()
+	}
+	return !s.combines() && s.in.before != nil && s.in.before.isSingle()
+}
+
+// hasValue is neverNull that also knows primary keys and IS NOT NULL. neverNull can't learn them, since translations depend on it.
+func (s *stage) hasValue(e sql.Expr) bool {
+	c := columnOf(e)
+	if l, ok := e.(*sql.Literal); ok {
+		return l.Kind != sql.Null
+	}
+	if call, ok := e.(*sql.Call); ok && call.Name == "coalesce" && slices.ContainsFunc(call.Args, s.hasValue) {
+		return true
+	}
+	switch {
+	case s.neverNull(e) || indexOf(conjuncts(both(s.where, s.having)), isNotNull(e)) >= 0:
+		return true
+	case s.join != nil:
+		i := s.join.sideOf(e)
+		return i >= 0 && !s.join.lacks(e) && s.join.sides[i].hasValue(e)
+	case c == nil:
+		return false
+	case s.ranking.gives(c):
+		return s.hasValue(c.of)
+	case s.in.before != nil:
+		return c.original().of != nil && s.in.before.hasValue(c.original().of)
+	}
+	return slices.Contains(s.in.key, c)
+}
+
+func isNotNull(e sql.Expr) sql.Expr {
+	return &sql.Unary{Pos: e.Place(), Op: "NOT", X: &sql.Unary{Pos: e.Place(), Op: "IS NULL", X: e}}
+}

@@ -1,0 +1,119 @@
+package sqljob
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// ordered returns the rows of a query with ORDER BY. With LIMIT that is a ranking. Without, it is only checked: rows have no order.
+func (p *planner) ordered(q *sql.Select, sees []*definition) (*stage, error) {
+	switch {
+	case q.OrderBy == nil:
+		return nil, sql.Errorf(cmp.Or(q.Limit, q.Offset), sql.Unsupported, "ORDER BY before it", "the query does not say which rows come first")
+	case p.inPipe:
+		return nil, sql.Errorf(q.OrderBy[0].Expr, sql.Unsupported, viewAndSink, "a pipe keeps the order of its records")
+	case q.Limit == nil && q.Offset != nil:
+		return nil, sql.Errorf(q.Offset, sql.Unsupported, "LIMIT beside it", "a ranking of all rows is not supported")
+	}
+	s, order, err := p.withOrder(q, sees)
+	if err != nil || q.Limit == nil {
+		return s, err
+	}
+	if s.ranking.pending() {
+		return nil, s.ranking.unbounded()
+	}
+	return s.top(q, order)
+}
+
+// withOrder returns all rows of a query, and its order as expressions of their stage.
+func (p *planner) withOrder(q *sql.Select, sees []*definition) (*stage, []sql.Order, error) {
+	all := unordered(q)
+	all.With = nil
+	if all.Compound != nil {
+		all = sql.AllOf(all)
+	}
+	// What is no position is selected once more, after the query's own items.
+	own := all.Items
+	for _, o := range q.OrderBy {
+		if _, position := wholeNumber(o.Expr); !position && !isSelected(o.Expr, own) {
+			all.Items = append(slices.Clip(all.Items), sql.Item{Expr: o.Expr})
+		}
+	}
+	s, err := p.selection(all, sees, false, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	shown := len(s.items) - (len(all.Items) - len(own))
+	more := s.items[shown:]
+	s.items = s.items[:shown]
+	order := slices.Clone(q.OrderBy)
+	for i, o := range order {
+		var item sql.Item
+		switch n, position := wholeNumber(o.Expr); {
+		case position && (n < 1 || n > int64(shown)):
+			err = sql.Errorf(o.Expr, sql.WrongValue, "1 to "+strconv.Itoa(shown), "the SELECT has no position %d", n)
+		case position:
+			item = s.items[n-1]
+		case isSelected(o.Expr, own):
+			item, err = namespace{{items: s.items}}.find(o.Expr.(*sql.Column))
+		case q.Distinct && indexOf(expressions(s.items), more[0].Expr) < 0:
+			err = sql.Errorf(o.Expr, sql.WrongGrouping, "it among the items of the SELECT", "a row of SELECT DISTINCT has many values of this")
+		default:
+			item = more[0]
+			more = more[1:]
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		order[i].Expr = item.Expr
+	}
+	return s, order, nil
+}
+
+// unordered returns a copy of a query without ORDER BY, LIMIT and OFFSET.
+func unordered(q *sql.Select) *sql.Select {
+	all := *q
+	all.OrderBy = nil
+	all.Limit = nil
+	all.Offset = nil
+	return &all
+}
+
+// isSelected reports whether an expression is the name of an item. In ORDER BY that comes before the name of a column.
+func isSelected(e sql.Expr, items []sql.Item) bool {
+	name, ok := e.(*sql.Column)
+	return ok && len(name.Path) == 1 && slices.ContainsFunc(items, func(item sql.Item) bool {
+		return cmp.Or(item.As.Text, namespace{}.defaultName(item.Expr)) == name.Path[0].Text
+	})
+}
+
+// top returns the rows of the stage that LIMIT and OFFSET keep.
+func (s *stage) top(q *sql.Select, order []sql.Order) (*stage, error) {
+	count, ok := wholeNumber(q.Limit)
+	if !ok || count < 1 {
+		return nil, sql.Errorf(q.Limit, sql.WrongValue, "a number from 1 to "+strconv.Itoa(aggregate.MaxLength), "this LIMIT is not supported")
+	}
+	skipped, ok := wholeNumber(cmp.Or(q.Offset, number(q, 0)))
+	if !ok || skipped < 0 || (skipped > 0 && q.WithTies) {
+		return nil, sql.Errorf(q.Offset, sql.WrongValue, "a number from 0, and none beside WITH TIES", "this OFFSET is not supported")
+	}
+	at := q.Limit.Place()
+	call := &sql.Call{Pos: at, Name: "row_number", Over: &sql.Over{Pos: at}}
+	if q.WithTies {
+		call.Name = "rank"
+	}
+	r := &ranking{call: call, order: order, place: newPlace(call)}
+	s, err := s.rank(r)
+	if err != nil {
+		return nil, err
+	}
+	var kept sql.Expr = &sql.Binary{Pos: at, Op: "<=", X: r.place.at(at), Y: number(at, skipped+count)}
+	if skipped > 0 {
+		kept = both(kept, &sql.Binary{Pos: at, Op: ">", X: r.place.at(at), Y: q.Offset})
+	}
+	return s.filter(kept)
+}

@@ -1,0 +1,184 @@
+package sqljob
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// operand is one relation after FROM, or a join of several.
+type operand struct {
+	from  *sql.From
+	names namespace
+	parts []*operand // of a join that is still to be made
+	rows  *stage     // nil until then
+}
+
+// conditions are those of one WHERE or ON that no stage tests yet, as they are written.
+type conditions struct {
+	names namespace // that they see
+	list  []sql.Expr
+}
+
+// gather plans the relations after FROM, and leaves their joins open. Relations with commas between them are parts of one operand.
+func (p *planner) gather(f *sql.From, sees []*definition) (*operand, error) {
+	if f.Join == nil {
+		s, r, err := p.from(f, sees)
+		return &operand{from: f, names: namespace{r}, rows: s}, err
+	}
+	o := &operand{from: f}
+	for _, side := range []*sql.From{f.Join.Left, f.Join.Right} {
+		part, err := p.gather(side, sees)
+		if err != nil {
+			return nil, err
+		}
+		o.names = append(o.names, part.names...)
+		if isProduct(f) && isProduct(side) {
+			o.parts = append(o.parts, part.parts...)
+		} else {
+			o.parts = append(o.parts, part)
+		}
+	}
+	o.names.preferAliases()
+	return o, nil
+}
+
+func isProduct(f *sql.From) bool { return f.Join != nil && f.Join.On == nil && f.Join.Using == nil }
+
+// conditionsOf returns the conditions of a clause. It reports an unknown name now, or that would show as a join without an equality.
+func (p *planner) conditionsOf(clause sql.Expr, names namespace) (*conditions, error) {
+	b := &binder{planner: p, names: names}
+	if name := first(clause, func(e sql.Expr) bool { return isName(e) && names.having(e) == nil }); name != nil {
+		b.record(name)
+		return nil, cmp.Or(refuseUnknownCall(clause), b.err)
+	}
+	return &conditions{names, conjuncts(clause)}, nil
+}
+
+// build makes the joins of an operand. It tests each of some conditions as soon as it has all relations that this names.
+func (p *planner) build(o *operand, open []*conditions) error {
+	if o.parts == nil {
+		if o.rows.readsTopic() { // its join sorts them
+			return nil
+		}
+		return p.test(o, open)
+	}
+	j := o.from.Join
+	on, err := p.conditionsOf(j.On, o.names)
+	if err != nil {
+		return err
+	}
+	for i, part := range o.parts {
+		var early []*conditions
+		if !mayLack(j.Type, i) {
+			early = slices.Clone(open)
+		}
+		if !mayLack(j.Type, 1-i) { // else its rows stay, whatever ON says
+			early = append(early, on)
+		}
+		if err := p.build(part, early); err != nil {
+			return err
+		}
+	}
+	return p.joinParts(o, on, open)
+}
+
+// mayLack reports whether a join of some type has rows without one of its sides.
+func mayLack(typ string, side int) bool {
+	return typ == "full" || (typ == "right" && side == 0) || (typ == "left" && side == 1)
+}
+
+// joinParts joins the parts of an operand in their order. A part waits until an equality ties it to those before.
+func (p *planner) joinParts(o *operand, on *conditions, open []*conditions) (err error) {
+	joined := o.parts[0]
+	rest := slices.Clone(o.parts[1:])
+	for len(rest) > 0 {
+		i := max(0, slices.IndexFunc(rest, func(next *operand) bool { return equalities(open, joined, next) != nil }))
+		j := *o.from.Join
+		j.On = allOf(on.list)
+		if len(o.parts) > 2 {
+			j.Pos = rest[i].from.Name.Pos
+		}
+		if joined, err = p.join(&j, joined, rest[i], open); err != nil {
+			return err
+		}
+		if err := p.test(joined, open); err != nil {
+			return err
+		}
+		rest = slices.Delete(rest, i, i+1)
+	}
+	o.rows = joined.rows
+	o.names = joined.names
+	if isProduct(o.from) { // * has the order of the text
+		o.names = slices.Concat(lists.Map(o.parts, func(part *operand) namespace { return part.names })...)
+	}
+	return nil
+}
+
+// equalities returns the operands of the equalities between a and b, in this order.
+func equalities(open []*conditions, a, b *operand) (pairs [][2]sql.Expr) {
+	for _, c := range open {
+		of := func(e sql.Expr, o *operand) bool { return first(e, isName) != nil && c.within(e, o) }
+		for _, e := range c.list {
+			switch x, y, ok := equality(e); {
+			case ok && of(x, a) && of(y, b):
+				pairs = append(pairs, [2]sql.Expr{x, y})
+			case ok && of(y, a) && of(x, b):
+				pairs = append(pairs, [2]sql.Expr{y, x})
+			}
+		}
+	}
+	return pairs
+}
+
+// within reports whether an operand has all relations that an expression may name.
+func (c *conditions) within(e sql.Expr, o *operand) bool {
+	lacks := func(r *relation) bool { return !slices.Contains(o.names, r) }
+	return first(e, func(e sql.Expr) bool { return slices.ContainsFunc(c.names.having(e), lacks) }) == nil
+}
+
+// test takes the conditions that an operand can test, and filters its rows by them.
+func (p *planner) test(o *operand, open []*conditions) error {
+	var where sql.Expr
+	for _, c := range open {
+		var own []sql.Expr
+		c.list, own = take(c.list, func(e sql.Expr) bool { return c.within(e, o) })
+		where = both(where, allOf(own))
+	}
+	return p.filter(o, where)
+}
+
+// filter keeps the operand's rows for which a condition is true. That is as it is written, or nil.
+func (p *planner) filter(o *operand, where sql.Expr) error {
+	b := &binder{planner: p, names: o.names}
+	where = b.record(where)
+	if b.err != nil {
+		return b.err
+	}
+	return p.advance(o, func(s *stage) (*stage, error) { return s.filter(where) })
+}
+
+// advance takes the operand's rows a step further. Its names follow them through the stages that this closes.
+func (p *planner) advance(o *operand, step func(*stage) (*stage, error)) error {
+	last, err := step(o.rows)
+	for ; err == nil && o.rows != last; o.rows = o.rows.next {
+		closed := o.rows
+		o.names.move(func(e sql.Expr) sql.Expr {
+			if p.lost == nil {
+				e, p.lost = closed.handOn(e, "")
+			}
+			return e
+		})
+	}
+	return err
+}
+
+// allOf joins conditions by AND. It returns nil for none.
+func allOf(list []sql.Expr) (all sql.Expr) {
+	for _, e := range list {
+		all = both(all, e)
+	}
+	return all
+}

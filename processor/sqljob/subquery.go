@@ -1,0 +1,314 @@
+package sqljob
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// link is what ties a subquery to the query around it. The subquery is planned without the conditions that name both, and selects what those
+// need of it. It is then a relation like any other, and they are the ON of a join with it.
+type link struct {
+	sql.Pos
+	outer namespace
+	on    []sql.Expr
+	keys  []sql.Expr // what on reads of the subquery
+	loose sql.Expr   // a condition over both that is no equality, or nil
+}
+
+// column returns the name of one of the subquery's columns: the keys, and then its own items.
+func (l *link) column(i int, at sql.Node) *sql.Column {
+	name := sql.Name{Pos: at.Place(), Text: fmt.Sprintf("column %d of the subquery at %d:%d", i+1, l.Line, l.Column)}
+	return &sql.Column{Pos: name.Pos, Path: []sql.Name{name}}
+}
+
+// key returns the name under which the subquery selects an expression for the join.
+func (l *link) key(e sql.Expr) sql.Expr {
+	l.keys = append(l.keys, e)
+	return l.column(len(l.keys)-1, e)
+}
+
+// detach returns the subquery without its conditions on the outer query. inner has its own relations, whose names come first.
+func (l *link) detach(q *sql.Select, inner namespace) (*sql.Select, error) {
+	isInner := func(e sql.Expr) bool { return inner.having(e) != nil }
+	isOuter := func(e sql.Expr) bool { return !isInner(e) && l.outer.having(e) != nil }
+	own, tied := take(conjuncts(q.Where), func(e sql.Expr) bool { return first(e, isOuter) != nil })
+	for _, e := range tied {
+		x, y, ok := equality(e)
+		if first(y, isOuter) != nil {
+			x, y = y, x
+		}
+		if ok && first(x, isInner) == nil && first(y, isInner) != nil && first(y, isOuter) == nil {
+			l.on = append(l.on, &sql.Binary{Pos: e.Place(), Op: "=", X: x, Y: l.key(y)})
+			continue
+		}
+		l.on = append(l.on, sql.Rewrite(e, func(part sql.Expr) sql.Expr {
+			if !isInner(part) {
+				return nil
+			}
+			l.loose = e
+			return l.key(part)
+		}))
+	}
+	if tied != nil && slices.ContainsFunc(q.Items, func(item sql.Item) bool { return first(item.Expr, hasOver) != nil }) {
+		return nil, sql.Errorf(tied[0], sql.Unsupported, "OVER in a view that the subquery reads", "a subquery with OVER can't name the query around it")
+	}
+	alone := *q
+	alone.Where = allOf(own)
+	alone.Items = slices.Concat(q.Items, lists.Map(l.keys, func(e sql.Expr) sql.Item { return sql.Item{Expr: e} }))
+	if groups(q) {
+		alone.GroupBy = slices.Concat(q.GroupBy, l.keys)
+		return &alone, l.requireEqualities()
+	}
+	return &alone, nil
+}
+
+// requireEqualities checks that the subquery can be grouped by its keys.
+func (l *link) requireEqualities() error {
+	if l.loose == nil {
+		return nil
+	}
+	return sql.Errorf(l.loose, sql.Unsupported, "an equality; or EXISTS without aggregates, as a condition of its own in WHERE",
+		"this subquery can't be tied to the query around it by such a condition")
+}
+
+func hasOver(e sql.Expr) bool {
+	call, ok := e.(*sql.Call)
+	return ok && call.Over != nil
+}
+
+func isSubquery(e sql.Expr) bool {
+	_, ok := e.(*sql.Subquery)
+	return ok
+}
+
+// isTotal reports whether a query has aggregates and no GROUP BY. In SQL it then has a row even if it reads none.
+func isTotal(q *sql.Select) bool { return groups(q) && q.GroupBy == nil }
+
+// outer is a query while its subqueries are joined to its rows.
+type outer struct {
+	*planner
+	*operand
+	sees []*definition
+}
+
+// where keeps the rows for which a condition with subqueries is true. EXISTS and IN alone are semi joins, and their negations anti joins.
+func (o outer) where(e sql.Expr) error {
+	test, typ := e, "semi"
+	if not, ok := e.(*sql.Unary); ok && not.Op == "NOT" {
+		test = not.X
+		typ = "anti"
+	}
+	if sub, ok := test.(*sql.Subquery); ok && isTest(sub) {
+		s, l, err := o.partners(sub, typ == "semi")
+		if err == nil && len(s.items) == 0 {
+			s, err = s.distinct(sub)
+		}
+		if err != nil {
+			return err
+		}
+		return o.attach(typ, s, l)
+	}
+	e, err := o.replace(e, true)
+	if err != nil {
+		return err
+	}
+	return o.filter(o.operand, e)
+}
+
+// isTest reports whether a subquery asks if there is a row. IN of a total compares with its one value instead.
+func isTest(sub *sql.Subquery) bool { return sub.Exists || (sub.In != nil && !isTotal(sub.Query)) }
+
+// items returns the query with names in place of the subqueries in its SELECT. Where rows are grouped, only an aggregate can have one.
+func (o outer) items(q *sql.Select) (_ *sql.Select, err error) {
+	named := *q
+	named.Items = slices.Clone(q.Items)
+	grouped := groups(q)
+	for i, item := range q.Items {
+		named.Items[i].Expr = sql.Rewrite(item.Expr, func(e sql.Expr) sql.Expr {
+			if grouped && !isAggregate(e) {
+				return nil
+			}
+			if err == nil {
+				e, err = o.replace(e, false)
+			}
+			return e
+		})
+	}
+	return &named, err
+}
+
+// replace joins each subquery of an expression to the rows, and puts its result in its place. lax says that null may be given as false.
+func (o outer) replace(whole sql.Expr, lax bool) (_ sql.Expr, err error) {
+	decisive := map[sql.Expr]bool{whole: lax}
+	replaced := sql.Rewrite(whole, func(e sql.Expr) (result sql.Expr) {
+		if err != nil {
+			return e
+		}
+		switch e := e.(type) {
+		case *sql.Binary:
+			decisive[e.X] = decisive[e] && (e.Op == "AND" || e.Op == "OR")
+			decisive[e.Y] = decisive[e.X]
+		case *sql.Case:
+			for _, when := range e.When {
+				decisive[when] = true
+			}
+		case *sql.Subquery:
+			if isTest(e) {
+				result, err = o.truth(e, decisive[e])
+			} else {
+				result, err = o.value(e)
+			}
+		}
+		return result
+	})
+	return replaced, err
+}
+
+// plan returns the rows of a subquery. Their items begin with the link's keys.
+func (o outer) plan(at sql.Node, q *sql.Select) (*stage, *link, error) {
+	l := &link{Pos: at.Place(), outer: o.names}
+	o.around = append(o.around, o.names)
+	s, err := o.nested(q, o.sees, l)
+	o.around = o.around[:len(o.around)-1]
+	if err != nil {
+		return nil, nil, err
+	}
+	own := len(s.items) - len(l.keys)
+	s.items = slices.Concat(s.items[own:], s.items[:own])
+	return s, l, nil
+}
+
+// partners returns the rows among which EXISTS or IN looks for one, with only the items that the link reads. lax is as for replace.
+func (o outer) partners(sub *sql.Subquery, lax bool) (*stage, *link, error) {
+	q := sub.Query
+	if isTotal(q) {
+		return nil, nil, sql.Errorf(q, sql.Unsupported, "GROUP BY; or a comparison such as (SELECT count(*) FROM ...) > 1", "EXISTS of aggregates without GROUP BY is not supported")
+	}
+	if n, _ := wholeNumber(q.Limit); sub.Exists && q.Offset == nil && (q.Limit == nil || n > 0) {
+		q = unordered(q)
+	}
+	s, l, err := o.plan(sub, q)
+	if err != nil {
+		return nil, nil, err
+	}
+	if sub.Exists {
+		s.items = s.items[:len(l.keys)]
+		return s, l, nil
+	}
+	sought := []sql.Expr{sub.In}
+	if row, ok := sub.In.(*sql.Call); ok && row.Name == "row" {
+		sought = row.Args
+	}
+	own := s.items[len(l.keys):]
+	if len(own) != len(sought) {
+		return nil, nil, sql.Errorf(q, sql.Syntax, strconv.Itoa(len(sought))+", as before IN", "the subquery has %d columns", len(own))
+	}
+	b := &binder{planner: o.planner, names: o.names}
+	for i, x := range sought {
+		switch bound := b.record(x); {
+		case b.err != nil:
+			return nil, nil, b.err
+		case !lax && !o.rows.hasValue(bound):
+			return nil, nil, mayBeNull(x)
+		case !lax && !s.hasValue(own[i].Expr):
+			return nil, nil, mayBeNull(own[i].Expr)
+		}
+		l.on = append(l.on, &sql.Binary{Pos: sub.Pos, Op: "=", X: x, Y: l.column(len(l.keys)+i, own[i].Expr)})
+	}
+	return s, l, nil
+}
+
+func mayBeNull(at sql.Node) error {
+	return sql.Errorf(at, sql.Unsupported, "EXISTS or NOT EXISTS; or IS NOT NULL of it in WHERE, or NOT NULL where it is declared",
+		"this may be null, and then IN and NOT IN are neither true nor false")
+}
+
+// distinct returns a stage with one row for the rows whose items are equal.
+func (s *stage) distinct(at sql.Node) (_ *stage, err error) {
+	if s, err = s.reader(); err == nil && s.in.table {
+		s, err = s.close()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, s.group(at, expressions(s.items))
+}
+
+// truth returns EXISTS or IN as a value. Each row gets at most one partner.
+func (o outer) truth(sub *sql.Subquery, lax bool) (sql.Expr, error) {
+	s, l, err := o.partners(sub, lax)
+	if err != nil {
+		return nil, err
+	}
+	s, err = s.distinct(sub)
+	if err = cmp.Or(l.requireEqualities(), err); err != nil {
+		return nil, err
+	}
+	found := l.column(len(s.items), sub)
+	s.items = append(s.items, sql.Item{Expr: truthAt(sub)})
+	return isNotNull(found), o.attach("left", s, l)
+}
+
+func truthAt(at sql.Node) sql.Expr {
+	return &sql.Literal{Pos: at.Place(), Kind: sql.Bool, Text: "true"}
+}
+
+// value returns the one value of a subquery. A total gives its aggregates, and the rest is computed after the join: a stage has no row where
+// it has read none, and a count is then 0.
+func (o outer) value(sub *sql.Subquery) (sql.Expr, error) {
+	q := *sub.Query
+	var calls []sql.Expr
+	if isTotal(&q) && len(q.Items) == 1 && q.Having == nil && !q.Limited() && first(q.Items[0].Expr, hasOver) == nil {
+		sql.Walk(q.Items[0].Expr, func(e sql.Expr) bool {
+			if isAggregate(e) {
+				calls = append(calls, e)
+			}
+			return !isAggregate(e)
+		})
+		q.Items = lists.Map(calls, func(e sql.Expr) sql.Item { return sql.Item{Expr: e} })
+	}
+	s, l, err := o.plan(sub, &q)
+	switch {
+	case err != nil:
+		return nil, err
+	case calls == nil && (isTotal(&q) || len(s.items) != len(l.keys)+1 || !s.isSingle()):
+		return nil, sql.Errorf(sub, sql.Unsupported, "one item, with aggregates and without GROUP BY and HAVING; or a LEFT JOIN", "the subquery may not have just one value")
+	case calls == nil:
+		return l.column(len(l.keys), sub), o.attach("left", s, l)
+	}
+	result := sql.Rewrite(sub.Query.Items[0].Expr, func(e sql.Expr) sql.Expr {
+		i := slices.Index(calls, e)
+		if i < 0 {
+			return nil
+		}
+		column := l.column(len(l.keys)+i, e)
+		if scalar.Counts(e.(*sql.Call)) {
+			return &sql.Call{Pos: e.Place(), Name: "coalesce", Args: []sql.Expr{column, number(e, 0)}}
+		}
+		return column
+	})
+	if sub.In != nil {
+		result = &sql.Binary{Pos: sub.Pos, Op: "=", X: sub.In, Y: result}
+	}
+	return result, o.attach("left", s, l)
+}
+
+// attach joins the rows of a subquery to the outer ones.
+func (o outer) attach(typ string, s *stage, l *link) error {
+	r := &relation{unnamed: true}
+	for i, item := range s.items {
+		r.items = append(r.items, sql.Item{Expr: item.Expr, As: l.column(i, l).Path[0]})
+	}
+	inner := &operand{from: &sql.From{Name: sql.Name{Pos: l.Pos}}, names: namespace{r}, rows: s}
+	joined, err := o.join(&sql.Join{Pos: l.Pos, Type: typ, On: allOf(l.on)}, o.operand, inner, nil)
+	if err == nil {
+		*o.operand = *joined
+	}
+	return err
+}

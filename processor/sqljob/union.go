@@ -1,0 +1,185 @@
+package sqljob
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// union is the sources of a stage that reads several without joining them. The stage's expressions are over columns that stand for one of
+// each branch, and are written once for each.
+type union struct {
+	op       string
+	branches []*stage
+	columns  []*column // each is of a call whose arguments are the branches' values
+	counts   []*column // of a key's rows in each branch; nil for UNION ALL
+	timed    map[*column]bool
+}
+
+// compound returns the rows of UNION, INTERSECT or EXCEPT.
+func (p *planner) compound(c *sql.Compound, sees []*definition) (*stage, error) {
+	if c.All && c.Op != "UNION" {
+		return nil, sql.Errorf(c, sql.Unsupported, c.Op+" without ALL; or count(*) on both sides, and a join of those", "%s ALL is not supported", c.Op)
+	}
+	branches, err := p.branches(c, sees)
+	if err != nil {
+		return nil, err
+	}
+	u := &union{op: c.Op, branches: branches, timed: map[*column]bool{}}
+	s := &stage{Pos: c.Pos, version: p.version, in: &source{version: p.version}, union: u}
+	if w := branches[0].windows; lists.All(branches, func(b *stage) bool { return w.same(b.windows) }) {
+		s.windows = w.next()
+	}
+	for i, item := range branches[0].items {
+		column, err := s.unite(i)
+		if err != nil {
+			return nil, err
+		}
+		s.items = append(s.items, sql.Item{Expr: column.at(item.Expr), As: item.As})
+	}
+	if c.All {
+		return s, nil
+	}
+	for i := range branches {
+		count := &column{Expr: scalar.Field(bigint, "count"), name: "count"}
+		u.counts = append(u.counts, count)
+		test := &sql.Binary{Pos: c.Pos, Op: ">", X: count.at(c), Y: number(c, 0)}
+		if c.Op == "EXCEPT" && i > 0 {
+			test.Op = "="
+		}
+		if c.Op != "UNION" {
+			s.having = both(s.having, test)
+		}
+	}
+	return s, s.group(c, expressions(s.items))
+}
+
+// queriesOf returns the queries that one stage combines: a row of equal operators takes only one.
+func queriesOf(c *sql.Compound) []*sql.Select {
+	left := c.Left
+	if inner := left.Compound; inner != nil && inner.Op == c.Op && inner.All == c.All && left.With == nil && left.OrderBy == nil && !left.Limited() {
+		return append(queriesOf(inner), c.Right)
+	}
+	return []*sql.Select{left, c.Right}
+}
+
+// branches returns the readers of a compound's queries. Either all read events of topics, or all read stages.
+func (p *planner) branches(c *sql.Compound, sees []*definition) (branches []*stage, err error) {
+	for i, q := range queriesOf(c) {
+		if i == job.MaxSources {
+			return nil, sql.Errorf(q, sql.TooComplex, "", "%s of more than %d queries", c.Op, job.MaxSources)
+		}
+		b, err := p.nested(q, sees, nil)
+		if err == nil {
+			b, err = b.reader()
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case b.cuts():
+			return nil, sql.Errorf(b.windows.call, sql.Unsupported, "GROUP BY here; or the "+c.Op+" in a view, and windows of that view",
+				"%s of records in windows is not supported", c.Op)
+		case i > 0 && len(b.items) != len(branches[0].items):
+			return nil, sql.Errorf(q, sql.Syntax, "as many in each", "the queries of %s have %d and %d columns", c.Op, len(branches[0].items), len(b.items))
+		}
+		branches = append(branches, b)
+	}
+	if lists.All(branches, func(b *stage) bool { return b.readsTopic() && !b.in.table }) {
+		return branches, nil
+	}
+	for i, b := range branches {
+		if b.readsTopic() && err == nil {
+			branches[i], err = b.close()
+		}
+	}
+	return branches, err
+}
+
+// unite returns the column that stands for item i of each branch.
+func (s *stage) unite(i int) (*column, error) {
+	u := s.union
+	item := u.branches[0].items[i]
+	bound := s.windows.find(u.branches[0].windows.nameOf(item.Expr))
+	if bound != nil && lists.All(u.branches, func(b *stage) bool { return b.windows.nameOf(b.items[i].Expr) == bound.name }) {
+		return bound, nil
+	}
+	each := &sql.Call{Pos: item.Expr.Place()}
+	c := &column{name: cmp.Or(item.As.Text, stemOf(item.Expr)), of: each, notNull: true}
+	for _, b := range u.branches {
+		e := b.items[i].Expr
+		each.Args = append(each.Args, e)
+		c.notNull = c.notNull && b.hasValue(e)
+		c.given = c.given || b.in.needsFunction(e) != nil
+	}
+	u.columns = append(u.columns, c)
+	typ, err := s.version.Common(each.Args, s.in.scope, "column "+strconv.Itoa(i+1)+" of "+u.op)
+	c.Expr = scalar.Field(typ, c.name)
+	return c, err
+}
+
+// inBranch returns what a union's column is in branch i.
+func (c *column) inBranch(i int) sql.Expr { return c.of.(*sql.Call).Args[i] }
+
+// goesBy reports whether an expression is the time of the rows in each branch. It keeps its answers, since branches may share their stages.
+func (u *union) goesBy(e sql.Expr) bool {
+	c := columnOf(e)
+	if _, known := u.timed[c]; !known && slices.Contains(u.columns, c) {
+		u.timed[c] = true
+		for i, b := range u.branches {
+			u.timed[c] = u.timed[c] && b.in.isTime(c.inBranch(i))
+		}
+	}
+	return u.timed[c]
+}
+
+// gives reports whether a column is one of the counts. u may be nil.
+func (u *union) gives(c *column) bool { return u != nil && slices.Contains(u.counts, c) }
+
+// eachBranch calls write for each branch, while the union's columns have that branch's values.
+func (s *stage) eachBranch(write func(i int, b *stage) error) (err error) {
+	for i, b := range s.union.branches {
+		for _, c := range s.union.columns {
+			c.Expr, err = s.version.TranslateAs(c.inBranch(i), c.Type, b.in.scope)
+			if err != nil {
+				return err
+			}
+		}
+		b.where = both(b.where, s.where)
+		if err := cmp.Or(b.writeWhere(), write(i, b)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addCounts gives a row one aggregate for each branch.
+func (u *union) addCounts(r *row) {
+	for _, c := range u.counts {
+		name := r.freeName(c.name)
+		c.Expr = scalar.Field(bigint, name)
+		r.aggregates = append(r.aggregates, member{node: formula(r.stage, name, scalar.Call("count", bigint))})
+	}
+}
+
+// writeCounts gives each branch the key of a row, and its own count.
+func (r *row) writeCounts() error {
+	names := lists.Map(r.keys, func(m member) sql.Name { return sql.Name{Pos: m.nameAt, Text: m.name} })
+	key := lists.Map(r.keys, func(m member) sql.Expr { return m.of })
+	return r.eachBranch(func(i int, b *stage) error {
+		b.in.node.add(mapping(r.stage, "aggregates", r.aggregates[i].node))
+		return b.in.addKey(names, key)
+	})
+}
+
+func expressions(items []sql.Item) []sql.Expr {
+	return lists.Map(items, func(item sql.Item) sql.Expr { return item.Expr })
+}
+
+func number(at sql.Node, n int64) sql.Expr {
+	return &sql.Literal{Pos: at.Place(), Kind: sql.Number, Text: strconv.FormatInt(n, 10)}
+}
