@@ -358,11 +358,10 @@ func (o *Operator) nameVersion() (slot crdt.Slot, hash uint64) {
 func (o *Operator) versionCell() []byte {
 	k, deletes := o.keeper, o.version.deletes || o.rank == oldKeyRank
 	c := rows.VersionCell(o.version.major, o.version.minor, deletes, k.values[:0])
-	switch {
-	case deletes:
-	case o.version.sweepable:
-		o.version.Mark(&c, o.args)
-	default:
+	if o.input.FollowsSweeps && !o.version.sweeps {
+		o.version.Mark(&c)
+	}
+	if !deletes {
 		c.Values = crdt.AppendValues(c.Values, o.args...)
 	}
 	k.values = c.Values

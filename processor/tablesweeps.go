@@ -12,9 +12,8 @@ import (
 
 // sweeping is what a record of another job has to do with sweeps.
 type sweeping struct {
-	rows.Sweepable
-	sweepable bool // it is a row that names its shard
-	sweeps    bool // it is a sweep
+	rows.Sweepable      // zero unless it names its shard
+	sweeps         bool // it is a sweep
 }
 
 var errBadSweep = errors.New("the record is a sweep that lacks its shard, or whose sweep or window_end is no time")
@@ -26,15 +25,16 @@ var _, globalEnd = (&rows.Row{End: crdt.MaxTime}).Bounds()
 func (k *looker) seeSweeping(members []crdt.Value, sweeps bool, l *look) error {
 	s := &l.version.sweeping
 	s.sweeps = sweeps
+	named := false
 	if shard := members[rowShard]; shard.Kind() == crdt.KindText {
 		s.Sender = int64(xxh3.HashStringSeed(shard.Text(), uint64(k.input.Index)))
-		s.End, s.sweepable = boundIn(members[rowEnd])
+		s.End, named = boundIn(members[rowEnd])
 	}
 	if !sweeps {
 		return nil
 	}
 	after, ok := boundIn(members[rowSweep])
-	if !ok || !s.sweepable {
+	if !ok || !named {
 		return errBadSweep
 	}
 	l.key = s.AppendSweepKey(l.key[:0], after)

@@ -23,9 +23,10 @@ type Sweepable struct {
 // sweepableSource marks the cell of such a row, in place of anySource. Its values begin with Sender and End.
 var sweepableSource = crdt.AppendSource(nil, crdt.Source{Region: "-", Topic: "s"})
 
-// Mark gives the empty cell of a version its values, and makes it one that sweeps can void.
-func (s Sweepable) Mark(c *record.Cell, values []crdt.Value) {
-	c.Values = crdt.AppendValues(crdt.AppendValues(c.Values, crdt.Int(s.Sender), crdt.Int(s.End)), values...)
+// Mark makes the empty cell of a version one that sweeps can void. All versions of an input must be marked, deletes too, since a merge
+// compares sources before revisions.
+func (s Sweepable) Mark(c *record.Cell) {
+	c.Values = crdt.AppendValues(c.Values, crdt.Int(s.Sender), crdt.Int(s.End))
 	c.Source = sweepableSource
 }
 

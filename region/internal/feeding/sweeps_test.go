@@ -86,3 +86,24 @@ func (r *region) valuesByKey() map[int]int {
 	}
 	return values
 }
+
+// A job that is switched may gain or lose its stages, and its rows their shard.
+func TestOnlyTheRankDecidesBetweenVersionsOfAnotherJobsRow(t *testing.T) {
+	kinds := []string{`"shard":"0/2"`, `"complete":true`, `"shard":"0/2","retracted":true`}
+	first := `{sources: [{topic: a, format: json, table: true, envelope: rows, key: {k: key.k}}], select: {g: v, v: v}}`
+	r := newRegion(t, 1, fileOf(first, byKey), tiny)
+	want := map[int]int{}
+	for k := range len(kinds) * len(kinds) {
+		older, newer := k/len(kinds), k%len(kinds)
+		for revision, kind := range []int{older, newer} {
+			r.write(0, 1, fmt.Sprint(k), fmt.Sprintf(`{"key":{"k":%d},"epoch":1,"revision":%d,"v":%[2]d,%s}`, k, revision, kinds[kind]))
+		}
+		if newer < 2 {
+			want[k] = 1
+		}
+	}
+	r.pass(5 * time.Second)
+	if got := r.valuesByKey(); !maps.Equal(got, want) {
+		t.Errorf("the rows are %v, want %v", got, want)
+	}
+}
