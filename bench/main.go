@@ -33,6 +33,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"watchers":   measureWatchers,
 	"reads":      measureReads,
 	"restart":    measureRestart,
+	"scanners":   scanAgain,
 	"share":      measureShare,
 	"replay":     measureReplay,
 	"sizing":     measureSizing,

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -55,7 +56,7 @@ func measureWatchers(ctx context.Context, args []string) error {
 func (l *live) watched(ctx context.Context, n int, take time.Duration) error {
 	const watchedShard = 0
 	key := l.d.keys("warm-0")[watchedShard]
-	told, stop, err := l.d.follow(ctx, n, key)
+	told, stop, err := l.d.readers(ctx, n, "follow", "--key", key)
 	if err != nil {
 		return err
 	}
@@ -95,9 +96,9 @@ func (l *live) watched(ctx context.Context, n int, take time.Duration) error {
 	return nil
 }
 
-// follow starts n watchers of a key at the first node, in a process of the lowest priority, and waits until all of them watch. What
-// it returns counts the rows that they are told, and ends them.
-func (d *deployment) follow(ctx context.Context, n int, key string) (told *atomic.Int64, stop func(), err error) {
+// readers starts n clients of the first node, and waits until they read. They stand for other machines, so their command runs in a process
+// of the lowest priority. What it returns counts the rows that they get, and ends them.
+func (d *deployment) readers(ctx context.Context, n int, command ...string) (told *atomic.Int64, stop func(), err error) {
 	told = new(atomic.Int64)
 	if n == 0 {
 		return told, func() {}, nil
@@ -107,7 +108,8 @@ func (d *deployment) follow(ctx context.Context, n int, key string) (told *atomi
 		return nil, nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	cmd := exec.CommandContext(ctx, "nice", "-n", "19", self, "follow", "--endpoint", d.grpc[0], "--watchers", strconv.Itoa(n), "--key", key)
+	cmd := exec.CommandContext(ctx, "nice", "-n", "19", self)
+	cmd.Args = slices.Concat(cmd.Args, command, []string{"--endpoint", d.grpc[0], "--clients", strconv.Itoa(n)})
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
@@ -121,7 +123,7 @@ func (d *deployment) follow(ctx context.Context, n int, key string) (told *atomi
 	var once sync.Once
 	go func() {
 		defer close(ended)
-		for lines := bufio.NewScanner(out); lines.Scan(); { // the number of rows so far, from when all watch
+		for lines := bufio.NewScanner(out); lines.Scan(); { // the number of rows so far, from when all read
 			rows, err := strconv.ParseInt(lines.Text(), 10, 64)
 			if err == nil {
 				told.Store(rows)
@@ -135,10 +137,10 @@ func (d *deployment) follow(ctx context.Context, n int, key string) (told *atomi
 		return told, stop, nil
 	case <-ended:
 		stop()
-		return nil, nil, errors.New("the watchers ended")
+		return nil, nil, errors.New("the clients ended")
 	case <-time.After(startWithin):
 		stop()
-		return nil, nil, fmt.Errorf("not all of %d watch after %s", n, startWithin)
+		return nil, nil, fmt.Errorf("not all of %d clients read after %s", n, startWithin)
 	}
 }
 
@@ -146,7 +148,7 @@ func (d *deployment) follow(ctx context.Context, n int, key string) (told *atomi
 func follow(ctx context.Context, args []string) error {
 	f := flags("follow")
 	endpoint := f.String("endpoint", "", "the node to watch at")
-	n := f.Int("watchers", 1, "how many watch")
+	n := f.Int("clients", 1, "how many watch")
 	key := f.String("key", "", "the key that they watch")
 	_ = f.Parse(args) // exits by itself
 	var begun, told atomic.Int64
