@@ -9,7 +9,7 @@ import (
 var errNotHeld = errors.New("cell: subtract: it lacks what is subtracted")
 
 // Subtract takes away an encoded cell of the same Schema that was merged before. The cell is then as if it never had been. The Schema
-// must have no Spans, and only counts, sums, means, deviations and quantiles.
+// must have no Spans, and only counts, sums, means, deviations and quantiles may have taken values.
 //
 // A sum, a mean and a deviation note that they have taken a value, a float, or a decimal of some scale, but not how many. So the values
 // of such a column must be of one form in all records: all null, all integers, all floats, or all decimals of one scale.
@@ -29,7 +29,7 @@ func (c *Cell) Subtract(encoded []byte) error {
 	for i := range c.cols {
 		a, b := &c.cols[i], &o.cols[i]
 		switch {
-		case a.op != b.op || a.param != b.param || !a.op.Spec().Subtracts:
+		case a.op != b.op || a.param != b.param || (!a.op.Spec().Subtracts && !b.isEmpty()):
 			return fmt.Errorf("cell: subtract: %w: %s from %s", ErrEncoding, b.op, a.op)
 		case b.isEmpty():
 		case a.isEmpty() || !a.subtract(b, c.Records):

@@ -89,13 +89,18 @@ func (it *Iter) Next() bool {
 // SeekGE moves to the first slot at or after s, forwards or backwards. It returns false if there is none and after an
 // error.
 func (it *Iter) SeekGE(s crdt.Slot) bool {
+	it.SkipTo(s)
+	return it.gather()
+}
+
+// SkipTo makes the next call of Next move to the first slot at or after s.
+func (it *Iter) SkipTo(s crdt.Slot) {
 	it.moved = true
 	it.sought = appendTail(it.sought[:0], s)
 	for _, c := range it.cursors {
 		c.seek(s.Time, it.sought)
 	}
 	it.db.seek(s.Time, it.sought)
-	return it.gather()
 }
 
 // gather moves to the lowest slot that any layer is at and that is not deleted.

@@ -19,6 +19,9 @@ func AppendPart(key []byte, from ShardID, forms ...byte) []byte {
 
 // CutPart splits the key of a later stage's slot. ok is false if it is too short for one.
 func CutPart(slotKey []byte) (key []byte, from ShardID, ok bool) {
+	if s, sorted := CutSorted(slotKey); sorted {
+		return s.Key, s.From, true
+	}
 	n := len(slotKey) - PartSize
 	if n >= 0 {
 		n -= int(slotKey[len(slotKey)-1])

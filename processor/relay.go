@@ -47,6 +47,8 @@ type Relay struct {
 	byItem   bool  // the items of the exploded list have events of their own
 	named    bool  // a selected row takes the name of the row that it is made of
 
+	sorter *sorter // nil unless the next stage Sorts
+
 	added, withdrawn batches
 	old              oldRows
 
@@ -101,7 +103,7 @@ func NewRelay(from, to *plan.Stage, fromShard keyspace.ShardID, shards int) *Rel
 		r.fields = append(r.fields, relayFieldOf(from, f))
 	}
 	r.byItem = from.TellsEventsOf(k.input.Explode) && !slices.Contains(k.ops, crdt.OpCollect) // a list that is collected again keeps its order
-	r.inverse = !slices.ContainsFunc(k.ops, func(op crdt.Op) bool { return !op.Spec().Subtracts })
+	r.inverse = to.Sorts || !slices.ContainsFunc(k.ops, func(op crdt.Op) bool { return !op.Spec().Subtracts })
 	for i, op := range k.ops {
 		spec := op.Spec()
 		r.ordered = r.ordered || spec.Picks != aggregate.NoRecord || spec.Takes.Ranks()
@@ -113,8 +115,14 @@ func NewRelay(from, to *plan.Stage, fromShard keyspace.ShardID, shards int) *Rel
 	if !r.inverse {
 		r.sums = nil
 	}
+	if r.inverse && to.Sorts {
+		r.sorter = &sorter{cell: crdt.NewCell(cells.Schema)}
+	}
 	return r
 }
+
+// OnlyAdds promises that no row is ever withdrawn. Then values need no sorted slots.
+func (r *Relay) OnlyAdds() { r.sorter = nil }
 
 func relayFieldOf(from *plan.Stage, f plan.Field) relayField {
 	member := slices.Index(from.Key, f.Name)
@@ -255,7 +263,7 @@ func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 		return
 	}
 	shard := r.place(row, rank)
-	if r.Wants != nil && !r.Wants(shard, r.given.slot) {
+	if r.sorter == nil && r.Wants != nil && !r.Wants(shard, r.given.slot) { // a sorter asks for each of its slots
 		return
 	}
 	r.order(row, rank)
@@ -395,7 +403,11 @@ func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
 		if r.ordered {
 			c.at.Source = r.sources.make(identity)
 		}
-		b.add(c)
+		if r.sorter != nil {
+			r.sorter.add(b, *c, func(s crdt.Slot) bool { return r.Wants == nil || r.Wants(shard, s) })
+		} else {
+			b.add(c)
+		}
 	}
 	into.bytes += b.Size() - before
 }

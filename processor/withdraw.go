@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// Subtracts reports whether the next stage can take back what a row gave: it selects, or all its aggregates can be subtracted.
+// Subtracts reports whether the next stage can take back what a row gave: it selects or sorts, or all its aggregates can be subtracted.
 func (r *Relay) Subtracts() bool { return r.inverse }
 
 // Withdraw notes what a row gave before it changed. If Add finds the same until Settle, the two cancel each other. So a change costs the

@@ -15,6 +15,8 @@ type Spec struct {
 	Additive bool
 	// Subtracts says that crdt.Cell.Subtract can take its values away again.
 	Subtracts bool
+	// Sorts says that the result follows from the first values in some order (crdt.Cell.AppendRank), or from how many differ.
+	Sorts bool
 	// Mean says that over decimals the result is a decimal of QuotientPlaces more, and not a Float.
 	Mean  bool
 	Picks Pick

@@ -65,6 +65,7 @@ func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from j
 func (r *Run) relay(ctx context.Context, from, to *job.Job, slots job.Stream) (job.Stream, error) {
 	relay, next := processor.NewRelay(from.Stage(), to.Stage(), 0, 1), spill.New(r.budget.limits)
 	relay.MaxSession = from.MaxSession
+	relay.OnlyAdds()
 	relay.LeftOut = func(row *job.Row, why string) {
 		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why}, to, from, row.Key, row.End)
 	}

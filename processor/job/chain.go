@@ -53,5 +53,5 @@ func (j *Job) Stage() *plan.Stage {
 		body = j.windows()
 	}
 	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Start: j.stageStart(), Inherits: j.inherits,
-		TellsEvents: j.tellsEvents, ClosedBy: j.closedBy}
+		TellsEvents: j.tellsEvents, ClosedBy: j.closedBy, Sorts: j.versions.has("sorted_slots") && j.needsSorting()}
 }

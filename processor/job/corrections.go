@@ -14,7 +14,7 @@ import (
 // all builds must give a record one outcome, and is told that a replay would correct it.
 type correction struct {
 	builtinRow
-	// wrong says what a job without the version does. It is empty if the job says so when it meets such a record.
+	// wrong says what a job without the version does. It is empty if the job says so when it meets such a record, or is only slower.
 	wrong string
 	// concerns is asked of each stage. Unless the plan pins the name anyway, it must hold wherever the version changes a result.
 	concerns func(stage *Job) bool
@@ -26,6 +26,7 @@ var corrections = []correction{
 	{builtinRow{"time_digits", 1, format.Repair}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, hasTimeInDigits) }},
 	{builtinRow{"sweeps", 1, format.Repair}, "", readsRowsOfAJob},
 	{builtinRow{"plain_rows", 1, format.Repair}, "", readsRowsOfAJob},
+	{builtinRow{"sorted_slots", 1, format.SortedSlots}, "", (*Job).needsSorting},
 	{builtinRow{"event_order", 1, format.Repair}, "first, last and collect in a later stage go by key, and not by event time", (*Job).ordersByEvent},
 	{builtinRow{"late_by_result", 1, format.Repair}, "a record may be late although the window that counts it is open",
 		func(j *Job) bool { return j.countingWindow() != nil }},

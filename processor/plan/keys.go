@@ -15,11 +15,13 @@ type Keys struct {
 	Grouped bool
 	// Parts says that the stage is fed by shards.
 	Parts bool
+	// Sorted says that some of its parts are keyspace.Sorted.
+	Sorted bool
 }
 
 // Keys returns what the keys of the stage's slots consist of. Code that looks at many keys asks once.
 func (s *Stage) Keys() Keys {
-	k := Keys{Parts: s.Number > 0}
+	k := Keys{Parts: s.Number > 0, Sorted: s.Sorts}
 	switch body := s.Body.(type) {
 	case *Select:
 		k.Named, k.Grouped = true, body.Join != nil

@@ -49,6 +49,8 @@ type Stage struct {
 	Inherits bool
 	// TellsEvents says that the stage's rows carry their events, since the next stage goes by them.
 	TellsEvents bool
+	// Sorts says that the values of aggregates that can't subtract have slots of their own (keyspace.Sorted). The stage is global, and fed.
+	Sorts bool
 	// ClosedBy is nil, or the windows of a later stage that count the records of this first one. These then say which records are late.
 	ClosedBy *keyspace.Window
 }

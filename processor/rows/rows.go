@@ -132,17 +132,17 @@ func SlotTimes(w keyspace.Window, s Span) (from, to int64) {
 	}
 }
 
-// Rows walks s and calls emit for every row of span, by window end, window start, key. The walk must cover SlotTimes;
+// Rows walks the stored slots and calls emit for every row of span, by window end, window start, key. The walk must cover SlotTimes;
 // what lies outside is skipped. It keeps no more than the windows that are open at one slot: for tumbling and global
 // windows a single row, for hopping and cumulative ones the keys of a window's length, for sessions those of two cells. emit must not
 // keep the row. An error of emit ends the walk and is returned as it is.
 //
 // The walk may cover only some keys: the rows of other keys are not needed.
-func (m *Maker) Rows(span Span, s Stream, emit func(*Row) error) error {
+func (m *Maker) Rows(span Span, stored Stream, emit func(*Row) error) error {
 	if m.Slots.Named && !m.Slots.Grouped {
-		return m.selected(span, s, emit)
+		return m.selected(span, stored, emit)
 	}
-	k, s := m.newWalk(span, emit), m.Cells(s)
+	k, s := m.newWalk(span, emit), m.Cells(stored)
 	var b builder
 	switch m.Window.Kind {
 	case keyspace.Hopping:
@@ -156,6 +156,9 @@ func (m *Maker) Rows(span Span, s Stream, emit func(*Row) error) error {
 		if m.Total && span.EmptyKey && k.wanted(crdt.MaxTime) {
 			one.open = true
 			one.end = crdt.MaxTime
+		}
+		if m.Slots.Sorted {
+			return build(newLeading(one, stored), stored)
 		}
 		if from, ok := s.(Parted); ok && slices.Contains(k.schema.Ops, crdt.OpDistinct) {
 			parted := &partedSingle{single: one, Stream: s, from: from}
@@ -210,6 +213,7 @@ type walk struct {
 	record []crdt.Value // of the row: key members, aggregates, derived values
 	shown  []crdt.Value // the row's values, if the job has a Show
 	more   []crdt.Parts // of the sets of the next row
+	counts []int64      // by aggregate: the members of those of its sets that were counted elsewhere, or 0
 	picked []crdt.Order
 	events []Event
 }
@@ -258,6 +262,12 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	if overflowed {
 		k.span.note(TopKCut, end)
 	}
+	for i, n := range k.counts {
+		if n > 0 {
+			k.record[keys+i] = crdt.Int(n)
+		}
+	}
+	clear(k.counts)
 	if k.more != nil {
 		if err := k.countParts(cell, k.record[keys:keys+len(k.Aggregates)]); err != nil {
 			return err

@@ -59,3 +59,29 @@ func (m *merged) Cell() []byte { return m.streams[m.last].Cell() }
 
 // Err implements Stream.
 func (m *merged) Err() error { return m.err }
+
+// skipper is a Stream that can pass over slots without reading them. keyspace.Iter is one.
+type skipper interface {
+	// SkipTo leaves out the slots before s, which lies after the current one.
+	SkipTo(s crdt.Slot)
+}
+
+// skipTo tells a stream that the slots before one are not needed. They may come all the same.
+func skipTo(s Stream, slot crdt.Slot) {
+	if s, ok := s.(skipper); ok {
+		s.SkipTo(slot)
+	}
+}
+
+// SkipTo implements skipper.
+func (m *merged) SkipTo(slot crdt.Slot) {
+	for i, s := range m.streams {
+		if !m.live[i] || compareSlots(s.Slot(), slot) >= 0 {
+			continue
+		}
+		skipTo(s, slot)
+		if i != m.last {
+			m.advance(i)
+		}
+	}
+}

@@ -54,6 +54,8 @@ type Feed struct {
 	// Narrow says of a chunk that the stage is global, and that the round has changed only slots of dirty rows, from a cursor that the outbox
 	// accounts for. Then it accounts for the chunk's cursor too.
 	Narrow bool
+	// Torn says of a chunk that it ends among the sorted slots of one row. If it changes any, the stage is not Fed until the round ends.
+	Torn bool
 	// Partial says that sources were left out of some of the rows up to Cursor. It is not set before format.Repair.
 	Partial bool
 	// Caveats are those of the rows that were read for the Feed. The stage adds them to its own. There are none before format.Repair.
@@ -144,6 +146,11 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 	p.cursor, p.horizon = next, max(p.horizon, a.st.horizonAfter(g, c.Stage, c.Horizon))
 	horizon := max(before.sum.horizon, p.horizon)
 	replaced, added, err := a.editSlots(g.Stage(c.Stage), c, horizon)
+	if fed := g.Stage(c.Stage); err == nil && fed.Job.Stage().Sorts {
+		var counters []crdt.Delta
+		counters, err = a.recount(fed.copies()[0], fed.Job.Schema(), replaced, added)
+		replaced = append(replaced, counters...)
+	}
 	switch a.end(Applied, ""); {
 	case errors.Is(err, errTooWide):
 		a.end(Refused, "%v", err)
@@ -155,6 +162,7 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 		a.Fail(fmt.Errorf("read the slots that a Feed changes: %w", err))
 	case c.More:
 		p.progress = p.least(l.after(c, p.horizon)) // a Feed that goes Back removes rows from its first chunk on
+		p.fed = p.fed && !(c.Torn && len(replaced)+len(added) > 0)
 	default:
 		p.progress = l.after(c, p.horizon)
 	}

@@ -83,13 +83,15 @@ const (
 	feedNarrow = 1 << iota
 	feedPartial
 	feedCaveats
+	feedTorn
 )
 
 func (c *Feed) AppendBody(b []byte) []byte {
 	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Stage)), uint64(c.From))
 	b = wire.AppendBool(wire.AppendBool(c.Cursor.AppendTo(c.After.AppendTo(b)), c.More), c.Back)
 	b = appendVarint(appendVarint(appendVarint(b, c.Watermark), c.Settled), c.Horizon)
-	b = append(b, wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial)|wire.Flag(c.Caveats != Caveats{}, feedCaveats))
+	b = append(b, wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial)|wire.Flag(c.Caveats != Caveats{}, feedCaveats)|
+		wire.Flag(c.Torn, feedTorn))
 	if c.Caveats != (Caveats{}) {
 		b = c.Caveats.appendTo(b)
 	}
@@ -103,8 +105,9 @@ func (c *Feed) ReadBody(r *registry.Reader) {
 	c.Generation, c.Stage, c.From = r.Take16(), readStage(r), keyspace.ShardID(r.Uint32())
 	c.After, c.Cursor, c.More, c.Back = outbox.ReadCursor(r), outbox.ReadCursor(r), r.Bool(), r.Bool()
 	c.Watermark, c.Settled, c.Horizon = r.Varint(), r.Varint(), r.Varint()
-	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats)
+	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats | feedTorn)
 	c.Narrow = flags&feedNarrow != 0
+	c.Torn = flags&feedTorn != 0
 	c.Partial = flags&feedPartial != 0
 	if flags&feedCaveats != 0 {
 		c.Caveats = readCaveats(r)

@@ -26,12 +26,14 @@ type slotEdit struct {
 	deltas, subtract []crdt.Delta // those that are yet to come
 	replaced, added  []crdt.Delta
 	room             int       // bytes that may yet be read to replace
+	grace            int       // by which a row with sorted slots may exceed the room
 	row              crdt.Slot // the time and key of the row with which the room was used up; then of the one after it
 }
 
 // editSlots returns the slots above the horizon that a Feed sets or deletes, and those that it adds to. A Feed that only adds reads nothing.
 func (a *applier) editSlots(g *Generation, c *Feed, horizon int64) (replaced, added []crdt.Delta, err error) {
 	e := slotEdit{from: c.From, deltas: above(c.Deltas, horizon), subtract: above(c.Subtract, horizon), room: cmp.Or(a.cfg.Replaced, maxReplaced)}
+	e.grace = e.room
 	if len(c.Replace) == 0 && g.Job.Stage().Keys().Named && g.stages[g.number-1].link.from.Kind == keyspace.Global {
 		return exchangeRows(e.deltas, e.subtract), nil, nil
 	}
@@ -112,7 +114,7 @@ func (e *slotEdit) change(within func(crdt.Slot) bool) error {
 		if !e.stored.SeekGE(less.Slot) || crdt.CompareSlots(e.stored.Slot(), less.Slot) != 0 {
 			return errNotHeld
 		}
-		cell, err := exchange(e.stored.Cell(), less.Cell, more)
+		cell, err := exchange(e.stored.Cell(), less, more)
 		if err != nil {
 			return fmt.Errorf("%w: %w", errNotHeld, err)
 		}
@@ -132,13 +134,18 @@ func (e *slotEdit) add(within func(crdt.Slot) bool) {
 }
 
 // exchange returns a cell without less and with more, which may be nil. It returns nil if no record is left.
-func exchange(stored, less, more []byte) ([]byte, error) {
-	if bytes.Equal(stored, less) { // so a select's row goes, too
+func exchange(stored []byte, less crdt.Delta, more []byte) ([]byte, error) {
+	if bytes.Equal(stored, less.Cell) { // so a select's row goes, too
 		return more, nil
 	}
 	cell, err := crdt.DecodeCell(stored)
-	if err == nil {
-		err = cell.Subtract(less)
+	if err != nil {
+		return nil, err
+	}
+	if _, sorted := keyspace.CutSorted(less.Slot.Key); sorted {
+		err = cell.SubtractRepeats(less.Cell)
+	} else {
+		err = cell.Subtract(less.Cell)
 	}
 	if err == nil && more != nil {
 		err = cell.MergeEncoded(more)
@@ -179,12 +186,17 @@ func (e *slotEdit) replace(x SlotRange) error {
 	return nil
 }
 
-// mayRead counts the stored slot, which is of a row. A row that has begun is read to its end, since no Feed can be cut within it.
+// mayRead counts the stored slot, which is of a row. A row that has begun is read to its end, so that no reader sees half of it.
+// Only sorted slots may be too many for that.
 func (e *slotEdit) mayRead(row crdt.Slot) bool {
 	had := e.room > 0
 	e.room -= len(row.Key) + len(e.stored.Cell()) + slotWeight
 	if e.room > 0 {
 		return true
+	}
+	if _, sorted := keyspace.CutSorted(e.stored.Slot().Key); sorted && !had && e.room < -e.grace {
+		e.row = crdt.Slot{Time: row.Time, Key: bytes.Clone(e.stored.Slot().Key)}
+		return false
 	}
 	same := crdt.CompareSlots(row, e.row) == 0
 	e.row = crdt.Slot{Time: row.Time, Key: bytes.Clone(row.Key)}

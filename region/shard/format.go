@@ -26,7 +26,7 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
 		return format.TableParts
 	}
-	if x, ok := c.(*Feed); ok && (x.Partial || x.Caveats != Caveats{}) {
+	if x, ok := c.(*Feed); ok && (x.Partial || x.Torn || x.Caveats != Caveats{}) {
 		return format.Repair
 	}
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -15,6 +16,7 @@ import (
 type change struct {
 	replace          []span
 	deltas, subtract []crdt.Delta
+	torn             bool // it may leave a row half changed
 }
 
 func (c change) empty() bool { return len(c.replace)+len(c.deltas)+len(c.subtract) == 0 }
@@ -54,6 +56,9 @@ func (c change) cut(place crdt.Slot) (low, high change) {
 	low.replace, high.replace = cutSpans(c.replace, place)
 	low.deltas, high.deltas = cutDeltas(c.deltas, place)
 	low.subtract, high.subtract = cutDeltas(c.subtract, place)
+	_, withinRow := keyspace.CutSorted(place.Key)
+	low.torn = c.torn || withinRow
+	high.torn = c.torn
 	return low, high
 }
 
@@ -68,6 +73,16 @@ func middleOf(deltas []crdt.Delta) (place crdt.Slot, ok bool) {
 		if i > 0 && before(deltas[0].Slot, placeOf(deltas[i].Slot)) {
 			place = placeOf(deltas[i].Slot)
 			return crdt.Slot{Time: place.Time, Key: bytes.Clone(place.Key)}, true
+		}
+	}
+	return place, false
+}
+
+// middleOfRow returns a place among the sorted slots of a single row that has some deltas on each side, if there is one.
+func middleOfRow(deltas []crdt.Delta) (place crdt.Slot, ok bool) {
+	for i := max(len(deltas)/2, 1); i < len(deltas); i++ {
+		if _, sorted := keyspace.CutSorted(deltas[i].Slot.Key); sorted {
+			return crdt.Slot{Time: deltas[i].Slot.Time, Key: bytes.Clone(deltas[i].Slot.Key)}, true
 		}
 	}
 	return place, false
@@ -95,6 +110,11 @@ func (c change) chunks(size int) (pieces []change, err error) {
 		return []change{c}, nil
 	}
 	place, ok := c.middle()
+	for _, deltas := range [...][]crdt.Delta{c.deltas, c.subtract} {
+		if !ok && c.size() > oneRowShare*size {
+			place, ok = middleOfRow(deltas)
+		}
+	}
 	if !ok {
 		return c.splitCells(oneRowShare * size)
 	}
@@ -111,7 +131,7 @@ func (c change) splitCells(size int) ([]change, error) {
 	if sizeOf(c.deltas) <= size {
 		return []change{c}, nil
 	}
-	pieces := []change{{replace: c.replace, subtract: c.subtract}}
+	pieces := []change{{replace: c.replace, subtract: c.subtract, torn: c.torn}}
 	for _, d := range c.deltas {
 		err := crdt.SplitCell(d.Cell, size, func(piece []byte) bool {
 			pieces = append(pieces, change{deltas: []crdt.Delta{{Slot: d.Slot, Cell: bytes.Clone(piece)}}})

@@ -63,7 +63,7 @@ func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			for seed, l := range []limits{tiny, usualLimits} {
-				playAtRandom(newRegion(t, 3, file, l), uint64(100*i+seed))
+				playAtRandom(newRegion(t, 3, file, l, "sorted_slots"), uint64(100*i+seed))
 			}
 		})
 	}
@@ -116,8 +116,8 @@ func playAtRandom(r *region, seed uint64) {
 }
 
 // filled returns a region whose first input has had one record for each of 60 keys, and has fed them.
-func filled(t *testing.T, file string, l limits) *region {
-	r := newRegion(t, 3, file, l)
+func filled(t *testing.T, file string, l limits, lacks ...string) *region {
+	r := newRegion(t, 3, file, l, lacks...)
 	for k := range 60 {
 		r.put(0, 1000, k, k%3, k)
 	}
@@ -135,7 +135,7 @@ func TestAnUpdateOfATableCostsWhatChanged(t *testing.T) {
 }
 
 func TestAMaximumOfAJoinThatOnlyGrowsIsNeverReplaced(t *testing.T) {
-	r := filled(t, fileOf("{"+joining+"join: {}, window: {global: true}}", top), usualLimits)
+	r := filled(t, fileOf("{"+joining+"join: {}, window: {global: true}}", strings.Replace(top, "distinct", "max", 1)), usualLimits)
 	for i := range 5 {
 		r.put(1, 1000, 7, 0, i)
 		if got := r.pass(2 * time.Second); got.added != 1 || got.replaced != 0 {
@@ -146,7 +146,7 @@ func TestAMaximumOfAJoinThatOnlyGrowsIsNeverReplaced(t *testing.T) {
 }
 
 func TestWhatCannotBeSubtractedIsReplacedKeyByKey(t *testing.T) {
-	r := filled(t, fileOf(table, top), usualLimits)
+	r := filled(t, fileOf(table, top), usualLimits, "sorted_slots")
 	r.put(0, 2000, 59, 59%3, -1)
 	if got, want := r.pass(time.Second), (traffic{feeds: 1, added: 1, replaced: 1}); got != want {
 		t.Errorf("it sends %+v, want %+v", got, want)
@@ -156,7 +156,7 @@ func TestWhatCannotBeSubtractedIsReplacedKeyByKey(t *testing.T) {
 
 func TestNoReaderSeesAPartOfASlotThatIsReplaced(t *testing.T) {
 	for _, rest := range []string{byKey, `sources: [{stage: in, key: {half: "div(k, 2)"}, aggregates: {most: max(v), n: count()}}]`} {
-		r := filled(t, fileOf(table, rest), tiny)
+		r := filled(t, fileOf(table, rest), tiny, "sorted_slots")
 		for k := range 60 {
 			r.put(0, 2000, k, 0, -k-1)
 		}
@@ -185,7 +185,7 @@ func TestNoReaderSeesAPartOfASlotThatIsReplaced(t *testing.T) {
 func TestASlotThatIsTooLargeForACommandGoesInPieces(t *testing.T) {
 	l, largest := usualLimits, 0
 	l.chunk = 50
-	r := newRegion(t, 1, fileOf(table, `sources: [{stage: in, aggregates: {d: distinct(k)}}]`), l)
+	r := newRegion(t, 1, fileOf(table, `sources: [{stage: in, aggregates: {d: distinct(k)}}]`), l, "sorted_slots")
 	r.carry = func(_ keyspace.ShardID, f *shard.Feed, apply func()) error {
 		apply()
 		largest = max(largest, sizeOf(f.Deltas))
@@ -237,7 +237,7 @@ func TestAWindowIsFedAsSoonAsItClosesAndAGlobalOneAtItsInterval(t *testing.T) {
 }
 
 func TestReplacingTakesAFifthOfTheTime(t *testing.T) {
-	r := filled(t, fileOf(table, top), usualLimits)
+	r := filled(t, fileOf(table, top), usualLimits, "sorted_slots")
 	r.put(0, 2000, 59, 59%3, -1)
 	r.flush()
 	r.tick = 10 * time.Second // that long the replacing takes

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -64,11 +65,12 @@ type region struct {
 // traffic counts Feeds, and what they have carried.
 type traffic struct{ asks, feeds, added, subtracted, replaced int }
 
-func newRegion(t testing.TB, shards int, file string, l limits) *region {
+// newRegion returns a region whose job has the newest pins, but for some that it lacks.
+func newRegion(t testing.TB, shards int, file string, l limits, lacks ...string) *region {
 	t.Helper()
 	r := &region{t: t, id: registry.GenerationOf(1, 1), limits: l, offsets: map[crdt.Source]int64{}, clock: time.Unix(1e9, 0)}
 	var err error
-	r.job, err = job.Parse("job.yaml", []byte(file))
+	r.job, err = job.ParsePinned("job.yaml", []byte(file), slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(lacks, p.Name) }))
 	r.must(err)
 	r.worker, r.feeders = processor.NewFeed(r.job.First().Stage(), r.id, "a", shards), make([][]*feeder, shards)
 	var sources []crdt.SourcePoint
@@ -269,7 +271,9 @@ func (r *region) held(stage int) slots {
 	for _, id := range keyspace.Shards(len(r.machines)) {
 		r.view(id, stage, func(snap *shard.Snapshot, g *shard.Generation) error {
 			return snap.Cells(g, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) (bool, error) {
-				all.put(id, slot, cell)
+				if _, from, _ := keyspace.CutPart(slot.Key); from != keyspace.Counter { // checkSorted reads those
+					all.put(id, slot, cell)
+				}
 				return true, nil
 			})
 		})
@@ -316,6 +320,7 @@ func (r *region) check() (n int) {
 			}
 			r.t.Fatalf("stage %d has\n%q\nin place of\n%q", stage, got, want)
 		}
+		r.checkSorted(stage)
 	}
 	return n
 }

@@ -112,6 +112,9 @@ func (p *pass) shrink() {
 		}
 		middle, ok := middleOf(p.made[largest].deltas)
 		if !ok {
+			middle, ok = middleOfRow(p.made[largest].deltas)
+		}
+		if !ok {
 			return
 		}
 		var later change

@@ -275,6 +275,7 @@ func (r *round) deliver(id keyspace.ShardID, c change, last bool) error {
 		feed, chunk := r.feed, chunks[0]
 		feed.After, feed.Back, feed.More = t.at, t.at.Index > feed.Cursor.Index, !last || len(chunks) > 1
 		feed.Replace, feed.Deltas, feed.Subtract = chunk.ranges(), chunk.deltas, chunk.subtract
+		feed.Torn = chunk.torn
 		var wide *tooWide
 		switch err := r.feeder.send(r.ctx, id, &feed); {
 		case errors.As(err, &wide):

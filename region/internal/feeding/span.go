@@ -9,7 +9,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// A place is a crdt.Slot that stands between slots: before those of its time whose keys are not less. It never parts the slots of a row.
+// A place is a crdt.Slot that stands between slots: before those of its time whose keys are not less.
+// It parts the slots of a row only if it is a sorted slot itself.
 
 // placeOf returns the place before the slots of a row.
 func placeOf(s crdt.Slot) crdt.Slot {

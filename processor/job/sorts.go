@@ -1,0 +1,31 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// needsSorting reports whether a change would cost the stage all its rows without sorted slots, and only that change with them.
+// A window bounds that cost by itself. A distinct has it even if rows only grow, since its set is read whole.
+func (j *Job) needsSorting() bool {
+	takesBack := func(a Aggregate) bool { return a.Op.Spec().Subtracts || a.Op.Spec().Sorts }
+	if j.number == 0 || j.Window.Kind != keyspace.Global || !lists.All(j.Aggregates, takesBack) {
+		return false
+	}
+	grows := j.readsGrowingRows()
+	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpDistinct || (a.Op.Spec().Sorts && !grows) })
+}
+
+// readsGrowingRows reports whether the stage's input only gets more rows, but for mishaps such as repeats that differ. These cost
+// time, and make no row wrong.
+func (j *Job) readsGrowingRows() bool {
+	if j.number == 0 {
+		return !readsTable(j)
+	}
+	before := j.chain[j.number-1]
+	return before.selects != nil && (before.join() == nil || before.join().Type == plan.Inner) && before.readsGrowingRows()
+}

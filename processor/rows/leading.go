@@ -1,0 +1,67 @@
+package rows
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+)
+
+// leading makes the rows of a stage with sorted slots. Of each aggregate it reads those that lead, or their counter, and skips the others.
+type leading struct {
+	*single
+	from Stream
+
+	column int    // of the last slot; -1 if that is not sorted
+	needs  int    // so many more of the column's slots, and then those of the last one's rank
+	rank   []byte // of the last one
+	sought []byte
+}
+
+func newLeading(one *single, from Stream) *leading {
+	one.counts = make([]int64, len(one.Aggregates))
+	return &leading{single: one, from: from}
+}
+
+func (b *leading) add(slot crdt.Slot, cell []byte) error {
+	s, sorted := keyspace.CutSorted(slot.Key)
+	if !sorted {
+		b.column = -1
+		slot.Key, _, _ = keyspace.CutPart(slot.Key)
+		return b.single.add(slot, cell)
+	}
+	if !b.open || !bytes.Equal(s.Key, b.key) { // the row is not wanted
+		return nil
+	}
+	if s.Column >= len(b.Aggregates) {
+		return fmt.Errorf("make rows: %w: a sorted slot of column %d", crdt.ErrKey, s.Column)
+	}
+	if s.Column != b.column {
+		b.column = s.Column
+		b.needs = b.Aggregates[s.Column].Param.Length()
+	}
+	switch {
+	case s.From == keyspace.Counter:
+		values, _, _, err := crdt.CellHead(cell)
+		b.counts[s.Column] = int64(values)
+		b.skipColumn()
+		return err
+	case b.needs <= 0 && !bytes.Equal(s.Rank, b.rank):
+		b.skipColumn()
+		return nil
+	}
+	b.needs--
+	b.rank = append(b.rank[:0], s.Rank...)
+	records := b.cell.Records // the row's other slots have counted these
+	err := b.fold(b.cell, cell)
+	b.cell.Records = records
+	return err
+}
+
+func (b *leading) skipColumn() {
+	b.needs = 0
+	b.rank = b.rank[:0]
+	b.sought = keyspace.AppendColumn(b.sought[:0], b.key, b.column+1)
+	skipTo(b.from, crdt.Slot{Time: b.end, Key: b.sought})
+}

@@ -1,0 +1,77 @@
+package shard
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+)
+
+// recount returns the counters of distinct (keyspace.Counter) that change when some sorted slots of one feeding shard are written.
+// Only the fed shard can count, since several shards may feed it the same value.
+func (a *applier) recount(fed keyspace.Copy, schema *crdt.Schema, written ...[]crdt.Delta) (_ []crdt.Delta, err error) {
+	values := slices.DeleteFunc(slices.Concat(written...), func(d crdt.Delta) bool {
+		s, ok := keyspace.CutSorted(d.Slot.Key)
+		return !ok || s.Column >= len(schema.Ops) || schema.Ops[s.Column] != crdt.OpDistinct
+	})
+	if len(values) == 0 {
+		return nil, nil
+	}
+	slices.SortFunc(values, func(x, y crdt.Delta) int { return crdt.CompareSlots(x.Slot, y.Slot) })
+	view, err := a.View()
+	if err != nil {
+		return nil, err
+	}
+	stored, err := view.Iter(fed, crdt.MaxTime, crdt.MaxTime)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, stored.Close()) }()
+	return countValues(stored, crdt.NewCell(schema), values)
+}
+
+// countValues is recount for values in slot order. It writes the counters with an empty cell.
+func countValues(stored *keyspace.Iter, cell *crdt.Cell, values []crdt.Delta) (counters []crdt.Delta, err error) {
+	for len(values) > 0 {
+		s, _ := keyspace.CutSorted(values[0].Slot.Key)
+		counter := crdt.Delta{Slot: crdt.Slot{Time: crdt.MaxTime, Key: s.CounterKey()}}
+		var before uint64
+		if stored.SeekGE(counter.Slot) && bytes.Equal(stored.Slot().Key, counter.Slot.Key) {
+			if before, _, _, err = crdt.CellHead(stored.Cell()); err != nil {
+				return nil, err
+			}
+		}
+		cell.Records = before
+		column := keyspace.AppendColumn(nil, s.Key, s.Column)
+		for ; len(values) > 0 && bytes.HasPrefix(values[0].Slot.Key, column); values = values[1:] {
+			switch own, others := holders(stored, values[0].Slot); {
+			case others:
+			case values[0].Cell == nil:
+				cell.Records--
+			case !own:
+				cell.Records++
+			}
+		}
+		if cell.Records > 0 {
+			counter.Cell = cell.AppendTo(nil)
+		}
+		if cell.Records != before {
+			counters = append(counters, counter)
+		}
+	}
+	return counters, nil
+}
+
+// holders reports whether another feeding shard has the value of a sorted slot, and if not, whether the slot itself exists.
+func holders(stored *keyspace.Iter, slot crdt.Slot) (own, others bool) {
+	value := keyspace.SortedValue(slot.Key)
+	for ok := stored.SeekGE(crdt.Slot{Time: slot.Time, Key: value}); ok && bytes.HasPrefix(stored.Slot().Key, value); ok = stored.Next() {
+		if !bytes.Equal(stored.Slot().Key, slot.Key) {
+			return own, true
+		}
+		own = true
+	}
+	return own, false
+}
