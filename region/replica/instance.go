@@ -55,7 +55,8 @@ func (r *Replica) start() error {
 		l.ended.Store(true)
 		return fmt.Errorf("open shard %d: %w", r.id, err)
 	}
-	l.machine, err = shard.Open(shard.Options{Config: r.o.Shard, Store: store, Fatal: fail, Observe: r.watchers.notify, Memory: r.o.ReadMemory})
+	l.machine, err = shard.Open(shard.Options{Config: r.o.Shard, Store: store, Fatal: fail, Observe: r.watchers.notify, Memory: r.o.ReadMemory,
+		TotalsMemory: r.o.TotalsMemory})
 	if err != nil {
 		l.ended.Store(true)
 		return errors.Join(err, store.Close())

@@ -35,6 +35,8 @@ type Options struct {
 	TableBytes int64
 	// ReadMemory, if set, bounds what the reads of all the node's replicas hold.
 	ReadMemory shard.Memory
+	// TotalsMemory, if set, bounds the totals that they keep between reads.
+	TotalsMemory shard.Memory
 	// Room, if set, is called before a command that grows the state is proposed. The proposer gets its error.
 	Room func() error
 	// Numbers, if set, returns the actor that numbers this region's writes to tables that all regions write. The proposer

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/totals"
 )
 
 // ErrDiverged marks a replica whose state differs from that of a Check's proposer after the same commands. The replica
@@ -27,6 +28,8 @@ type Options struct {
 	Observe func(Change)
 	// Memory, if set, bounds what reads hold.
 	Memory Memory
+	// TotalsMemory, if set, bounds the totals that are kept between reads.
+	TotalsMemory Memory
 }
 
 // Machine is a shard's replica: it applies commands one by one and gives consistent reads meanwhile. Only one goroutine may
@@ -43,7 +46,8 @@ type Machine struct {
 	overflows overflows
 	everFound foundCaveats
 	leftOut   leftOut
-	endings   *endings // replaced under mu, with a state that commands have not led to
+	endings   *endings      // replaced under mu, with a state that commands have not led to
+	totals    *totals.Cache // likewise
 
 	mu struct { // held while store and state change together
 		sync.Mutex
@@ -78,6 +82,10 @@ func (m *Machine) reload() error {
 		return err
 	}
 	m.chains, m.endings = chains{}, newEndings(st)
+	if m.totals != nil {
+		m.totals.Close()
+	}
+	m.totals = totals.New(m.o.TotalsMemory, st.Index)
 	m.peerLog.reset(st.Index)
 	m.publish(st)
 	return nil
@@ -129,6 +137,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	}
 	stored := storedRows{store: m.o.Store}
 	next, w, res, change := apply(&m.o.Config, st, &stored, index, raw, c)
+	m.noteTotals(st, next, &stored, &w, &change)
 	if stored.close(); stored.err != nil {
 		return Result{}, Change{}, stored.err
 	}
@@ -216,8 +225,13 @@ func (m *Machine) Snapshot() (*Snapshot, error) {
 		return nil, fmt.Errorf("snapshot of shard %d: %w", m.o.Shard, err)
 	}
 	m.reading.Add(1)
+	leave := m.totals.Open(v.Index())
+	closed := sync.OnceFunc(func() {
+		leave()
+		m.reading.Done()
+	})
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, leftOut: &m.leftOut, chainAt: m.ChainAt,
-		everFound: &m.everFound, endings: m.endings, memory: m.o.Memory, closed: sync.OnceFunc(m.reading.Done)}, nil
+		everFound: &m.everFound, endings: m.endings, memory: m.o.Memory, totals: m.totals, closed: closed}, nil
 }
 
 // ChainAt returns the hash chain at an index, if it was applied recently.
@@ -296,6 +310,7 @@ func (m *Machine) Close() error {
 	m.mu.closed = true
 	m.mu.Unlock()
 	m.reading.Wait()
+	m.totals.Close()
 	return m.o.Store.Close()
 }
 

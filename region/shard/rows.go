@@ -39,10 +39,17 @@ func (s *Snapshot) RowsOf(g *Generation, key []byte, span job.Span, each func(*j
 
 // RowsOfKeys is RowsOf for several keys, in one walk. They must be sorted, and none may be the beginning of another.
 func (s *Snapshot) RowsOfKeys(g *Generation, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+	if g.Job.Maker().KeepsTotals() {
+		return s.totalRowsOf(g, keys, span, each)
+	}
 	if !g.Job.Needs().Pairs {
-		return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) job.Stream { return g.keyStream(it, keys, from, to) })
+		return s.storedRowsOf(g, keys, span, each)
 	}
 	return s.joined(g, keys, span, func(r *rows.JoinReader, span job.Span) error { return r.RowsOf(keys, span, g.markComplete(each)) })
+}
+
+func (s *Snapshot) storedRowsOf(g *Generation, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+	return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) job.Stream { return g.keyStream(it, keys, from, to) })
 }
 
 func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
@@ -80,6 +87,9 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 		cells := g.finder(s.view)
 		defer func() { err = errors.Join(err, cells.close()) }()
 		return g.Job.Sessions(span, job.MergeStreams(streams...), cells.lookup, g.markComplete(each))
+	}
+	if maker := g.Job.Maker(); maker.KeepsTotals() {
+		return maker.RowsWithTotals(span, job.MergeStreams(streams...), stageTotals{s, g}, g.markComplete(each))
 	}
 	return g.Job.Rows(span, job.MergeStreams(streams...), g.markComplete(each))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/internal/totals"
 )
 
 // Snapshot is a shard's state, slots and small values at one applied index. It never changes; any number of goroutines
@@ -25,6 +26,7 @@ type Snapshot struct {
 	everFound *foundCaveats // the machine's
 	leftOut   *leftOut
 	endings   *endings
+	totals    *totals.Cache
 	memory    Memory // may be nil
 	chainAt   func(index uint64) (crdt.Hash, bool)
 }

@@ -1,0 +1,150 @@
+package crdt
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"sort"
+)
+
+// Running is a cell that is read between its merges. A merge costs what it adds, however large the sets are, and counting them is free.
+// It is not safe for concurrent use.
+type Running struct {
+	rest *Cell        // without the sets
+	sets []blockedSet // by column
+}
+
+// Total is what a Running has at one moment. It never changes.
+type Total struct {
+	Cell   []byte  // encoded, without its sets
+	Counts []int64 // of the members of these, by column
+}
+
+// NewRunning returns an empty cell. It does not retain s.
+func NewRunning(s *Schema) *Running {
+	return &Running{rest: NewCell(s), sets: make([]blockedSet, len(s.Ops))}
+}
+
+// MergeEncoded is as that of a Cell.
+func (c *Running) MergeEncoded(cell []byte) error {
+	var whole splitter
+	if err := whole.read(cell); err != nil {
+		return fmt.Errorf("cell: %w", err)
+	}
+	for i := range min(len(whole.payloads), len(c.sets)) {
+		if whole.payloads[i] != nil && whole.columns[i].op == OpDistinct {
+			c.sets[i].add(whole.payloads[i])
+			whole.payloads[i] = nil
+		}
+	}
+	return c.rest.MergeEncoded(whole.appendCell(nil, whole.payloads))
+}
+
+// Total returns what the cell has now.
+func (c *Running) Total() *Total {
+	t := &Total{Cell: c.rest.AppendTo(nil), Counts: make([]int64, len(c.sets))}
+	for i := range c.sets {
+		t.Counts[i] = c.sets[i].members
+	}
+	return t
+}
+
+// Size returns about how many bytes of memory the cell takes.
+func (c *Running) Size() int {
+	n := c.rest.Size()
+	for i := range c.sets {
+		n += c.sets[i].bytes + 24*cap(c.sets[i].blocks)
+	}
+	return n
+}
+
+// blockedSet is a set in small encoded blocks. It takes a fraction of a hash table's memory, and never moves all members at once.
+type blockedSet struct {
+	blocks  [][]byte // in the order of their keys
+	members int64
+	bytes   int
+}
+
+// blockBytes is the size of a new block. One of twice that size is split.
+const blockBytes = 384
+
+// add adds a valid encoded set, and keeps none of its bytes.
+func (s *blockedSet) add(set []byte) {
+	var w setWriter      // the keys for one block
+	var at int           // that block
+	var key, next []byte // next begins the block after it
+	var union []byte
+	r := open(set)
+	for range r.Size() {
+		key = r.keyAfter(key)
+		if next != nil && bytes.Compare(key, next) >= 0 {
+			union = s.addTo(at, w.end(), union)
+			w = setWriter{b: w.b[:0], last: w.last[:0]}
+		}
+		if w.n == 0 {
+			at, next = s.find(key)
+		}
+		w.put(key)
+	}
+	s.addTo(at, w.end(), union)
+}
+
+// find returns the block for a key, and the first key of the block after it, if there is one.
+func (s *blockedSet) find(key []byte) (at int, next []byte) {
+	at = sort.Search(len(s.blocks)-1, func(i int) bool { return bytes.Compare(firstKey(s.blocks[i+1]), key) > 0 })
+	if at+1 < len(s.blocks) {
+		next = firstKey(s.blocks[at+1])
+	}
+	return at, next
+}
+
+// addTo adds an encoded set to one block. It returns room for the next call.
+func (s *blockedSet) addTo(at int, set, room []byte) []byte {
+	if len(s.blocks) == 0 {
+		s.blocks = [][]byte{{0}}
+	}
+	old := s.blocks[at]
+	union := appendUnion(room[:0], old, set)
+	if membersOf(union) == membersOf(old) {
+		return union
+	}
+	s.members += membersOf(union) - membersOf(old)
+	s.bytes -= cap(old)
+	blocks := blocksOf(union)
+	for _, b := range blocks {
+		s.bytes += cap(b)
+	}
+	if len(blocks) == 1 {
+		s.blocks[at] = blocks[0]
+	} else {
+		s.blocks = slices.Replace(s.blocks, at, at+1, blocks...)
+	}
+	return union
+}
+
+// blocksOf copies an encoded set into as many blocks as it takes.
+func blocksOf(set []byte) (blocks [][]byte) {
+	if len(set) < 2*blockBytes {
+		return [][]byte{bytes.Clone(set)}
+	}
+	var w setWriter
+	var key []byte
+	r := open(set)
+	for left := r.Size(); left > 0; left-- {
+		key = r.keyAfter(key)
+		w.put(key)
+		if len(w.b) >= blockBytes || left == 1 {
+			blocks = append(blocks, bytes.Clone(w.end()))
+			w = setWriter{b: w.b[:0], last: w.last[:0]}
+		}
+	}
+	return blocks
+}
+
+func firstKey(set []byte) []byte {
+	var c setCursor
+	c.start(set)
+	return c.own
+}
+
+func membersOf(set []byte) int64 { return int64(new(setCursor).start(set)) }
