@@ -31,6 +31,8 @@ func (n *Node) openBounds() (err error) {
 	n.metrics.Now.MustRegister(n.bounds)
 	n.metrics.Old.MustRegister(n.bounds.Old())
 	n.readMemory = limit.New("read_bytes", "bytes", int64(c.ReadMemory()), queueWait)
+	n.totalsMemory = limit.New("totals_bytes", "bytes", int64(c.ReadMemory()/2), queueWait)
+	n.bounds.Mention("totals_bytes", n.totalsMemory.Most, n.totalsMemory.Used, n.totalsMemory.Refused)
 	n.openReaders()
 	stat := n.o.StatFS
 	if stat == nil {

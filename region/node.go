@@ -140,6 +140,7 @@ type Node struct {
 	bounds          *limit.Set
 	disk            *limit.Disk
 	readers         *limit.Readers
+	totalsMemory    *limit.Limit
 	readMemory      *limit.Limit
 	host            *group.Host
 	admission       *admission.Node
@@ -159,6 +160,7 @@ type Node struct {
 	emissions       sync.Map // by shard, of the replicas that are here
 	scans           *repair.Scans
 	emissionMetrics *emission.Metrics
+	courier         *feeding.Courier
 	feedingMetrics  *feeding.Metrics
 	foldMetrics     *folding.Metrics
 	stalls          *stall.Board
@@ -318,6 +320,7 @@ func (n *Node) wire() (err error) {
 	o.Emission = n.emission
 	n.scans = repair.NewScans(taggingOpener{n}, n.o.Config.Data, gatherScans)
 	n.emissionMetrics = emission.NewMetrics(n.metrics.Now, n.metrics.Old)
+	n.courier = feeding.NewCourier(n.env.Router, n.o.Config.Shards, n.takesFeeds)
 	n.feedingMetrics = feeding.NewMetrics(n.metrics.Now)
 	for _, r := range n.local.All() {
 		n.attach(r)

@@ -1,6 +1,7 @@
 package region
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -39,7 +40,8 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 			Joins: self.Added, Witness: self.Witness, Witnesses: c.Witnesses(),
 		},
 		Dir: datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
-		Host: n.host, Cache: n.cache, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger, ReadMemory: n.readMemory,
+		Host: n.host, Cache: n.cache, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
+		ReadMemory: n.readMemory, TotalsMemory: n.totalsMemory,
 		Room:    func() error { return n.checkDiskSpace(uint32(id)) },
 		Numbers: func() (table.Actor, error) { return n.peers.Actor(keyspace.ShardID(id)) },
 		Timely:  func(c shard.Command) error { return n.peers.CheckTimely(keyspace.ShardID(id), c) },
@@ -63,7 +65,7 @@ func (n *Node) attach(r *replica.Replica) {
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
-	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.env.Router, Logger: n.o.Logger, Metrics: n.feedingMetrics})
+	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Logger: n.o.Logger, Metrics: n.feedingMetrics})
 	n.watchAbsence(r, peers, owned)
 	n.watchStalls(r, rows, feeders, folds, peers)
 	if !n.o.Config.Witness() {
@@ -75,6 +77,12 @@ func (n *Node) attach(r *replica.Replica) {
 	if n.o.Parts.Sinks != nil {
 		r.Lead(func(ctx context.Context) { rows.Run(ctx, owned) })
 	}
+}
+
+// takesFeeds reports whether a shard's format has shard.Feeds. Shard 0 stands for those that are not here.
+func (n *Node) takesFeeds(id keyspace.ShardID) bool {
+	st := cmp.Or(n.env.Router.State(id), n.env.Router.State(0))
+	return st != nil && st.Format >= shard.FormatOf(new(shard.Feeds))
 }
 
 // detach forgets a replica that is being deleted.

@@ -19,6 +19,7 @@ func EncodeResult(r shard.Result) *regionv1.Result {
 	}
 	out.Points = lists.Map(r.Points, func(sp crdt.SourcePoint) []byte { return crdt.AppendPoint(crdt.AppendSource(nil, sp.Source), sp.Point) })
 	out.Sources = lists.Map(r.Sources, func(s crdt.Source) []byte { return crdt.AppendSource(nil, s) })
+	out.Each = lists.Map(r.Each, EncodeResult)
 	return out
 }
 
@@ -47,6 +48,13 @@ func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 			return shard.Result{}, fmt.Errorf("decode result: %w", err)
 		}
 		r.Points = append(r.Points, crdt.SourcePoint{Source: s, Point: p})
+	}
+	for _, each := range m.GetEach() {
+		one, err := DecodeResult(each)
+		if err != nil {
+			return shard.Result{}, err
+		}
+		r.Each = append(r.Each, one)
 	}
 	err := r.ReadFed(m.GetFed())
 	if err != nil {

@@ -173,7 +173,7 @@ func TestDecodeRefusesMalformedCommands(t *testing.T) {
 }
 
 func FuzzCommand(f *testing.F) {
-	for _, c := range append(examples(f), feedExamples(f)...) {
+	for _, c := range append(append(examples(f), feedExamples(f)...), bareFeeds()) {
 		f.Add(Encode(c))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {

@@ -112,6 +112,7 @@ var rules = [Kinds]rule{
 	KindAdoptTime:        ruleFor(format.Repair, "adopt_time", (*applier).adoptTime),
 	KindTrim:             ruleFor(format.Stages, "trim", (*applier).trim),
 	KindFeed:             ruleFor(format.Stages, "feed", (*applier).feed),
+	KindFeeds:            ruleFor(format.Feeds, "feeds", (*applier).feeds),
 	KindFeedDone:         ruleFor(format.Stages, "feed_done", (*applier).feedDone),
 	KindWholeFrom:        ruleFor(format.Lineages, "whole_from", (*applier).wholeFrom),
 }

@@ -1086,6 +1086,7 @@ type Result struct {
 	Generation    []byte                 `protobuf:"bytes,7,opt,name=generation,proto3" json:"generation,omitempty"`
 	Refusal       uint32                 `protobuf:"varint,10,opt,name=refusal,proto3" json:"refusal,omitempty"` // as region/shard numbers them: why an operation on a table was refused
 	Fed           []byte                 `protobuf:"bytes,11,opt,name=fed,proto3" json:"fed,omitempty"`          // of a Feed: the stage's cursor, then its floor as a varint
+	Each          []*Result              `protobuf:"bytes,15,rep,name=each,proto3" json:"each,omitempty"`        // of a command that carries several Feeds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1179,6 +1180,13 @@ func (x *Result) GetRefusal() uint32 {
 func (x *Result) GetFed() []byte {
 	if x != nil {
 		return x.Fed
+	}
+	return nil
+}
+
+func (x *Result) GetEach() []*Result {
+	if x != nil {
+		return x.Each
 	}
 	return nil
 }
@@ -3594,7 +3602,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x0eProposalAnswer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x123\n" +
 	"\x06result\x18\x02 \x01(\v2\x1b.watershed.region.v1.ResultR\x06result\x12\x16\n" +
-	"\x06status\x18\x03 \x01(\fR\x06status\"\xe2\x01\n" +
+	"\x06status\x18\x03 \x01(\fR\x06status\"\x93\x02\n" +
 	"\x06Result\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x16\n" +
@@ -3607,7 +3615,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x18\n" +
 	"\arefusal\x18\n" +
 	" \x01(\rR\arefusal\x12\x10\n" +
-	"\x03fed\x18\v \x01(\fR\x03fed\"r\n" +
+	"\x03fed\x18\v \x01(\fR\x03fed\x12/\n" +
+	"\x04each\x18\x0f \x03(\v2\x1b.watershed.region.v1.ResultR\x04each\"r\n" +
 	"\vReadRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3931,66 +3940,67 @@ var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	15, // 4: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
 	17, // 5: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
 	18, // 6: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
-	50, // 7: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	51, // 8: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	52, // 9: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
-	53, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	54, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	55, // 12: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	51, // 13: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	56, // 14: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	57, // 15: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
-	25, // 16: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
-	58, // 17: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
-	28, // 18: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	29, // 19: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	36, // 20: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	35, // 21: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	59, // 22: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	37, // 23: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
-	38, // 24: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
-	40, // 25: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	42, // 26: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	41, // 27: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	43, // 28: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 29: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 30: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 31: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 32: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 33: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 34: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 35: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 36: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	23, // 37: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	26, // 38: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	30, // 39: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 40: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 41: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	32, // 42: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	34, // 43: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	44, // 44: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	46, // 45: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 46: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 47: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 48: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 49: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 50: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 51: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 52: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	24, // 53: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	27, // 54: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	31, // 55: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 56: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 57: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	33, // 58: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	39, // 59: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	45, // 60: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	47, // 61: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	46, // [46:62] is the sub-list for method output_type
-	30, // [30:46] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	18, // 7: watershed.region.v1.Result.each:type_name -> watershed.region.v1.Result
+	50, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	51, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	52, // 10: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
+	53, // 11: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	54, // 12: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	55, // 13: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	51, // 14: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	56, // 15: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	57, // 16: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	25, // 17: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
+	58, // 18: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
+	28, // 19: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	29, // 20: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	36, // 21: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	35, // 22: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	59, // 23: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	37, // 24: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
+	38, // 25: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	40, // 26: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	42, // 27: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	41, // 28: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	43, // 29: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 30: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 31: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 32: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 33: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 34: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 35: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 36: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 37: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	23, // 38: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	26, // 39: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	30, // 40: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 41: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 42: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	32, // 43: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	34, // 44: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	44, // 45: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	46, // 46: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 47: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 48: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 49: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 50: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 51: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 52: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 53: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	24, // 54: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	27, // 55: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	31, // 56: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 57: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 58: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	33, // 59: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	39, // 60: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	45, // 61: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	47, // 62: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	47, // [47:63] is the sub-list for method output_type
+	31, // [31:47] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }

@@ -1,0 +1,103 @@
+package feeding
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// perBareFeed is how long a Courier gathers, for each pair of shards. That is a fraction of the time between two rounds.
+const perBareFeed = perCommand / 6
+
+// Courier is the Shards of all of a node's feeders. Every shard tells every other of its progress, mostly at the same moment. The
+// Courier puts such bare Feeds into one command for each stage and shard.
+type Courier struct {
+	shards  Shards
+	count   int // of shards
+	allowed func(keyspace.ShardID) bool
+	linger  time.Duration
+
+	mu   sync.Mutex
+	open map[address]*parcel
+}
+
+type address struct {
+	generation crdt.GenerationID
+	stage      int
+	to         keyspace.ShardID
+}
+
+// parcel is one command. The feeder that begins it sends it.
+type parcel struct {
+	shard.Feeds
+	full context.CancelFunc
+	sent chan struct{} // closed when the fields below are set
+	res  shard.Result
+	err  error
+}
+
+// NewCourier returns the Courier to that many shards. allowed reports whether a shard's format has shard.Feeds.
+func NewCourier(shards Shards, count int, allowed func(keyspace.ShardID) bool) *Courier {
+	return &Courier{shards: shards, count: count, allowed: allowed, linger: time.Duration(count*count) * perBareFeed, open: map[address]*parcel{}}
+}
+
+// Propose implements Shards.
+func (c *Courier) Propose(ctx context.Context, to keyspace.ShardID, command shard.Command) (shard.Result, error) {
+	f, ok := command.(*shard.Feed)
+	if !ok || !f.Bare() || !c.allowed(to) {
+		return c.shards.Propose(ctx, to, command)
+	}
+	gathering, full := context.WithCancel(ctx)
+	defer full()
+	at := address{f.Generation, f.Stage, to}
+	p, place := c.put(at, f, full)
+	if place == 0 {
+		clock.Sleep(gathering, c.linger)
+		c.send(ctx, at, p)
+	}
+	select {
+	case <-ctx.Done():
+		return shard.Result{}, ctx.Err()
+	case <-p.sent:
+	}
+	if p.err != nil {
+		return shard.Result{}, p.err
+	}
+	return p.res.Each[place], nil
+}
+
+// put adds a Feed to the open parcel, or begins one that calls full once every shard has added to it.
+func (c *Courier) put(at address, f *shard.Feed, full context.CancelFunc) (p *parcel, place int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p = c.open[at]
+	if p == nil {
+		p = &parcel{full: full, sent: make(chan struct{})}
+		c.open[at] = p
+	}
+	p.List = append(p.List, new(*f)) // its feeder may give up, and use it again
+	if len(p.List) == min(c.count, shard.MaxFeeds) {
+		delete(c.open, at)
+		p.full()
+	}
+	return p, len(p.List) - 1
+}
+
+func (c *Courier) send(ctx context.Context, at address, p *parcel) {
+	defer close(p.sent)
+	c.mu.Lock()
+	if c.open[at] == p {
+		delete(c.open, at)
+	}
+	c.mu.Unlock()
+	p.res, p.err = c.shards.Propose(ctx, at.to, &p.Feeds)
+	if p.err == nil && len(p.res.Each) != len(p.List) {
+		p.err = fmt.Errorf("%s: %s", p.res.Code, p.res.Reason)
+	}
+}
