@@ -59,7 +59,7 @@ var ops = [...]struct {
 	OpQuantile: {new: newCounts, stream: countStreamer{OpQuantile},
 		Spec: aggregate.Spec{Name: "quantile", Takes: aggregate.Number, Parameter: aggregate.Fraction, Gives: aggregate.Float, Formats: []uint32{8}, Subtracts: true}},
 	OpTopK: {new: newCounts, stream: countStreamer{OpTopK},
-		Spec: aggregate.Spec{Name: "topk", Takes: aggregate.Canonical, Parameter: aggregate.Length, Gives: aggregate.List, Formats: []uint32{8}}},
+		Spec: aggregate.Spec{Name: "topk", Takes: aggregate.Canonical, Parameter: aggregate.Length, Gives: aggregate.List, Formats: []uint32{8}, Sorts: true}},
 	OpArgMin: {new: newRanking,
 		Spec: aggregate.Spec{Name: "argmin", Takes: aggregate.Ranked, Gives: aggregate.OneOfInput, Formats: []uint32{8}, Sorts: true}},
 	OpArgMax: {new: newRanking,

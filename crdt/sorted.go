@@ -14,6 +14,8 @@ func (c *Cell) AppendRank(b []byte, col int) []byte {
 	switch x := a.ext.(type) {
 	case *set:
 		return append(append(b, x.key(0)...), 0)
+	case *counts: // any value may be among the most frequent
+		return append(b, 0)
 	case *picked:
 		return reverseFrom(len(b), x.at.appendRank(b), x.last)
 	case *ranking:
@@ -42,17 +44,31 @@ func reverseFrom(start int, b []byte, descends bool) []byte {
 	return b
 }
 
-// SubtractRepeats is Subtract for two cells that have taken one and the same value, and so differ only in their records.
+// SubtractRepeats is Subtract for two cells that have taken one and the same value, each as often as it has records.
 func (c *Cell) SubtractRepeats(encoded []byte) error {
-	records, _, _, err := CellHead(encoded)
+	o, err := DecodeCell(encoded)
 	if err != nil {
 		return err
 	}
-	fewer := *c
-	fewer.Records = records
-	if records > c.Records || !bytes.Equal(fewer.AppendTo(nil), encoded) {
+	if o.Records > c.Records || len(o.cols) != len(c.cols) {
 		return errNotHeld
 	}
-	c.Records -= records
+	c.Records -= o.Records
+	for i := range c.cols {
+		if !c.cols[i].subtractRepeats(&o.cols[i]) {
+			return errNotHeld
+		}
+	}
 	return nil
+}
+
+// subtractRepeats reports whether two columns have the same value. Only counts show how often they have taken it.
+func (a *column) subtractRepeats(o *column) bool {
+	if a.op != o.op || a.isEmpty() || o.isEmpty() {
+		return a.op == o.op && a.isEmpty() && o.isEmpty()
+	}
+	if x, ok := a.ext.(*counts); ok {
+		return x.table.subtract(&o.ext.(*counts).table)
+	}
+	return bytes.Equal(a.appendPayload(nil), o.appendPayload(nil))
 }

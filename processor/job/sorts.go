@@ -27,5 +27,5 @@ func (j *Job) readsGrowingRows() bool {
 		return !readsTable(j)
 	}
 	before := j.chain[j.number-1]
-	return before.selects != nil && (before.join() == nil || before.join().Type == plan.Inner) && before.readsGrowingRows()
+	return before.selects != nil && (before.join() == nil || before.join().Type == plan.Inner || before.join().Type == plan.Semi) && before.readsGrowingRows()
 }

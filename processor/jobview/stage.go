@@ -123,6 +123,8 @@ func stageKeeps(s *plan.Stage, retention int64) string {
 	w, named := s.Cells().Window, s.Keys().Named
 	var keeps []string
 	switch events := slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return !in.Table }); {
+	case s.Sorts:
+		return "each row's values, sorted, on the shard of their key"
 	case s.Number > 0 && named:
 		return "each row that it gives"
 	case s.Number > 0:

@@ -47,7 +47,7 @@ func (b *leading) add(slot crdt.Slot, cell []byte) error {
 		b.counts[s.Column] = int64(values)
 		b.skipColumn()
 		return err
-	case b.needs <= 0 && !bytes.Equal(s.Rank, b.rank):
+	case b.needs <= 0 && !bytes.Equal(s.Rank, b.rank), b.cell.Overflowed(s.Column):
 		b.skipColumn()
 		return nil
 	}

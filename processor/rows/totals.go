@@ -32,8 +32,21 @@ func (m *Maker) KeepsTotals() bool {
 // RowsWithTotals is Rows for a stage that KeepsTotals. It skips the slots of the keys that have one.
 func (m *Maker) RowsWithTotals(span Span, stored Stream, totals Totals, emit func(*Row) error) error {
 	s := &untilTotal{Stream: stored, slots: m.Slots, totals: totals}
+	// The stream may stop in the middle of a key that turns out costly. Nobody hears of the row that its first slots make.
+	whole := span
+	whole.Derived = func(key []byte, end int64, failure error) {
+		if span.Derived != nil && !s.stoppedAt(key) {
+			span.Derived(key, end, failure)
+		}
+	}
+	emitWhole := func(row *Row) error {
+		if s.stoppedAt(row.Key) {
+			return nil
+		}
+		return emit(row)
+	}
 	for {
-		if err := m.Rows(span, s, emit); err != nil || !s.stopped {
+		if err := m.Rows(whole, s, emitWhole); err != nil || !s.stopped {
 			return err
 		}
 		if err := m.RowOfTotal(span, s.key, s.total, emit); err != nil {
@@ -57,7 +70,7 @@ func (m *Maker) RowOfTotal(span Span, key []byte, t *crdt.Total, emit func(*Row)
 	return one.close()
 }
 
-// untilTotal is the stream of the slots before the next key that has a total.
+// untilTotal is the stream of the slots up to the next key that has a total, or gets one.
 type untilTotal struct {
 	Stream
 	slots  plan.Keys
@@ -67,7 +80,7 @@ type untilTotal struct {
 	key     []byte      // of the last slot
 	total   *crdt.Total // of that key
 	weight  int         // of its slots so far
-	stopped bool        // at its first slot
+	stopped bool        // at one of its slots
 	err     error
 }
 
@@ -78,25 +91,31 @@ func (s *untilTotal) Next() bool {
 			s.begun = true
 			s.key = append(s.key[:0], key...)
 			s.weight = 0
-			s.total, s.err = s.totals.Of(s.key)
-			s.stopped = s.total != nil
+			s.ask()
+		}
+		if s.total == nil && s.err == nil && s.weight < costlyBytes {
+			s.weigh()
 		}
 		if s.total == nil && s.err == nil {
-			s.weigh()
 			return true
 		}
 	}
 	return false
 }
 
+func (s *untilTotal) ask() {
+	s.total, s.err = s.totals.Of(s.key)
+	s.stopped = s.total != nil
+}
+
+func (s *untilTotal) stoppedAt(key []byte) bool { return s.stopped && bytes.Equal(key, s.key) }
+
 func (s *untilTotal) weigh() {
-	if s.weight >= costlyBytes {
-		return
-	}
 	cell, parts := s.CellInParts()
 	s.weight += slotWeight + len(cell)
 	if s.weight >= costlyBytes || parts != nil {
 		s.totals.Costly(s.key)
+		s.ask()
 	}
 }
 

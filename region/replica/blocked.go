@@ -62,6 +62,11 @@ func (r *Replica) Overflowed(id crdt.GenerationID) uint64 {
 	return r.instance.Load().machine.Overflowed(id)
 }
 
+// UnfitTotals returns for how many keys of a generation this replica has no memory to keep a total.
+func (r *Replica) UnfitTotals(id crdt.GenerationID) uint64 {
+	return r.instance.Load().machine.UnfitTotals(id)
+}
+
 // Caveats returns a bit for each rows.Caveat of a generation that this replica knows.
 func (r *Replica) Caveats(id crdt.GenerationID) uint32 { return r.instance.Load().machine.Caveats(id) }
 

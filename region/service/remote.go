@@ -45,13 +45,14 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 	}
 	st := r.State()
 	out := &regionv1.StandResponse{
-		Registry:   coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
-		Waits:      strings.ToValidUTF8(r.Blocked()[id], "?"),
-		Stalls:     s.o.Stalls.Of(uint32(r.Shard()), id),
-		Repairs:    s.repairsOf(r, id, nil),
-		Overflowed: r.Overflowed(id),
-		Caveats:    r.Caveats(id),
-		LeftOut:    lists.Map(r.LeftOut(id), toLeftOutRows),
+		Registry:    coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
+		Waits:       strings.ToValidUTF8(r.Blocked()[id], "?"),
+		Stalls:      s.o.Stalls.Of(uint32(r.Shard()), id),
+		Repairs:     s.repairsOf(r, id, nil),
+		Overflowed:  r.Overflowed(id),
+		UnfitTotals: r.UnfitTotals(id),
+		Caveats:     r.Caveats(id),
+		LeftOut:     lists.Map(r.LeftOut(id), toLeftOutRows),
 	}
 	if g := st.Generation(id); g != nil {
 		out.State = answer.ShownState(r, s.o.Region, st, g, omitPoints)

@@ -64,7 +64,7 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 	all := keyspace.Shards(s.o.Router.Shards())
 	answers, _ := s.atLeaders(ctx, id, all, true)
 	var silent []string
-	var overflowed uint64
+	var overflowed, unfit uint64
 	var leftOut []*regionv1.LeftOutRows
 	for _, shardID := range all {
 		answer := answers[shardID]
@@ -77,6 +77,7 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 		j.Stalls = append(j.Stalls, answer.GetStalls()...)
 		j.Repairs = append(j.Repairs, answer.GetRepairs()...)
 		overflowed += answer.GetOverflowed()
+		unfit += answer.GetUnfitTotals()
 		leftOut = append(leftOut, answer.GetLeftOut()...)
 	}
 	if silent != nil {
@@ -85,6 +86,10 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 	warnings = append(warnings, caveatWarnings(slices.Collect(maps.Values(answers)))...)
 	if overflowed > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s, as read or sent in %s", rows.OverflowWarning(overflowed), s.o.Region))
+	}
+	if unfit > 0 {
+		warnings = append(warnings, fmt.Sprintf("keys that %s reads whole for each change, since their running totals don't fit in memory: %d; "+
+			"raise memory, or count different values in two stages: one keyed by key and value, and one that counts its rows", s.o.Region, unfit))
 	}
 	j.Stalls = stall.Merge(j.Stalls)
 	j.Repairs = mergeRepairs(j.Repairs)

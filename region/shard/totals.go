@@ -75,6 +75,13 @@ func (s *Snapshot) totalRowsOf(g *Generation, keys [][]byte, span rows.Span, eac
 	return s.storedRowsOf(g, keys[read:], span, each)
 }
 
+// UnfitTotals returns for how many keys of a generation this replica has no memory to keep a total.
+func (m *Machine) UnfitTotals(id crdt.GenerationID) uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.totals.Unfit(id)
+}
+
 // noteTotals tells the cache of totals what a command does. The store does not have the command yet.
 func (m *Machine) noteTotals(before, after *State, stored storeReader, w *Writes, change *Change) {
 	for _, name := range m.totals.Begin(after.Index) {

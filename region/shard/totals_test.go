@@ -74,6 +74,7 @@ func TestTotalsGiveTheRowsOfTheSlotsInEveryOpenView(t *testing.T) {
 			snap := views[max(step-random.IntN(4), 0)]
 			all, byKey := w.totalRows(snap), w.totalRows(snap, keys...)
 			snap.totals = totals.New(nil, snap.Index)
+			snap.totals.Close()
 			want := w.totalRows(snap)
 			snap.totals = w.m.totals
 			if !slices.Equal(all, want) || !slices.Equal(byKey, want) {
@@ -91,7 +92,6 @@ func TestOneMoreRecordOfACostlyKeyReadsNoneOfItsSlots(t *testing.T) {
 		}
 		w.flush()
 		before := w.open()
-		w.totalRows(before) // finds it costly
 		w.totalRows(before) // adds it up
 		w.visit("a", keys[0], 7, 1)
 		w.visit("a", keys[0], 500, 1)

@@ -19,7 +19,8 @@ import (
 
 // allSorted has every aggregate that sorts, and two that subtract.
 const allSorted = `aggregates: {n: count(), s: sum(k), lo: min(v), hi: max(v), f: first(v), l: last(v), d: distinct(v), dk: distinct(k), ` +
-	`amin: "argmin(k, v)", amax: "argmax(k, v)", b: "bottomn(k, v, 3)", t: "topn(k, row(v, g), 4)", ties: "topn(k, v, 2, 'ties')", c: "collect(v, 3)"}`
+	`amin: "argmin(k, v)", amax: "argmax(k, v)", b: "bottomn(k, v, 3)", t: "topn(k, row(v, g), 4)", ties: "topn(k, v, 2, 'ties')", ` +
+	`c: "collect(v, 3)", often: "topk(v, 2)"}`
 
 const leaders = `sources: [{stage: in, ` + allSorted + `}]`
 
@@ -133,7 +134,7 @@ func (r *region) rowsFed() (n int) {
 }
 
 func TestAChangeAmongManySortedRowsCostsThatRow(t *testing.T) {
-	r := newRegion(t, 3, fileOf(table, leaders), usualLimits)
+	r := newRegion(t, 3, fileOf(table, strings.Replace(leaders, "topk(v", "topk(g", 1)), usualLimits)
 	for k := range 500 {
 		r.put(0, 1000, k, 0, k)
 	}

@@ -2,7 +2,7 @@
 // So reading such a row costs what has changed since the last read.
 //
 // It is a cache, and never state. A key is watched once a read has found it costly. From then on commands note what they add to it.
-// The next read adds up its slots, and later ones only what was noted.
+// The first read whose view is that new adds up its slots, and later ones only what was noted.
 package totals
 
 import (
@@ -121,6 +121,23 @@ func (c *Cache) Forget(stage Stage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dropIf(func(s Stage, _ *total) bool { return s == stage })
+}
+
+// Unfit returns how many keys of a generation are left alone, since their totals did not fit.
+func (c *Cache) Unfit(id crdt.GenerationID) (n uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for s, keys := range c.stages {
+		if s.Generation != id {
+			continue
+		}
+		for _, t := range keys {
+			if t.void {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // Close gives all memory back. Views that are still open find no totals.

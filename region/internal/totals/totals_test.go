@@ -64,6 +64,9 @@ func TestASetThatDoesNotFitIsTriedOnceAndIdleKeysGiveTheirMemoryBack(t *testing.
 				t.Errorf("with %d bytes, read %d: found %t, added up %t", most, try, found, added)
 			}
 		}
+		if n := c.Unfit(crdt.GenerationID{}); (n == 0) != fits {
+			t.Errorf("with %d bytes, %d keys do not fit", most, n)
+		}
 		apply(c, 1000+idleCommands)
 		apply(c, 1000+2*idleCommands)
 		if memory.used != 0 {

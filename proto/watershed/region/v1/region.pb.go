@@ -1575,7 +1575,8 @@ type StandResponse struct {
 	Lineage       []byte                 `protobuf:"bytes,7,opt,name=lineage,proto3" json:"lineage,omitempty"`        // the id of the job's stored lineage, as the shard was told
 	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`          // under that lineage; without whole_from
 	LeftOut       []*LeftOutRows         `protobuf:"bytes,9,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
-	Caveats       uint32                 `protobuf:"varint,15,opt,name=caveats,proto3" json:"caveats,omitempty"` // a bit for each way in which the leader knows the rows to lack something
+	Caveats       uint32                 `protobuf:"varint,15,opt,name=caveats,proto3" json:"caveats,omitempty"`                            // a bit for each way in which the leader knows the rows to lack something
+	UnfitTotals   uint64                 `protobuf:"varint,20,opt,name=unfit_totals,json=unfitTotals,proto3" json:"unfit_totals,omitempty"` // keys whose running totals the leader has no memory for
 	Repairs       []*v1.SinkRepair       `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1677,6 +1678,13 @@ func (x *StandResponse) GetLeftOut() []*LeftOutRows {
 func (x *StandResponse) GetCaveats() uint32 {
 	if x != nil {
 		return x.Caveats
+	}
+	return 0
+}
+
+func (x *StandResponse) GetUnfitTotals() uint64 {
+	if x != nil {
+		return x.UnfitTotals
 	}
 	return 0
 }
@@ -3656,7 +3664,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x1f\n" +
 	"\vomit_points\x18\x04 \x01(\bR\n" +
 	"omitPoints\x124\n" +
-	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xb0\x03\n" +
+	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xd3\x03\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
@@ -3669,7 +3677,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\alineage\x18\a \x01(\fR\alineage\x121\n" +
 	"\x06extent\x18\b \x01(\v2\x19.watershed.peer.v1.ExtentR\x06extent\x12;\n" +
 	"\bleft_out\x18\t \x03(\v2 .watershed.region.v1.LeftOutRowsR\aleftOut\x12\x18\n" +
-	"\acaveats\x18\x0f \x01(\rR\acaveats\x122\n" +
+	"\acaveats\x18\x0f \x01(\rR\acaveats\x12!\n" +
+	"\funfit_totals\x18\x14 \x01(\x04R\vunfitTotals\x122\n" +
 	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\"i\n" +
 	"\vLeftOutRows\x12\x14\n" +
 	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x18\n" +
