@@ -47,11 +47,15 @@ func (j *Job) clone() *Job {
 }
 
 // Stage returns this stage's part of the Plan, for Watershed's own packages.
-func (j *Job) Stage() *plan.Stage {
+func (j *Job) Stage() *plan.Stage { return j.bare().Stages[j.number] }
+
+// stage returns what the file says of this stage, which is in no plan yet.
+func (j *Job) stage() *plan.Stage {
 	body := j.otherBody()
 	if body == nil {
 		body = j.windows()
 	}
-	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Start: j.stageStart(), Inherits: j.inherits,
-		TellsEvents: j.tellsEvents, ClosedBy: j.closedBy, Sorts: j.versions.has("sorted_slots") && j.needsSorting()}
+	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Inherits: j.inherits,
+		Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Total: j.total, TellsEvents: j.tellsEvents, ClosedBy: j.closedBy,
+		Sorts: j.versions.has("sorted_slots") && j.needsSorting()}
 }

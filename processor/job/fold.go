@@ -69,21 +69,16 @@ func (p *parser) foldEmit(emit strict.Pair) {
 }
 
 // RefusalsOutlet names the outlet that tells side_outputs.invalid what a fold has refused.
-const RefusalsOutlet = "side_outputs.invalid"
+const RefusalsOutlet = plan.RefusalsOutlet
 
 // FoldOutlets returns the names of all outlets of a job with a fold.
-func (j *Job) FoldOutlets() []string {
-	if j.SideOutputs.Invalid == "" {
-		return j.Emit.Outlets()
-	}
-	return append(j.Emit.Outlets(), RefusalsOutlet)
-}
+func (j *Job) FoldOutlets() []string { return j.bare().FoldOutlets() }
 
 // Refusals returns a job whose rows say what this one's fold has refused, and whose sink is side_outputs.invalid.
 func (j *Job) Refusals() *Job {
-	other, f := *j, *j.Fold
-	f.Gives = []Column{{Name: "source", Type: Text}, {Name: "offset", Type: Integer}, {Name: "timer", Type: Text}, {Name: "reason", Type: Text}}
-	other.Fold, other.Emit = &f, Emit{Sinks: []Sink{KafkaSink{Topic: j.SideOutputs.Invalid}}}
+	other, p := *j, j.bare().Refusals()
+	other.Fold = p.Fold
+	other.Emit = p.Emit
 	other.prepareRows()
 	return &other
 }

@@ -94,15 +94,7 @@ const (
 var formatNames = recordformat.Names
 
 // Emit says how rows leave a job.
-type Emit struct {
-	EveryRegion bool // else the owner alone
-	// Partial says that windows fire without unreachable regions, PartialAfter milliseconds after they could have fired
-	// with them; otherwise they wait.
-	Partial      bool
-	PartialAfter int64
-	Waits        bool // the file says so. If it says neither, the deployment chooses.
-	Sinks        []Sink
-}
+type Emit = plan.Emit
 
 // InAnyOrder returns the job with sources whose watermark does not move until they end.
 func (j *Job) InAnyOrder() *Job {

@@ -1,39 +1,14 @@
 package job
 
 import (
-	"fmt"
-	"slices"
-
-	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Overlap is a target that two jobs write to.
-type Overlap struct {
-	Text string // what becomes of their rows, and what to do
-	// Replaces says that their rows are sure to meet: they have the same table, windows and key, and read the same topic.
-	Replaces bool
-}
+type Overlap = plan.Overlap
 
 // Overlaps lists the targets that a job shares with another one. place tells where a sink's database, folder or bucket is, since it may
 // have several names, or returns "". Webhooks are made to be shared: each request names its job.
 func (j *Job) Overlaps(other *Job, place func(Sink) string) (list []Overlap) {
-	for i, mine := range j.Emit.Sinks {
-		for _, theirs := range other.Emit.Sinks {
-			if o := sinks.OverlapOf(mine, theirs, place); o.Text != "" {
-				text := fmt.Sprintf("emit.sinks[%d] and job %s both write to %s", i, other.Name, o.Text)
-				list = append(list, Overlap{Text: text, Replaces: o.Replaces && j.sharesRows(other)})
-			}
-		}
-	}
-	return list
-}
-
-// sharesRows reports whether two jobs make rows of the same windows and keys from one topic.
-func (j *Job) sharesRows(other *Job) bool {
-	j, other = j.Last(), other.Last()
-	return j.Window.Kind == other.Window.Kind && j.Window.Size == other.Window.Size && j.Window.Months == other.Window.Months &&
-		slices.Equal(slices.Sorted(slices.Values(j.KeyNames)), slices.Sorted(slices.Values(other.KeyNames))) &&
-		slices.ContainsFunc(j.First().Inputs, func(in Input) bool {
-			return slices.ContainsFunc(other.First().Inputs, func(theirs Input) bool { return theirs.Topic == in.Topic })
-		})
+	return j.bare().Overlaps(other.bare(), place)
 }

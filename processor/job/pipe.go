@@ -212,12 +212,7 @@ func addKept(list *[]Kept, path []string, field int) bool {
 }
 
 // Kind returns "job" or "pipe".
-func (j *Job) Kind() string {
-	if j.Pipe != nil {
-		return "pipe"
-	}
-	return "job"
-}
+func (j *Job) Kind() string { return j.bare().Kind() }
 
 // PinsAPipe reports whether the versions that a job has pinned are those of a pipe.
 func PinsAPipe(pins []Pinned) bool {

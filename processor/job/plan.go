@@ -3,17 +3,21 @@ package job
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Plan returns what the job means, for Watershed's own packages: its type may change with any release. The plan is put together
 // from the job's fields on each call, and shares their memory.
-func (j *Job) Plan() *plan.Plan {
-	stages := lists.Map(j.Stages(), func(s *Job) plan.Stage { return *s.Stage() })
-	return &plan.Plan{Stages: stages, Outputs: j.outputs(), Retention: j.Retention, MaxSession: j.MaxSession,
-		EveryRegion: j.Emit.EveryRegion, Partial: j.Emit.Partial, PartialAfter: j.Emit.PartialAfter, SQLNulls: j.sqlNulls, Start: j.start,
-		Versions: j.versions}
+func (j *Job) Plan() *plan.Plan { return j.reviewed(j.Name) }
+
+// bare is Plan without the review.
+func (j *Job) bare() *plan.Plan {
+	p := plan.New(plan.Plan{Name: j.Name, File: j.File, Stages: lists.Map(j.Stages(), (*Job).stage), Emit: j.Emit, SideOutputs: j.SideOutputs,
+		Retention: j.Retention, MaxSession: j.MaxSession, SQLNulls: j.sqlNulls, Start: j.start, Versions: j.versions})
+	if j.from.Kind == plan.StartAt {
+		return p.From(j.from.Time)
+	}
+	return p
 }
 
 // Needs returns what the body of the job's Plan needs, for Watershed's own packages. It allocates nothing.
@@ -42,42 +46,24 @@ func (j *Job) windows() *plan.Windows {
 		Show: j.show, Clamps: j.clamps, SQLNumbers: j.sqlNumbers()}
 }
 
-func (j *Job) outputs() (list []plan.Output) {
-	for _, s := range j.Emit.Sinks {
-		list = append(list, plan.Output{Content: plan.Rows, Topic: sinks.TraitsOf(s).Topic, Sink: s})
-	}
-	for _, s := range j.Emit.Sinks {
-		if topic := sinks.TraitsOf(s).DeadLetters; topic != "" {
-			list = append(list, plan.Output{Content: plan.DeadLetters, Topic: topic, Sink: s})
-		}
-	}
-	if j.Pipe != nil {
-		list = append(list, plan.Output{Content: plan.Records, Topic: j.Pipe.To})
-	}
-	for outcome, topic := range j.SideOutputs.All() {
-		list = append(list, plan.Output{Content: plan.SetAside, Topic: topic, Outcome: outcome})
-	}
-	return list
-}
-
 // Meaning returns the hash of what the file means: equal for two files exactly if no log gives them different results.
 // Comments, spelling, the job's name, sinks, side outputs, emission and retention are not part of it.
-func (j *Job) Meaning() [32]byte { return j.Plan().Meaning() }
+func (j *Job) Meaning() [32]byte { return j.bare().Meaning() }
 
 // Diff names what differs between two jobs, in the order of the file: what changes the meaning and needs a new
 // generation, and what can change in place.
-func (j *Job) Diff(other *Job) (meaning, emission []string) { return j.Plan().Diff(other.Plan()) }
+func (j *Job) Diff(other *Job) (meaning, emission []string) { return j.bare().Diff(other.bare()) }
 
 // Schema returns what the job's cells hold.
 func (j *Job) Schema() *crdt.Schema {
 	if j.otherBody() == nil && !plan.HasUnique(j.Inputs) {
 		return j.windows().Schema() // shards ask for each Advance, and a stage would be allocated
 	}
-	return j.Stage().Cells().Schema
+	return j.stage().Cells().Schema
 }
 
 // KeyColumns describes Row.KeyValues.
-func (j *Job) KeyColumns() []RowColumn { return j.Stage().KeyColumns() }
+func (j *Job) KeyColumns() []RowColumn { return j.stage().KeyColumns() }
 
 // ValueColumns describes Row.Values.
-func (j *Job) ValueColumns() []RowColumn { return j.Stage().Body.Columns() }
+func (j *Job) ValueColumns() []RowColumn { return j.stage().Body.Columns() }

@@ -28,12 +28,10 @@ func MergeStreams(streams ...Stream) Stream { return rows.MergeStreams(streams..
 
 // prepareRows works out once what making and writing each row needs.
 func (j *Job) prepareRows() {
-	stage := j.Stage()
+	stage := plan.NewStage(*j.stage())
 	j.keys = stage.Keys()
-	j.json, j.columns = rows.NewJSON(stage), append(stage.KeyColumns(), j.windows().AllColumns()...)
-	if j.selects != nil {
-		j.columns = append(j.columns, j.selects.Gives...)
-	}
+	j.json = *rows.NewJSON(stage)
+	j.columns = stage.AllColumns()
 }
 
 // Maker returns what makes this stage's rows, for Watershed's own packages.
@@ -99,18 +97,7 @@ func (p *Printer) Append(b []byte, r *Row) (_, row, key []byte) {
 // DecodeKey returns the values of an encoded key, in the order of KeyNames. It may be that of a slot which keeps a record. It fails with
 // crdt.ErrKey.
 func (j *Job) DecodeKey(key []byte) ([]crdt.Value, error) {
-	values := make([]crdt.Value, len(j.KeyNames))
-	var err error
-	for i := range values {
-		if values[i], key, err = crdt.CutKey(key); err != nil {
-			return nil, err
-		}
-	}
-	if len(key) > 0 && j.keys == (plan.Keys{}) {
-		return nil, crdt.ErrKey
-	}
-	plan.Fit(values, j.columns)
-	return values, nil
+	return j.keys.Decode(key, len(j.KeyNames), j.columns)
 }
 
 // rowMembers are the members that a row has besides its values.

@@ -12,16 +12,12 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/schema"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
 // NeedsRegistry reports whether the job reads or writes records that name their schemas.
-func (j *Job) NeedsRegistry() bool {
-	return slices.ContainsFunc(j.First().Inputs, func(in Input) bool { return in.NeedsRegistry() }) ||
-		slices.ContainsFunc(j.Emit.Sinks, func(s Sink) bool { return sinks.TraitsOf(s).NeedsRegistry })
-}
+func (j *Job) NeedsRegistry() bool { return j.bare().NeedsRegistry() }
 
 // Bundle returns a job file with the schema files that it names added under `schemas`, so that it means the same wherever it is read. Its lines
 // keep their numbers. read gets paths with slashes, from the job file's folder. Bundle reports nothing: Parse finds what is wrong or missing.

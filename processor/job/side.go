@@ -1,57 +1,22 @@
 package job
 
 import (
-	"iter"
-
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// SideOutputs are topics for what is not counted; an empty one drops the records after counting them.
-type SideOutputs struct {
-	Filtered, Late, Implausible, Invalid string
-}
-
-// asides are the outcomes that can have a side output. Their names are its field in the job file.
-var asides = []crdt.Outcome{crdt.Filtered, crdt.Late, crdt.Implausible, crdt.Invalid}
-
-// Of returns the topic for records of an outcome, "" for none.
-func (s *SideOutputs) Of(o crdt.Outcome) string {
-	if o == crdt.Counted {
-		return ""
-	}
-	return *s.field(o)
-}
-
-func (s *SideOutputs) field(o crdt.Outcome) *string {
-	switch o {
-	case crdt.Filtered:
-		return &s.Filtered
-	case crdt.Late:
-		return &s.Late
-	case crdt.Implausible:
-		return &s.Implausible
-	}
-	return &s.Invalid
-}
-
-// All yields the outcomes that have a side output, each with its topic.
-func (s *SideOutputs) All() iter.Seq2[crdt.Outcome, string] {
-	return func(yield func(crdt.Outcome, string) bool) {
-		for _, o := range asides {
-			if topic := s.Of(o); topic != "" && !yield(o, topic) {
-				return
-			}
-		}
-	}
-}
+// SideOutputs are topics for what is not counted.
+type SideOutputs = plan.SideOutputs
 
 func (p *parser) sideOutputs(n *yaml.Node) {
 	m := p.Fields(n, "side_outputs", "filtered", "late", "implausible", "invalid")
-	for _, o := range asides {
-		if s, what := m[o.String()], "side_outputs."+o.String(); s.Given() {
-			*p.job.SideOutputs.field(o) = p.writtenTopic(s.Value, p.Fields(s.Value, what, "topic"), what)
+	topic := func(name string) string {
+		s, what := m[name], "side_outputs."+name
+		if !s.Given() {
+			return ""
 		}
+		return p.writtenTopic(s.Value, p.Fields(s.Value, what, "topic"), what)
 	}
+	p.job.SideOutputs = SideOutputs{Filtered: topic("filtered"), Late: topic("late"), Implausible: topic("implausible"), Invalid: topic("invalid")}
 }

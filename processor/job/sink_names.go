@@ -58,7 +58,7 @@ func (p *parser) writtenTopic(n *yaml.Node, m map[string]strict.Pair, what strin
 func (j *Job) nameWarnings() (list []string) {
 	for _, s := range j.Emit.Sinks {
 		described := j.forSinks()
-		_, addressed := j.Plan().Address()
+		_, addressed := j.bare().Address()
 		described.Opaque = !addressed
 		for _, w := range sinks.NameWarnings(s, described) {
 			if !slices.Contains(list, w) {

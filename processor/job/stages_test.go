@@ -193,7 +193,7 @@ func TestEarlierStagesStartEarlyEnoughToFillTheFirstWindowOfTheLast(t *testing.T
 		{strings.Replace(intervalJoin, "[-5s, 1h]", "[0s, 4s]", 1), "[55000 59000]"},
 	} {
 		j := mustParse(t, c.file)
-		got := lists.Map(j.From(start).Plan().Stages, func(s plan.Stage) any {
+		got := lists.Map(j.From(start).Plan().Stages, func(s *plan.Stage) any {
 			if s.Start.Kind == plan.Earliest {
 				return "earliest"
 			}

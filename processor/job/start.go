@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -23,28 +22,6 @@ func (j *Job) From(start int64) *Job {
 		}
 	}
 	return from
-}
-
-// stageStart returns the start that the stage runs with. An earlier stage begins early enough to fill the next one's first window.
-func (j *Job) stageStart() plan.Start {
-	if j.from.Kind != plan.StartAt {
-		return plan.Start{}
-	}
-	if j.Last() == j {
-		return plan.Start{Kind: plan.StartAt, Time: plan.FirstWindow(j.Window, j.from.Time)}
-	}
-	next := j.chain[j.number+1]
-	start := next.stageStart()
-	switch {
-	case start.Kind != plan.StartAt:
-	case j.join().Reach() == 0 && (next.inherits || next.Window.Kind == keyspace.Global):
-		start.Time = plan.FirstWindow(j.Window, start.Time)
-	case j.Window.Kind == keyspace.Session: // one that ends after the start may have begun at any time
-		return plan.Start{}
-	default:
-		start.Time = j.Window.Start(j.Window.NextEnd(start.Time))
-	}
-	return start
 }
 
 const startExpected = "earliest, latest, or a time such as 2026-01-01T00:00:00Z"

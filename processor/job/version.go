@@ -52,8 +52,10 @@ func Released() []Pinned { return sortedPins(firstVersions) }
 func BuiltinsAt(format uint32) []Pinned { return sortedPins(versionsAt(max(format, 1))) }
 
 // Builtins returns a version of each built-in and decoder that the job uses, sorted by name.
-func (j *Job) Builtins() []Pinned {
-	used := j.Plan().Pins()
+func (j *Job) Builtins() []Pinned { return sortedPins(j.uses()) }
+
+func (j *Job) uses() map[string]uint16 {
+	used := j.bare().Pins()
 	for _, p := range j.SyntaxPins() {
 		used[p.Name] = p.Version
 	}
@@ -61,7 +63,7 @@ func (j *Job) Builtins() []Pinned {
 	for _, c := range corrected {
 		used[c.name] = j.versions.of(c.name)
 	}
-	return sortedPins(used)
+	return used
 }
 
 // Pins of how a file is written.

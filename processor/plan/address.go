@@ -20,7 +20,7 @@ type Address struct {
 func (p *Plan) Address() (a Address, ok bool) {
 	joined := false // since the last aggregates
 	for i := range p.Stages {
-		s := &p.Stages[i]
+		s := p.Stages[i]
 		switch body := s.Body.(type) {
 		case *Windows:
 			a = Address{Columns: s.Key}

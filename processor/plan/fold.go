@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 )
@@ -121,4 +122,25 @@ func (f *Fold) pin(p *pins, _ bool) {
 	for _, e := range f.Events {
 		p.takes(e.Takes)
 	}
+}
+
+// RefusalsOutlet names the outlet that tells side_outputs.invalid what a fold has refused.
+const RefusalsOutlet = "side_outputs.invalid"
+
+// FoldOutlets returns the names of all outlets of a job with a fold.
+func (p *Plan) FoldOutlets() []string {
+	if p.SideOutputs.Invalid == "" {
+		return p.Emit.Outlets()
+	}
+	return append(p.Emit.Outlets(), RefusalsOutlet)
+}
+
+// Refusals returns a plan whose rows say what this one's fold has refused, and whose sink is side_outputs.invalid.
+func (p *Plan) Refusals() *Plan {
+	f := *p.Fold
+	f.Gives = []Column{{Name: "source", Type: Text}, {Name: "offset", Type: Integer}, {Name: "timer", Type: Text}, {Name: "reason", Type: Text}}
+	other := p.clone()
+	other.First().Body = &f
+	other.Emit = Emit{Sinks: []sinks.Sink{sinks.KafkaSink{Topic: p.SideOutputs.Invalid}}}
+	return New(*other)
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -65,4 +66,26 @@ func (k Keys) ShardKeyOfUser(userKey []byte) []byte {
 		}
 	}
 	return userKey
+}
+
+// Decode returns the n values of an encoded key, fitted to their columns. The key may be that of a slot which keeps a record. It fails with
+// crdt.ErrKey.
+func (k Keys) Decode(key []byte, n int, columns []RowColumn) ([]crdt.Value, error) {
+	values := make([]crdt.Value, n)
+	var err error
+	for i := range values {
+		if values[i], key, err = crdt.CutKey(key); err != nil {
+			return nil, err
+		}
+	}
+	if len(key) > 0 && k == (Keys{}) {
+		return nil, crdt.ErrKey
+	}
+	Fit(values, columns)
+	return values, nil
+}
+
+// DecodeKey returns the values of an encoded key, in the order of Key.
+func (s *Stage) DecodeKey(key []byte) ([]crdt.Value, error) {
+	return s.Keys().Decode(key, len(s.Key), s.columns)
 }

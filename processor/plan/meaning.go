@@ -36,7 +36,7 @@ func (d *description) inPlace(name, format string, args ...any) {
 func (p *Plan) describe() description {
 	var d description
 	for i := range p.Stages {
-		d.stage(&p.Stages[i])
+		d.stage(p.Stages[i])
 		if p.Stages[i].Name == "" {
 			break // what follows the file's own stage is hidden, and says nothing new
 		}
@@ -52,8 +52,8 @@ func (p *Plan) describe() description {
 		} else {
 			d.inPlace("max_session", "%d", p.MaxSession)
 		}
-		d.inPlace("emit.from", "%t", p.EveryRegion)
-		d.inPlace("emit.unreachable", "%t %d", p.Partial, p.PartialAfter)
+		d.inPlace("emit.from", "%t", p.Emit.EveryRegion)
+		d.inPlace("emit.unreachable", "%t %d", p.Emit.Partial, p.Emit.PartialAfter)
 		d.inPlace("emit.sinks", "%s", p.describeOutputs(Rows))
 		d.inPlace("side_outputs", "%s", p.describeOutputs(SetAside))
 	}

@@ -66,3 +66,27 @@ func (p *Plan) describeOutputs(content Content) string {
 	}
 	return b.String()
 }
+
+func (p *Plan) outputs() (list []Output) {
+	for _, s := range p.Emit.Sinks {
+		list = append(list, Output{Content: Rows, Topic: sinks.TraitsOf(s).Topic, Sink: s})
+	}
+	for _, s := range p.Emit.Sinks {
+		if topic := sinks.TraitsOf(s).DeadLetters; topic != "" {
+			list = append(list, Output{Content: DeadLetters, Topic: topic, Sink: s})
+		}
+	}
+	if p.Pipe != nil {
+		list = append(list, Output{Content: Records, Topic: p.Pipe.To})
+	}
+	for outcome, topic := range p.SideOutputs.All() {
+		list = append(list, Output{Content: SetAside, Topic: topic, Outcome: outcome})
+	}
+	return list
+}
+
+// NeedsRegistry reports whether the job reads or writes records that name their schemas.
+func (p *Plan) NeedsRegistry() bool {
+	return slices.ContainsFunc(p.Sources(), func(in Input) bool { return in.NeedsRegistry() }) ||
+		slices.ContainsFunc(p.Emit.Sinks, func(s sinks.Sink) bool { return sinks.TraitsOf(s).NeedsRegistry })
+}

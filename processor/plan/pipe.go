@@ -53,3 +53,11 @@ func (b *Pipe) pin(p *pins, _ bool) {
 	p.use("pipe")
 	p.use("record") // a later file of the pipe may name $key and the like
 }
+
+// Kind returns "job" or "pipe".
+func (p *Plan) Kind() string {
+	if p.Pipe != nil {
+		return "pipe"
+	}
+	return "job"
+}

@@ -14,30 +14,37 @@ import (
 
 // Plan is a job between its file and the machine. It is immutable and safe for concurrent use. Durations are milliseconds.
 type Plan struct {
-	Stages  []Stage  // a chain: the first reads topics, and every other one the rows of the stage before it
-	Outputs []Output // of the last stage
+	Name   string
+	File   []byte   // as it was parsed
+	Stages []*Stage // a chain: the first reads topics, and every other one the rows of the stage before it
 
 	SQLNulls bool  // see expr.Checker
 	Start    Start // as the file says it
 
 	// How long shards keep cells, and how rows are sent. None of these changes a result, but MaxSession does if a stage reads sessions.
 	Retention, MaxSession int64
-	EveryRegion           bool // else the owner alone sends
-	Partial               bool // windows fire without unreachable regions, PartialAfter after they could have with them
-	PartialAfter          int64
+	Emit                  Emit
+	SideOutputs           SideOutputs
 
 	// Versions has the version of everything that the job may use, by name.
 	Versions map[string]uint16
+	Review   Review
+
+	// New sets the rest.
+	Outputs []Output
+	Fold    *Fold // the body of the only stage, or nil
+	Pipe    *Pipe // the same
 }
 
 // First returns the stage that reads the job's topics.
-func (p *Plan) First() *Stage { return &p.Stages[0] }
+func (p *Plan) First() *Stage { return p.Stages[0] }
 
 // Last returns the stage whose results are the job's.
-func (p *Plan) Last() *Stage { return &p.Stages[len(p.Stages)-1] }
+func (p *Plan) Last() *Stage { return p.Stages[len(p.Stages)-1] }
 
 // Stage takes the records of its inputs through their steps, and hands them to one body.
 type Stage struct {
+	Plan   *Plan    // that it is a part of
 	Name   string   // "" for the file's own stage, and for the hidden one that follows a last join
 	Number int      // its index in Plan.Stages
 	Inputs []Input  // a crdt.Source's Input is an index into it
@@ -53,6 +60,15 @@ type Stage struct {
 	Sorts bool
 	// ClosedBy is nil, or the windows of a later stage that count the records of this first one. These then say which records are late.
 	ClosedBy *keyspace.Window
+	// Total says that the stage is global and has no key, and that its row exists also without any slot.
+	Total bool
+
+	// What every kind of Body has.
+	Window   keyspace.Window
+	Trigger  Trigger
+	Lateness int64
+
+	prepared
 }
 
 // TellsEventsOf reports whether the stage's rows carry an event for each item of a column.

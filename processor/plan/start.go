@@ -80,3 +80,41 @@ func (s *Stage) FirstHorizon() int64 {
 		return w.Original().EndOfLast(s.Start.Time - 1)
 	}
 }
+
+// FirstWindow rounds a start up, to the beginning of the job's first window at or after t. Infinite times stay as they are.
+func (p *Plan) FirstWindow(t int64) int64 { return FirstWindow(p.Last().Window, t) }
+
+// From returns the plan with rows only in windows that begin at or after start, whatever its file says. Earlier events count as filtered.
+// With crdt.MinTime it takes all events. Its meaning stays that of the file.
+func (p *Plan) From(start int64) *Plan {
+	if start == crdt.MinTime && p.Last().Start.Kind == Earliest {
+		return p
+	}
+	from := p.clone()
+	for _, s := range from.Stages {
+		s.Start = Start{}
+		if start != crdt.MinTime {
+			s.Start = s.startFor(start)
+		}
+	}
+	return from
+}
+
+// startFor returns the stage's part in a job's start. An earlier stage begins early enough to fill the next one's first window.
+func (s *Stage) startFor(t int64) Start {
+	if s.IsLast() {
+		return Start{Kind: StartAt, Time: FirstWindow(s.Window, t)}
+	}
+	next := s.Plan.Stages[s.Number+1]
+	start := next.startFor(t)
+	switch {
+	case start.Kind != StartAt:
+	case s.Join().Reach() == 0 && (next.Inherits || next.Window.Kind == keyspace.Global):
+		start.Time = FirstWindow(s.Window, start.Time)
+	case s.Window.Kind == keyspace.Session: // one that ends after the start may have begun at any time
+		return Start{}
+	default:
+		start.Time = s.Window.Start(s.Window.NextEnd(start.Time))
+	}
+	return start
+}

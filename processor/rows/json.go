@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -16,10 +15,10 @@ type JSON struct {
 }
 
 // NewJSON returns what writes the rows of a stage.
-func NewJSON(s *plan.Stage) JSON {
-	label := func(name string) []byte { return append(crdt.AppendQuoted(nil, name), ':') }
+func NewJSON(s *plan.Stage) *JSON {
+	keys, values := s.Labels()
 	_, instant := s.Body.(*plan.Fold)
-	return JSON{lists.Map(s.Key, label), lists.Map(s.Body.Columns(), func(c plan.RowColumn) []byte { return label(c.Name) }), instant}
+	return &JSON{keys, values, instant}
 }
 
 // AppendRow appends r as one JSON object: its window, key, aggregates and derived values, and where asked for, its

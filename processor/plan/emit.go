@@ -1,0 +1,71 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+)
+
+// Emit says how rows leave a job.
+type Emit struct {
+	EveryRegion bool // else the owner alone
+	// Partial says that windows fire without unreachable regions, PartialAfter milliseconds after they could have fired
+	// with them; otherwise they wait.
+	Partial      bool
+	PartialAfter int64
+	Waits        bool // the file says so. If it says neither, the deployment chooses.
+	Sinks        []sinks.Sink
+}
+
+// Outlets returns the names of the job's outlets, sorted.
+func (e Emit) Outlets() []string {
+	names := lists.Map(e.Sinks, sinks.OutletOf)
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// SinksOf returns the sinks that an outlet writes to, in the order of the file.
+func (e Emit) SinksOf(outlet string) []sinks.Sink {
+	return slices.DeleteFunc(slices.Clone(e.Sinks), func(s sinks.Sink) bool { return sinks.OutletOf(s) != outlet })
+}
+
+// Every returns the least time between two batches of an outlet, in ms.
+func (e Emit) Every(outlet string) (every int64) {
+	for _, s := range e.Sinks {
+		if t := sinks.TraitsOf(s); t.MinInterval > every && sinks.OutletOf(s) == outlet {
+			every = t.MinInterval
+		}
+	}
+	return every
+}
+
+// Topics returns the topics that get the job's rows, in the order of the file.
+func (e Emit) Topics() (topics []string) {
+	for _, s := range e.Sinks {
+		if t := sinks.TraitsOf(s); t.Topic != "" {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
+}
+
+// TopicsByShard returns those of Topics that need a partition for each shard.
+func (e Emit) TopicsByShard() (topics []string) {
+	for _, s := range e.Sinks {
+		if t := sinks.TraitsOf(s); t.Topic != "" && t.Ordered {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
+}
+
+// DeadLetters returns the topics that get the rows that the job's sinks reject.
+func (e Emit) DeadLetters() (topics []string) {
+	for _, s := range e.Sinks {
+		if t := sinks.TraitsOf(s); t.DeadLetters != "" {
+			topics = append(topics, t.DeadLetters)
+		}
+	}
+	return topics
+}

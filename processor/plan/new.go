@@ -1,0 +1,103 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+// New completes a plan. It works out once what workers, shards and sinks ask for each batch or row.
+func New(p Plan) *Plan {
+	p.Stages = slices.Clone(p.Stages)
+	for i, s := range p.Stages {
+		p.Stages[i] = NewStage(*s)
+		p.Stages[i].Plan = &p
+	}
+	p.Fold, _ = p.First().Body.(*Fold)
+	p.Pipe, _ = p.First().Body.(*Pipe)
+	p.Outputs = p.outputs()
+	return &p
+}
+
+// clone returns a copy whose stages may be changed.
+func (p *Plan) clone() *Plan {
+	c := *p
+	c.Stages = lists.Map(p.Stages, func(s *Stage) *Stage {
+		stage := *s
+		stage.Plan = &c
+		return &stage
+	})
+	return &c
+}
+
+// Needs returns what the job asks of a deployment. Order, Prompt, Pairs and Versions differ by stage, and are those of the first.
+func (p *Plan) Needs() Needs { return p.First().Needs() }
+
+// Sources returns the inputs that read topics. A crdt.Source's Input is an index into them.
+func (p *Plan) Sources() []Input { return p.First().Inputs }
+
+// Staged reports whether the job has several stages.
+func (p *Plan) Staged() bool { return len(p.Stages) > 1 }
+
+// prepared is what NewStage works out.
+type prepared struct {
+	aggregation *Windows
+	schema      *crdt.Schema
+	columns     []RowColumn
+	labels      [][]byte
+}
+
+// NewStage completes a stage.
+func NewStage(s Stage) *Stage {
+	s.aggregation = &Windows{Window: s.Window, Trigger: s.Trigger, Lateness: s.Lateness}
+	s.schema = s.Cells().Schema
+	s.columns = s.KeyColumns()
+	s.labels = lists.Map(slices.Concat(s.columns, s.ValueColumns()), func(c RowColumn) []byte { return append(crdt.AppendQuoted(nil, c.Name), ':') })
+	switch body := s.Body.(type) {
+	case *Windows:
+		s.aggregation = body
+		s.columns = append(s.columns, body.AllColumns()...)
+	case *Select:
+		s.columns = append(s.columns, body.Gives...)
+	}
+	return &s
+}
+
+// Needs returns what the stage's body needs.
+func (s *Stage) Needs() Needs { return s.Body.Needs() }
+
+// IsLast reports whether the stage's rows are the job's.
+func (s *Stage) IsLast() bool { return s.Number == len(s.Plan.Stages)-1 }
+
+// Label names the stage for people.
+func (s *Stage) Label() string { return StageLabel(s.Name, s.IsLast()) }
+
+// Schema returns what the stage's cells hold. Callers must not change it.
+func (s *Stage) Schema() *crdt.Schema { return s.schema }
+
+// Aggregation returns the stage's aggregates, and what is computed of them. It is never nil: other bodies than Windows have no aggregates.
+func (s *Stage) Aggregation() *Windows { return s.aggregation }
+
+// Selection returns the stage's body if that is a Select, or nil.
+func (s *Stage) Selection() *Select {
+	body, _ := s.Body.(*Select)
+	return body
+}
+
+// Join returns the stage's join, or nil.
+func (s *Stage) Join() *Join {
+	if body := s.Selection(); body != nil {
+		return body.Join
+	}
+	return nil
+}
+
+// ValueColumns describes the values of the stage's rows.
+func (s *Stage) ValueColumns() []RowColumn { return s.Body.Columns() }
+
+// AllColumns describes the key, and then all aggregates and derived values, shown or not, or what is selected. Callers must not change it.
+func (s *Stage) AllColumns() []RowColumn { return s.columns }
+
+// Labels returns the names of the key's members and of the values as JSON, each with its colon.
+func (s *Stage) Labels() (key, values [][]byte) { return s.labels[:len(s.Key)], s.labels[len(s.Key):] }
