@@ -123,7 +123,7 @@ func compareProducers(ctx context.Context, address string, j *job.Job, n, rounds
 		return err
 	}
 	defer client.Close()
-	outlet, err := openTopic(ctx, client, emit.Spec{Deployment: region, Job: j, Epoch: 1, Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
+	outlet, err := openTopic(ctx, client, emit.Spec{Deployment: region, Stage: j.Stage(), Epoch: 1, Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
 	if err != nil {
 		return err
 	}

@@ -151,7 +151,7 @@ func (c outletComparison) run(ctx context.Context, rows, batches, rounds int) er
 	if err != nil {
 		return err
 	}
-	o, err := c.opener.Open(ctx, emit.Spec{Deployment: "bench", Region: "a", Job: j, Epoch: plainEpoch, Sinks: j.Emit.Sinks})
+	o, err := c.opener.Open(ctx, emit.Spec{Deployment: "bench", Region: "a", Stage: j.Stage(), Epoch: plainEpoch, Sinks: j.Emit.Sinks})
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func warmBroker(ctx context.Context, address string, j *job.Job, take time.Durat
 	var group errgroup.Group
 	for shard := range uint32(writers) {
 		group.Go(func() error {
-			o, err := openTopic(ctx, client, emit.Spec{Deployment: name, Job: j, Shard: shard, Epoch: 1, Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
+			o, err := openTopic(ctx, client, emit.Spec{Deployment: name, Stage: j.Stage(), Shard: shard, Epoch: 1, Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
 			if err != nil {
 				return err
 			}

@@ -315,7 +315,7 @@ func TestAnotherJobsRowsAreReadInAvroAndProtobufToo(t *testing.T) {
 	writer := parseJob(t, "{name: w, window: {tumbling: 1s}, sources: [{topic: e, format: json, time: ts, key: [zone], aggregates: {n: count()}}]}")
 	for name, format := range map[string]schema.Format{"avro": schema.Avro, "protobuf": schema.Protobuf} {
 		v := &versions{t: t, job: tableOf(t, "envelope: rows, format: "+name)}
-		w, err := encode.NewRows(writer, format)
+		w, err := encode.NewRows(writer.Stage(), format)
 		v.check(err)
 		v.schemas = numbered{w.Schema}
 		row := func(end, n int64, retracted bool) log.Record {

@@ -25,6 +25,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -253,7 +254,7 @@ func (c *cluster) apply(i int, file string) *watershedv1.ApplyJobResponse {
 type feed struct {
 	t      *testing.T
 	c      *cluster
-	job    *job.Job
+	job    *plan.Plan
 	id     crdt.GenerationID
 	source crdt.Source
 	at     map[keyspace.ShardID]crdt.Point
@@ -262,7 +263,7 @@ type feed struct {
 
 func (c *cluster) feed(id []byte, partition int32) *feed {
 	c.t.Helper()
-	j, err := job.Parse("toy", []byte(toyJob))
+	j, err := job.LoadJob("toy", []byte(toyJob))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -296,14 +297,14 @@ func (f *feed) send(node int, time int64, keys ...string) {
 		f.next = f.next.After(f.next.Offset, crdt.Hash{byte(f.next.Offset)}, max(f.next.Watermark, time), crdt.Counted)
 	}
 	for k, n := range counts {
-		cell := crdt.NewCell(f.job.Schema())
+		cell := crdt.NewCell(f.job.Last().Schema())
 		for range n {
 			cell.Touch(time)
 			cell.Add(0, crdt.Null(), crdt.Order{})
 			cell.Add(1, crdt.Int(2), crdt.Order{})
 		}
 		key := crdt.Text(k).AppendKey(nil)
-		end, _, _ := f.job.Window.Place(time, crdt.MinTime, 0)
+		end, _, _ := f.job.Last().Window.Place(time, crdt.MinTime, 0)
 		id := keyspace.ShardOf(key, f.c.config.Shards)
 		cells[id] = append(cells[id], crdt.Delta{Slot: crdt.Slot{Time: end, Key: key}, Cell: cell.AppendTo(nil)})
 	}

@@ -13,7 +13,7 @@ import (
 
 // Folds calls users' folds.
 type Folds interface {
-	fold.Functions
+	fold.Caller
 	fold.Court
 	// CheckFold returns why a job's fold can't be called, or nil.
 	CheckFold(ctx context.Context, f *job.Fold) error

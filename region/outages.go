@@ -61,8 +61,8 @@ func (n *Node) readLogs() ([]string, []log.Partition) {
 		if first.Paused(g) {
 			continue
 		}
-		for i := range g.Job.Inputs {
-			topics[g.Job.Inputs[i].Topic] = true
+		for i := range g.Plan.Sources() {
+			topics[g.Plan.Sources()[i].Topic] = true
 		}
 		for st := range g.Sources(n.o.Config.RegionID()) {
 			partitions[logwatch.PartitionOf(st.Source)] = true

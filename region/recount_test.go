@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/worker"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/datadir"
@@ -31,7 +32,7 @@ window: {tumbling: 1s}
 // memoryLog is partition 0 of the topic of fakeLogs, with its records.
 type memoryLog struct {
 	log.Cluster // nil: a recount calls no other methods
-	job         *job.Job
+	job         *plan.Plan
 
 	mu      sync.Mutex
 	start   int64
@@ -96,7 +97,7 @@ type handWorker struct {
 
 func newHandWorker(c *cluster, m *memoryLog) *handWorker {
 	w := &handWorker{feed: c.feed(c.apply(0, recountedJob).GetJob().GetGeneration(), 0), log: m}
-	w.cells = processor.NewFeed(m.job.Plan().First(), w.id, w.source.Region, 2)
+	w.cells = processor.NewFeed(m.job.First(), w.id, w.source.Region, 2)
 	_, err := w.cells.Add(w.source, decode.Layout{}, []crdt.Point{w.next, w.next})
 	if err == nil {
 		w.reader, err = w.cells.Reader(w.source)
@@ -131,7 +132,7 @@ func (w *handWorker) flush(id keyspace.ShardID, mistakes ...func(*crdt.Advance))
 
 // recounted starts two regions, of which the first has a log. It returns a key for each shard.
 func recounted(t *testing.T) (a, b *cluster, w *handWorker, keys [2]string) {
-	j, err := job.Parse("toy", []byte(recountedJob))
+	j, err := job.LoadJob("toy", []byte(recountedJob))
 	if err != nil {
 		t.Fatal(err)
 	}

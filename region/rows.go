@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/internal/sharing"
@@ -73,7 +74,7 @@ func (s taggingOpener) complete(spec *emit.Spec) error {
 		began, _ := r.Tag(sink.Began) // its entry precedes that of id
 		spec.Began, spec.BeganTag = sink.Began, began.Suffix()
 	}
-	spec.Sharers = func() []*job.Job {
+	spec.Sharers = func() []*plan.Stage {
 		st := s.n.env.Router.State(0)
 		return sharing.In(st, st.Registry().LineageOf(registry.Entry{Generation: id})).Sharers(id, outlet)
 	}

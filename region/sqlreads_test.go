@@ -106,7 +106,7 @@ func TestSQLNarrowingKeepsEveryRowOfEveryKindOfWindow(t *testing.T) {
 		name, _, _ := strings.Cut(window, ":")
 		file := strings.NewReplacer("toy", name+"-toy", "tumbling: 1s", window).Replace(toyJob)
 		f := c.feed(c.apply(0, file).GetJob().GetGeneration(), 0)
-		j, err := job.Parse(name, []byte(file))
+		j, err := job.LoadJob(name, []byte(file))
 		if err != nil {
 			t.Fatal(err)
 		}

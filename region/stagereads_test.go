@@ -39,13 +39,13 @@ func histograms(t *testing.T, regions ...string) (cs []*cluster, ws []*handWorke
 
 // byHand is histograms for any job of the topic events.
 func byHand(t *testing.T, file string, regions ...string) (cs []*cluster, ws []*handWorker) {
-	j, err := job.Parse("toy", []byte(file))
+	j, err := job.LoadJob("toy", []byte(file))
 	if err != nil {
 		t.Fatal(err)
 	}
 	logs := map[string]*memoryLog{}
 	for _, region := range regions {
-		logs[region] = &memoryLog{job: j.First(), start: 5}
+		logs[region] = &memoryLog{job: j, start: 5}
 	}
 	cs = newClustersWith(t, 1, 2, func(o *Options) { o.Parts.Reread = logs[o.Config.Region] }, regions...)
 	for _, c := range cs {
@@ -54,7 +54,7 @@ func byHand(t *testing.T, file string, regions ...string) (cs []*cluster, ws []*
 	id := cs[0].apply(0, file).GetJob().GetGeneration()
 	for i, c := range cs {
 		w := &handWorker{feed: c.feed(id, 0), log: logs[regions[i]]}
-		w.cells = processor.NewFeed(j.Plan().First(), w.id, w.source.Region, 2)
+		w.cells = processor.NewFeed(j.First(), w.id, w.source.Region, 2)
 		if _, err = w.cells.Add(w.source, decode.Layout{}, []crdt.Point{w.next, w.next}); err == nil {
 			w.reader, err = w.cells.Reader(w.source)
 		}

@@ -31,7 +31,7 @@ type twins struct {
 // newTwins gives the keys a to d rows in the windows that end at 1000, 2000 and 3000. The second generation has a file of its own.
 func newTwins(c *cluster, file string) *twins {
 	c.t.Helper()
-	j, err := job.Parse("toy", []byte(file))
+	j, err := job.LoadJob("toy", []byte(file))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func newTwins(c *cluster, file string) *twins {
 	second := (&twins{cluster: c}).swap(0, func(l *registry.Lineage) registry.Command {
 		l.Generations = append(l.Generations[:1], registry.Generation{Number: 2, Name: "toy-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
 		begin := &registry.JobBegin{Lineage: *l}
-		begin.JobApply = registry.JobApply{Name: "toy-v2", File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
+		begin.JobApply = registry.JobApply{Name: "toy-v2", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 		return begin
 	}).At
 	w := &twins{c, [2]*feed{c.feed(first, 0), c.feed(first, 1)}, [2]*feed{c.feed(second[:], 0), c.feed(second[:], 1)}}

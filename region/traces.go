@@ -54,7 +54,7 @@ func (n *Node) traceBatch(id keyspace.ShardID) func(emission.Batch) {
 	}
 	return func(b emission.Batch) {
 		sent := trace.Batch{
-			Generation: b.Generation.ID, Shard: uint32(id), Index: b.Index, End: b.End, Rows: b.Rows, Of: len(b.Generation.Job.Emit.Sinks), Began: b.Began,
+			Generation: b.Generation.ID, Shard: uint32(id), Index: b.Index, End: b.End, Rows: b.Rows, Of: len(b.Generation.Plan.Emit.Sinks), Began: b.Began,
 		}
 		for _, s := range b.Sinks {
 			sent.Sinks = append(sent.Sinks, s.Kind()+" "+s.Target())

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/remote"
 )
@@ -35,7 +36,7 @@ func resultOf(ctx context.Context, r *bounded.Run, j *job.Job, started remote.Se
 	if j.Needs().Queries {
 		return runResult{rows: func(emit func(*job.Row) error) error { return r.RowsContext(ctx, emit) }}, nil
 	}
-	folded, err := r.Fold(ctx, started)
+	folded, err := r.Fold(ctx, fold.ForJobs{Caller: started})
 	if err != nil {
 		return runResult{}, err
 	}

@@ -130,3 +130,6 @@ func protobufJSONName(name string) string {
 	}
 	return strings.Join(words, "")
 }
+
+// OfSideOutput returns the sink that writes rows to the topic of a side output.
+func OfSideOutput(topic string) Sink { return KafkaSink{Topic: topic} }

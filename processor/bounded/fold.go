@@ -48,7 +48,7 @@ func (r *Run) Fold(ctx context.Context, functions fold.Functions) (*Folded, erro
 func (r *Run) fold(ctx context.Context, functions fold.Functions) (*Folded, error) {
 	j := r.cfg.Job
 	out := &Folded{job: j, rows: spill.New(r.budget.limits), Refused: LeftOut{Outcome: crdt.Invalid.String()}}
-	folder, held := &fold.Folder{Job: j, Functions: functions, Warn: out.warn, MaxBytes: int(r.budget.heap / 4)}, make(map[string]fold.Held)
+	folder, held := &fold.Folder{Job: j.Plan(), Functions: fold.Bind(functions, j), Warn: out.warn, MaxBytes: int(r.budget.heap / 4)}, make(map[string]fold.Held)
 	all := r.progress()
 	step := &fold.Step{From: fold.Start(), To: all}
 	cut := func(end int64) error {

@@ -20,12 +20,13 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Spec says what an outlet writes, and where to.
 type Spec struct {
 	Deployment, Region string
-	Job                *job.Job
+	Stage              *plan.Stage // the last one of the job
 	Generation         crdt.GenerationID
 	// Tag distinguishes the generation from that of another deployment of the same name: a dash and random digits. The
 	// oldest jobs have none.
@@ -35,7 +36,7 @@ type Spec struct {
 	Began    crdt.GenerationID
 	BeganTag string
 	// Sharers, if set, returns the job's other generations that write to the sink now. They come and go while the outlet is open.
-	Sharers func() []*job.Job
+	Sharers func() []*plan.Stage
 	Shard   uint32
 	Shards  int // of the deployment; only rows of a later stage name it
 	// Epoch is the one that rows are sent under. With 0 the outlet writes nothing: it only ends the region's earlier outlet and reads
@@ -111,7 +112,7 @@ type Reader interface {
 // Sent is a version of a row that a sink holds.
 type Sent struct {
 	Start, End      int64
-	Key             []byte // as job.Job.AppendKey writes it; valid during the call
+	Key             []byte // as rows.JSON.AppendKey writes it; valid during the call
 	Epoch, Revision uint64
 	Final           bool // complete or retracted
 }

@@ -25,7 +25,7 @@ func NewRejects(logger hclog.Logger) *Rejects {
 // Warn logs, at most once a minute, why an outlet can't tell which rows its target can't take.
 func (r *Rejects) Warn(spec Spec, why string) {
 	if r.logged.Due(why) {
-		r.logger.Warn("a sink may lose rows", "job", spec.Job.Name, "reason", why)
+		r.logger.Warn("a sink may lose rows", "job", spec.Stage.Plan.Name, "reason", why)
 	}
 }
 
@@ -34,8 +34,8 @@ func (r *Rejects) Add(spec Spec, rows int, where, why string) {
 	if rows == 0 {
 		return
 	}
-	r.WithLabelValues(spec.Job.Name, spec.Sinks[0].Kind()).Add(float64(rows))
+	r.WithLabelValues(spec.Stage.Plan.Name, spec.Sinks[0].Kind()).Add(float64(rows))
 	if r.logged.Due("") {
-		r.logger.Warn("a sink can't take some rows; they are put aside", "job", spec.Job.Name, "rows", rows, "in", where, "reason", why)
+		r.logger.Warn("a sink can't take some rows; they are put aside", "job", spec.Stage.Plan.Name, "rows", rows, "in", where, "reason", why)
 	}
 }

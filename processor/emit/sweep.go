@@ -7,14 +7,15 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Staged reports whether the rows are those of a later stage. They then name their shard, and sweeps come among them.
-func (s Spec) Staged() bool { return s.Job.First() != s.Job }
+func (s Spec) Staged() bool { return s.Stage.Plan.Revises() }
 
 // Selects reports whether the rows are those of a select, whose key ends with the member row.
 func (s Spec) Selects() bool {
-	keys := s.Job.Stage().Keys()
+	keys := s.Stage.Keys()
 	return keys.Named && !keys.Grouped
 }
 
@@ -25,11 +26,11 @@ func (s Spec) ShardName() string {
 
 // NewSweep returns the sweep that voids a shard's rows of lower rank whose windows end in (after, upTo]. It is the retraction of an empty
 // window, with a key of nulls. A global window ends with the year 9999.
-func NewSweep(j *job.Job, after, upTo int64, revision uint64) job.Row {
+func NewSweep(stage *plan.Stage, after, upTo int64, revision uint64) job.Row {
 	window := job.Row{Start: after, End: upTo}
 	from, to := window.Bounds()
 	sweep := job.Row{Start: to.UnixMilli(), End: to.UnixMilli(), Sweep: from.UnixMilli(), Revision: revision, Hidden: true}
-	for range j.KeyNames {
+	for range stage.Key {
 		sweep.Key, sweep.KeyValues = crdt.Null().AppendKey(sweep.Key), append(sweep.KeyValues, crdt.Null())
 	}
 	return sweep
@@ -59,7 +60,9 @@ func (s *Spec) AppendShard(b []byte, row *job.Row) []byte {
 
 // NeedsOwnTarget reports whether no other region may write these rows to the same target. Regions number the revisions of a later stage
 // differently, so only an epoch could rank the rows of two.
-func (s Spec) NeedsOwnTarget() bool { return s.Epoch != 0 && s.Job.Emit.EveryRegion && s.Staged() }
+func (s Spec) NeedsOwnTarget() bool {
+	return s.Epoch != 0 && s.Stage.Plan.Emit.EveryRegion && s.Staged()
+}
 
 // TargetTaken returns the error of an outlet that NeedsOwnTarget, and finds another region there.
 func TargetTaken(region string) error {

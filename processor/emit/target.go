@@ -8,6 +8,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Checker is an Opener that can tell, without calling anybody, that this node can't write to a sink.
@@ -35,7 +37,7 @@ const Correction = sinks.Correction
 func (s Spec) Shared() bool { return s.Began != crdt.GenerationID{} || len(s.Others()) > 0 }
 
 // Others returns what Sharers does, or nothing.
-func (s Spec) Others() []*job.Job {
+func (s Spec) Others() []*plan.Stage {
 	if s.Sharers == nil {
 		return nil
 	}
@@ -59,7 +61,7 @@ func (s Spec) GenerationName() string {
 
 // AppendRanked appends the JSON of a row or its retraction, with epoch and generation as its last members.
 func (s Spec) AppendRanked(b []byte, row *job.Row) []byte {
-	if b = s.Job.AppendSent(b, row); s.Staged() {
+	if b = rows.NewJSON(s.Stage).AppendSent(b, row); s.Staged() {
 		b = s.AppendShard(b, row)
 	}
 	return s.AppendRank(b[:len(b)-1])
@@ -71,4 +73,23 @@ func (s Spec) AppendRank(b []byte) []byte {
 	id, tag := s.Named()
 	b = hex.AppendEncode(append(b, `,"generation":"`...), id[:])
 	return append(append(b, tag...), `"}`...)
+}
+
+// AppendKey appends a row's key as a JSON object.
+func (s Spec) AppendKey(b []byte, key []crdt.Value) []byte {
+	return rows.NewJSON(s.Stage).AppendKey(b, key)
+}
+
+// Printer writes the rows of a stage as JSON, for sinks that print many in turn.
+type Printer struct {
+	json    rows.JSON
+	printer rows.Printer
+}
+
+// Printer returns one for the outlet's rows.
+func (s Spec) Printer() Printer { return Printer{json: *rows.NewJSON(s.Stage)} }
+
+// Append is rows.Printer.Append.
+func (p *Printer) Append(b []byte, r *job.Row) (_, row, key []byte) {
+	return p.printer.Append(&p.json, b, r)
 }

@@ -30,7 +30,7 @@ func TestStandardLibrariesReadDecimalsListsAndTimes(t *testing.T) {
 			`{"key":{"id":{"text_value":"123456789012345678901234567891"}},"total":{"value":"/38=","precision":3,"scale":2},"pair":"[\"a\",0.30]",
 			"seen":"1969-12-31T23:59:59.999Z","sum":{"float_value":0.3},"any":{"int_value":"7"}}`},
 	} {
-		r, err := NewRows(j, format)
+		r, err := NewRows(j.Stage(), format)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +54,7 @@ func TestAJobReadsTheDecimalsOfRowsBackExactly(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, format := range []schema.Format{schema.Avro, schema.Protobuf} {
-		r, err := NewRows(j, format)
+		r, err := NewRows(j.Stage(), format)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Rows writes the rows of a job with a schema that it derives from the job's columns. It is immutable and safe for
@@ -38,8 +39,8 @@ var branches = map[job.RowType][]schema.Kind{
 var anyKinds = []schema.Kind{schema.Bool, schema.Long, schema.Double, schema.String}
 
 // NewRows returns the writer of a job's rows.
-func NewRows(j *job.Job, format schema.Format) (*Rows, error) {
-	r := &Rows{keys: j.KeyColumns(), values: j.ValueColumns(), staged: j.First() != j}
+func NewRows(stage *plan.Stage, format schema.Format) (*Rows, error) {
+	r := &Rows{keys: stage.KeyColumns(), values: stage.ValueColumns(), staged: stage.Plan.Revises()}
 	text := r.avroSchema()
 	if format == schema.Protobuf {
 		text = r.protobufSchema()

@@ -60,7 +60,7 @@ sources: [{topic: t, format: json, time: t, key: [user.id, 2nd], aggregates: {n:
 			`{"key":{"user_id":{"text_value":"é"}},"n":"0","total":{"float_value":18446744073709551616},"busy":true}`,
 			`{"window_start":"1970-01-01T00:00:00Z","window_end":"1970-01-01T00:00:01Z","key":{"user_id":{"text_value":"é"}},"revision":"3","retracted":true}`},
 	} {
-		r, err := NewRows(j, format)
+		r, err := NewRows(j.Stage(), format)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +91,7 @@ stages: {a: {window: {tumbling: 1s}, sources: [{topic: t, format: json, time: t,
 			`{"window_start":"1970-01-01T00:00:00Z","window_end":"1970-01-01T00:00:01Z","key":{},"m":"2","revision":"5","shard":"3/8"}`,
 			`{"window_start":"1970-01-01T00:00:02Z","window_end":"1970-01-01T00:00:02Z","key":{},"revision":"6","retracted":true,"shard":"3/8","sweep":"1970-01-01T00:00:01Z"}`},
 	} {
-		r, err := NewRows(j, format)
+		r, err := NewRows(j.Stage(), format)
 		if err != nil {
 			t.Fatal(err)
 		}

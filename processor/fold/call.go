@@ -9,14 +9,14 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Functions calls users' folds.
-type Functions interface {
-	// Fold returns a fold's replies for the first parts, at least one. It fails with ErrNoAnswer if the same call, or a
+// Caller calls users' folds.
+type Caller interface {
+	// CallFold returns a fold's replies for the first parts, at least one. It fails with ErrNoAnswer if the same call, or a
 	// smaller one, may still succeed. It is safe for concurrent use.
-	Fold(ctx context.Context, j *job.Job, parts []Part) ([]Reply, error)
+	CallFold(ctx context.Context, j *plan.Plan, parts []Part) ([]Reply, error)
 }
 
 // ErrNoAnswer says that the processor exited, hung or returned garbage. It implies nothing about the events.

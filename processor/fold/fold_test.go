@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const (
@@ -26,9 +27,9 @@ const (
 	forgetAfter = 2500
 )
 
-func testJob(t *testing.T) *job.Job {
+func testJob(t *testing.T) *plan.Plan {
 	t.Helper()
-	j, err := job.Parse("job.yaml", fmt.Appendf(nil, `
+	j, err := job.LoadJob("job.yaml", fmt.Appendf(nil, `
 name: sums
 sources:
   - {topic: in, format: json, time: {field: ts, unit: ms}, out_of_orderness: %dms, key: [k], takes: {n: int}}
@@ -93,7 +94,7 @@ type sdk struct {
 	taken  int
 }
 
-func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []fold.Reply, err error) {
+func (s *sdk) CallFold(_ context.Context, j *plan.Plan, parts []fold.Part) (replies []fold.Reply, err error) {
 	s.lost = !s.lost && s.rng.IntN(10) == 0
 	if s.lost {
 		return nil, fold.ErrNoAnswer
@@ -146,9 +147,9 @@ func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []
 }
 
 // Try implements fold.Court.
-func (s *sdk) Try(ctx context.Context, j *job.Job, c fold.Case) (replies []fold.Reply, err error) {
+func (s *sdk) Try(ctx context.Context, j *plan.Plan, c fold.Case) (replies []fold.Reply, err error) {
 	for range 2 { // it never loses two calls in a row
-		if replies, err = s.Fold(ctx, j, []fold.Part{c.Suspect}); err == nil {
+		if replies, err = s.CallFold(ctx, j, []fold.Part{c.Suspect}); err == nil {
 			return replies, nil
 		}
 	}
@@ -205,7 +206,7 @@ func byHand(all []record, end int64) (rows []string) {
 // shard takes records through the real operator, and folds in steps.
 type shard struct {
 	t         *testing.T
-	job       *job.Job
+	job       *plan.Plan
 	sdk       *sdk
 	operators []*processor.Operator
 	slots     []crdt.Delta
@@ -219,7 +220,7 @@ func newShard(t *testing.T, rng *rand.Rand) *shard {
 	s := &shard{t: t, job: testJob(t), sdk: &sdk{rng: rng}, done: fold.Start(), held: map[string][]byte{}}
 	for p := range int32(3) {
 		source := crdt.Source{Region: "here", Topic: "in", Partition: p}
-		o, err := processor.NewOperator(s.job.Plan().First(), source, decode.Layout{}, crdt.FirstPoint(source, 0))
+		o, err := processor.NewOperator(s.job.First(), source, decode.Layout{}, crdt.FirstPoint(source, 0))
 		s.check(err)
 		s.operators = append(s.operators, o)
 	}
@@ -234,7 +235,7 @@ func (s *shard) check(err error) {
 }
 
 func (s *shard) take(records ...record) {
-	b := processor.NewBatch(s.job.Schema())
+	b := processor.NewBatch(s.job.First().Schema())
 	for _, r := range records {
 		o := s.operators[r.partition]
 		d, err := o.Judge(&log.Record{Offset: r.offset, Timestamp: log.NoTimestamp, Value: fmt.Appendf(nil, `{"ts":%d,"k":%q,"n":%d}`, r.time, r.key, r.n)})
@@ -287,7 +288,7 @@ func (s *shard) step(end int64) error {
 		}
 		s.refusals = append(s.refusals, w.Refusals...)
 		for _, row := range w.Rows {
-			r, err := row.Open(s.job)
+			r, err := row.Decode(s.job)
 			s.check(err)
 			s.rows = append(s.rows, fmt.Sprint(r.KeyValues[0].Text(), " ", r.End, r.Values[0].Int(), " ", r.Values[1].Text()))
 		}
@@ -395,7 +396,9 @@ func TestOnlyWhatEndsTheProcessorIsPassedOver(t *testing.T) {
 
 type fixed []fold.Reply
 
-func (f fixed) Fold(context.Context, *job.Job, []fold.Part) ([]fold.Reply, error) { return f, nil }
+func (f fixed) CallFold(context.Context, *plan.Plan, []fold.Part) ([]fold.Reply, error) {
+	return f, nil
+}
 
 func TestRubbishIsNoAnswer(t *testing.T) {
 	for name, replies := range map[string]fixed{
@@ -421,7 +424,7 @@ func TestRubbishIsNoAnswer(t *testing.T) {
 }
 
 // foldOne folds an event at the time 100, with a fixed reply.
-func foldOne(j *job.Job, reply fold.Reply, end int64) (warnings []string, err error) {
+func foldOne(j *plan.Plan, reply fold.Reply, end int64) (warnings []string, err error) {
 	w := &fold.Work{Key: crdt.Text("k").AppendKey(nil), Events: []crdt.Event{{Order: crdt.Order{Time: 100, Source: &crdt.Source{}}, Place: 100}}}
 	f := &fold.Folder{Job: j, Functions: fixed{reply}, Warn: func(w string) { warnings = append(warnings, w) }}
 	err = f.Fold(context.Background(), []*fold.Work{w}, end)
@@ -438,7 +441,7 @@ func TestATimerBeyondForgetAfterIsWarnedOf(t *testing.T) {
 }
 
 func TestAJobOfTheFirstVersionHasNoOverdueTimers(t *testing.T) {
-	j, err := job.ParsePinned("job.yaml", testJob(t).File, job.BuiltinsAt(6))
+	j, err := job.Load("job.yaml", testJob(t).File, job.BuiltinsAt(6))
 	if err != nil || j.Fold.Past != 0 || testJob(t).Fold.Past != forgetAfter {
 		t.Fatalf("%+v, %v", j.Fold, err)
 	}

@@ -6,7 +6,8 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -33,8 +34,8 @@ type Work struct {
 
 // Folder calls the fold of a job.
 type Folder struct {
-	Job       *job.Job
-	Functions Functions
+	Job       *plan.Plan
+	Functions Caller
 	// Court, if set, puts an unanswered event on trial; the event is refused if it is proved to crash the processor.
 	// Without a Court, Fold fails at that event.
 	Court Court
@@ -141,7 +142,7 @@ func (s *search) narrow(key *Work, first *Part, events int) {
 
 // ask makes one call, and checks its answer.
 func (f *Folder) ask(ctx context.Context, parts []Part) ([]Reply, error) {
-	replies, err := f.Functions.Fold(ctx, f.Job, parts)
+	replies, err := f.Functions.CallFold(ctx, f.Job, parts)
 	if err == nil {
 		err = f.checkReplies(parts, replies)
 	}
@@ -228,8 +229,8 @@ func (w *Work) take(r *Reply) (size int) {
 
 // show describes a part of at most one event, for messages.
 func (f *Folder) show(p *Part) string {
-	values, _ := f.Job.DecodeKey(p.Key) // the call has decoded it before
-	key := f.Job.AppendKey(nil, values)
+	values, _ := f.Job.First().DecodeKey(p.Key) // the call has decoded it before
+	key := rows.NewJSON(f.Job.First()).AppendKey(nil, values)
 	if len(p.Events) == 0 {
 		return fmt.Sprintf("the timer %q of the key %.200s", p.Timers[0].Name, key)
 	}

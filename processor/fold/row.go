@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Row is a row that a fold produced. Key, Time and Number identify it.
@@ -18,7 +19,7 @@ type Row struct {
 	Time   int64  // the place of the event that produced it, or the time of the timer
 	Number uint32 // among the key's rows of that time, from 0
 	Values []byte // by crdt.AppendValues
-	// Refusal says that the fold did not produce the row: it reports an error, and is a row of job.Job.Refusals.
+	// Refusal says that the fold did not produce the row: it reports an error, and is a row of plan.Plan.Refusals.
 	Refusal bool
 }
 
@@ -60,14 +61,18 @@ func (w *Work) RefusalRows() []Row {
 	return rows
 }
 
-// Open returns the row as a job prints and sends it.
-func (r *Row) Open(j *job.Job) (job.Row, error) {
-	key, err := j.DecodeKey(r.Key)
+// Decode returns the row as a job prints and sends it.
+func (r *Row) Decode(j *plan.Plan) (job.Row, error) {
+	return r.decode(j.Fold, j.Last().DecodeKey)
+}
+
+func (r *Row) decode(f *plan.Fold, decodeKey func([]byte) ([]crdt.Value, error)) (job.Row, error) {
+	key, err := decodeKey(r.Key)
 	if err != nil {
 		return job.Row{}, fmt.Errorf("row of a fold: %w", err)
 	}
-	values, err := crdt.DecodeValues(append(make([]crdt.Value, 0, 1+len(j.Fold.Gives)), crdt.Int(int64(r.Number))), r.Values)
-	if err == nil && len(values) != 1+len(j.Fold.Gives) {
+	values, err := crdt.DecodeValues(append(make([]crdt.Value, 0, 1+len(f.Gives)), crdt.Int(int64(r.Number))), r.Values)
+	if err == nil && len(values) != 1+len(f.Gives) {
 		err = fmt.Errorf("%w: %d values", crdt.ErrEncoding, len(values)-1)
 	}
 	if err != nil {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Court finds out whether an event is what crashes a processor.
 type Court interface {
 	// Try asks fresh processes about a witness and then about the suspect, and returns the reply to the suspect if one
 	// comes. It fails with ErrProved if the suspect crashes all of them.
-	Try(ctx context.Context, j *job.Job, c Case) ([]Reply, error)
+	Try(ctx context.Context, j *plan.Plan, c Case) ([]Reply, error)
 }
 
 // Case is an event, or the timers of one key and time, that got no answer when sent alone.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestACopyHasEveryByteAndItsPointNamesNoRecord(t *testing.T) {
-	j, err := job.ParsePipe(job.CopyingPipe(&job.Input{CopyOf: "Shop." + strings.Repeat("x", 200), Topic: "007"}))
+	j, err := job.LoadPipe(job.CopyingPipe(&job.Input{CopyOf: "Shop." + strings.Repeat("x", 200), Topic: "007"}))
 	if err != nil {
 		t.Fatal(err)
 	}

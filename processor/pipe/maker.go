@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -31,7 +32,7 @@ type Maker struct {
 	// Invalid, if set, is called with the last invalid record of each poll that has one.
 	Invalid func(offset int64, reason string)
 
-	job    *job.Job
+	job    *plan.Plan
 	input  *job.Input
 	source crdt.Source
 	filter *processor.Filter
@@ -60,11 +61,11 @@ type decision struct {
 }
 
 // NewMaker returns the Maker of a source.
-func NewMaker(j *job.Job, source crdt.Source) (*Maker, error) {
+func NewMaker(j *plan.Plan, source crdt.Source) (*Maker, error) {
 	if j.Pipe.Copies {
 		return &Maker{job: j, source: source}, nil
 	}
-	in := &j.Inputs[0]
+	in := &j.Sources()[0]
 	filter, err := processor.NewFilter(in, source)
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", in.Topic, err)
@@ -80,7 +81,7 @@ func NewMaker(j *job.Job, source crdt.Source) (*Maker, error) {
 }
 
 // Calls reports whether the pipe has a function.
-func (m *Maker) Calls() bool { return m.job.Inputs[0].Process != nil }
+func (m *Maker) Calls() bool { return m.job.Sources()[0].Process != nil }
 
 // ID returns the id of a source's record: region/topic/incarnation/partition/offset. It is the same whenever the record is read.
 func ID(s crdt.Source, offset int64) string {

@@ -17,7 +17,7 @@ var source = crdt.Source{Region: "east", Topic: "in", Partition: 3}
 // and refuses a negative n.
 func made(t *testing.T, from, keep string, values ...string) (string, crdt.Counts) {
 	t.Helper()
-	j, err := job.ParsePipe("p.yaml", fmt.Appendf(nil, `name: p
+	j, err := job.LoadPipe("p.yaml", fmt.Appendf(nil, `name: p
 from: {topic: in, %s}
 process: {call: a.b, version: 1, takes: {$id: text, n: int}, gives: {id: text}}
 keep: %s

@@ -14,7 +14,7 @@ import (
 
 func selecting(t testing.TB, from, values string) *Maker {
 	t.Helper()
-	j, err := job.ParsePipe("p.yaml", fmt.Appendf(nil, "{name: p, from: {topic: in, %s}, select: {%s}, to: {topic: out}, side_outputs: {invalid: {topic: bad}}}",
+	j, err := job.LoadPipe("p.yaml", fmt.Appendf(nil, "{name: p, from: {topic: in, %s}, select: {%s}, to: {topic: out}, side_outputs: {invalid: {topic: bad}}}",
 		from, values))
 	if err != nil {
 		t.Fatal(err)

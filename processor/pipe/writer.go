@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // ErrCursorLost says that Kafka does not know how far a source was written: it has no cursor, or its cursor has gone back.
@@ -36,7 +36,7 @@ type Start struct {
 
 // Open fences earlier Writers of a transactional id and returns a new one. It fails if the pipe's topics can't accept the
 // source's messages, so that the function is not called in vain.
-func Open(ctx context.Context, cluster log.Cluster, id string, j *job.Job, s Start, logger hclog.Logger) (*Writer, error) {
+func Open(ctx context.Context, cluster log.Cluster, id string, j *plan.Plan, s Start, logger hclog.Logger) (*Writer, error) {
 	if err := checkTopics(ctx, cluster, j, s.Source.Partition); err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func Open(ctx context.Context, cluster log.Cluster, id string, j *job.Job, s Sta
 	return w, nil
 }
 
-func checkTopics(ctx context.Context, cluster log.Cluster, j *job.Job, partition int32) error {
+func checkTopics(ctx context.Context, cluster log.Cluster, j *plan.Plan, partition int32) error {
 	names := []string{j.Pipe.To}
 	if j.SideOutputs.Invalid != "" {
 		names = append(names, j.SideOutputs.Invalid)
@@ -77,7 +77,7 @@ func checkTopics(ctx context.Context, cluster log.Cluster, j *job.Job, partition
 		case t.ReadOnly:
 			return fmt.Errorf("this region may not write to topic %s", name)
 		case name == j.Pipe.To && t.Partitions <= partition:
-			return fmt.Errorf("topic %s has no partition %d: give it as many partitions as %s has", name, partition, j.Inputs[0].Topic)
+			return fmt.Errorf("topic %s has no partition %d: give it as many partitions as %s has", name, partition, j.Sources()[0].Topic)
 		}
 	}
 	return nil

@@ -141,6 +141,6 @@ func (p *Plan) Refusals() *Plan {
 	f.Gives = []Column{{Name: "source", Type: Text}, {Name: "offset", Type: Integer}, {Name: "timer", Type: Text}, {Name: "reason", Type: Text}}
 	other := p.clone()
 	other.First().Body = &f
-	other.Emit = Emit{Sinks: []sinks.Sink{sinks.KafkaSink{Topic: p.SideOutputs.Invalid}}}
+	other.Emit = Emit{Sinks: []sinks.Sink{sinks.OfSideOutput(p.SideOutputs.Invalid)}}
 	return New(*other)
 }

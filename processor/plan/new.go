@@ -37,8 +37,8 @@ func (p *Plan) Needs() Needs { return p.First().Needs() }
 // Sources returns the inputs that read topics. A crdt.Source's Input is an index into them.
 func (p *Plan) Sources() []Input { return p.First().Inputs }
 
-// Staged reports whether the job has several stages.
-func (p *Plan) Staged() bool { return len(p.Stages) > 1 }
+// Revises reports whether the job's rows can shrink and vanish. Their revisions then count no records, and sinks get sweeps.
+func (p *Plan) Revises() bool { return len(p.Stages) > 1 }
 
 // prepared is what NewStage works out.
 type prepared struct {

@@ -46,7 +46,8 @@ func TestEachBodyTellsItsNeedsAndColumns(t *testing.T) {
 		if body.Needs() != c.needs || j.Needs() != c.needs || fmt.Sprint(body.Columns()) != c.columns {
 			t.Errorf("%s\nneeds %+v and has %v, want %+v and %s", c.file, body.Needs(), body.Columns(), c.needs, c.columns)
 		}
-		if n := testing.AllocsPerRun(10, func() { j.Needs() }); n > 0 {
+		made := j.Plan()
+		if n := testing.AllocsPerRun(10, func() { made.Needs() }); n > 0 {
 			t.Errorf("%s\nNeeds makes %v allocations, and shards ask it for each command", c.file, n)
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
@@ -91,8 +93,8 @@ func (p *Processor) sendFold(ctx context.Context, c *foldCall) error {
 	}
 }
 
-// Fold implements fold.Functions.
-func (p *Processor) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+// CallFold implements fold.Caller.
+func (p *Processor) CallFold(ctx context.Context, j *plan.Plan, parts []fold.Part) ([]fold.Reply, error) {
 	f, err := p.foldOf(ctx, j)
 	if err != nil {
 		return nil, err
@@ -108,7 +110,7 @@ func (p *Processor) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]
 	return replies, err
 }
 
-func (p *Processor) foldOf(ctx context.Context, j *job.Job) (*processorv1.Function, error) {
+func (p *Processor) foldOf(ctx context.Context, j *plan.Plan) (*processorv1.Function, error) {
 	d, err := p.Describe(ctx)
 	if err != nil {
 		return nil, err
@@ -116,7 +118,7 @@ func (p *Processor) foldOf(ctx context.Context, j *job.Job) (*processorv1.Functi
 	return wantedFold(j.Fold).in(d)
 }
 
-func (p *Processor) fold(ctx context.Context, j *job.Job, f *processorv1.Function, parts []fold.Part) ([]fold.Reply, error) {
+func (p *Processor) fold(ctx context.Context, j *plan.Plan, f *processorv1.Function, parts []fold.Part) ([]fold.Reply, error) {
 	request, err := foldRequest(j, Fields(f.Takes), parts)
 	if err != nil {
 		return nil, err
@@ -133,17 +135,17 @@ func (p *Processor) fold(ctx context.Context, j *job.Job, f *processorv1.Functio
 }
 
 // foldRequest concatenates the events of all parts, with their values in the order of takes.
-func foldRequest(j *job.Job, takes []sheet.Field, parts []fold.Part) (*processorv1.FoldRequest, error) {
+func foldRequest(j *plan.Plan, takes []sheet.Field, parts []fold.Part) (*processorv1.FoldRequest, error) {
 	r := &processorv1.FoldRequest{Function: j.Fold.Function, Version: uint32(j.Fold.Version), Times: &processorv1.Column{}, Places: &processorv1.Column{},
 		Past: j.Fold.Past}
 	_, fields := processor.SheetFields(&job.Process{Gives: j.Fold.Takes})
 	events, row := sheet.New(fields), make([]crdt.Value, len(fields))
 	for _, p := range parts {
-		key, err := j.DecodeKey(p.Key)
+		key, err := j.First().DecodeKey(p.Key)
 		if err != nil {
 			return nil, err
 		}
-		k := &processorv1.FoldKey{Key: string(j.AppendKey(nil, key)), State: p.State, Events: uint32(len(p.Events)), End: p.End}
+		k := &processorv1.FoldKey{Key: string(rows.NewJSON(j.First()).AppendKey(nil, key)), State: p.State, Events: uint32(len(p.Events)), End: p.End}
 		for _, t := range p.Timers {
 			k.Timers = append(k.Timers, &processorv1.Timer{Name: t.Name, At: t.At})
 			if t.At < p.Touched {
@@ -229,16 +231,16 @@ func refusalsOf(k *processorv1.FoldedKey, p *fold.Part) (list []fold.Refusal, er
 }
 
 // Fold is Processor.Fold on the first processor that has the job's fold.
-func (s Set) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+func (s Set) CallFold(ctx context.Context, j *plan.Plan, parts []fold.Part) ([]fold.Reply, error) {
 	p, err := s.find(wantedFold(j.Fold))
 	if err != nil {
 		return nil, err
 	}
-	return p.Fold(ctx, j, parts)
+	return p.CallFold(ctx, j, parts)
 }
 
 // Try is Processor.Try on the first processor that has the job's fold.
-func (s Set) Try(ctx context.Context, j *job.Job, c fold.Case) ([]fold.Reply, error) {
+func (s Set) Try(ctx context.Context, j *plan.Plan, c fold.Case) ([]fold.Reply, error) {
 	p, err := s.find(wantedFold(j.Fold))
 	if err != nil {
 		return nil, err

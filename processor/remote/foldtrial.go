@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
 // Try implements fold.Court.
-func (p *Processor) Try(ctx context.Context, j *job.Job, c fold.Case) (replies []fold.Reply, _ error) {
+func (p *Processor) Try(ctx context.Context, j *plan.Plan, c fold.Case) (replies []fold.Reply, _ error) {
 	if p.cfg.Socket != "" || isTransient(c.Failed) {
 		return nil, c.Failed
 	}
@@ -41,7 +41,7 @@ func (p *Processor) Try(ctx context.Context, j *job.Job, c fold.Case) (replies [
 }
 
 // foldWitnesses returns the requests to send before the suspect's: one that the fold has answered, and those of other keys.
-func (p *Processor) foldWitnesses(j *job.Job, f *processorv1.Function, others []fold.Part) (list []*processorv1.FoldRequest, _ error) {
+func (p *Processor) foldWitnesses(j *plan.Plan, f *processorv1.Function, others []fold.Part) (list []*processorv1.FoldRequest, _ error) {
 	p.mu.Lock()
 	known := p.mu.foldWitnesses[f.Name]
 	p.mu.Unlock()

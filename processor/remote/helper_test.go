@@ -179,11 +179,11 @@ func start(t *testing.T, cfg Config) *Processor {
 
 func act(t *testing.T) *job.Process {
 	t.Helper()
-	j, err := job.Parse("job.yaml", []byte(actJob))
+	j, err := job.LoadJob("job.yaml", []byte(actJob))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return j.Inputs[0].Process
+	return j.Sources()[0].Process
 }
 
 // records returns records that ask for nothing but those given by their number.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
@@ -31,7 +32,7 @@ func (r *Roster) List(listed Set) {
 // Prune ends the unlisted processors that are not needed, once their calls have returned. One is needed while it alone has a
 // function that one of the jobs calls, or that a listed processor which does not serve yet may turn out to have. Prune returns
 // the processors that it has ended, and those that are needed.
-func (r *Roster) Prune(jobs []*job.Job) (ended, needed Set) {
+func (r *Roster) Prune(jobs []*plan.Plan) (ended, needed Set) {
 	r.mu.Lock()
 	asked := slices.DeleteFunc(slices.Clone(r.listed), func(p *Processor) bool { return !p.Serves() })
 	starting := len(asked) < len(r.listed)
@@ -60,9 +61,9 @@ func (r *Roster) Prune(jobs []*job.Job) (ended, needed Set) {
 }
 
 // calledBy returns the functions and folds of jobs.
-func calledBy(jobs []*job.Job) (called []*wanted) {
+func calledBy(jobs []*plan.Plan) (called []*wanted) {
 	for _, j := range jobs {
-		for _, in := range j.Inputs {
+		for _, in := range j.Sources() {
 			if in.Process != nil {
 				called = append(called, wantedFunction(in.Process))
 			}
@@ -150,17 +151,17 @@ func (r *Roster) Call(ctx context.Context, process *job.Process, records *sheet.
 }
 
 // Fold is Set.Fold.
-func (r *Roster) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+func (r *Roster) CallFold(ctx context.Context, j *plan.Plan, parts []fold.Part) ([]fold.Reply, error) {
 	p, err := r.hold(wantedFold(j.Fold))
 	if err != nil {
 		return nil, err
 	}
 	defer r.release(p)
-	return p.Fold(ctx, j, parts)
+	return p.CallFold(ctx, j, parts)
 }
 
 // Try is Set.Try.
-func (r *Roster) Try(ctx context.Context, j *job.Job, c fold.Case) ([]fold.Reply, error) {
+func (r *Roster) Try(ctx context.Context, j *plan.Plan, c fold.Case) ([]fold.Reply, error) {
 	p, err := r.hold(wantedFold(j.Fold))
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // started returns a processor that serves, or has failed to start. Its function says the zone, which tells it from others.
@@ -34,7 +35,7 @@ func answeredBy(t *testing.T, r *Roster, zone string) {
 }
 
 // prunes checks which processors Prune ends.
-func prunes(t *testing.T, r *Roster, jobs []*job.Job, want ...*Processor) {
+func prunes(t *testing.T, r *Roster, jobs []*plan.Plan, want ...*Processor) {
 	t.Helper()
 	if ended, _ := r.Prune(jobs); !slices.Equal(ended, want) {
 		t.Fatalf("it ends %v; want %v", ended, want)
@@ -87,7 +88,7 @@ func TestAnUnlistedProcessorRunsForAsLongAsAJobCallsIt(t *testing.T) {
 	for name, file := range map[string]string{"function": actJob, "fold": `{name: acts, fold: {call: tests.acts, version: 1, gives: {said: text}},
   sources: [{topic: acts, format: json, time: {field: ts}, key: [k], takes: {what: text}}]}`} {
 		t.Run(name, func(t *testing.T) {
-			j, err := job.Parse("job.yaml", []byte(file))
+			j, err := job.LoadJob("job.yaml", []byte(file))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -95,7 +96,7 @@ func TestAnUnlistedProcessorRunsForAsLongAsAJobCallsIt(t *testing.T) {
 			old := started(t, "old")
 			r.List(Set{old})
 			r.List(Set{started(t, "new", "VERSION=next")})
-			prunes(t, &r, []*job.Job{j})
+			prunes(t, &r, []*plan.Plan{j})
 			answeredBy(t, &r, "old")
 
 			prunes(t, &r, nil, old)

@@ -61,7 +61,7 @@ func TestARecordIsBlamedOnlyIfFreshProcessesAnswerAnother(t *testing.T) {
 
 // Only one that ends fresh processes which answer another one, and does not say that a service is at fault.
 func TestOnlyAnEventThatCrashesHealthyProcessesIsSkipped(t *testing.T) {
-	j, err := job.Parse("job.yaml", []byte(`{name: acts, sources: [{topic: acts, format: json, time: {field: ts}, key: [k], takes: {what: text}}],
+	j, err := job.LoadJob("job.yaml", []byte(`{name: acts, sources: [{topic: acts, format: json, time: {field: ts}, key: [k], takes: {what: text}}],
   fold: {call: tests.acts, version: 1, gives: {said: text}}}`))
 	if err != nil {
 		t.Fatal(err)

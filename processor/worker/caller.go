@@ -62,7 +62,7 @@ func (u *callTimer) slow() string {
 }
 
 func (t *task) newCaller(s *source) (*caller, error) {
-	in := &t.f.job.Inputs[s.ID.Input]
+	in := &t.f.job.Sources()[s.ID.Input]
 	schemas := schemasOf(in, s.ID.Region, t.f.w.config.Catalogs)
 	if in.Process == nil && schemas == nil {
 		return nil, nil
@@ -263,7 +263,7 @@ func (f *feeder) suspensionOf(input uint16) suspension {
 func (f *feeder) suspend(input uint16, why string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	in := &f.job.Inputs[input]
+	in := &f.job.Sources()[input]
 	was, pause, why := f.mu.suspended[input], firstPause, whySuspended(in, why)
 	if in.Process == nil {
 		f.logger.Error("a topic's sources wait", "topic", in.Topic, "why", why)

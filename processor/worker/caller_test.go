@@ -248,7 +248,7 @@ func TestAMarkIsVerifiedOnlyByTheSameRecordsAndAnswers(t *testing.T) {
 	b.start()
 	b.await("the log is read", func() bool { return b.everywhereAt(50) })
 	b.stop()
-	j, err := job.Parse("job", []byte(askingJob))
+	j, err := job.LoadJob("job", []byte(askingJob))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -108,7 +108,7 @@ func (t *task) readKeys(to *target, keys [][]byte, now time.Time) flush.Offsets 
 	if to.inFlight != nil && now.Sub(to.flushed) > t.f.w.config.FlushInterval {
 		return nil // something holds the flush up, and would hold up the read
 	}
-	slots, large := t.f.job.Stage().Keys(), t.feed.BatchLen(to.shard) > maxSearched
+	slots, large := t.f.job.First().Keys(), t.feed.BatchLen(to.shard) > maxSearched
 	matches := func(key []byte) bool {
 		_, found := slices.BinarySearchFunc(keys, slots.UserKey(key), bytes.Compare)
 		return found || len(keys) == 0

@@ -103,7 +103,7 @@ func (t *task) batchOf(to *target, now time.Time) flush.Batch {
 // actsOnRecords reports whether the job itself waits for each record. Folds and triggers do, and any record may end a session whose
 // row is to be sent.
 func (f *feeder) actsOnRecords() bool {
-	return f.job.Needs().Prompt || f.job.Window.Kind == keyspace.Session && len(f.job.Emit.Sinks) > 0
+	return f.job.Needs().Prompt || f.job.First().Window.Kind == keyspace.Session && len(f.job.Emit.Sinks) > 0
 }
 
 // live reports whether a poll has reached the end of its log since the shard's last flush. That a log brings nothing for a moment means
@@ -130,7 +130,7 @@ func (t *task) passTime(now time.Time) {
 	if !passes {
 		return
 	}
-	closes := len(t.f.job.Last().Emit.Sinks) > 0 && now.Sub(t.closed) >= t.f.w.config.FlushInterval
+	closes := len(t.f.job.Emit.Sinks) > 0 && now.Sub(t.closed) >= t.f.w.config.FlushInterval
 	if closes {
 		t.closed = now
 	}

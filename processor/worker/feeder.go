@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -23,7 +22,7 @@ import (
 // behind.
 type feeder struct {
 	w      *Worker
-	job    *job.Job
+	job    *plan.Plan
 	id     crdt.GenerationID
 	origin crdt.RegionID // the region whose sources these are
 	log    log.Readable  // where they are read from
@@ -92,7 +91,7 @@ func (f *feeder) expire(s crdt.Source, offset int64) {
 	}
 }
 
-func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
+func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f := &feeder{w: w, job: j, id: a.Generation, origin: a.Origin, log: w.log(a.Origin), file: a.File, suffix: a.Suffix,
 		logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1)}
 	f.limiter.setRate(time.Now(), a.Rate)
@@ -200,7 +199,7 @@ func (f *feeder) run(ctx context.Context) {
 	if c, ok := f.log.(log.Cluster); ok && !f.copied() {
 		f.tasks.Go(func() { f.recheckStopped(ctx, c) })
 	}
-	if _, pipes := f.job.Plan().First().Body.(*plan.Pipe); pipes {
+	if _, pipes := f.job.First().Body.(*plan.Pipe); pipes {
 		f.runPipe(ctx)
 		return
 	}

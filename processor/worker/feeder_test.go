@@ -12,7 +12,7 @@ import (
 // bareFeeder returns a feeder whose worker reaches nothing.
 func bareFeeder(t *testing.T) *feeder {
 	t.Helper()
-	j, err := job.Parse("job", []byte(jobFile))
+	j, err := job.LoadJob("job", []byte(jobFile))
 	if err != nil {
 		t.Fatal(err)
 	}

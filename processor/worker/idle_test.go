@@ -63,7 +63,7 @@ func (b *bench) feed(from log.Readable) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	j, err := job.Parse("job", []byte(b.file))
+	j, err := job.LoadJob("job", []byte(b.file))
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // The lag is summed over a topic's partitions. Markers that were read don't count, and logs with an unknown end are left out.
@@ -14,7 +14,7 @@ func TestATopicsLagIsSummedOverPartitionsWithAKnownEnd(t *testing.T) {
 	source := func(partition int32) crdt.Source {
 		return crdt.Source{Region: "a", Topic: "events", Partition: partition}
 	}
-	f := &feeder{job: &job.Job{Name: "toy"}}
+	f := &feeder{job: &plan.Plan{Name: "toy"}}
 	f.mu.at = map[crdt.Source]sourceProgress{
 		source(0): {offset: 3, end: 10},
 		source(1): {offset: 5, end: 7, read: EmptyRange{From: 5, To: 6}},

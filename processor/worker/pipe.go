@@ -63,11 +63,11 @@ type pipeTask struct {
 func (f *feeder) newPipeTask(s Source, canary *pipe.Canary) *pipeTask {
 	p := &pipeTask{Source: s, f: f, logger: f.logger.With("source", s.ID.String()), limit: firstPipePoll, passed: make(map[int64]string)}
 	p.retrier = p.newRetrier(canary)
-	if f.job.Inputs[0].Process == nil {
+	if f.job.Sources()[0].Process == nil {
 		p.limit = plainPoll
 	}
 	p.mu.point = s.First
-	p.mu.idleDetector = idleDetector{after: time.Duration(f.job.Inputs[0].IdleAfter) * time.Millisecond, heard: time.Now(),
+	p.mu.idleDetector = idleDetector{after: time.Duration(f.job.Sources()[0].IdleAfter) * time.Millisecond, heard: time.Now(),
 		end: log.End{Committed: -1, Written: log.UnknownEnd}}
 	return p
 }
@@ -205,7 +205,7 @@ func (p *pipeTask) committed(at crdt.Point, read int64, goesOn bool) {
 func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, w *pipe.Writer) error {
 	at, read, messages := w.Point(), int64(0), 0 // messages counts those of the open transaction
 	var records []log.Record
-	if p.f.job.Inputs[0].Process != nil { // the function may hang
+	if p.f.job.Sources()[0].Process != nil { // the function may hang
 		ctx = loan.Long(ctx)
 	}
 	for {
@@ -266,7 +266,7 @@ func (p *pipeTask) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, err
 		return nil, nil
 	}
 	began := time.Now()
-	answer, err := p.call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
+	answer, err := p.call(ctx, p.f.w.config.Functions, p.f.job.Sources()[0].Process, asked, p.f.w.metrics)
 	took := time.Since(began)
 	if err == nil {
 		answer, err = p.retrier.Retry(ctx, began, poll, answer)

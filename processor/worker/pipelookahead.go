@@ -16,7 +16,7 @@ func (p *pipeTask) newRetrier(canary *pipe.Canary) *pipe.Retrier {
 	return &pipe.Retrier{Canary: canary, Ahead: p.ahead, Sleep: clock.Sleep,
 		Call: func(ctx context.Context, records *sheet.Sheet) (*sheet.Answer, error) {
 			p.f.w.metrics.retried.WithLabelValues(p.f.job.Name).Add(float64(records.Rows))
-			return p.f.w.config.Functions.Call(ctx, p.f.job.Inputs[0].Process, records)
+			return p.f.w.config.Functions.Call(ctx, p.f.job.Sources()[0].Process, records)
 		}}
 }
 

@@ -85,7 +85,7 @@ func TestASourceStaysStoppedUnlessItsLogFitsTheLastShardToo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, err := job.Parse("job", []byte(b.file))
+	j, err := job.LoadJob("job", []byte(b.file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // rereadBytes is the size in memory at which a Rereading hands its cells over.
@@ -50,7 +50,7 @@ func Remaining(ctx context.Context, c log.Cluster, s crdt.Source, at crdt.Point)
 // Rereading judges one source's records again, with the operator of a worker and none of its flushes, retries and restarts.
 type Rereading struct {
 	Log       log.Readable
-	Job       *job.Job
+	Job       *plan.Plan
 	Functions processor.Functions
 	Catalogs  processor.Catalogs
 	Source    crdt.Source
@@ -62,8 +62,8 @@ type Rereading struct {
 // with its point and the cells of the records since the last call. It fails if the log has no record just before such an offset,
 // or if the log, the function or the schema registry gives no answer for a while.
 func (r Rereading) Run(ctx context.Context, from crdt.Point, stops []int64, take func(crdt.Point, []crdt.Delta) error) error {
-	s, in := r.Source, &r.Job.Inputs[r.Source.Input]
-	x := &rereader{feed: processor.NewFeed(r.Job.Plan().First(), crdt.GenerationID{}, s.Region, 1), source: s, stops: stops, take: take}
+	s, in := r.Source, &r.Job.Sources()[r.Source.Input]
+	x := &rereader{feed: processor.NewFeed(r.Job.First(), crdt.GenerationID{}, s.Region, 1), source: s, stops: stops, take: take}
 	_, err := x.feed.Add(s, layoutOf(r.Job, s, r.Catalogs), []crdt.Point{from})
 	if err != nil {
 		return err

@@ -42,7 +42,7 @@ func TestARereadingComesToTheWorkersPointsAndCells(t *testing.T) {
 			b.await("all is taken", func() bool { return b.everywhereAt(600) })
 			b.stop()
 
-			j, err := job.Parse("job", []byte(c.file))
+			j, err := job.LoadJob("job", []byte(c.file))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // schemas is what a caller needs to look up the schemas that an input's records name.
@@ -30,8 +31,8 @@ func schemasOf(in *job.Input, origin crdt.RegionID, catalogs processor.Catalogs)
 	return &schemas{catalogs.Of(origin), origin, in.Topic, in.ReadsKeySchemas()}
 }
 
-func layoutOf(j *job.Job, s crdt.Source, catalogs processor.Catalogs) decode.Layout {
-	l := processor.DeclaredLayout(&j.Inputs[s.Input])
+func layoutOf(j *plan.Plan, s crdt.Source, catalogs processor.Catalogs) decode.Layout {
+	l := processor.DeclaredLayout(&j.Sources()[s.Input])
 	l.Writers = catalogs.Of(s.Region)
 	return l
 }

@@ -66,7 +66,7 @@ func TestASourceWaitsForItsSchema(t *testing.T) {
 		t.Errorf("%d records counted, want 20", n)
 	}
 
-	j, err := job.Parse("job", []byte(b.file))
+	j, err := job.LoadJob("job", []byte(b.file))
 	if err != nil {
 		t.Fatal(err)
 	}

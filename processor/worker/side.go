@@ -83,11 +83,11 @@ func (s *side) add(feed *processor.Feed, src crdt.Source, rec *log.Record, v pro
 	if v.Time != crdt.MinTime {
 		et = time.UnixMilli(v.Time).UTC().Format("2006-01-02T15:04:05.999Z07:00")
 	}
-	headers := append(c.Headers, crdt.Header{Key: "reason", Value: []byte(why(&j.Inputs[src.Input], v))},
+	headers := append(c.Headers, crdt.Header{Key: "reason", Value: []byte(why(&j.Sources()[src.Input], v))},
 		crdt.Header{Key: "source", Value: []byte(src.String())},
 		crdt.Header{Key: "offset", Value: strconv.AppendInt(nil, rec.Offset, 10)},
 		crdt.Header{Key: "event_time", Value: []byte(et)})
-	if len(j.Inputs) > 1 { // two of them may read one topic, and judge a record differently
+	if len(j.Sources()) > 1 { // two of them may read one topic, and judge a record differently
 		headers = append(headers, crdt.Header{Key: "input", Value: strconv.AppendInt(nil, int64(src.Input), 10)})
 	}
 	if sides.NameGeneration {

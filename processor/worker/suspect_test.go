@@ -58,7 +58,7 @@ func TestARecordWaitsForItsVerdict(t *testing.T) {
 	if end.Passed != 1 || end.Counts[crdt.Invalid] != 1 || len(aside) != 1 || !strings.Contains(string(aside[0].Headers[0].Value), processor.Passed) {
 		t.Errorf("the point is %+v, and %d records are aside", end, len(aside))
 	}
-	j, err := job.Parse("job", []byte(askingJob))
+	j, err := job.LoadJob("job", []byte(askingJob))
 	if err != nil {
 		t.Fatal(err)
 	}

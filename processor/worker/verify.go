@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // silentLog is how long a log that is read for a proof may yield no record. Tests shorten it.
@@ -38,9 +38,9 @@ func VerifyMark(ctx context.Context, from log.Readable, s crdt.Source, start, to
 
 // VerifyMarkAndAnswers is VerifyMark for a source whose job has a function or a schema registry: a region at the later mark has read the same records and had the same answers. It
 // waits while the function does not answer. passed are the offsets of the records that verdicts have passed over.
-func VerifyMarkAndAnswers(ctx context.Context, from log.Readable, j *job.Job, functions processor.Functions, catalogs processor.Catalogs,
+func VerifyMarkAndAnswers(ctx context.Context, from log.Readable, j *plan.Plan, functions processor.Functions, catalogs processor.Catalogs,
 	s crdt.Source, passed []int64, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
-	feed := processor.NewFeed(j.Plan().First(), crdt.GenerationID{}, s.Region, 1)
+	feed := processor.NewFeed(j.First(), crdt.GenerationID{}, s.Region, 1)
 	first := crdt.Point{Offset: start.Offset, Watermark: crdt.MinTime, Chain: start.Chain, Answers: start.Answers}
 	if _, err := feed.Add(s, layoutOf(j, s, catalogs), []crdt.Point{first}); err != nil {
 		return false, err
@@ -53,8 +53,8 @@ func VerifyMarkAndAnswers(ctx context.Context, from log.Readable, j *job.Job, fu
 	if err != nil {
 		return false, err
 	}
-	calls := &caller{functions: functions, process: j.Inputs[s.Input].Process, scout: scout, logger: logger, metrics: NewMetrics(nil),
-		schemas: schemasOf(&j.Inputs[s.Input], s.Region, catalogs), passed: map[log.Partition][]int64{partition(s): passed}}
+	calls := &caller{functions: functions, process: j.Sources()[s.Input].Process, scout: scout, logger: logger, metrics: NewMetrics(nil),
+		schemas: schemasOf(&j.Sources()[s.Input], s.Region, catalogs), passed: map[log.Partition][]int64{partition(s): passed}}
 	at := start
 	err = follow(ctx, from, s, start, logger, func(batches []log.Batch) (bool, error) {
 		batches, beyond := slices.Clone(batches), false

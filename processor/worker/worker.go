@@ -295,7 +295,7 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 		if f != nil && f.assign(a) {
 			continue
 		}
-		j, err := job.ParsePinned("job", a.File, a.Pinned)
+		j, err := job.Load("job", a.File, a.Pinned)
 		if err != nil {
 			w.logger.Error("the assigned job cannot be read", "generation", fmt.Sprintf("%x", a.Generation), "error", err)
 			continue
@@ -303,7 +303,7 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 		if f != nil { // the file is another one with the same meaning
 			f.stop()
 		}
-		f = newFeeder(w, j.From(a.start()).First(), a)
+		f = newFeeder(w, j.From(a.start()), a)
 		w.mu.feeders[key] = f
 		all.Go(func() { f.run(ctx) })
 	}

@@ -5,12 +5,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/offsets"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Backlog returns how many offsets of the region's logs a generation would have to read if it began now. Any node can answer.
-func (c *Coordinator) Backlog(ctx context.Context, j *job.Job, g registry.Generation) (records int64, err error) {
+func (c *Coordinator) Backlog(ctx context.Context, j *plan.Plan, g registry.Generation) (records int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	spans, err := c.o.Logs.Spans(ctx, topicsOf(j)...)
@@ -18,7 +18,7 @@ func (c *Coordinator) Backlog(ctx context.Context, j *job.Job, g registry.Genera
 		return 0, err
 	}
 	var sources []crdt.Source
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		for p := range spans {
 			if p.Topic == in.Topic {
 				sources = append(sources, crdt.Source{Input: uint16(in.Index), Region: c.o.Region, Topic: p.Topic, Partition: p.Index})

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -23,14 +24,14 @@ type Mirrored interface {
 
 // Borrow returns where a replay of a file would begin in the copies of an origin's logs. It fails unless they hold all that the serving
 // generation has read. Any node can answer.
-func (c *Coordinator) Borrow(ctx context.Context, j *job.Job, serving *shard.Generation, origin crdt.RegionID) (list []registry.Borrowed, err error) {
+func (c *Coordinator) Borrow(ctx context.Context, j *plan.Plan, serving *shard.Generation, origin crdt.RegionID) (list []registry.Borrowed, err error) {
 	if j.Needs().Owner {
 		return nil, errors.New("a fold takes its events in order, and would not wait for a copy")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*describeWithin)
 	defer cancel()
-	for _, in := range j.First().Inputs {
-		input := slices.IndexFunc(serving.Job.Inputs, func(old job.Input) bool { return old.Topic == in.Topic })
+	for _, in := range j.Sources() {
+		input := slices.IndexFunc(serving.Plan.Sources(), func(old job.Input) bool { return old.Topic == in.Topic })
 		if input < 0 && !c.o.Shards.State(0).Regions().Removed(origin) { // its sources must be declared all at once
 			return nil, fmt.Errorf("only %s knows its partitions of topic %s", origin, in.Topic)
 		}
@@ -87,7 +88,7 @@ func addBorrowed(reg *registry.Registry, e registry.Entry, g *shard.Generation, 
 func (c *Coordinator) decideBorrowed(ctx context.Context, reg *registry.Registry, g *shard.Generation, known map[string]log.Topic,
 	missing []crdt.Source,
 ) []crdt.Source {
-	l, _ := reg.Lineage(g.Job.Name)
+	l, _ := reg.Lineage(g.Plan.Name)
 	var first []registry.Decided
 	for _, sp := range l.BorrowedBy(g.ID)[c.o.Region] {
 		if slices.Contains(missing, sp.Source) {

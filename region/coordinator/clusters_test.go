@@ -20,7 +20,7 @@ func TestTwoRegionsOnOneKafkaRefuseNewJobsAndWarnRunningOnes(t *testing.T) {
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 1, LogAppendTime: true})
 	clusters := map[crdt.RegionID]string{"b": "ours", "c": ""}
 	f.c.o.Clusters = func(context.Context) map[crdt.RegionID]string { return clusters }
-	j, err := job.Parse("job", jobFile(""))
+	j, err := job.LoadJob("job", jobFile(""))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestAForbiddenTopicHoldsUpItsOwnJobAlone(t *testing.T) {
 	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	f.logs.set("secret", log.Topic{Refused: errors.New("TOPIC_AUTHORIZATION_FAILED")})
 	file := bytes.ReplaceAll(bytes.Replace(jobFile(""), []byte("name: toy"), []byte("name: other"), 1), []byte("events"), []byte("secret"))
-	other, err := job.Parse("job", file)
+	other, err := job.LoadJob("job", file)
 	if err != nil {
 		t.Fatal(err)
 	}

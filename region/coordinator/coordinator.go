@@ -262,7 +262,7 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 		switch {
 		case g == nil:
 			todo = append(todo, addGeneration(e))
-		case !slices.Equal(g.Job.File, e.File):
+		case !slices.Equal(g.Plan.File, e.File):
 			todo = append(todo, &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
 		}
 		todo = append(todo, addBorrowed(reg, e, g, self)...)
@@ -332,7 +332,7 @@ func Settled(reg *registry.Registry, states []*shard.State) uint64 {
 			slices.ContainsFunc(state.Generations(), func(g *shard.Generation) bool { return reg.Gone(g.ID, g.Name) }) ||
 			slices.ContainsFunc(reg.Jobs(), func(live registry.Entry) bool {
 				g := state.Generation(live.Generation)
-				return g == nil || !slices.Equal(g.Job.File, live.File)
+				return g == nil || !slices.Equal(g.Plan.File, live.File)
 			}))
 	}
 	if slices.ContainsFunc(states, behind) {

@@ -178,7 +178,7 @@ func (f *fixture) propose(c shard.Command) shard.Result {
 
 func (f *fixture) apply(extra string) crdt.GenerationID {
 	f.t.Helper()
-	j, err := job.Parse("job.yaml", jobFile(extra))
+	j, err := job.LoadJob("job.yaml", jobFile(extra))
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -287,7 +287,7 @@ func TestMissingCompactedOrRecreatedTopicsAreWarnedOfAndNotRead(t *testing.T) {
 	if f.sources(id) != -1 {
 		t.Fatal("a group was declared without its topic")
 	}
-	j, err := job.Parse("job.yaml", jobFile(""))
+	j, err := job.LoadJob("job.yaml", jobFile(""))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -305,7 +305,7 @@ func TestMissingCompactedOrRecreatedTopicsAreWarnedOfAndNotRead(t *testing.T) {
 	}
 	// Nor does a job begin with it that knows of no other: it may be that of a wrong cluster, and the log is not sealed.
 	file := bytes.Replace(jobFile(""), []byte("name: toy"), []byte("name: later"), 1)
-	if j, err = job.Parse("job.yaml", file); err != nil || j.Name != "later" {
+	if j, err = job.LoadJob("job.yaml", file); err != nil || j.Name != "later" {
 		t.Fatal(j, err)
 	}
 	later := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()}).Generation

@@ -94,7 +94,7 @@ func sourceSight(g *shard.Generation, s crdt.Source, done, due int64) stall.Sigh
 func (n *warningLog) undescribed(g *shard.Generation) (list []stall.Sight) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for i, in := range g.Job.Inputs {
+	for i, in := range g.Plan.Sources() {
 		if n.describeError != "" {
 			list = append(list, stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Source, Subject: in.Topic}, Number: uint64(i)},
 				Due: stall.Endless, What: "its partitions are not known", Cause: n.describeError})

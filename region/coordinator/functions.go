@@ -108,10 +108,10 @@ func (c *Coordinator) candidatesLocked(state *shard.State, tasks []Task) map[Tas
 	needs, signatures := map[Task]string{}, map[*job.Process]string{}
 	for _, t := range tasks {
 		g := state.Generation(t.Generation)
-		if g == nil || int(t.Source.Input) >= len(g.Job.Inputs) {
+		if g == nil || int(t.Source.Input) >= len(g.Plan.Sources()) {
 			continue
 		}
-		if p := g.Job.Inputs[t.Source.Input].Process; p != nil {
+		if p := g.Plan.Sources()[t.Source.Input].Process; p != nil {
 			if signatures[p] == "" {
 				signatures[p] = p.Signature()
 			}
@@ -153,7 +153,7 @@ func (c *Coordinator) functionWarnings(id crdt.GenerationID) (out []string) {
 	if g == nil {
 		return nil
 	}
-	for _, in := range g.Job.Inputs {
+	for _, in := range g.Plan.Sources() {
 		if in.Process == nil {
 			continue
 		}

@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // copied returns warnings for a job's author about topics that are copied between regions: a topic that is itself a copy, a
 // topic into which MirrorMaker 2 writes another cluster's records, and a topic whose copy can't replace a lost region's log
 // because MirrorMaker 2 made it. names are all topics of the region's log.
-func copied(j *job.Job, names []string, maker MirrorMaker, region crdt.RegionID, members []crdt.RegionID) (out []string) {
-	for _, in := range j.First().Inputs {
+func copied(j *plan.Plan, names []string, maker MirrorMaker, region crdt.RegionID, members []crdt.RegionID) (out []string) {
+	for _, in := range j.Sources() {
 		for _, s := range copiedTopic(in.Topic, names, maker, region, members) {
 			if !slices.Contains(out, s) {
 				out = append(out, s)

@@ -35,7 +35,7 @@ func TestTopicsThatMirrorMakerCopiesAreWarnedOf(t *testing.T) {
 		"a copy":                          {"us-east.rides", append([]string{"us-east.rides"}, maker...), noted, "topic us-east.rides is a copy of us-east's rides: MirrorMaker 2 repeats"},
 	} {
 		j := &job.Job{Inputs: []job.Input{{Topic: c.topic}, {Topic: c.topic}}}
-		got := strings.Join(copied(j, c.names, c.maker, "eu-west", []crdt.RegionID{"eu-west", "us-east"}), "\n")
+		got := strings.Join(copied(j.Plan(), c.names, c.maker, "eu-west", []crdt.RegionID{"eu-west", "us-east"}), "\n")
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "\n") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

@@ -7,14 +7,13 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // output is a topic that a job writes to, and what happens while that is impossible.
 type output struct{ topic, what, waits string }
 
-func outputsOf(j *job.Job) (list []output) {
+func outputsOf(j *plan.Plan) (list []output) {
 	waits := [...]string{
 		plan.Rows:     "rows that are to be sent from here wait",
 		plan.Records:  "the pipe waits",
@@ -23,7 +22,7 @@ func outputsOf(j *job.Job) (list []output) {
 	if !j.Needs().Shards {
 		waits[plan.SetAside] = waits[plan.Records] // one transaction writes both
 	}
-	for _, o := range j.Plan().Outputs {
+	for _, o := range j.Outputs {
 		if o.Content == plan.DeadLetters {
 			waits[o.Content] = "rows that the " + o.Sink.Kind() + " does not take wait"
 		}
@@ -35,8 +34,8 @@ func outputsOf(j *job.Job) (list []output) {
 }
 
 // topicsOf lists the topics that a job reads and writes.
-func topicsOf(j *job.Job) (list []string) {
-	for _, in := range j.First().Inputs {
+func topicsOf(j *plan.Plan) (list []string) {
+	for _, in := range j.Sources() {
 		if list = append(list, in.Topic); in.CopyOf != "" {
 			list = append(list, in.CopyOf)
 		}
@@ -49,7 +48,7 @@ func topicsOf(j *job.Job) (list []string) {
 }
 
 // tooFewPartitions returns warnings about topics that lack a partition for some shard.
-func tooFewPartitions(j *job.Job, known map[string]log.Topic, shards int, region crdt.RegionID) (out []string) {
+func tooFewPartitions(j *plan.Plan, known map[string]log.Topic, shards int, region crdt.RegionID) (out []string) {
 	for _, topic := range j.Emit.TopicsByShard() {
 		if n := int(known[topic].Partitions); n > 0 && n < shards {
 			out = append(out, fmt.Sprintf("topic %s of emit.sinks has too few partitions in %s: %d, and partition_by: shard needs %d, one for each shard: "+
@@ -60,7 +59,7 @@ func tooFewPartitions(j *job.Job, known map[string]log.Topic, shards int, region
 }
 
 // unwritable returns warnings about outputs of a job that can't be written to.
-func unwritable(j *job.Job, known map[string]log.Topic, region crdt.RegionID) (out []string) {
+func unwritable(j *plan.Plan, known map[string]log.Topic, region crdt.RegionID) (out []string) {
 	for _, o := range outputsOf(j) {
 		t := known[o.topic]
 		switch {
@@ -77,13 +76,13 @@ func unwritable(j *job.Job, known map[string]log.Topic, region crdt.RegionID) (o
 }
 
 // needsKafka says which of a job's outputs the region's log can never take, and what then happens in this region.
-func (c *Coordinator) needsKafka(j *job.Job) (why, waits string) {
+func (c *Coordinator) needsKafka(j *plan.Plan) (why, waits string) {
 	logs, ok := c.o.Logs.(ReadOnly)
 	if !ok || logs.ReadOnly() == "" {
 		return "", ""
 	}
 	list := outputsOf(j)
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		if in.CopyOf != "" {
 			list = append(list, output{in.Topic, "copy", "no window closes"})
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -26,7 +26,7 @@ func (u upstream) proto() *regionv1.Upstream {
 // livePipe is a pipe with the sources that this region reads for it.
 type livePipe struct {
 	id      crdt.GenerationID
-	job     *job.Job
+	job     *plan.Plan
 	to      string // the topic that it writes
 	sources []registry.Decided
 }
@@ -34,8 +34,8 @@ type livePipe struct {
 // pipesOf lists the live pipes by name.
 func pipesOf(state *shard.State) (list []livePipe) {
 	for _, e := range state.Registry().Jobs() {
-		if g := state.Generation(e.Generation); g != nil && !g.Job.Needs().Shards {
-			list = append(list, livePipe{g.ID, g.Job, g.Job.Plan().Forwards(), liveSources(state.Registry(), g.ID)})
+		if g := state.Generation(e.Generation); g != nil && !g.Plan.Needs().Shards {
+			list = append(list, livePipe{g.ID, g.Plan, g.Plan.Forwards(), liveSources(state.Registry(), g.ID)})
 		}
 	}
 	return list
@@ -68,7 +68,7 @@ func upstreams(pipes []livePipe, tasks []Task, reported map[Task]SourceStatus) m
 // feeds says how the pipe stands in the log that it writes to a partition. ok is false if it writes nothing there. A pipe that has no sources yet
 // may write to any.
 func (p livePipe) feeds(partition int32, reported map[Task]SourceStatus) (u upstream, ok bool) {
-	u = upstream{p.job.Name, log.Partition{Topic: p.job.Inputs[0].Topic, Index: partition}, -1}
+	u = upstream{p.job.Name, log.Partition{Topic: p.job.Sources()[0].Topic, Index: partition}, -1}
 	i := slices.IndexFunc(p.sources, func(d registry.Decided) bool { return d.Source.Partition == partition })
 	if i < 0 {
 		return u, len(p.sources) == 0
@@ -80,8 +80,8 @@ func (p livePipe) feeds(partition int32, reported map[Task]SourceStatus) (u upst
 }
 
 // pipeProblems returns warnings about what keeps a pipe from running in a region.
-func pipeProblems(j *job.Job, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) (out []string) {
-	name, output := j.Inputs[0].Topic, j.Plan().Forwards()
+func pipeProblems(j *plan.Plan, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) (out []string) {
+	name, output := j.Sources()[0].Topic, j.Forwards()
 	from, to := known[name], known[output]
 	const waits = "the pipe waits, and so do the windows of jobs that read what it writes"
 	switch {
@@ -102,15 +102,15 @@ func pipeProblems(j *job.Job, known map[string]log.Topic, decided []registry.Dec
 }
 
 // cycle returns the pipes through which the rows of a pipe would come back to it, or nil.
-func cycle(j *job.Job, others []livePipe) []string {
-	output := j.Plan().Forwards()
+func cycle(j *plan.Plan, others []livePipe) []string {
+	output := j.Forwards()
 	ways := map[string][]string{output: {j.Name}} // by topic: the pipes that lead there
 	for topics := []string{output}; len(topics) > 0; topics = topics[1:] {
 		for _, p := range others {
-			if to := p.to; p.job.Name != j.Name && p.job.Inputs[0].Topic == topics[0] && ways[to] == nil {
+			if to := p.to; p.job.Name != j.Name && p.job.Sources()[0].Topic == topics[0] && ways[to] == nil {
 				ways[to], topics = append(slices.Clone(ways[topics[0]]), p.job.Name), append(topics, to)
 			}
 		}
 	}
-	return ways[j.Inputs[0].Topic]
+	return ways[j.Sources()[0].Topic]
 }

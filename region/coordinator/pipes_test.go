@@ -13,7 +13,7 @@ import (
 
 func pipeOf(t *testing.T, id byte, from, to string, partitions int32) livePipe {
 	t.Helper()
-	j, err := job.ParsePipe("p.yaml", fmt.Appendf(nil, `{name: %s-%s, from: {topic: %[1]s, format: json}, to: {topic: %[2]s},
+	j, err := job.LoadPipe("p.yaml", fmt.Appendf(nil, `{name: %s-%s, from: {topic: %[1]s, format: json}, to: {topic: %[2]s},
 process: {call: a.b, version: 1, takes: {n: int}, gives: {m: int}}}`, from, to))
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func TestALostRegionsPipesAreNotTakenOver(t *testing.T) {
 	id, source := f.apply(""), crdt.Source{Region: "b", Topic: "events"}
 	f.propose(&shard.Raise{Format: shard.Format})
 	f.propose(&shard.AddGeneration{ID: id, Name: "toy", File: jobFile("")})
-	f.propose(&shard.AddGeneration{ID: p.id, Name: p.job.Name, File: p.job.File, Pinned: p.job.Builtins()})
+	f.propose(&shard.AddGeneration{ID: p.id, Name: p.job.Name, File: p.job.File, Pinned: job.BuiltinsOf(p.job)})
 	for _, g := range []crdt.GenerationID{id, p.id} {
 		f.propose(&shard.AddSources{Generation: g, Origin: "b", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -66,7 +67,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		}
 		jobs[e.Generation] = g
 		_ = c.recordWhole(ctx, g, unreadUntil(c.o.Shards.State(0), g)) // the next look tries again
-		for _, topic := range topicsOf(g.Job) {
+		for _, topic := range topicsOf(g.Plan) {
 			wanted[topic] = true
 		}
 	}
@@ -91,7 +92,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		}
 	}
 	for id, g := range jobs {
-		j := g.Job
+		j := g.Plan
 		if !fresh && begun[id] {
 			continue // a new job does not wait for the next look, new partitions do
 		}
@@ -109,7 +110,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 }
 
 // problems returns warnings about what keeps a job's topics from being read, and about what its author should know.
-func problems(j *job.Job, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) []string {
+func problems(j *plan.Plan, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) []string {
 	if !j.Needs().Shards {
 		return pipeProblems(j, known, decided, region)
 	}
@@ -119,7 +120,7 @@ func problems(j *job.Job, known map[string]log.Topic, decided []registry.Decided
 			out = append(out, s)
 		}
 	}
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		t, ok := known[in.Topic]
 		switch {
 		case unusable(t, region) != "":
@@ -165,11 +166,11 @@ func replaced(name string, t log.Topic, decided []registry.Decided) bool {
 func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *shard.Generation,
 	known map[string]log.Topic, read []registry.Decided,
 ) error {
-	id, j := g.ID, g.Job
+	id, j := g.ID, g.Plan
 	decided, whole := liveSources(reg, id), true
 	var missing []crdt.Source
 	names := map[string]bool{}
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		t := known[in.Topic]
 		t.Compacted = t.Compacted && !copies(j)
 		whole = whole && t.Partitions > 0 && !t.Compacted && !replaced(in.Topic, t, read)
@@ -252,16 +253,16 @@ func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t log.To
 
 // Check checks the topics of a job that is about to be applied. It fails if one of them can never be a source. Otherwise it
 // returns warnings for the job's author, also if the region's log does not answer.
-func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string, err error) {
+func (c *Coordinator) Check(ctx context.Context, j *plan.Plan) (warnings []string, err error) {
 	if why, _ := c.needsKafka(j); why != "" {
 		return nil, errors.New(why)
 	}
 	if !j.Needs().Shards {
 		if way := cycle(j, pipesOf(c.o.Shards.State(0))); way != nil {
-			return nil, fmt.Errorf("its rows would come back to topic %s without end, through the pipes %s", j.First().Inputs[0].Topic, strings.Join(way, ", "))
+			return nil, fmt.Errorf("its rows would come back to topic %s without end, through the pipes %s", j.Sources()[0].Topic, strings.Join(way, ", "))
 		}
 	}
-	if why := j.Loop(); why != "" {
+	if why := j.Review.Loop; why != "" {
 		if _, runs := c.registry().Serving(j.Name); !runs { // a running job gets a warning instead
 			return nil, errors.New(why)
 		}
@@ -272,7 +273,7 @@ func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string,
 	if err != nil {
 		return []string{fmt.Sprintf("the log of %s does not answer, so its topics were not checked: %v", c.o.Region, err)}, nil
 	}
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		if known[in.Topic].Compacted && !copies(j) {
 			return nil, errors.New(compacted(&in, c.o.Region))
 		}

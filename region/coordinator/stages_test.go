@@ -24,11 +24,11 @@ func TestAReplayOfStagesIsWholeAsMuchLaterAsItsWindowsReach(t *testing.T) {
 		{"{hopping: 10s, every: 1s}", "", 100_500},
 		{"{session: 2s}", "window: {tumbling: 1s}, max_session: 1m,", 162_500},
 	} {
-		j, err := job.Parse("a.yaml", fmt.Appendf(nil, file, c.more, c.first))
+		j, err := job.LoadJob("a.yaml", fmt.Appendf(nil, file, c.more, c.first))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := switching.ThroughStages(j.First(), 100_500); got != c.want {
+		if got := switching.ThroughStages(j, 100_500); got != c.want {
 			t.Errorf("%s and %q: whole from %d, want %d", c.first, c.more, got, c.want)
 		}
 	}

@@ -24,11 +24,11 @@ import (
 //
 // It is not after the time at which the job was applied. A search for a later one finds the log's end, and a region that is restored from
 // an earlier checkpoint would find another end.
-func firstStamp(j *job.Job, g registry.Generation, in *job.Input) int64 {
+func firstStamp(j *plan.Plan, g registry.Generation, in *job.Input) int64 {
 	if in.Table { // a row counts however long ago it was written
 		return crdt.MinTime
 	}
-	p := j.From(g.Start).Plan()
+	p := j.From(g.Start)
 	stamp := p.First().FirstEvent()
 	switch {
 	case stamp == crdt.MinTime, p.Start.Kind == plan.Latest && g.Applied != 0:
@@ -41,7 +41,7 @@ func firstStamp(j *job.Job, g registry.Generation, in *job.Input) int64 {
 }
 
 // firstOffsets returns where a generation begins to read sources whose logs have the given spans.
-func (c *Coordinator) firstOffsets(ctx context.Context, j *job.Job, g registry.Generation, sources []crdt.Source,
+func (c *Coordinator) firstOffsets(ctx context.Context, j *plan.Plan, g registry.Generation, sources []crdt.Source,
 	spans map[log.Partition]log.Span,
 ) (map[crdt.Source]int64, error) {
 	seeker, seeks := c.o.Logs.(log.Seeker)
@@ -51,7 +51,7 @@ func (c *Coordinator) firstOffsets(ctx context.Context, j *job.Job, g registry.G
 		if !ok {
 			return nil, fmt.Errorf("the log does not tell where %s begins", s)
 		}
-		if stamp := firstStamp(j, g, &j.First().Inputs[s.Input]); seeks && stamp != crdt.MinTime && found[s.Input] == nil {
+		if stamp := firstStamp(j, g, &j.Sources()[s.Input]); seeks && stamp != crdt.MinTime && found[s.Input] == nil {
 			var err error
 			if found[s.Input], err = seeker.Seek(ctx, s.Topic, stamp); err != nil {
 				return nil, err
@@ -92,7 +92,7 @@ func (c *Coordinator) lostUntil(ctx context.Context, g *shard.Generation, s crdt
 	if stamp == log.NoTimestamp {
 		stamp = time.Now().UnixMilli()
 	}
-	switch future := g.Job.Inputs[s.Input].MaxFuture; {
+	switch future := g.Plan.Sources()[s.Input].MaxFuture; {
 	case future != job.NoMaxFuture:
 		return min(until, stamp+future+1), nil
 	case until == crdt.MaxTime: // nothing bounds the lost events, and their timestamps are the best guess
@@ -132,7 +132,7 @@ func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, unti
 	if until == crdt.MinTime {
 		return nil
 	}
-	if w := g.Job.Window; w.Kind == keyspace.Session { // a lost event would have been part of a session that begins within its gap
+	if w := g.Plan.First().Window; w.Kind == keyspace.Session { // a lost event would have been part of a session that begins within its gap
 		until = min(until, crdt.MaxTime-w.Size) + w.Size
 	}
 	if from, _ := c.registry().WholeFrom(g.ID); until > from && !c.propose(ctx, 0, &shard.WholeFrom{Generation: g.ID, From: until}) {
@@ -154,7 +154,7 @@ func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first
 		if span.Start == 0 || d.Point.Offset > span.Start || sealBefore(state.Registry(), g.ID, d.Source) != nil {
 			continue
 		}
-		if g.Job.Inputs[d.Source.Input].Table {
+		if g.Plan.Sources()[d.Source.Input].Table {
 			if siblingHas(state, g, d.Source, span.Start) {
 				return c.recordWhole(ctx, g, registry.NeverWhole)
 			}
@@ -166,7 +166,7 @@ func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first
 		}
 		until = max(until, lost)
 	}
-	return c.recordWhole(ctx, g, switching.ThroughStages(g.Job, until))
+	return c.recordWhole(ctx, g, switching.ThroughStages(g.Plan, until))
 }
 
 // siblingHas reports whether another generation of the job began to read a log before an offset.

@@ -62,7 +62,7 @@ func (f *fixture) must(c shard.Command) shard.Result {
 // begin enters the job's next generation, or its first. Its file is jobFile with pairs of replacements.
 func (f *fixture) begin(g registry.Generation, replacements ...string) crdt.GenerationID {
 	f.t.Helper()
-	j, err := job.Parse("job.yaml", []byte(strings.NewReplacer(replacements...).Replace(string(jobFile("")))))
+	j, err := job.LoadJob("job.yaml", []byte(strings.NewReplacer(replacements...).Replace(string(jobFile("")))))
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func (f *fixture) begin(g registry.Generation, replacements ...string) crdt.Gene
 		g.Name, g.Number = "toy-v2", 2
 	}
 	l.Job, l.Generations = "toy", append(l.Generations, g)
-	apply := registry.JobApply{Epoch: epoch, Name: g.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
+	apply := registry.JobApply{Epoch: epoch, Name: g.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	return f.must(&registry.JobBegin{JobApplyTagged: registry.JobApplyTagged{JobApply: apply, Tag: registry.Tag{1}}, Lineage: l}).Generation
 }
 

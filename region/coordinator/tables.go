@@ -22,7 +22,7 @@ type TopicMaker interface {
 }
 
 // copies reports whether a job is a pipe that copies.
-func copies(j *job.Job) bool { return j.Needs().Verbatim }
+func copies(j *plan.Plan) bool { return j.Needs().Verbatim }
 
 // compacted says why an input can't read its topic.
 func compacted(in *job.Input, where crdt.RegionID) string {
@@ -44,17 +44,17 @@ func missingOriginal(in *job.Input, known map[string]log.Topic) string {
 // tendCopies makes the topic of a pipe that copies. It returns warnings about that pipe, or about a job whose copy no pipe writes.
 func (c *Coordinator) tendCopies(ctx context.Context, g *shard.Generation, known map[string]log.Topic) (warnings []string) {
 	state := c.o.Shards.State(0)
-	for _, in := range g.Job.Inputs {
+	for _, in := range g.Plan.Sources() {
 		if in.CopyOf != "" && !slices.ContainsFunc(pipesOf(state), func(p livePipe) bool { return p.to == in.Topic }) {
 			warnings = append(warnings, fmt.Sprintf("no pipe copies topic %s to %s, so the table does not change: apply the job again", in.CopyOf, in.Topic))
 		}
 	}
-	if !copies(g.Job) {
+	if !copies(g.Plan) {
 		return warnings
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
-	of, name := g.Job.Inputs[0].Topic, g.Job.Plan().Forwards()
+	of, name := g.Plan.Sources()[0].Topic, g.Plan.Forwards()
 	from, to := known[of], known[name]
 	if maker, ok := c.o.Logs.(TopicMaker); ok && to.Partitions < from.Partitions {
 		if err := maker.MakeCopy(ctx, name, of, from.Partitions); err != nil {
@@ -89,26 +89,26 @@ func (c *Coordinator) oldestUnread(ctx context.Context, g *shard.Generation, top
 }
 
 // withCopies returns the topics as they will be once the copies that a job or a pipe names are made.
-func withCopies(j *job.Job, known map[string]log.Topic) map[string]log.Topic {
+func withCopies(j *plan.Plan, known map[string]log.Topic) map[string]log.Topic {
 	known = maps.Clone(known)
 	expect := func(name, of string) {
 		if t := known[name]; t.Partitions == 0 && t.Refused == nil && known[of].Partitions > 0 {
 			known[name] = log.Topic{Name: name, Partitions: known[of].Partitions}
 		}
 	}
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		if in.CopyOf != "" {
 			expect(in.Topic, in.CopyOf)
 		} else if copies(j) {
-			expect(j.Plan().Forwards(), in.Topic)
+			expect(j.Forwards(), in.Topic)
 		}
 	}
 	return known
 }
 
 // tableWarnings tells a job's author of tables that will lack rows, and of topics that are tables but are not read as such.
-func (c *Coordinator) tableWarnings(ctx context.Context, j *job.Job, known map[string]log.Topic) (warnings []string) {
-	for _, in := range j.First().Inputs {
+func (c *Coordinator) tableWarnings(ctx context.Context, j *plan.Plan, known map[string]log.Topic) (warnings []string) {
+	for _, in := range j.Sources() {
 		if writer := writerOf(c.o.Shards.State(0), in.Topic); writer != "" && writer != j.Name && in.Envelope != plan.JobRows && j.Needs().Shards {
 			warnings = append(warnings, fmt.Sprintf("topic %s has the rows of job %s, and each version of a row counts as a record: "+
 				"with table: true and envelope: rows only the current one does", in.Topic, writer))
@@ -132,8 +132,8 @@ func (c *Coordinator) tableWarnings(ctx context.Context, j *job.Job, known map[s
 // writerOf returns the name of a job that sends rows with revisions to a topic, or "".
 func writerOf(state *shard.State, topic string) string {
 	for _, g := range state.Generations() {
-		if !g.Job.Needs().Owner && slices.Contains(g.Job.Emit.Topics(), topic) {
-			return g.Job.Name
+		if !g.Plan.Needs().Owner && slices.Contains(g.Plan.Emit.Topics(), topic) {
+			return g.Plan.Name
 		}
 	}
 	return ""

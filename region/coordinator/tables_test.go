@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -24,8 +25,8 @@ func (makingLogs) Fetch(_ context.Context, _ log.Partition, offset int64, _ int3
 	return []log.Record{{Offset: offset, Timestamp: 1}}, offset + 1, nil
 }
 
-func tableJob(t *testing.T, members string) *job.Job {
-	j, err := job.Parse("job.yaml", []byte("{name: t, select: {n: n}, sources: [{format: json, table: true, "+members+"}]}"))
+func tableJob(t *testing.T, members string) *plan.Plan {
+	j, err := job.LoadJob("job.yaml", []byte("{name: t, select: {n: n}, sources: [{format: json, table: true, "+members+"}]}"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,14 +34,14 @@ func tableJob(t *testing.T, members string) *job.Job {
 }
 
 // enter applies a job or a pipe in the newest format.
-func (f *fixture) enter(j *job.Job) crdt.GenerationID {
+func (f *fixture) enter(j *plan.Plan) crdt.GenerationID {
 	f.t.Helper()
 	for _, m := range f.shards.machines {
 		if _, err := f.shards.Propose(f.t.Context(), m.Config().Shard, &shard.Raise{Format: shard.Format}); err != nil {
 			f.t.Fatal(err)
 		}
 	}
-	res := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()})
+	res := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	if res.Code != shard.Applied {
 		f.t.Fatalf("%+v", res)
 	}
@@ -65,7 +66,7 @@ func TestACompactedTopicIsReadThroughACopyThatTheRegionMakes(t *testing.T) {
 	}
 	f.await("a warning of the missing pipe", warned(id, "no pipe copies topic users to all-users"))
 
-	p, err := job.ParsePipe(job.CopyingPipe(&j.Inputs[0]))
+	p, err := job.LoadPipe(job.CopyingPipe(&j.Sources()[0]))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +88,7 @@ func TestACompactedTopicIsReadThroughACopyThatTheRegionMakes(t *testing.T) {
 func TestAJobIsWarnedIfItTakesAnotherJobsRowsForEvents(t *testing.T) {
 	f := newFixture(t)
 	f.logs.set("rows", log.Topic{Partitions: 1})
-	writer, err := job.Parse("job.yaml", jobFile("emit: {sinks: [{kafka: {topic: rows}}]}"))
+	writer, err := job.LoadJob("job.yaml", jobFile("emit: {sinks: [{kafka: {topic: rows}}]}"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,13 +104,13 @@ func TestAJobIsWarnedIfItTakesAnotherJobsRowsForEvents(t *testing.T) {
 }
 
 func TestATableIsReadFromItsFirstRecordWhateverTheStart(t *testing.T) {
-	j, err := job.Parse("job.yaml", []byte(`{name: t, retention: 1h, join: {lookup: r}, select: {n: r.n}, sources: [
+	j, err := job.LoadJob("job.yaml", []byte(`{name: t, retention: 1h, join: {lookup: r}, select: {n: r.n}, sources: [
 		{as: e, topic: e, format: json, time: ts, key: [id]}, {as: r, topic: r, table: true, format: json, envelope: upsert, time: ts, key: [id]}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, g := j.First(), registry.Generation{Start: 1e12}
-	if events, table := firstStamp(j, g, &j.Inputs[0]), firstStamp(j, g, &j.Inputs[1]); events == crdt.MinTime || table != crdt.MinTime {
+	j, g := j, registry.Generation{Start: 1e12}
+	if events, table := firstStamp(j, g, &j.Sources()[0]), firstStamp(j, g, &j.Sources()[1]); events == crdt.MinTime || table != crdt.MinTime {
 		t.Errorf("events are read from %d on, and the table from %d on", events, table)
 	}
 }

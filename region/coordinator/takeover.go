@@ -94,7 +94,7 @@ func Unfinished(state *shard.State) (logs []crdt.Source) {
 func takeoverCandidates(state *shard.State, unfinished []crdt.Source, unreadable func(crdt.Source) bool) map[Task]int64 {
 	at := map[Task]int64{}
 	for _, g := range state.Generations() {
-		if !g.Job.Needs().Shards {
+		if !g.Plan.Needs().Shards {
 			continue // its cursor is in its own region: two regions would write two answers for one record
 		}
 		for _, region := range g.Origins() {

@@ -9,7 +9,7 @@ import (
 
 // Batch describes a batch that its sinks have received.
 type Batch struct {
-	Generation *shard.Generation
+	Generation *shard.OutletView
 	Index      uint64 // up to which its rows reflect the shard's log
 	End        int64  // the window end up to which it sends
 	Rows       int    // may be 0

@@ -19,7 +19,7 @@ import (
 const lostBatches = "the sink has lost rows that it had committed, and they are not sent again: has it failed over to an old copy?"
 
 // claim fences all other writers, and finds out what the sinks have.
-func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation) error {
+func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	if err := r.fence(ctx, g, st.Epoch()); err != nil {
 		if newer := new(emit.EpochError); errors.As(err, &newer) {
 			return r.raise(ctx, st, election.Epoch(newer.Epoch), election.Epoch(newer.Epoch).Owner())
@@ -32,7 +32,7 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation
 		}
 		st = r.e.c.Replica.State()
 		g = r.in(st)
-		if g == nil || !st.Emits(g) {
+		if g == nil || !st.Emits(g.Generation) {
 			return errors.New("the region does not emit the job any more")
 		}
 		return nil
@@ -41,7 +41,7 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation
 }
 
 // resume continues from the cursors that were found in the sink.
-func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generation, found []string) error {
+func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.OutletView, found []string) error {
 	if g.Outbox.Open != nil && (r.volatile || slices.Contains(found, "")) {
 		r.exposed = g.Outbox.Last
 	}

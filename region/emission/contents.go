@@ -120,8 +120,8 @@ func ofOtherShard(c *shard.Config, object []byte) bool {
 
 // readBack keeps a region whose state is an old copy from repeating a version that its sink has. It reports whether it could
 // read which those are. Otherwise the rows must come under a higher epoch than last, that of the sink's cursor.
-func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.Generation, last uint64) (bool, error) {
-	if g.Job.Emit.EveryRegion {
+func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.OutletView, last uint64) (bool, error) {
+	if g.Plan.Emit.EveryRegion {
 		last = 0 // its epoch is not this region's to raise
 	}
 	outlet := r.outlet.Sink()
@@ -158,7 +158,7 @@ func (r *runner) renew(ctx context.Context, st *shard.State) error {
 }
 
 // readContents returns what the sinks hold of a shard's rows of a generation.
-func readContents(ctx context.Context, outlet emit.Outlet, c *shard.Config, g *shard.Generation) (*sinkContents, error) {
+func readContents(ctx context.Context, outlet emit.Outlet, c *shard.Config, g *shard.OutletView) (*sinkContents, error) {
 	sink, ok := outlet.(emit.Reader)
 	if !ok {
 		return nil, errNoReader
@@ -213,6 +213,6 @@ func (t *sinkContents) admit(row rowID, v rank, retracted bool) bool {
 }
 
 // obsolete reports whether the shard has sent all that the sink held, and nothing of it can change any more.
-func (t *sinkContents) obsolete(g *shard.Generation) bool {
+func (t *sinkContents) obsolete(g *shard.OutletView) bool {
 	return t != nil && g.Settled(g.Outbox.Sent(), g.Points()) >= t.last
 }

@@ -116,7 +116,7 @@ func TestTheRowsOfOtherShardsAreLeftOut(t *testing.T) {
 	}
 	sum := 0
 	for i := range keyspace.ShardID(shards) {
-		seen, err := readContents(t.Context(), &outlet{s: s}, &shard.Config{Shard: i, Shards: shards}, m.State().Generation(m.id))
+		seen, err := readContents(t.Context(), &outlet{s: s}, &shard.Config{Shard: i, Shards: shards}, m.State().Generation(m.id).For(job.KafkaKind))
 		if err != nil {
 			t.Fatal(err)
 		}

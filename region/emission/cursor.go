@@ -62,7 +62,7 @@ type cursor struct {
 const tellsMark = " @ "
 
 // tell sets those fields for a batch that goes up to a window end.
-func (c *cursor) tell(g *shard.Generation, end int64) {
+func (c *cursor) tell(g *shard.OutletView, end int64) {
 	if c.Tells {
 		end = max(end, c.Sent)
 	}
@@ -208,7 +208,7 @@ func lastCursor(found []string) (last *cursor, err error) {
 // resumePoint decides how a shard's leader continues from the cursors it found in a sink, once all other writers are fenced. It
 // continues from cursor c; with begin, c must be written first. With ErrNewerEpoch, c is the cursor that was found. It is a
 // pure function.
-func resumePoint(st *shard.State, g *shard.Generation, found []string) (c cursor, begin bool, err error) {
+func resumePoint(st *shard.State, g *shard.OutletView, found []string) (c cursor, begin bool, err error) {
 	last, err := lastCursor(found)
 	if err != nil {
 		return c, false, err
@@ -220,7 +220,7 @@ func resumePoint(st *shard.State, g *shard.Generation, found []string) (c cursor
 	}
 	forgotten := last != nil && last.Member == mine && (last.N > o.Last || last.Index > st.Index)
 	next.Behind = forgotten || last != nil && last.Member == mine && last.Behind
-	if outbox.Sweeps(g.Job) {
+	if outbox.Sweeps(g.Spec) {
 		next.countOn(last, o.MayHaveShown())
 	}
 	switch {

@@ -46,7 +46,7 @@ type action struct {
 type situation struct {
 	*memory
 	st  *shard.State
-	g   *shard.Generation // as the outlet sees it
+	g   *shard.OutletView // as the outlet sees it
 	now time.Time
 
 	open        bool          // the outlet is
@@ -73,7 +73,7 @@ func (s *situation) decide() action {
 		return action{verb: wait, pause: min(pause, repair.pause)}
 	case o.From != "":
 		return action{verb: inherit}
-	case !s.g.Job.Emit.EveryRegion && !s.st.EpochConfirmed():
+	case !s.g.Plan.Emit.EveryRegion && !s.st.EpochConfirmed():
 		return action{verb: awaitQuorum}
 	case s.returned:
 		return action{verb: askRescan}
@@ -124,7 +124,7 @@ func (s *situation) unwatched() bool {
 }
 
 // probed reports whether an outlet's cursor is written again and again, so that a loss shows while nothing is sent.
-func probed(st *shard.State, g *shard.Generation) bool {
+func probed(st *shard.State, g *shard.OutletView) bool {
 	kind := sinks.KindOf(g.Outbox.Outlet)
 	return kind.Volatile || (kind.FailsOver && st.Format >= format.Repair)
 }
@@ -160,7 +160,7 @@ func (s *situation) reorder(plan *outbox.Plan) *outbox.Plan {
 		}
 		return plan
 	}
-	if newest := o.Share.Clip(outbox.LastEnd(s.g.Job, s.g.Partial)); s.completing && newest > o.Partial && s.g.SendsPartial() {
+	if newest := o.Share.Clip(outbox.LastEnd(s.g.Spec, s.g.Partial)); s.completing && newest > o.Partial && s.g.SendsPartial() {
 		plan.To = newest
 		plan.Partial = true
 	}
@@ -168,8 +168,8 @@ func (s *situation) reorder(plan *outbox.Plan) *outbox.Plan {
 }
 
 // keepsOrder reports whether an outlet's readers rely on windows that come in time order.
-func keepsOrder(g *shard.Generation) bool {
-	return slices.ContainsFunc(g.Job.Emit.SinksOf(g.Outbox.Outlet), func(s job.Sink) bool { return sinks.TraitsOf(s).Ordered })
+func keepsOrder(g *shard.OutletView) bool {
+	return slices.ContainsFunc(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s job.Sink) bool { return sinks.TraitsOf(s).Ordered })
 }
 
 // repairStep returns what a repair needs next, beside the batches that write its pages.
@@ -239,6 +239,6 @@ func (s *situation) lingerLeft(plan *outbox.Plan) time.Duration {
 }
 
 // skipsOnly reports whether all of a plan's windows are left to a repair.
-func skipsOnly(g *shard.Generation, plan *outbox.Plan) bool {
+func skipsOnly(g *shard.OutletView, plan *outbox.Plan) bool {
 	return plan.To > cursorFor(&g.Outbox, plan.Partial) && plan.To <= g.Outbox.Debt.Skipped()
 }

@@ -38,7 +38,7 @@ func (e *Emission) Due() (list []stall.Sight) {
 }
 
 // dueRows returns what an outlet has to send, if anything. Opening a batch is progress, and so is closing it.
-func dueRows(g *shard.Generation, outlet string) (s stall.Sight, due bool) {
+func dueRows(g *shard.OutletView, outlet string) (s stall.Sight, due bool) {
 	plan, open := next(g)
 	if plan == nil && !open {
 		return s, false
@@ -56,14 +56,14 @@ func dueRows(g *shard.Generation, outlet string) (s stall.Sight, due bool) {
 	default:
 		s.What = "no batch has begun for " + content(g, plan.To, plan.Partial)
 		if o.Partial != crdt.MinTime { // the first batch waits for nothing
-			s.Pace = time.Duration(max(g.Job.Emit.Every(outlet), g.Job.Trigger.Every)) * time.Millisecond
+			s.Pace = time.Duration(max(g.Plan.Emit.Every(outlet), g.Spec.Trigger.Every)) * time.Millisecond
 		}
 	}
 	return s, true
 }
 
 // content names the rows of a batch that ends at a window end.
-func content(g *shard.Generation, to int64, partial bool) string {
+func content(g *shard.OutletView, to int64, partial bool) string {
 	switch {
 	case to <= begin(g, partial):
 		return fmt.Sprintf("rows that have changed (%d)", g.Outbox.Pending)

@@ -53,7 +53,7 @@ func TestRowsMayRestOnlyBetweenTheBatchesOfAPacedSink(t *testing.T) {
 	r := run(t, byOutlet{outlet: &sink{}}, nil, withSinks(file, "{files: {target: lake, every: 10m}}"))
 	r.window(10)
 	r.awaitSent(outlet, 10)
-	pace := func(g *shard.Generation) time.Duration {
+	pace := func(g *shard.OutletView) time.Duration {
 		s, due := dueRows(g, outlet)
 		if !due || s.Subject != outlet {
 			t.Fatalf("due is %+v, %v", s, due)

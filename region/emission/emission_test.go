@@ -159,7 +159,7 @@ func (m *machine) rows() map[string]string {
 	}
 	defer snap.Close()
 	g, rows := snap.Generation(m.id).For(job.KafkaKind), map[string]string{}
-	err = snap.Rows(g, job.Span{From: crdt.MinTime, To: g.Outbox.Full}, func(row *job.Row) error {
+	err = snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full}, func(row *job.Row) error {
 		v := short(m.j.AppendRow(nil, row, true))
 		id, _, _ := strings.Cut(v, ` "`)
 		rows[id] = v

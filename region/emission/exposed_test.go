@@ -37,7 +37,7 @@ func (e *endpoint) Write(_ context.Context, rows []job.Row) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := range rows {
-		e.values = append(e.values, short(e.spec.Job.AppendSent(nil, &rows[i])))
+		e.values = append(e.values, short(asSent(e.spec, &rows[i])))
 	}
 	return e.fail
 }

@@ -183,7 +183,7 @@ func (p *pair) settle() {
 	p.world.Await("all is sent", func() bool {
 		g := p.generation(p.owner)
 		for _, o := range g.Outboxes() {
-			if o.From != "" || o.Theirs < p.owner.Shard.Shown(g) || o.Open != nil || o.Pending > 0 || o.Full != outbox.LastEnd(p.j, g.Watermark) {
+			if o.From != "" || o.Theirs < p.owner.Shard.Shown(g) || o.Open != nil || o.Pending > 0 || o.Full != outbox.LastEnd(p.j.Stage(), g.Watermark) {
 				return false
 			}
 			if o.Debt.Lacks() || o.PassDue() || o.Away { // batches have skipped what is left to a repair
@@ -247,7 +247,7 @@ func (p *pair) checkLastOf(outlet string) {
 	}
 	defer snap.Close()
 	g, all, rows := snap.Generation(p.id).For(outlet), p.versions(outlet), 0
-	err = snap.Rows(g, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
+	err = snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
 		rows++
 		want := short(p.j.AppendRow(nil, row, true))
 		id, _, _ := strings.Cut(want, ` "`)

@@ -16,7 +16,7 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 	all.Hidden = true
 	send := func(row *job.Row) error {
 		switch {
-		case row.Revision < w.g.Job.Trigger.Count:
+		case row.Revision < w.g.Spec.Trigger.Count:
 			return nil
 		case !row.Hidden:
 			return w.add(row)
@@ -26,7 +26,7 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 		return w.retract(row)
 	}
 	if from < outbox.GlobalEnd && w.has > 0 {
-		err := snap.ChangedKeys(w.g, w.has, dirtyBatch, func(keys [][]byte) error { return snap.RowsOfKeys(w.g, keys, all, send) })
+		err := snap.ChangedKeys(w.g.StageView, w.has, dirtyBatch, func(keys [][]byte) error { return snap.RowsOfKeys(w.g.StageView, keys, all, send) })
 		if err != nil {
 			return fmt.Errorf("find and send the rows that changed: %w", err)
 		}
@@ -39,7 +39,7 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 		return nil
 	}
 	for _, keys := range byWindow(dirty) {
-		if err := snap.RowsOfKeys(w.g, keys, all, send); err != nil {
+		if err := snap.RowsOfKeys(w.g.StageView, keys, all, send); err != nil {
 			return fmt.Errorf("send the rows that changed: %w", err)
 		}
 	}
@@ -48,15 +48,15 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 
 // lastBatch is a batch after which the sink had every row of its view.
 type lastBatch struct {
-	g     *shard.Generation // nil for none
+	g     *shard.OutletView // nil for none
 	terms terms
 	index uint64 // of the view
 }
 
 // sinkHas returns the index of a view of which the sink has every row, if no more than additions lie between that and g. Else it returns 0.
-func (r *runner) sinkHas(st *shard.State, g *shard.Generation) uint64 {
+func (r *runner) sinkHas(st *shard.State, g *shard.OutletView) uint64 {
 	last := &r.last
-	if last.g == nil || last.index != r.cursor.Index || last.terms != termsOf(st, g) || !g.GrewFrom(last.g) ||
+	if last.g == nil || last.index != r.cursor.Index || last.terms != termsOf(st, g) || !g.GrewFrom(last.g.StageView) ||
 		g.Outbox.Share != nil || r.contents != nil || r.exposed > r.cursor.N {
 		return 0
 	}

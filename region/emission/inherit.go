@@ -34,7 +34,7 @@ const (
 
 // inherit finds out what the former owner of the shard has sent. If that region can't be reached or does not know, the
 // sink is repaired, or before format.Repair gets everything again.
-func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generation) error {
+func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	h := &successor{runner: r, from: g.Outbox.From, epoch: st.Epoch()}
 	within, cancel := context.WithTimeout(ctx, accountWithin)
 	defer cancel()
@@ -49,7 +49,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generati
 		return err
 	}
 	r.logger.Info("the sink is repaired or filled again: nobody can tell what was sent before", "job", g.Name, "owner before", h.from, "error", err)
-	_, err = h.propose(ctx, &outbox.Inherit{Step: outbox.InheritNothing, Shown: r.e.c.Others.Shown(g)})
+	_, err = h.propose(ctx, &outbox.Inherit{Step: outbox.InheritNothing, Shown: r.e.c.Others.Shown(g.Generation)})
 	return err
 }
 
@@ -227,29 +227,29 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 		return r.propose(ctx, c)
 	}
 	last, size, enough, unknown := retractProgress{}, 0, errors.New("enough"), errors.New("unknown")
-	err := r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) error {
+	err := r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
 		span := job.Span{From: g.Outbox.Theirs, To: min(shown, g.Outbox.Partial), Hidden: true}
-		if g.Job.Window.Kind == keyspace.Session { // a part of one that ends later may have been sent
+		if g.Spec.Window.Kind == keyspace.Session { // a part of one that ends later may have been sent
 			span.To = g.Outbox.Partial
 		}
 		if span.From >= span.To {
 			return nil
 		}
-		return snap.Rows(g, span, func(row *job.Row) error {
+		return snap.Rows(g.StageView, span, func(row *job.Row) error {
 			done := r.retracting.epoch == c.Epoch &&
 				cmp.Or(cmp.Compare(row.End, r.retracting.end), cmp.Compare(row.Start, r.retracting.start), bytes.Compare(row.Key, r.retracting.key)) <= 0
 			if !row.Hidden || done || row.Start >= shown {
 				return nil
 			}
 			switch {
-			case r.retracted.has(idOf(g.Job, row), rank{revision: row.Revision}):
+			case r.retracted.has(idOf(g.Spec, row), rank{revision: row.Revision}):
 				return nil
 			case (r.retracted == nil || row.End <= r.retracted.after) && r.e.owner != nil && r.retracting.epoch == 0:
 				// But not between two pieces, under whichever epoch: the next one begins with the first piece again, so two outlets
 				// would raise the epoch in turn for ever.
 				return unknown
 			}
-			c.Dirty = append(c.Dirty, outbox.DirtyRowOf(g.Job, row))
+			c.Dirty = append(c.Dirty, outbox.DirtyRowOf(g.Spec, row))
 			if size += len(row.Key); size < inheritBytes && len(c.Dirty) < r.e.retractBatch {
 				return nil
 			}

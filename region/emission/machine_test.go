@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -219,8 +220,8 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 		return s.fail
 	}
 	for _, r := range rows {
-		o.values, o.epochs = append(o.values, short(o.spec.Job.AppendSent(nil, &r))), append(o.epochs, o.spec.Epoch)
-		o.rows = append(o.rows, emit.Sent{Start: r.Start, End: r.End, Key: o.spec.Job.AppendKey(nil, r.KeyValues), Epoch: o.spec.Epoch,
+		o.values, o.epochs = append(o.values, short(asSent(o.spec, &r))), append(o.epochs, o.spec.Epoch)
+		o.rows = append(o.rows, emit.Sent{Start: r.Start, End: r.End, Key: o.spec.AppendKey(nil, r.KeyValues), Epoch: o.spec.Epoch,
 			Revision: r.Revision, Final: r.Complete || r.Hidden})
 	}
 	return nil
@@ -297,6 +298,8 @@ func check(t *testing.T, s *sink, want ...string) {
 }
 
 // generation returns the job as its Kafka outlet sees it.
-func (m *machine) generation() *shard.Generation {
+func (m *machine) generation() *shard.OutletView {
 	return m.State().Generation(m.id).For(job.KafkaKind)
 }
+
+func asSent(spec emit.Spec, r *job.Row) []byte { return rows.NewJSON(spec.Stage).AppendSent(nil, r) }

@@ -44,14 +44,14 @@ func (s *nameSet) has(n *repair.Name) bool {
 }
 
 // addDirty adds the rows that a batch is about to send.
-func (s *nameSet) addDirty(snap *shard.Snapshot, g *shard.Generation) error {
+func (s *nameSet) addDirty(snap *shard.Snapshot, g *shard.OutletView) error {
 	dirty, err := snap.DirtyRows(g, outbox.MaxDirty)
 	for _, m := range dirty {
 		n := repair.Name{End: m.End, Key: m.Key}
-		if g.Job.Window.Kind == keyspace.Session {
+		if g.Spec.Window.Kind == keyspace.Session {
 			n.Key, n.Start, _ = m.Session()
 		} else {
-			n.Start = g.Job.Window.Start(m.End)
+			n.Start = g.Spec.Window.Start(m.End)
 		}
 		s.add(n)
 	}

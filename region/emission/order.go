@@ -39,7 +39,7 @@ func (e *Emission) Order(o Order) (list []Report) {
 	for _, outlet := range o.Outlets {
 		n := outletID{o.Generation, outlet}
 		g := n.in(st)
-		if g == nil || !st.Emits(g) {
+		if g == nil || !st.Emits(g.Generation) {
 			continue
 		}
 		report := Report{State: Running}

@@ -72,7 +72,7 @@ type chase struct {
 }
 
 // standing follows the other regions while a new owner or a repair waits for them.
-func (r *runner) standing(st *shard.State, g *shard.Generation, now time.Time) standing {
+func (r *runner) standing(st *shard.State, g *shard.OutletView, now time.Time) standing {
 	o := &g.Outbox
 	unread := func(region crdt.RegionID) bool { return g.AbsentSources(region) > 0 }
 	if !(o.Debt.Unsure || o.Away) || len(r.e.c.Others.Silent(silentAfter)) > 0 || (o.Debt.Unsure && slices.ContainsFunc(r.e.otherRegions(st), unread)) {

@@ -19,20 +19,20 @@ type outletID struct {
 }
 
 // in returns the generation as the outlet sees it, nil if either is gone.
-func (n outletID) in(st *shard.State) *shard.Generation { return st.Generation(n.id).For(n.sink) }
+func (n outletID) in(st *shard.State) *shard.OutletView { return st.Generation(n.id).For(n.sink) }
 
 // command directs a command at the outlet's outbox.
 func (n outletID) command(c outbox.Command) shard.Command { return outbox.To(n.sink, c) }
 
 // spec describes an outlet of a generation under an epoch, or under 0 one that writes nothing.
-func (e *Emission) spec(g *shard.Generation, outlet string, epoch election.Epoch) emit.Spec {
+func (e *Emission) spec(g *shard.OutletView, outlet string, epoch election.Epoch) emit.Spec {
 	c := e.c.Replica.Config()
-	return emit.Spec{Region: string(c.Self), Job: g.Job, Generation: g.ID, Shard: uint32(c.Shard), Shards: c.Shards,
-		Epoch: uint64(epoch), Sinks: g.Job.Emit.SinksOf(outlet)}
+	return emit.Spec{Region: string(c.Self), Stage: g.Spec, Generation: g.ID, Shard: uint32(c.Shard), Shards: c.Shards,
+		Epoch: uint64(epoch), Sinks: g.Plan.Emit.SinksOf(outlet)}
 }
 
 // fence opens the outlet, which fences all other writers.
-func (r *runner) fence(ctx context.Context, g *shard.Generation, epoch election.Epoch) error {
+func (r *runner) fence(ctx context.Context, g *shard.OutletView, epoch election.Epoch) error {
 	spec := r.e.spec(g, r.sink, epoch)
 	spec.Steps = &r.steps
 	err := r.outlet.Fence(func() (transaction.Sink[job.Row, string], error) { return r.e.c.Sinks.Open(ctx, spec) })
@@ -46,9 +46,9 @@ func (r *runner) fence(ctx context.Context, g *shard.Generation, epoch election.
 }
 
 // stale reports whether the epoch or the job's file has changed since it was opened.
-func (m *memory) stale(st *shard.State, g *shard.Generation) bool {
-	return m.spec.Epoch != uint64(st.Epoch()) || m.cursor.Epoch != m.spec.Epoch || m.spec.Job != g.Job
+func (m *memory) stale(st *shard.State, g *shard.OutletView) bool {
+	return m.spec.Epoch != uint64(st.Epoch()) || m.cursor.Epoch != m.spec.Epoch || m.spec.Stage != g.Spec
 }
 
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.
-func closes(g *shard.Generation, plan *outbox.Plan) bool { return plan.To > begin(g, plan.Partial) }
+func closes(g *shard.OutletView, plan *outbox.Plan) bool { return plan.To > begin(g, plan.Partial) }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestAWindowThatClosesDoesNotWaitForChanges(t *testing.T) {
-	now, g := time.Now(), &shard.Generation{Outbox: outbox.New()}
+	now, g := time.Now(), &shard.OutletView{StageView: new(shard.StageView), Outbox: outbox.New()}
 	g.Outbox.Full = 10
 	window, changes := &outbox.Plan{To: 20}, &outbox.Plan{To: 10}
 	r := &situation{memory: &memory{planned: now, closed: now.Add(-time.Second)}, g: g, now: now}

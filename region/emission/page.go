@@ -83,7 +83,7 @@ func (w *writer) repair(snap *shard.Snapshot, p *pass, full int64) error {
 func (w *writer) restate(snap *shard.Snapshot, names []repair.Name, full int64) (err error) {
 	for n := 0; len(names) > 0 && err == nil; names = names[n:] {
 		n = 1
-		if w.g.Job.Window.Kind == keyspace.Session {
+		if w.g.Spec.Window.Kind == keyspace.Session {
 			err = w.restateSession(snap, names[0], full)
 			continue
 		}
@@ -109,7 +109,7 @@ func (w *writer) restateWindow(snap *shard.Snapshot, names []repair.Name, full i
 		}
 		return err
 	}
-	err := snap.RowsOfKeys(w.g, lists.Map(names, func(n repair.Name) []byte { return n.Key }), span, func(row *job.Row) error {
+	err := snap.RowsOfKeys(w.g.StageView, lists.Map(names, func(n repair.Name) []byte { return n.Key }), span, func(row *job.Row) error {
 		if row.Start != start || row.End != end {
 			return nil
 		}
@@ -127,7 +127,7 @@ func (w *writer) restateWindow(snap *shard.Snapshot, names []repair.Name, full i
 
 func (w *writer) restateSession(snap *shard.Snapshot, n repair.Name, full int64) error {
 	var now *job.Row
-	err := snap.SessionOver(w.g, n.Key, n.End, job.Span{Hidden: true}, func(row *job.Row) error {
+	err := snap.SessionOver(w.g.StageView, n.Key, n.End, job.Span{Hidden: true}, func(row *job.Row) error {
 		now = row.Clone()
 		return nil
 	})
@@ -144,7 +144,7 @@ func (w *writer) restateSession(snap *shard.Snapshot, n repair.Name, full int64)
 
 // retractName retracts a row that the shard does not have.
 func (w *writer) retractName(n repair.Name, revision uint64) error {
-	values, err := w.g.Job.DecodeKey(n.Key)
+	values, err := w.g.Spec.DecodeKey(n.Key)
 	if err != nil {
 		return fmt.Errorf("the target has the key %x: %w", n.Key, err)
 	}
@@ -152,7 +152,7 @@ func (w *writer) retractName(n repair.Name, revision uint64) error {
 }
 
 func (w *writer) restateRow(row job.Row, full int64) error {
-	row.Hidden = row.Hidden || belowCount(w.g.Job, &row)
+	row.Hidden = row.Hidden || belowCount(w.g.Spec, &row)
 	switch {
 	case !row.Hidden && row.Complete && row.End > full: // it comes with its window
 		return nil
@@ -180,7 +180,7 @@ func (w *writer) sweepPage(p *pass) error {
 			continue
 		}
 		span := spanOf(after, upTo)
-		if err := w.gather(emit.NewSweep(w.g.Job, span.From, span.To, revision)); err != nil {
+		if err := w.gather(emit.NewSweep(w.g.Spec, span.From, span.To, revision)); err != nil {
 			return err
 		}
 		if err := w.write(); err != nil {

@@ -111,9 +111,9 @@ func (a *attempts) why() string {
 }
 
 // notePass drops a pass that is out of date, and notes a page that the sink has.
-func (r *runner) notePass(st *shard.State, g *shard.Generation) {
+func (r *runner) notePass(st *shard.State, g *shard.OutletView) {
 	debt := &g.Outbox.Debt
-	if p := r.pass; p != nil && (p.g.Outbox.Debt.Asked != debt.Asked || p.epoch != uint64(st.Epoch()) || p.g.Job != g.Job) {
+	if p := r.pass; p != nil && (p.g.Outbox.Debt.Asked != debt.Asked || p.epoch != uint64(st.Epoch()) || p.g.Spec != g.Spec) {
 		r.dropPass()
 	}
 	if r.attempts.asked != debt.Asked {
@@ -144,7 +144,7 @@ func (r *runner) dropPass() {
 }
 
 // beginPass starts a survey. No batch is open, so the sink is to have all that the cursors have passed, except the dirty rows.
-func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Generation) error {
+func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	o := &g.Outbox
 	a := &r.attempts
 	switch {
@@ -182,11 +182,11 @@ func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Genera
 }
 
 // replace tells the shard that all rows are sent again. Those that the sink may hold under the same rank get a higher one.
-func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.Generation) error {
+func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	o := &g.Outbox
 	c := &outbox.Repair{Step: outbox.RepairReplace, Asked: o.Debt.Asked, Unreadable: r.attempts.unread != nil}
 	sameRank := o.Debt.Causes.Has(outbox.Requested|outbox.OldState) && !o.Debt.Causes.Has(outbox.NewOwner)
-	if c.Unreadable && sameRank && !outbox.Sweeps(g.Job) && !g.Job.Emit.EveryRegion {
+	if c.Unreadable && sameRank && !outbox.Sweeps(g.Spec) && !g.Plan.Emit.EveryRegion {
 		c.Count = o.Count + 1
 	}
 	if err := r.proposeRepair(ctx, st, c); err != nil {
@@ -198,7 +198,7 @@ func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.Generati
 }
 
 // settlePass acts on the end of a survey, or of a page.
-func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.Generation) error {
+func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	p := r.pass
 	switch {
 	case p.err != nil:
@@ -228,7 +228,7 @@ func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.Gener
 }
 
 // surveyFailed decides whether the next pass tries a target again, or leaves it out.
-func (r *runner) surveyFailed(ctx context.Context, g *shard.Generation, err error) error {
+func (r *runner) surveyFailed(ctx context.Context, g *shard.OutletView, err error) error {
 	if errors.Is(err, errUnfed) { // no target is to blame
 		return nil
 	}
@@ -269,7 +269,7 @@ func (r *runner) surveyFailed(ctx context.Context, g *shard.Generation, err erro
 }
 
 // endPass records what a pass has paid, or that there is no use in one.
-func (r *runner) endPass(ctx context.Context, st *shard.State, g *shard.Generation, c *outbox.Repair) error {
+func (r *runner) endPass(ctx context.Context, st *shard.State, g *shard.OutletView, c *outbox.Repair) error {
 	a := &r.attempts
 	c.Step = outbox.RepairEnd
 	c.Asked = g.Outbox.Debt.Asked

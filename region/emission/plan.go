@@ -8,13 +8,14 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	plans "github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 // next decides what to send: the plan to propose, or that something is to be done before there can be one. It is a pure function of
 // the state.
-func next(g *shard.Generation) (plan *outbox.Plan, open bool) {
+func next(g *shard.OutletView) (plan *outbox.Plan, open bool) {
 	o := &g.Outbox
 	if o.Open != nil || o.From != "" || o.Debt.Unsure {
 		return nil, true
@@ -23,7 +24,7 @@ func next(g *shard.Generation) (plan *outbox.Plan, open bool) {
 		return nil, false
 	}
 	plan = &outbox.Plan{Generation: g.ID, N: o.Last + 1}
-	switch full, partial := o.Share.Clip(outbox.LastEnd(g.Job, g.Watermark)), o.Share.Clip(outbox.LastEnd(g.Job, g.Partial)); {
+	switch full, partial := o.Share.Clip(outbox.LastEnd(g.Spec, g.Watermark)), o.Share.Clip(outbox.LastEnd(g.Spec, g.Partial)); {
 	case full > o.Full:
 		plan.To = full
 	case partial > max(o.Full, o.Partial):
@@ -46,21 +47,21 @@ const (
 // pace returns the least time between the last plan and this one that the job's window asks for.
 func (s *situation) pace(plan *outbox.Plan) time.Duration {
 	g := s.g
-	j, from := g.Job, begin(g, plan.Partial)
+	stage, from := g.Spec, begin(g, plan.Partial)
 	switch {
 	case s.cursor.Bounded || g.Outbox.Pending >= outbox.MaxDirty/2 || s.othersSentMore: // dirty rows are left over, or run out of room
 		return 0
-	case j.Trigger.Set() && skipsOnly(g, plan):
+	case stage.Trigger.Set() && skipsOnly(g, plan):
 		return 0
-	case j.Trigger.Set() && from == outbox.GlobalEnd:
-		every := time.Duration(j.Trigger.Every) * time.Millisecond
+	case stage.Trigger.Set() && from == outbox.GlobalEnd:
+		every := time.Duration(stage.Trigger.Every) * time.Millisecond
 		if passed := s.now.Sub(s.planned); passed >= every {
 			if left := s.rest.Left(s.now, g.Stage(0).Watermark); left > 0 {
 				return passed + left
 			}
 		}
 		return every
-	case j.Window.Kind == keyspace.Session && plan.To > from && plan.To-j.Window.Size <= from:
+	case stage.Window.Kind == keyspace.Session && plan.To > from && plan.To-stage.Window.Size <= from:
 		return max(sessionsEvery, searchShare*s.scanning)
 	}
 	return 0
@@ -68,8 +69,8 @@ func (s *situation) pace(plan *outbox.Plan) time.Duration {
 
 // slots returns how many slots the next plan may have. Counting them costs half as much as sending them, so after a window
 // that was worth its own transaction, the next one goes alone, uncounted.
-func (r *runner) slots(g *shard.Generation) int {
-	if k := g.Job.Window.Kind; r.lastWindow >= largeWindow && (k == keyspace.Tumbling || k == keyspace.Hopping) {
+func (r *runner) slots(g *shard.OutletView) int {
+	if k := g.Spec.Window.Kind; r.lastWindow >= largeWindow && (k == keyspace.Tumbling || k == keyspace.Hopping) {
 		return 1
 	}
 	if g.Outbox.Partial > g.Outbox.Full {
@@ -79,23 +80,23 @@ func (r *runner) slots(g *shard.Generation) int {
 }
 
 // divisible reports whether a plan has more than one window.
-func divisible(g *shard.Generation, plan *outbox.Plan) bool {
-	return g.Job.Window.Kind != keyspace.Global && g.Job.Window.NextEnd(begin(g, plan.Partial)) < plan.To
+func divisible(g *shard.OutletView, plan *outbox.Plan) bool {
+	return g.Spec.Window.Kind != keyspace.Global && g.Spec.Window.NextEnd(begin(g, plan.Partial)) < plan.To
 }
 
 // cut removes windows from the end of a plan until about slots slots, or a single window, are left.
-func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan, slots int) error {
-	w, span := g.Job.Window, job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
-	from, to := g.Job.SlotTimes(span)
+func cut(snap *shard.Snapshot, g *shard.OutletView, plan *outbox.Plan, slots int) error {
+	w, span := g.Spec.Window, job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
+	from, to := rows.SlotTimes(g.Spec.Window, span)
 	if w.Kind == keyspace.Session {
-		from, to = g.Job.EndTimes(span)
+		from, to = rows.EndTimes(g.Spec.Window, span)
 	}
 	if from > to || !divisible(g, plan) || from == to && w.Kind == keyspace.Session { // plans are cut between slot times
 		return nil
 	}
 	for _, region := range g.Holders() {
-		c := &cutter{window: w, suffixes: g.Job.Stage().Keys(), most: slots, from: max(span.From, span.Horizon), to: plan.To}
-		if err := snap.Walk(g, region, from, to, func(it *keyspace.Iter) bool { return c.see(it.Slot()) }); err != nil {
+		c := &cutter{window: w, suffixes: g.Spec.Keys(), most: slots, from: max(span.From, span.Horizon), to: plan.To}
+		if err := snap.Walk(g.StageView, region, from, to, func(it *keyspace.Iter) bool { return c.see(it.Slot()) }); err != nil {
 			return err
 		}
 		plan.To = c.end()

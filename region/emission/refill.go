@@ -17,7 +17,7 @@ import (
 const probeEvery = 5 * time.Second
 
 // renewEvery returns how long the sink's cursor may go without being written.
-func (e *Emission) renewEvery(st *shard.State, g *shard.Generation) time.Duration {
+func (e *Emission) renewEvery(st *shard.State, g *shard.OutletView) time.Duration {
 	if probed(st, g) {
 		return e.probe
 	}
@@ -26,7 +26,7 @@ func (e *Emission) renewEvery(st *shard.State, g *shard.Generation) time.Duratio
 
 // mayLack reports whether a volatile sink with these cursors may lack rows that count as sent. The cursor of an earlier owner's time
 // says nothing of what other regions have sent since.
-func mayLack(st *shard.State, g *shard.Generation, found []string) bool {
+func mayLack(st *shard.State, g *shard.OutletView, found []string) bool {
 	o := &g.Outbox
 	if max(o.Full, o.Partial) == crdt.MinTime {
 		return false
@@ -37,7 +37,7 @@ func mayLack(st *shard.State, g *shard.Generation, found []string) bool {
 	}
 	for _, s := range found {
 		c, err := parseCursor(s)
-		sameOwner := c.Epoch == uint64(st.Epoch()) || g.Job.Emit.EveryRegion
+		sameOwner := c.Epoch == uint64(st.Epoch()) || g.Plan.Emit.EveryRegion
 		if err == nil && sameOwner && c.Member == st.Ownership().Incarnation && c.N >= done {
 			return false
 		}
@@ -47,7 +47,7 @@ func mayLack(st *shard.State, g *shard.Generation, found []string) bool {
 
 // refill has all rows above the horizon sent again, and only then gives the sink a cursor that is not behind. From
 // format.Repair on a repair takes its place.
-func (r *runner) refill(ctx context.Context, st *shard.State, g *shard.Generation, c cursor) error {
+func (r *runner) refill(ctx context.Context, st *shard.State, g *shard.OutletView, c cursor) error {
 	if err := r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritLost, Shown: crdt.MinTime}); err != nil {
 		return fmt.Errorf("fill the sink again: %w", err)
 	}

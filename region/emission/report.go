@@ -67,7 +67,7 @@ func repairState(o *outbox.State) string {
 	return ""
 }
 
-func (r *runner) describeRepair(g *shard.Generation) Report {
+func (r *runner) describeRepair(g *shard.OutletView) Report {
 	report := Report{Sink: r.sink, State: repairState(&g.Outbox), Causes: g.Outbox.Debt.Causes.Names(), Detail: r.attempts.why()}
 	switch {
 	case report.State != Running:
@@ -91,7 +91,7 @@ func (r *runner) describeRepair(g *shard.Generation) Report {
 }
 
 // publish shows the state of the repair to the metrics and to Repairs. g is nil if the region does not send.
-func (r *runner) publish(g *shard.Generation) {
+func (r *runner) publish(g *shard.OutletView) {
 	was := r.report.Load()
 	now := &noReport
 	if g != nil && repairState(&g.Outbox) != "" {

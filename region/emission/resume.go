@@ -26,7 +26,7 @@ type evidence struct {
 }
 
 // diagnose returns the repair that a sink needs; without Causes it needs none. It is a pure function.
-func diagnose(st *shard.State, g *shard.Generation, e evidence) *outbox.Repair {
+func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 	o := &g.Outbox
 	c := &outbox.Repair{Step: outbox.RepairAsk, UpTo: o.Partial, Shown: crdt.MinTime}
 	sent, shared := e.sent(g)
@@ -44,11 +44,11 @@ func diagnose(st *shard.State, g *shard.Generation, e evidence) *outbox.Repair {
 		c.Shown = e.told
 	}
 	first := g.Stage(0)
-	complete := outbox.LastEnd(g.Job, first.WatermarkOf(g.Number(), first.Watermark))
+	complete := outbox.LastEnd(g.Spec, first.WatermarkOf(g.Number(), first.Watermark))
 	switch {
 	case shared:
 	case o.Debt.Unsure && e.told > crdt.MinTime:
-		sent = max(sent, outbox.LastEnd(g.Job, min(e.told, first.WatermarkOf(g.Number(), first.Partial))))
+		sent = max(sent, outbox.LastEnd(g.Spec, min(e.told, first.WatermarkOf(g.Number(), first.Partial))))
 	case (o.Debt.Unsure && !e.alone) || (c.Causes.Has(outbox.OldState) && e.last != nil && !e.last.Tells):
 		sent = max(sent, complete)
 	}
@@ -59,10 +59,10 @@ func diagnose(st *shard.State, g *shard.Generation, e evidence) *outbox.Repair {
 		c.Count = e.last.Count
 	}
 	// Records that come again make rows dirty, and batches send those unread, at ranks that the sink has. Stages have cursor.Base for that.
-	if sameEpoch && c.Causes.Has(outbox.OldState) && e.mayReplay(g) && !outbox.Sweeps(g.Job) && !g.Job.Emit.EveryRegion {
+	if sameEpoch && c.Causes.Has(outbox.OldState) && e.mayReplay(g) && !outbox.Sweeps(g.Spec) && !g.Plan.Emit.EveryRegion {
 		c.Count++
 	}
-	inherited := !sameEpoch && o.Written == 0 && o.Partial > crdt.MinTime && !g.Job.Emit.EveryRegion
+	inherited := !sameEpoch && o.Written == 0 && o.Partial > crdt.MinTime && !g.Plan.Emit.EveryRegion
 	if c.Causes == 0 && inherited && sinks.KindOf(o.Outlet).FailsOver {
 		c.Causes = outbox.Flipped
 	}
@@ -70,13 +70,13 @@ func diagnose(st *shard.State, g *shard.Generation, e evidence) *outbox.Repair {
 }
 
 // sent returns the window end up to which the cursors say that rows were sent, and whether other owners' cursors are among them.
-func (e *evidence) sent(g *shard.Generation) (end int64, shared bool) {
+func (e *evidence) sent(g *shard.OutletView) (end int64, shared bool) {
 	end = crdt.MinTime
 	if e.last != nil && e.last.Tells {
 		end = e.last.Sent
 	}
 	for _, c := range e.others {
-		if c.Tells && !g.Job.Emit.EveryRegion {
+		if c.Tells && !g.Plan.Emit.EveryRegion {
 			end = max(end, c.Sent)
 			shared = true
 		}
@@ -86,13 +86,13 @@ func (e *evidence) sent(g *shard.Generation) (end int64, shared bool) {
 
 // mayReplay reports whether the shard may lack records that the last cursor reflects. That has only their sum, in which new records
 // can make up for those of a silent region.
-func (e *evidence) mayReplay(g *shard.Generation) bool {
+func (e *evidence) mayReplay(g *shard.OutletView) bool {
 	read := recordsRead(g)
 	return read < e.last.Read || (read > e.last.Read && e.cutOff)
 }
 
 // lost reports whether the sink may lack a commit.
-func (e *evidence) lost(st *shard.State, g *shard.Generation) bool {
+func (e *evidence) lost(st *shard.State, g *shard.OutletView) bool {
 	o := &g.Outbox
 	switch {
 	case sinks.KindOf(o.Outlet).Volatile && mayLack(st, g, e.found):
@@ -115,13 +115,13 @@ func (e *evidence) forgotten(st *shard.State, o *outbox.State) bool {
 }
 
 // resumeRepairing is resume from format.Repair on. The debt is recorded before the cursor is written, so a crash between the two asks again.
-func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.Generation, found []string, c cursor, begin bool) error {
+func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.OutletView, found []string, c cursor, begin bool) error {
 	others, err := r.otherCursors(ctx)
 	if err != nil {
 		return err
 	}
 	last, _ := lastCursor(found) // resumePoint has read them
-	e := evidence{found: found, last: last, others: others, stored: r.stored, told: r.e.c.Others.Shown(g), alone: len(r.e.otherRegions(st)) == 0}
+	e := evidence{found: found, last: last, others: others, stored: r.stored, told: r.e.c.Others.Shown(g.Generation), alone: len(r.e.otherRegions(st)) == 0}
 	e.cutOff = len(r.e.c.Others.Silent(silentAfter)) > 0
 	ask := diagnose(st, g, e)
 	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, r.e.now()) {
@@ -178,8 +178,8 @@ func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
 
 // probe writes the cursor again, which fails if the sink has lost it. Where all regions write the same rows to one target, it also takes
 // over a rank that another region's repair has raised, or the target would ignore this region from then on.
-func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.Generation) error {
-	if err := r.write(ctx, r.cursor); err != nil || !g.Job.Emit.EveryRegion || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
+func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.OutletView) error {
+	if err := r.write(ctx, r.cursor); err != nil || !g.Plan.Emit.EveryRegion || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
 		return err
 	}
 	others, err := r.otherCursors(ctx)
@@ -220,7 +220,7 @@ func (p *replay) goesOn(read, goal uint64, now time.Time) bool {
 }
 
 // recordsRead adds up the offsets of a generation's sources.
-func recordsRead(g *shard.Generation) (sum uint64) {
+func recordsRead(g *shard.OutletView) (sum uint64) {
 	for _, region := range g.Origins() {
 		for s := range g.Sources(region) {
 			sum += uint64(max(s.Point.Offset, 0))

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -23,7 +24,7 @@ func (w *writer) scan(snap *shard.Snapshot, span job.Span, each func(*job.Row) e
 // rescan retracts rivals' rows in the windows that the cursors have passed.
 func (w *writer) rescan(snap *shard.Snapshot) error {
 	span := job.Span{From: w.g.Outbox.Share.Skip(crdt.MinTime), To: w.g.Outbox.Partial}
-	if w.g.Job.Window.Kind == keyspace.Global {
+	if w.g.Spec.Window.Kind == keyspace.Global {
 		span.To = crdt.MaxTime
 	}
 	if span.From >= span.To {
@@ -39,15 +40,15 @@ func (w *writer) rescan(snap *shard.Snapshot) error {
 func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each func(*job.Row) error) (err error) {
 	rivals := w.rivalRows(snap, from, span.To)
 	if len(rivals) == 0 {
-		return snap.Rows(w.g, span, each)
+		return snap.Rows(w.g.StageView, span, each)
 	}
 	defer func() { err = errors.Join(err, rivals.close()) }()
 	span.Hidden = true
-	err = snap.Rows(w.g, span, func(row *job.Row) error {
+	err = snap.Rows(w.g.StageView, span, func(row *job.Row) error {
 		if err := w.retractBefore(snap, rivals, row); err != nil {
 			return err
 		}
-		if rivals.pass(row) && (row.Hidden || row.Revision < w.g.Job.Trigger.Count) {
+		if rivals.pass(row) && (row.Hidden || row.Revision < w.g.Spec.Trigger.Count) {
 			return w.retract(row)
 		}
 		return each(row)
@@ -62,7 +63,7 @@ func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each fun
 func (w *writer) retractBefore(snap *shard.Snapshot, rivals walks, own *job.Row) error {
 	for row := rivals.first(); row != nil && (own == nil || compareRows(row, own) < 0); row = rivals.first() {
 		key := slices.Clone(row.Key)
-		values, err := w.g.Job.DecodeKey(key)
+		values, err := w.g.Spec.DecodeKey(key)
 		if err != nil {
 			return err
 		}
@@ -82,10 +83,10 @@ func (w *writer) retractBefore(snap *shard.Snapshot, rivals walks, own *job.Row)
 // under an earlier epoch or correction.
 func (w *writer) repeatWithin(snap *shard.Snapshot, gone *job.Row) error {
 	span := job.Span{From: gone.Start, To: min(gone.End, w.g.Outbox.Partial)}
-	if w.g.Job.Window.Kind != keyspace.Session || span.From >= span.To {
+	if w.g.Spec.Window.Kind != keyspace.Session || span.From >= span.To {
 		return nil
 	}
-	return snap.RowsOf(w.g, gone.Key, span, func(row *job.Row) error {
+	return snap.RowsOf(w.g.StageView, gone.Key, span, func(row *job.Row) error {
 		if row.Start < gone.Start {
 			return nil
 		}
@@ -101,13 +102,13 @@ func (w *writer) rivalRows(snap *shard.Snapshot, from, to int64) (list walks) {
 		return nil
 	}
 	for _, g := range snap.Rivals(w.g) {
-		span := job.Span{From: max(from, contested.After, w.g.Horizon), To: min(to, contested.Reach(g.Job)), Hidden: true}
-		if span.From >= span.To || !retractable(g.Job, w.g.Job) {
+		span := job.Span{From: max(from, contested.After, w.g.Horizon), To: min(to, contested.Reach(g.Spec)), Hidden: true}
+		if span.From >= span.To || !retractable(g.Spec, w.g.Spec) {
 			continue
 		}
 		x := &walk{}
 		x.next, x.stop = iter.Pull(func(yield func(*job.Row) bool) {
-			x.err = snap.Rows(g, span, func(row *job.Row) error {
+			x.err = snap.Rows(g.StageView, span, func(row *job.Row) error {
 				if row.Start < contested.UpTo && !yield(row) {
 					return errStopped
 				}
@@ -121,8 +122,8 @@ func (w *writer) rivalRows(snap *shard.Snapshot, from, to int64) (list walks) {
 }
 
 // retractable reports whether a row of one job can be written as a retraction of another.
-func retractable(of, by *job.Job) bool {
-	return slices.Equal(of.KeyNames, by.KeyNames) && (of.Window.Kind == keyspace.Global) == (by.Window.Kind == keyspace.Global)
+func retractable(of, by *plan.Stage) bool {
+	return slices.Equal(of.Key, by.Key) && (of.Window.Kind == keyspace.Global) == (by.Window.Kind == keyspace.Global)
 }
 
 // errStopped ends a walk whose rows are not needed any more.

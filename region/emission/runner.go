@@ -123,7 +123,7 @@ type terms struct {
 	corrections outbox.Corrections
 }
 
-func termsOf(st *shard.State, g *shard.Generation) terms {
+func termsOf(st *shard.State, g *shard.OutletView) terms {
 	return terms{st.Epoch(), g.Outbox.Share.Digest(), g.Outbox.Corrections}
 }
 
@@ -140,7 +140,7 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 	if g == nil {
 		return nil, nil
 	}
-	r := e.newRunner(n, g.Job.Name)
+	r := e.newRunner(n, g.Plan.Name)
 	e.c.Metrics.begin(r.job, r.sink)
 	return r, func() {
 		r.run(ctx)
@@ -160,7 +160,7 @@ func (r *runner) run(ctx context.Context) {
 		changed := r.e.c.Replica.Changed()
 		st := r.e.c.Replica.State()
 		g := r.in(st)
-		if g == nil || !st.Emits(g) {
+		if g == nil || !st.Emits(g.Generation) {
 			if !r.end(ctx, g) || !awaitChange(ctx, changed) {
 				return
 			}
@@ -202,7 +202,7 @@ func (r *runner) run(ctx context.Context) {
 }
 
 // note brings what the runner remembers up to date with a state in which the region emits.
-func (r *runner) note(st *shard.State, g *shard.Generation) {
+func (r *runner) note(st *shard.State, g *shard.OutletView) {
 	if r.fenced > 0 && time.Since(r.fencedAt) > strangerFor {
 		r.fenced = 0
 		r.setWaitReason(nil)
@@ -218,7 +218,7 @@ func (r *runner) note(st *shard.State, g *shard.Generation) {
 }
 
 // observe gathers what the next step depends on, in a state in which the region emits.
-func (r *runner) observe(st *shard.State, g *shard.Generation) *situation {
+func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 	r.note(st, g)
 	r.notePass(st, g)
 	r.publish(g)
@@ -249,7 +249,7 @@ func (r *runner) stranger(err error) error {
 
 // end releases the outlet of a generation that this region no longer emits. First it makes sure that no other node of the region can
 // write, and finds out whether the last batch was written.
-func (r *runner) end(ctx context.Context, g *shard.Generation) bool {
+func (r *runner) end(ctx context.Context, g *shard.OutletView) bool {
 	backoff := clock.Backoff{First: firstPause, Last: maxPause}
 	for !r.ended && g != nil {
 		err := r.finish(ctx, g)
@@ -269,7 +269,7 @@ func (r *runner) end(ctx context.Context, g *shard.Generation) bool {
 
 // finish closes the batch that was open when the region lost the shard, as sent or as never sent. The sinks say which, once nobody can
 // write any more.
-func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
+func (r *runner) finish(ctx context.Context, g *shard.OutletView) error {
 	if !r.outlet.IsOpen() {
 		if err := r.fence(ctx, g, 0); err != nil {
 			return err
@@ -281,7 +281,7 @@ func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
 	}
 	st := r.e.c.Replica.State()
 	g = r.in(st)
-	if g == nil || st.Emits(g) || g.Outbox.Open == nil {
+	if g == nil || st.Emits(g.Generation) || g.Outbox.Open == nil {
 		return nil
 	}
 	if r.cursor.N != g.Outbox.Last {
@@ -301,8 +301,8 @@ func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
 }
 
 // othersSentMore reports whether another region may have sent more than this one knows.
-func (r *runner) othersSentMore(g *shard.Generation) bool {
-	return !g.Job.Emit.EveryRegion && r.e.c.Others.Shown(g) > g.Outbox.Theirs
+func (r *runner) othersSentMore(g *shard.OutletView) bool {
+	return !g.Plan.Emit.EveryRegion && r.e.c.Others.Shown(g.Generation) > g.Outbox.Theirs
 }
 
 // idle waits for a change.
@@ -323,7 +323,7 @@ func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Du
 }
 
 // step carries out an action.
-func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation, a action) error {
+func (r *runner) step(ctx context.Context, st *shard.State, g *shard.OutletView, a action) error {
 	switch a.verb {
 	case inherit:
 		return r.inherit(ctx, st, g)
@@ -347,13 +347,13 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	case askRepair:
 		return r.askRepair(ctx, st, a.causes)
 	case noteOthers:
-		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAway, Shown: r.e.c.Others.Shown(g)})
+		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAway, Shown: r.e.c.Others.Shown(g.Generation)})
 	case beginPass:
 		return r.beginPass(ctx, st, g)
 	case settlePass:
 		return r.settlePass(ctx, st, g)
 	case retractHidden:
-		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g))
+		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g.Generation))
 	case askRescan:
 		return r.askRescan(ctx, st, g)
 	}
@@ -361,7 +361,7 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 }
 
 // openBatch proposes a plan, and remembers what paces the next one.
-func (r *runner) openBatch(ctx context.Context, g *shard.Generation, plan *outbox.Plan) error {
+func (r *runner) openBatch(ctx context.Context, g *shard.OutletView, plan *outbox.Plan) error {
 	if !skipsOnly(g, plan) {
 		r.planned = r.e.now()
 	}
@@ -380,13 +380,13 @@ func (r *runner) openBatch(ctx context.Context, g *shard.Generation, plan *outbo
 }
 
 // written reports whether the sink has the open batch.
-func (m *memory) written(g *shard.Generation) bool {
+func (m *memory) written(g *shard.OutletView) bool {
 	return g.Outbox.Open != nil && m.cursor.N == g.Outbox.Last
 }
 
 // awaitQuorum waits until a quorum knows that this region owns the shard, so that every later owner will know it too. Otherwise the next
 // owner might believe that nobody has sent rows since, and leave rows of this region in the sink that rank above its own.
-func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
+func (r *runner) awaitQuorum(ctx context.Context, g *shard.OutletView) error {
 	for {
 		changed := r.e.c.Replica.Changed()
 		if st := r.e.c.Replica.State(); st.EpochConfirmed() || !st.Owns() {

@@ -14,12 +14,14 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 // withSnapshot calls do with a view of the shard and of the generation in it, unless the generation is gone.
-func (r *runner) withSnapshot(do func(snap *shard.Snapshot, g *shard.Generation) error) (err error) {
+func (r *runner) withSnapshot(do func(snap *shard.Snapshot, g *shard.OutletView) error) (err error) {
 	snap, err := r.e.c.Replica.Snapshot()
 	if err != nil {
 		return fmt.Errorf("read the shard: %w", err)
@@ -32,9 +34,9 @@ func (r *runner) withSnapshot(do func(snap *shard.Snapshot, g *shard.Generation)
 }
 
 // plan proposes a plan, cut to what fits into one transaction.
-func (r *runner) plan(ctx context.Context, g *shard.Generation, plan *outbox.Plan) (err error) {
+func (r *runner) plan(ctx context.Context, g *shard.OutletView, plan *outbox.Plan) (err error) {
 	if divisible(g, plan) {
-		err = r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) error { return cut(snap, g, plan, r.slots(g)) })
+		err = r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error { return cut(snap, g, plan, r.slots(g)) })
 	}
 	if err == nil {
 		err = r.propose(withBurst(ctx), plan)
@@ -62,7 +64,7 @@ func cursorFor(o *outbox.State, partial bool) int64 {
 }
 
 // begin returns the window end above which a plan sends whole windows.
-func begin(g *shard.Generation, partial bool) int64 {
+func begin(g *shard.OutletView, partial bool) int64 {
 	cursor := max(cursorFor(&g.Outbox, partial), g.Outbox.Debt.Skipped())
 	if served := g.Outbox.Share.Skip(cursor); served < crdt.MaxTime {
 		return served
@@ -72,8 +74,8 @@ func begin(g *shard.Generation, partial bool) int64 {
 
 // batch writes the open plan to the sinks and commits it.
 func (r *runner) batch(ctx context.Context) error {
-	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) error {
-		if g.Outbox.Open == nil || !snap.Emits(g) || !g.Fed() || r.stale(snap.State, g) {
+	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
+		if g.Outbox.Open == nil || !snap.Emits(g.Generation) || !g.Fed() || r.stale(snap.State, g) {
 			return nil // the next step sees it
 		}
 		if g.Outbox.Void { // this runner has fenced all others, and has nothing in flight
@@ -112,7 +114,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if g.Outbox.Open.To > begin(g, g.Outbox.Open.Partial) {
 			r.lastWindow = w.lastWindow
 		}
-		if w.lost.sessions > 0 && g.Horizon > snap.Started(g).Plan().Last().FirstHorizon() { // else they began before the job's start
+		if w.lost.sessions > 0 && g.Horizon > snap.Started(g.Generation).Last().FirstHorizon() { // else they began before the job's start
 			r.reportLost(g, w.lost)
 		}
 		if w.sent == 0 && !r.volatile { // then there is nothing that could be sent twice
@@ -126,7 +128,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full && open.To != outbox.GlobalEnd && w.sent > 0 {
 			end = open.To
 		}
-		r.e.c.Metrics.sent(g.Job.Name, r.sink, w.sent, end, time.Now())
+		r.e.c.Metrics.sent(g.Plan.Name, r.sink, w.sent, end, time.Now())
 		return nil
 	})
 }
@@ -134,7 +136,7 @@ func (r *runner) batch(ctx context.Context) error {
 // recordDone records that the sinks have the open batch, as the cursor says: whoever has sent it.
 func (r *runner) recordDone(ctx context.Context) error {
 	var done *outbox.Done
-	err := r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) (err error) {
+	err := r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) (err error) {
 		done, err = doneCommand(snap, g, r.cursor)
 		return err
 	})
@@ -150,7 +152,7 @@ func (r *runner) recordDone(ctx context.Context) error {
 
 // doneCommand returns the command that clears the dirty rows that a batch covered: those no younger than its view that lie in its windows, or at
 // or before the last dirty row that it took. If its windows have more dirty rows than one command clears, the rest is sent again.
-func doneCommand(snap *shard.Snapshot, g *shard.Generation, c cursor) (*outbox.Done, error) {
+func doneCommand(snap *shard.Snapshot, g *shard.OutletView, c cursor) (*outbox.Done, error) {
 	open := g.Outbox.Open
 	if open == nil || g.Outbox.Last != c.N {
 		return nil, nil
@@ -180,9 +182,9 @@ func doneCommand(snap *shard.Snapshot, g *shard.Generation, c cursor) (*outbox.D
 func sizeOf(m outbox.DirtyRow) int { return len(m.Key) + 2*8 }
 
 // firstDirty lists the first dirty rows of a view, at most as many as one command clears. all says that there are no others.
-func firstDirty(snap *shard.Snapshot, g *shard.Generation) (dirty []outbox.DirtyRow, all bool, err error) {
+func firstDirty(snap *shard.Snapshot, g *shard.OutletView) (dirty []outbox.DirtyRow, all bool, err error) {
 	most := dirtyBatch
-	if g.Job.Trigger.Set() || outbox.Sweeps(g.Job) { // the same keys change all the time: the first ones must not keep the others waiting
+	if g.Spec.Trigger.Set() || outbox.Sweeps(g.Spec) { // the same keys change all the time: the first ones must not keep the others waiting
 		most = outbox.MaxDirty + 1
 	}
 	dirty, err = snap.DirtyRows(g, most)
@@ -200,7 +202,7 @@ type writer struct {
 	ctx    context.Context // of one batch
 	outlet *transaction.Writer[job.Row, string]
 	steps  emit.Steps
-	g      *shard.Generation
+	g      *shard.OutletView
 	cursor cursor // of the batch; before send, of the last one
 	// settled is the window end up to which everything was sent for good under the current epoch, as this leader knows.
 	settled             int64
@@ -251,9 +253,9 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	switch {
 	case w.cursor.Staged:
 		err = w.staged(snap, dirty, full)
-	case w.g.Job.Trigger.Set():
+	case w.g.Spec.Trigger.Set():
 		err = w.global(snap, dirty, from)
-	case w.g.Job.Window.Kind == keyspace.Session:
+	case w.g.Spec.Window.Kind == keyspace.Session:
 		err = w.sessions(snap, dirty, from, full)
 	default:
 		err = w.windows(snap, dirty, from, full)
@@ -327,7 +329,7 @@ func byWindow(dirty []outbox.DirtyRow) iter.Seq2[int64, [][]byte] {
 // sendDirty sends a window's dirty rows as they are now, and retracts those that are gone. In windows that a scan has just sent only
 // retractions are left to do.
 func (w *writer) sendDirty(snap *shard.Snapshot, end int64, keys [][]byte, scanned bool, full int64) error {
-	return snap.RowsOfKeys(w.g, keys, job.Span{From: end - 1, To: end, Hidden: true}, func(row *job.Row) error {
+	return snap.RowsOfKeys(w.g.StageView, keys, job.Span{From: end - 1, To: end, Hidden: true}, func(row *job.Row) error {
 		switch {
 		case row.End != end:
 			return nil
@@ -348,14 +350,14 @@ func (w *writer) retract(row *job.Row) error { return w.put(*row, true) }
 
 // retractIfSent retracts a hidden row that the sink was found to hold, or may hold, though the state does not know that it was sent.
 func (w *writer) retractIfSent(row *job.Row) error {
-	if !w.retractAll && (w.contents == nil || !w.contents.knows(idOf(w.g.Job, row))) {
+	if !w.retractAll && (w.contents == nil || !w.contents.knows(idOf(w.g.Spec, row))) {
 		return nil
 	}
 	return w.retract(row)
 }
 
-func idOf(j *job.Job, row *job.Row) rowID {
-	return rowID{start: row.Start, end: row.End, key: hashKey(j.AppendKey(nil, row.KeyValues))}
+func idOf(stage *plan.Stage, row *job.Row) rowID {
+	return rowID{start: row.Start, end: row.End, key: hashKey(rows.NewJSON(stage).AppendKey(nil, row.KeyValues))}
 }
 
 // put gathers a copy of a row, unless the sink is known to have it, or is to have another generation's.
@@ -365,10 +367,10 @@ func (w *writer) put(row job.Row, retracted bool) error {
 	}
 	row.Hidden = retracted
 	if retracted && w.retracted != nil && row.Revision > 0 { // else it is a rival's
-		w.retracted.add(idOf(w.g.Job, &row), rank{revision: row.Revision})
+		w.retracted.add(idOf(w.g.Spec, &row), rank{revision: row.Revision})
 	}
 	row.Revision += w.g.Outbox.Count * outbox.RevisionStep
-	if w.contents != nil && !w.contents.admit(idOf(w.g.Job, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || retracted), retracted) {
+	if w.contents != nil && !w.contents.admit(idOf(w.g.Spec, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || retracted), retracted) {
 		return nil
 	}
 	return w.gather(row)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -65,7 +66,7 @@ func (w *writer) session(snap *shard.Snapshot, m outbox.DirtyRow, scanned bool, 
 			w.lost.add(key, end)
 		}
 	}}
-	return snap.SessionOver(w.g, key, m.End, span, func(row *job.Row) error {
+	return snap.SessionOver(w.g.StageView, key, m.End, span, func(row *job.Row) error {
 		switch {
 		case row.Start != start || row.End != m.End:
 			row.Start, row.End = start, m.End
@@ -80,9 +81,9 @@ func (w *writer) session(snap *shard.Snapshot, m outbox.DirtyRow, scanned bool, 
 }
 
 // reportLost reports the sessions that a batch has left out.
-func (r *runner) reportLost(g *shard.Generation, l lost) {
-	r.e.c.Metrics.lost.WithLabelValues(g.Job.Name).Add(float64(l.sessions))
-	key, _ := g.Job.DecodeKey(l.key) // rows were made of such keys
+func (r *runner) reportLost(g *shard.OutletView, l lost) {
+	r.e.c.Metrics.lost.WithLabelValues(g.Plan.Name).Add(float64(l.sessions))
+	key, _ := g.Spec.DecodeKey(l.key) // rows were made of such keys
 	r.logger.Warn("sessions are not sent, because retention may have removed their first records: raise max_session", "job", g.Name,
-		"sessions", l.sessions, "key", string(g.Job.AppendKey(nil, key)), "end", time.UnixMilli(l.end).UTC())
+		"sessions", l.sessions, "key", string(rows.NewJSON(g.Spec).AppendKey(nil, key)), "end", time.UnixMilli(l.end).UTC())
 }

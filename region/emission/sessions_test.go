@@ -122,7 +122,7 @@ func TestASessionWaitsForItsSink(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer snap.Close()
-	if floor, err := snap.Floor(snap.Generation(m.id)); err != nil || m.j.Window.HeadLost(100, floor) {
+	if floor, err := snap.Floor(snap.Generation(m.id).First()); err != nil || m.j.Window.HeadLost(100, floor) {
 		t.Errorf("the horizon may rise to %d: %v", floor, err)
 	}
 }
@@ -257,7 +257,7 @@ func (p *pair) takeOver() {
 		p.some()
 		p.world.Await("the region has sent what it has", func() bool {
 			g := p.generation(r).For(job.KafkaKind)
-			return g.Outbox.Open == nil && g.Outbox.Pending == 0 && g.Outbox.Partial >= outbox.LastEnd(p.j, g.Partial)
+			return g.Outbox.Open == nil && g.Outbox.Pending == 0 && g.Outbox.Partial >= outbox.LastEnd(p.j.Stage(), g.Partial)
 		})
 	}
 	old := p.owner

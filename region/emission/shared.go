@@ -14,17 +14,17 @@ import (
 
 // mustFence reports whether the outlet has to be opened under the region's epoch, also if it has nothing to send. A sink fences each
 // generation's writers apart, and an earlier writer of this one could else commit rows after a rival has corrected them.
-func (r *runner) mustFence(st *shard.State, g *shard.Generation) bool {
+func (r *runner) mustFence(st *shard.State, g *shard.OutletView) bool {
 	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(st.Epoch()) {
 		return false
 	}
-	return slices.ContainsFunc(st.Rivals(g), func(rival *shard.Generation) bool {
+	return slices.ContainsFunc(st.Rivals(g), func(rival *shard.OutletView) bool {
 		return g.Outbox.Shown > crdt.MinTime || rival.Outbox.Debt.Causes.Has(outbox.NewOwner)
 	})
 }
 
 // fenceOnly ends the outlet's earlier writers, and leaves it closed.
-func (r *runner) fenceOnly(ctx context.Context, st *shard.State, g *shard.Generation) error {
+func (r *runner) fenceOnly(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	defer r.outlet.Close()
 	if err := r.fence(ctx, g, st.Epoch()); !fences(err) {
 		return err
@@ -40,10 +40,10 @@ func fences(err error) bool {
 }
 
 // awaitsRival reports whether the outlet must not send yet, because of another generation that writes to its sink.
-func (r *runner) awaitsRival(st *shard.State, g *shard.Generation) bool {
-	return st.AwaitsRival(g) || slices.ContainsFunc(st.Rivals(g), func(rival *shard.Generation) bool {
+func (r *runner) awaitsRival(st *shard.State, g *shard.OutletView) bool {
+	return st.AwaitsRival(g) || slices.ContainsFunc(st.Rivals(g), func(rival *shard.OutletView) bool {
 		other, runs := r.e.runners.Runner(outletID{rival.ID, r.sink})
-		return st.Emits(rival) && (!runs || other.mustFence(st, rival))
+		return st.Emits(rival.Generation) && (!runs || other.mustFence(st, rival))
 	})
 }
 
@@ -54,8 +54,8 @@ type lostOwners struct {
 }
 
 // doubted lists the generations of which a lost owner may have left rows that this region can't name.
-func doubted(st *shard.State, g *shard.Generation) []*shard.Generation {
-	if outbox.Sweeps(g.Job) {
+func doubted(st *shard.State, g *shard.OutletView) []*shard.OutletView {
+	if outbox.Sweeps(g.Spec) {
 		return append(st.Rivals(g), g)
 	}
 	return st.Rivals(g)
@@ -63,7 +63,7 @@ func doubted(st *shard.State, g *shard.Generation) []*shard.Generation {
 
 // returned reports whether the shard has every key of which a lost owner may have sent a rival's row. Other regions' points keep
 // moving, so it holds on to the first ones. It tries the latest too, since a seal can take points back.
-func (r *runner) returned(st *shard.State, g *shard.Generation) bool {
+func (r *runner) returned(st *shard.State, g *shard.OutletView) bool {
 	doubt := g.Outbox.Doubt
 	if doubt == 0 || g.Outbox.Rescan > 0 || g.Outbox.Away || g.Outbox.PassDue() { // a repair that reads every target ends the doubt
 		return false
@@ -92,11 +92,11 @@ func (l lostOwners) reached(st *shard.State) bool {
 }
 
 // askRescan has the rivals' rows searched again, as far as any region may have sent them. For a later stage it says where sweeps can end.
-func (r *runner) askRescan(ctx context.Context, st *shard.State, g *shard.Generation) error {
+func (r *runner) askRescan(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritReturned, Shown: crdt.MinTime}
 	c.Corrections.Doubt = g.Outbox.Doubt
 	for _, rival := range doubted(st, g) {
-		c.Shown = max(c.Shown, rival.Outbox.Shown, r.e.c.Others.Shown(rival))
+		c.Shown = max(c.Shown, rival.Outbox.Shown, r.e.c.Others.Shown(rival.Generation))
 	}
 	if err := r.propose(ctx, c); err != nil {
 		return fmt.Errorf("look for what a lost owner has sent: %w", err)

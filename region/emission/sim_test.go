@@ -370,7 +370,7 @@ func (w *simWorld) decide(r *simRegion) {
 		for _, x := range asked {
 			for _, g := range x.State().Generations() {
 				last := g.For(w.outlet)
-				at = max(at, last.Outbox.Share.Clip(outbox.LastEnd(last.Job, g.WatermarkOf(last.Number(), g.Partial))))
+				at = max(at, last.Outbox.Share.Clip(outbox.LastEnd(last.Spec, g.WatermarkOf(last.Number(), g.Partial))))
 			}
 		}
 	}

@@ -23,7 +23,7 @@ func (w *writer) staged(snap *shard.Snapshot, dirty []outbox.DirtyRow, full int6
 	from := begin(w.g, o.Open.Partial)
 	if from < o.Open.To {
 		end := from
-		err := snap.Rows(w.g, spanOf(from, o.Open.To), func(row *job.Row) error {
+		err := snap.Rows(w.g.StageView, spanOf(from, o.Open.To), func(row *job.Row) error {
 			w.lastWindow++
 			if row.End != end {
 				end, w.lastWindow = row.End, 1
@@ -57,22 +57,22 @@ func spanOf(from, to int64) job.Span {
 // correct sends the rows of some keys of a window as they are now, and retracts those that are gone. keys are sorted. If a scan has just sent
 // the window, or will once it is planned as complete, only retractions are left to do.
 func (w *writer) correct(snap *shard.Snapshot, end int64, keys [][]byte, scanned bool, full int64) error {
-	gone := job.Row{Start: w.g.Job.Window.Start(end), End: end, Hidden: true}
-	if w.g.Job.Window.Kind == keyspace.Global {
+	gone := job.Row{Start: w.g.Spec.Window.Start(end), End: end, Hidden: true}
+	if w.g.Spec.Window.Kind == keyspace.Global {
 		gone.End = crdt.MaxTime
 	}
 	left := keys
 	retractBefore := func(row *job.Row) (err error) {
 		for ; len(left) > 0 && (row == nil || bytes.Compare(left[0], row.Key) < 0) && err == nil; left = left[1:] {
 			gone.Key = left[0]
-			gone.KeyValues, err = w.g.Job.DecodeKey(gone.Key)
+			gone.KeyValues, err = w.g.Spec.DecodeKey(gone.Key)
 			if err == nil {
 				err = w.putStaged(gone)
 			}
 		}
 		return err
 	}
-	err := snap.RowsOfKeys(w.g, keys, spanOf(end-1, end), func(row *job.Row) error {
+	err := snap.RowsOfKeys(w.g.StageView, keys, spanOf(end-1, end), func(row *job.Row) error {
 		if err := retractBefore(row); err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func (w *writer) sweep() error {
 		if err := w.write(); err != nil {
 			return err
 		}
-		if err := w.gather(emit.NewSweep(w.g.Job, span.From, span.To, w.revision())); err != nil {
+		if err := w.gather(emit.NewSweep(w.g.Spec, span.From, span.To, w.revision())); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -44,7 +45,7 @@ func stagedText(spec emit.Spec, row *job.Row) string {
 	if !spec.Staged() {
 		return ""
 	}
-	return string(spec.AppendShard(spec.Job.AppendSent(nil, row), row))
+	return string(spec.AppendShard(rows.NewJSON(spec.Stage).AppendSent(nil, row), row))
 }
 
 // feed gives the second stage, if there is one, all that the first has. It reports whether that was anything new.
@@ -55,7 +56,7 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 		return false
 	}
 	before := m.State().Generation(id).Result()
-	plan := &outbox.Plan{Generation: id, N: g.Outbox.Last + 1, To: g.Job.Window.LastEnd(g.Partial)}
+	plan := &outbox.Plan{Generation: id, N: g.Outbox.Last + 1, To: g.Spec.Window.LastEnd(g.Partial)}
 	if before.Fed() && g.Outbox.Pending == 0 && g.Outbox.Full == plan.To && before.Partial == plan.To && before.Watermark == g.WatermarkOf(1, g.Watermark) &&
 		before.Horizon == m.State().HorizonOf(m.State().Generation(id), 1) {
 		return false
@@ -67,8 +68,8 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	}
 	defer snap.Close()
 	g = snap.Generation(id).For(outlet)
-	relay, feed := processor.NewRelay(g.Job.Stage(), before.Job.Stage(), 0, 1), snap.NewFeed(g)
-	if err := snap.Rows(g, job.Span{From: crdt.MinTime, To: plan.To}, func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
+	relay, feed := processor.NewRelay(g.Spec, before.Spec, 0, 1), snap.NewFeed(g)
+	if err := snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: plan.To}, func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
 		m.t.Fatal(err)
 	}
 	asked, _ := m.Propose(context.Background(), &shard.Feed{Generation: id, Stage: 1})

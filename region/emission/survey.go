@@ -13,6 +13,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -31,7 +33,7 @@ type survey struct {
 	r *runner // of which it uses only what never changes
 
 	// These are fixed when it begins.
-	g       *shard.Generation
+	g       *shard.OutletView
 	epoch   uint64
 	base    uint64          // see cursor.Base
 	after   int64           // it compares the windows that end later
@@ -56,11 +58,11 @@ type survey struct {
 }
 
 // newSurvey begins to note what batches send. The survey must be closed.
-func (r *runner) newSurvey(st *shard.State, g *shard.Generation, without []crdt.RegionID) *survey {
+func (r *runner) newSurvey(st *shard.State, g *shard.OutletView, without []crdt.RegionID) *survey {
 	s := &survey{r: r, g: g, epoch: uint64(st.Epoch()), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
 	s.differences.Dir = r.e.c.Scans.Dir
 	others := r.e.otherRegions(st)
-	if g.Job.Emit.EveryRegion {
+	if g.Plan.Emit.EveryRegion {
 		s.beside = r.sharesTarget.Load() && len(others) > 0
 	} else if !r.sharesTarget.Load() {
 		s.regions = slices.DeleteFunc(others, func(region crdt.RegionID) bool { return slices.Contains(without, region) })
@@ -89,7 +91,7 @@ var errUnfed = errors.New("the last stage is not fed yet, or waits for a region"
 var errSilent = errors.New("the region does not answer")
 
 // bySessions reports whether the survey relates the sessions of a key to each other.
-func (s *survey) bySessions() bool { return s.g.Job.Window.Kind == keyspace.Session && !s.unread }
+func (s *survey) bySessions() bool { return s.g.Spec.Window.Kind == keyspace.Session && !s.unread }
 
 func (s *survey) newSorter() *repair.Sorter {
 	if s.bySessions() {
@@ -101,7 +103,7 @@ func (s *survey) newSorter() *repair.Sorter {
 // run fills in the results. The topics of an outlet get the same rows in one transaction, so the first stands for all. Only people make
 // them differ, so only their requests read the others.
 func (s *survey) run(ctx context.Context) error {
-	sinks := uint32(len(s.g.Job.Emit.SinksOf(s.r.sink)))
+	sinks := uint32(len(s.g.Plan.Emit.SinksOf(s.r.sink)))
 	if sinks == 1 || s.unread || !(s.dry || s.g.Outbox.Debt.Causes.Has(outbox.Requested)) {
 		s.keep = s.differences.Add
 		return s.runSink(ctx, 0)
@@ -177,7 +179,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 	}
 	defer end()
 	var c *repair.Comparison
-	err = s.r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) error {
+	err = s.r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
 		if !g.Fed() {
 			return nil
 		}
@@ -215,10 +217,10 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 	return err
 }
 
-func (s *survey) rules(snap *shard.Snapshot, g *shard.Generation, upTo int64) repair.Rules {
+func (s *survey) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) repair.Rules {
 	o := &g.Outbox
 	rules := repair.Rules{
-		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Job), Every: g.Job.Trigger.Count,
+		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Spec), Every: g.Spec.Trigger.Count,
 		Sessions: s.bySessions(), Beside: s.beside, Strict: s.dry || o.Debt.Causes.Has(outbox.Requested|outbox.Removed),
 		Sent: s.sent.has,
 		Covers: func(n *repair.Name) bool {
@@ -238,17 +240,17 @@ func (s *survey) rules(snap *shard.Snapshot, g *shard.Generation, upTo int64) re
 }
 
 // holds reports whether an outlet's generation can tell what a row is to be.
-func holds(g *shard.Generation, n *repair.Name) bool {
-	return n.End > g.Horizon && g.Outbox.Share.Serves(n.End) && !g.Job.Window.HeadLost(n.Start, g.Horizon)
+func holds(g *shard.OutletView, n *repair.Name) bool {
+	return n.End > g.Horizon && g.Outbox.Share.Serves(n.End) && !g.Spec.Window.HeadLost(n.Start, g.Horizon)
 }
 
 // belowCount reports whether a row has too few records for its trigger.
-func belowCount(j *job.Job, row *job.Row) bool {
-	return !outbox.Sweeps(j) && row.Revision < j.Trigger.Count
+func belowCount(stage *plan.Stage, row *job.Row) bool {
+	return !outbox.Sweeps(stage) && row.Revision < stage.Trigger.Count
 }
 
 // addOwn adds the shard's rows, each with the sum that the target would have.
-func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Generation, span job.Span, rules *repair.Rules,
+func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, span job.Span, rules *repair.Rules,
 	entries *repair.Sorter, target emit.Target) error {
 	page := spareRows.Get().(*rowBuffer)
 	defer page.free()
@@ -273,11 +275,11 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Gene
 	if rules.Sessions { // an open one may have swallowed some that were sent
 		span.To = crdt.MaxTime
 	}
-	err := snap.Rows(g, span, func(row *job.Row) error {
+	err := snap.Rows(g.StageView, span, func(row *job.Row) error {
 		switch e := s.entryOf(row, rules); {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case s.blind && belowCount(g.Job, row):
+		case s.blind && belowCount(g.Spec, row):
 			return nil
 		case e.Kind == repair.Hidden || target == nil:
 			return entries.Add(&e)
@@ -301,7 +303,7 @@ func (s *survey) mayLack(e emit.Expected) bool {
 }
 
 // sweeps reports whether pages end with a sweep, for rows that nobody can name.
-func (s *survey) sweeps() bool { return s.blind && outbox.Sweeps(s.g.Job) }
+func (s *survey) sweeps() bool { return s.blind && outbox.Sweeps(s.g.Spec) }
 
 // entryOf returns a row of the shard without its sum.
 func (s *survey) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
@@ -309,7 +311,7 @@ func (s *survey) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
 	if rules.Counts {
 		e.Revision += row.Revision
 	}
-	if row.Hidden || belowCount(s.g.Job, row) {
+	if row.Hidden || belowCount(s.g.Spec, row) {
 		e.Kind = repair.Hidden
 		e.Flags = repair.Final
 		return e
@@ -333,17 +335,17 @@ func nameOf(row *job.Row) repair.Name {
 
 // addRivals adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
 // the part of a topic that its retention has dropped, which consumers still have.
-func (s *survey) addRivals(snap *shard.Snapshot, g *shard.Generation, entries *repair.Sorter) error {
+func (s *survey) addRivals(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
 	contested := g.Outbox.Contested
-	if outbox.Sweeps(g.Job) {
+	if outbox.Sweeps(g.Spec) {
 		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.Debt.Skipped()}
 	}
 	for _, rival := range snap.Rivals(g) {
-		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(rival.Job), Hidden: s.blind}
-		if contested.Empty() || span.From >= span.To || !retractable(rival.Job, g.Job) {
+		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(rival.Spec), Hidden: s.blind}
+		if contested.Empty() || span.From >= span.To || !retractable(rival.Spec, g.Spec) {
 			continue
 		}
-		err := snap.Rows(rival, span, func(row *job.Row) error {
+		err := snap.Rows(rival.StageView, span, func(row *job.Row) error {
 			if row.Start >= contested.UpTo {
 				return nil
 			}
@@ -361,7 +363,7 @@ var verdictNames = [repair.Verdicts]string{repair.Missing: "missing", repair.Dif
 // found takes a difference.
 func (s *survey) found(n *repair.Name, v repair.Verdict) error {
 	if len(s.examples) < maxExamples {
-		s.examples = append(s.examples, verdictNames[v]+": "+describe(s.g.Job, n))
+		s.examples = append(s.examples, verdictNames[v]+": "+describe(s.g.Spec, n))
 	}
 	if s.dry {
 		return nil
@@ -370,9 +372,9 @@ func (s *survey) found(n *repair.Name, v repair.Verdict) error {
 }
 
 // describe names a row for a person.
-func describe(j *job.Job, n *repair.Name) string {
-	values, _ := j.DecodeKey(n.Key) // a key that is none is shown empty
-	text := fmt.Sprintf("%.200s", j.AppendKey(nil, values))
+func describe(stage *plan.Stage, n *repair.Name) string {
+	values, _ := stage.DecodeKey(n.Key) // a key that is none is shown empty
+	text := fmt.Sprintf("%.200s", rows.NewJSON(stage).AppendKey(nil, values))
 	if n.End == crdt.MaxTime {
 		return text
 	}
@@ -384,10 +386,10 @@ func describe(j *job.Job, n *repair.Name) string {
 func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.Entry) error) error {
 	st := e.c.Replica.State()
 	g := st.Generation(q.Generation).For(q.Outlet)
-	if g == nil || int(q.Place) >= len(g.Job.Emit.SinksOf(q.Outlet)) {
+	if g == nil || int(q.Place) >= len(g.Plan.Emit.SinksOf(q.Outlet)) {
 		return errors.New("the region does not know the sink")
 	}
-	writes := func(g *shard.Generation) bool { return g.Outbox.Open != nil }
+	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
 	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Rivals(g), writes) {
 		return errors.New("the region may still write there")
 	}
@@ -395,7 +397,7 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 }
 
 // readSpec describes one of an outlet's sinks for reading.
-func (e *Emission) readSpec(g *shard.Generation, place uint32) emit.Spec {
+func (e *Emission) readSpec(g *shard.OutletView, place uint32) emit.Spec {
 	spec := e.spec(g, g.Outbox.Outlet, 0)
 	spec.Sinks = spec.Sinks[place : place+1]
 	return spec

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/shard"
@@ -19,7 +19,7 @@ import (
 func (f *Folding) Due() (list []stall.Sight) {
 	st := f.c.Replica.State()
 	for _, g := range st.Generations() {
-		if !g.Job.Needs().Owner || !st.Owns() {
+		if !g.Plan.Needs().Owner || !st.Owns() {
 			continue
 		}
 		var due []stall.Sight
@@ -42,24 +42,24 @@ func (f *Folding) Due() (list []stall.Sight) {
 }
 
 func stepsOf(g *shard.Generation) stall.Part {
-	return stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Fold, Subject: g.Job.Fold.Call()}}
+	return stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Fold, Subject: g.Plan.Fold.Call()}}
 }
 
 // dueOf returns what is due of one fold. Each entry of a step is progress.
 func dueOf(g *shard.Generation, v *foldlog.View) (list []stall.Sight, err error) {
 	if end := min(g.Partial, fold.LastTime+1); v.Open != nil || end > v.Done.End || v.Done.Lags(g.Points()) {
 		list = append(list, stall.Sight{Part: stepsOf(g), Done: int64(v.Expect.Version.Position), Due: stall.Endless,
-			Pace: time.Duration(g.Job.Fold.Every) * time.Millisecond,
+			Pace: time.Duration(g.Plan.Fold.Every) * time.Millisecond,
 			What: "events before " + time.UnixMilli(end).UTC().Format(time.RFC3339Nano) + " are not all folded"})
 	}
 	sent, err := v.Sent()
 	if err != nil {
 		return nil, err
 	}
-	for _, outlet := range g.Job.FoldOutlets() {
+	for _, outlet := range g.Plan.FoldOutlets() {
 		if at := sent.Of(outlet); at.Chunks < v.Written.Chunks {
 			list = append(list, stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Rows, Subject: outlet}},
-				Done: int64(at.Chunks), Due: int64(v.Written.Chunks), Pace: time.Duration(g.Job.Emit.Every(outlet)) * time.Millisecond,
+				Done: int64(at.Chunks), Due: int64(v.Written.Chunks), Pace: time.Duration(g.Plan.Emit.Every(outlet)) * time.Millisecond,
 				What: fmt.Sprintf("rows of the fold are not sent (%d)", v.Written.Rows-at.Rows)})
 		}
 	}
@@ -84,13 +84,13 @@ func (r *runner) explain(due []stall.Sight) {
 
 // countingFunctions are a fold's functions, whose answers count as steps.
 type countingFunctions struct {
-	fold.Functions
+	fold.Caller
 	steps *stall.Steps
 }
 
-// Fold implements fold.Functions.
-func (c countingFunctions) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
-	replies, err := c.Functions.Fold(ctx, j, parts)
+// CallFold implements fold.Caller.
+func (c countingFunctions) CallFold(ctx context.Context, j *plan.Plan, parts []fold.Part) ([]fold.Reply, error) {
+	replies, err := c.Caller.CallFold(ctx, j, parts)
 	if err == nil {
 		c.steps.Step()
 	}

@@ -10,22 +10,22 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/stall"
 )
 
 // gated is a function and a sink that hang without an error. The function answers for one key each time that it is let.
 type gated struct {
-	fold.Functions
+	fold.Caller
 	emit.Opener
 	answer, open chan struct{}
 }
 
-func (g gated) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+func (g gated) CallFold(ctx context.Context, j *plan.Plan, parts []fold.Part) ([]fold.Reply, error) {
 	if err := clock.Await(ctx, g.answer); err != nil {
 		return nil, err
 	}
-	return g.Functions.Fold(ctx, j, parts[:1])
+	return g.Caller.CallFold(ctx, j, parts[:1])
 }
 
 func (g gated) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {

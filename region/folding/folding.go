@@ -46,7 +46,7 @@ type Owner interface {
 // Config describes a Folding.
 type Config struct {
 	Replica   Replica
-	Functions fold.Functions
+	Functions fold.Caller
 	Court     fold.Court
 	Sinks     emit.Opener // completes the specs with Deployment and Tag
 	// Told returns the points that other regions have reported for a generation.
@@ -109,7 +109,7 @@ func (f *Folding) Run(ctx context.Context, owner Owner) {
 // wanted lists the generations that are folds.
 func (f *Folding) wanted() (list []crdt.GenerationID) {
 	for _, g := range f.c.Replica.State().Generations() {
-		if g.Job.Needs().Owner {
+		if g.Plan.Needs().Owner {
 			list = append(list, g.ID)
 		}
 	}
@@ -134,7 +134,7 @@ func (f *Folding) supervised(ctx context.Context, id crdt.GenerationID) (*runner
 func (r *runner) outdated() bool {
 	st := r.c.Replica.State()
 	g := st.Generation(r.id)
-	return g == nil || g.Job != r.job || ownEpoch(st) != r.epoch
+	return g == nil || g.Plan != r.job || ownEpoch(st) != r.epoch
 }
 
 // ownEpoch returns the epoch by which the region owns the shard, or 0.

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
@@ -276,7 +276,7 @@ func TestLateEventsAreFoldedWhileTimeStands(t *testing.T) {
 // pulse is a fold that gives a row each second after an event.
 type pulse struct{}
 
-func (pulse) Fold(_ context.Context, _ *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+func (pulse) CallFold(_ context.Context, _ *plan.Plan, parts []fold.Part) ([]fold.Reply, error) {
 	p := parts[0]
 	if p.Timers == nil && p.Events[0].Place == 0 { // they only begin time
 		return []fold.Reply{{Taken: len(p.Events)}}, nil
@@ -368,7 +368,7 @@ func TestTheHorizonWaitsForTheFold(t *testing.T) {
 		snap, err := r.Snapshot()
 		r.check(err)
 		defer snap.Close()
-		floor, err := snap.Floor(snap.Generation(r.id))
+		floor, err := snap.Floor(snap.Generation(r.id).First())
 		r.check(err)
 		return floor
 	}

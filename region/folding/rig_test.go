@@ -25,6 +25,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -47,7 +48,7 @@ type chain struct {
 	broken atomic.Bool // it has no answer for an event with the pad 1
 }
 
-func (c *chain) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []fold.Reply, _ error) {
+func (c *chain) CallFold(_ context.Context, j *plan.Plan, parts []fold.Part) (replies []fold.Reply, _ error) {
 	pad := make([]crdt.Value, 1)
 	for _, p := range parts {
 		var n, last int64
@@ -91,7 +92,7 @@ type rig struct {
 	t *testing.T
 	*shard.Machine
 	id        crdt.GenerationID
-	job       *job.Job
+	job       *plan.Plan
 	operators map[crdt.RegionID]*processor.Operator
 	all       []crdt.Delta
 	function  chain
@@ -121,14 +122,14 @@ func newRigOf(t *testing.T, file string) *rig {
 	r.Machine, err = shard.Open(shard.Options{Store: store, Fatal: fatal, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a", "b"}, Shards: 1, Owner: true}})
 	r.check(err)
 	t.Cleanup(func() { r.check(r.Close()) })
-	r.job, err = job.Parse("job", []byte(file))
+	r.job, err = job.LoadJob("job", []byte(file))
 	r.check(err)
 	r.must(&shard.Raise{Format: shard.Format})
-	r.must(&shard.AddGeneration{ID: r.id, Name: r.job.Name, File: r.job.File, Meaning: r.job.Meaning(), Pinned: r.job.Builtins()})
+	r.must(&shard.AddGeneration{ID: r.id, Name: r.job.Name, File: r.job.File, Meaning: r.job.Meaning(), Pinned: job.BuiltinsOf(r.job)})
 	for _, region := range []crdt.RegionID{"a", "b"} {
 		s := crdt.Source{Region: region, Topic: "events"}
 		r.must(&shard.AddSources{Generation: r.id, Origin: region, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
-		r.operators[region], err = processor.NewOperator(r.job.Plan().First(), s, decode.Layout{}, crdt.FirstPoint(s, 0))
+		r.operators[region], err = processor.NewOperator(r.job.First(), s, decode.Layout{}, crdt.FirstPoint(s, 0))
 		r.check(err)
 	}
 	return r
@@ -162,7 +163,7 @@ type event struct {
 
 // bring has a region's source bring events. Its watermark is the latest of their times.
 func (r *rig) bring(region crdt.RegionID, events ...event) {
-	o, b := r.operators[region], processor.NewBatch(r.job.Schema())
+	o, b := r.operators[region], processor.NewBatch(r.job.First().Schema())
 	from := o.Point().Mark()
 	for _, e := range events {
 		_, err := o.Judge(&log.Record{Offset: o.Point().Offset, Timestamp: log.NoTimestamp, Value: fmt.Appendf(nil, `{"ts":%d,"k":%q,"pad":%d}`, e.time, e.key, e.pad)})
@@ -301,7 +302,7 @@ func (r *rig) expect(end int, sinks ...*sink) {
 	}
 	for _, w := range work {
 		for _, row := range w.Rows {
-			open, err := row.Open(r.job)
+			open, err := row.Decode(r.job)
 			r.check(err)
 			want = append(want, name(open))
 		}

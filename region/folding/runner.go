@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/sinks"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/shard"
@@ -37,7 +37,7 @@ const (
 type runner struct {
 	*Folding
 	id     crdt.GenerationID
-	job    *job.Job
+	job    *plan.Plan
 	epoch  election.Epoch
 	logger hclog.Logger
 
@@ -57,13 +57,13 @@ type runner struct {
 }
 
 func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election.Epoch) *runner {
-	r := &runner{Folding: f, id: g.ID, job: g.Job, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
+	r := &runner{Folding: f, id: g.ID, job: g.Plan, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
 	r.mu.sent, r.mu.waits, r.logLimit.Every = map[string]foldlog.Position{}, map[string]string{}, warnEvery
 	r.steps = map[string]*stall.Steps{stepping: {}}
-	for _, name := range g.Job.FoldOutlets() {
+	for _, name := range g.Plan.FoldOutlets() {
 		r.steps[name] = new(stall.Steps)
 	}
-	f.c.Metrics.begin(g.Job.Name)
+	f.c.Metrics.begin(g.Plan.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
 	working, stopStepping := context.WithCancel(ctx)
 	r.stopStepping = stopStepping
@@ -71,7 +71,7 @@ func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election
 		r.tasks.Go(func() { r.abort(working) })
 		return r
 	}
-	for _, name := range g.Job.FoldOutlets() {
+	for _, name := range g.Plan.FoldOutlets() {
 		s := r.sender(name)
 		r.senders = append(r.senders, s)
 		r.tasks.Go(func() { s.run(ctx) })

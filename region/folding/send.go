@@ -50,11 +50,11 @@ type sender struct {
 
 func (r *runner) sender(name string) *sender {
 	cfg := r.c.Replica.Config()
-	s := &sender{runner: r, name: name, wake: make(chan struct{}, 1), ended: make(chan struct{}), spec: emit.Spec{Region: string(cfg.Self), Job: r.job,
+	s := &sender{runner: r, name: name, wake: make(chan struct{}, 1), ended: make(chan struct{}), spec: emit.Spec{Region: string(cfg.Self), Stage: r.job.First(),
 		Generation: r.id, Shard: uint32(cfg.Shard), Epoch: uint64(r.epoch), Sinks: r.job.Emit.SinksOf(name), Steps: r.steps[name]}}
 	if name == job.RefusalsOutlet { // a second outlet to Kafka needs an ID of its own
-		s.spec.Job, s.spec.Tag = r.job.Refusals(), RefusalsTag
-		s.spec.Sinks = s.spec.Job.Emit.Sinks
+		s.spec.Stage, s.spec.Tag = r.job.Refusals().First(), RefusalsTag
+		s.spec.Sinks = s.spec.Stage.Plan.Emit.Sinks
 	}
 	return s
 }
@@ -176,7 +176,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 				if c.Rows[i].Refusal != (s.name == job.RefusalsOutlet) || !s.serves(timeline, c.Rows[i].Time) {
 					continue
 				}
-				row, err := c.Rows[i].Open(s.spec.Job)
+				row, err := c.Rows[i].Decode(s.spec.Stage.Plan)
 				if err != nil {
 					return err
 				}

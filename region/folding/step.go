@@ -217,7 +217,7 @@ func (s *stepper) shorten(snap *shard.Snapshot, g *shard.Generation, v *foldlog.
 	begin := step.From.End
 	if begin == crdt.MinTime {
 		begin = step.To.End
-		err := snap.Cells(g, crdt.MinTime, step.To.End, func(slot crdt.Slot, _ []byte) (bool, error) {
+		err := snap.Cells(g.First(), crdt.MinTime, step.To.End, func(slot crdt.Slot, _ []byte) (bool, error) {
 			begin = slot.Time
 			return false, nil
 		})
@@ -239,7 +239,7 @@ func (s *stepper) shorten(snap *shard.Snapshot, g *shard.Generation, v *foldlog.
 // events.
 func gather(snap *shard.Snapshot, g *shard.Generation, v *foldlog.View, step *fold.Step) error {
 	last := crdt.MinTime
-	err := snap.Cells(g, max(step.From.Needs(step.To), g.Horizon)+1, step.To.End+job.FoldSlot-1, func(slot crdt.Slot, cell []byte) (bool, error) {
+	err := snap.Cells(g.First(), max(step.From.Needs(step.To), g.Horizon)+1, step.To.End+job.FoldSlot-1, func(slot crdt.Slot, cell []byte) (bool, error) {
 		if v.Open == nil && slot.Time > last && last > step.From.End && (step.Bytes >= stepBytes || step.Limit != nil) {
 			step.To.End = last
 			return false, nil

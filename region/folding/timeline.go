@@ -63,7 +63,7 @@ func (s *sender) awaitPredecessor(snap *shard.Snapshot, confirmed election.Posit
 	if h.since.IsZero() || h.boundary != t[i-1].After {
 		*h = handover{boundary: t[i-1].After, since: time.Now()}
 	}
-	if h.over || time.Since(h.since) > s.handoverWithin || !slices.Contains(before.Job.FoldOutlets(), s.name) {
+	if h.over || time.Since(h.since) > s.handoverWithin || !slices.Contains(before.Plan.FoldOutlets(), s.name) {
 		return nil
 	}
 	v, err := snap.Fold(before.ID, confirmed)

@@ -50,12 +50,12 @@ func newPair(t *testing.T) *pair {
 	p.lineage.Generations = append(p.lineage.Generations, registry.Generation{ID: next.id, Number: 2, Name: "chains-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
 	p.lineage.Sinks = []registry.Sink{{Outlet: job.KafkaKind, Began: old.id, Writers: []uint32{1, 2}}}
 	p.tell()
-	p.must(&shard.AddGeneration{ID: next.id, Name: "chains-v2", File: p.job.File, Meaning: p.job.Meaning(), Pinned: p.job.Builtins()})
+	p.must(&shard.AddGeneration{ID: next.id, Name: "chains-v2", File: p.job.File, Meaning: p.job.Meaning(), Pinned: job.BuiltinsOf(p.job)})
 	for region, o := range old.operators {
 		first := crdt.FirstPoint(o.Source(), 0)
 		p.must(&shard.AddSources{Generation: next.id, Origin: region, Sources: []crdt.SourcePoint{{Source: o.Source(), Point: first}}})
 		var err error
-		next.operators[region], err = processor.NewOperator(p.job.Plan().First(), o.Source(), decode.Layout{}, first)
+		next.operators[region], err = processor.NewOperator(p.job.First(), o.Source(), decode.Layout{}, first)
 		p.check(err)
 	}
 	for i := range p.of {

@@ -49,7 +49,7 @@ type timesByJob map[string]jobTimes
 // add takes up another shard.
 func (all timesByJob) add(st *shard.State) {
 	for _, g := range st.Generations() {
-		if !g.Job.Needs().Time {
+		if !g.Plan.Needs().Time {
 			continue
 		}
 		name := st.NameOf(g)
@@ -121,7 +121,7 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	for _, g := range st.Generations() {
 		source, at, ok := st.Slowest(c, g)
 		name := st.NameOf(g)
-		if !ok || st.Paused(g) || !g.Job.Needs().Time || at == crdt.MaxTime || name != g.Job.Name || told[name] { // one of a name is on its way out
+		if !ok || st.Paused(g) || !g.Plan.Needs().Time || at == crdt.MaxTime || name != g.Plan.Name || told[name] { // one of a name is on its way out
 			continue
 		}
 		told[name] = true
@@ -137,7 +137,7 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 func absent(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	byName := map[string]*shard.Generation{}
 	for _, g := range st.Generations() {
-		if g.Job.Needs().Time {
+		if g.Plan.Needs().Time {
 			byName[st.NameOf(g)] = g
 		}
 	}

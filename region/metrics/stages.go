@@ -4,7 +4,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -29,7 +28,7 @@ func (all stagesByName) add(r *replica.Replica, st *shard.State) {
 		sums := make([]*stageSum, g.Stages())
 		for i := range sums {
 			s := g.Stage(i)
-			name := stageName{st.NameOf(g), plan.StageLabel(s.Job.Stage().Name, i == len(sums)-1)}
+			name := stageName{st.NameOf(g), s.Spec.Label()}
 			if all[name] == nil {
 				all[name] = &stageSum{watermark: crdt.MaxTime}
 			}

@@ -31,7 +31,7 @@ const ownerEpoch = 1<<16 | 1
 // samples returns two sets of a value for each type of field: one about a job, and one about a table. Both are named count.
 func samples(t *testing.T) [2][]any {
 	t.Helper()
-	j, err := job.Parse("job.yaml", []byte(jobFile))
+	j, err := job.LoadJob("job.yaml", []byte(jobFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func samples(t *testing.T) [2][]any {
 		t.Fatal(err)
 	}
 	id, source := registry.GenerationOf(ownerEpoch, 1), crdt.Source{Region: "a", Topic: "events"}
-	both := []any{"count", true, uint32(7), int64(7), uint64(ownerEpoch), id, source, j.Meaning(), j.Builtins(), def, crdt.RegionID("c"),
+	both := []any{"count", true, uint32(7), int64(7), uint64(ownerEpoch), id, source, j.Meaning(), job.BuiltinsOf(j), def, crdt.RegionID("c"),
 		registry.Leaving, registry.Tag{1}, registry.Seal{Log: source}, registry.Verdict{Generation: id, Source: source, Finding: registry.Open}}
 	first := registry.Lineage{Job: "count", Generations: []registry.Generation{{Number: 1, Name: "count"}}}
 	return [2][]any{slices.Concat(both, []any{j.File, first}), slices.Concat(both, []any{tableFile, registry.PlainLineage("count", id)})}

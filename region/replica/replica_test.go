@@ -93,7 +93,7 @@ func propose(t *testing.T, r *Replica, c shard.Command) shard.Result {
 
 func add(t *testing.T) *shard.AddGeneration {
 	t.Helper()
-	j, err := job.Parse("job.yaml", []byte(jobFile))
+	j, err := job.LoadJob("job.yaml", []byte(jobFile))
 	if err != nil {
 		t.Fatal(err)
 	}

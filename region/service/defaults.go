@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/absence"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -59,11 +59,11 @@ func (s *Server) describeDefaults(d registry.Defaults) *watershedv1.DefaultsResp
 }
 
 // namesOfJobs returns the names of the serving jobs that match, with those of folds apart.
-func namesOfJobs(first *shard.State, match func(*job.Job) bool) (jobs, folds []string) {
+func namesOfJobs(first *shard.State, match func(*plan.Plan) bool) (jobs, folds []string) {
 	for _, ref := range refsOf(first.Registry(), false) {
 		switch g := first.Generation(ref.generation.ID); {
-		case g == nil || !match(g.Job):
-		case absence.Folds(g.Job):
+		case g == nil || !match(g.Plan):
+		case absence.Folds(g.Plan):
 			folds = append(folds, ref.name())
 		default:
 			jobs = append(jobs, ref.name())
@@ -73,7 +73,7 @@ func namesOfJobs(first *shard.State, match func(*job.Job) bool) (jobs, folds []s
 }
 
 // waitWarnings says what it means that a job waits for all regions, unless somebody has chosen that.
-func (s *Server) waitWarnings(j *job.Job) []string {
+func (s *Server) waitWarnings(j *plan.Plan) []string {
 	choice := absence.ChoiceOf(j, s.o.Router.State(0).Registry().Defaults())
 	if choice.Partial || !absence.Unchosen(j) || len(j.Emit.Sinks) == 0 || len(s.Workflows.Holders()) < 2 {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Folds reports whether a node can call a job's fold.
@@ -14,7 +15,7 @@ type Folds interface {
 }
 
 // checkFold returns why this node can't call a job's fold. Any node may come to lead a shard, and any region to own it.
-func (s *Server) checkFold(ctx context.Context, j *job.Job) (problems []string) {
+func (s *Server) checkFold(ctx context.Context, j *plan.Plan) (problems []string) {
 	if !j.Needs().Processor {
 		return nil
 	}

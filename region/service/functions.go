@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/workflow"
@@ -21,7 +22,7 @@ const cantCall = " can't call "
 
 // missingFunctions returns which functions of a job no node of this region can call. If this node lacks one, it asks the
 // coordinator, which knows what the others have.
-func (s jobService) missingFunctions(ctx context.Context, name string, j *job.Job) (problems []string) {
+func (s jobService) missingFunctions(ctx context.Context, name string, j *plan.Plan) (problems []string) {
 	problems = s.missingFunctionsHere(ctx, j)
 	if j.Needs().Processor || !slices.ContainsFunc(problems, saysCantCall) {
 		return problems // a fold runs wherever a shard is led
@@ -44,12 +45,12 @@ func (s jobService) missingFunctions(ctx context.Context, name string, j *job.Jo
 }
 
 // missingFunctionsHere returns which functions of a job this node can't call and knows no other node to have, and why; and whether it lacks a schema registry that the job needs.
-func (s *Server) missingFunctionsHere(ctx context.Context, j *job.Job) (problems []string) {
+func (s *Server) missingFunctionsHere(ctx context.Context, j *plan.Plan) (problems []string) {
 	if c := s.o.Config; j.NeedsRegistry() && !c.Witness() && !c.HasSchemaRegistry() && c.Pulsar == nil {
 		problems = append(problems, fmt.Sprintf("node %s of region %s has no schema registry, which the job needs: "+
 			"add schema_registries to the configuration of every node, or --schema-registry to watershed dev", s.o.Node, s.o.Region))
 	}
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		if in.Process == nil || s.o.Coordinator.Has(in.Process) {
 			continue
 		}
@@ -65,11 +66,11 @@ func (s *Server) missingFunctionsHere(ctx context.Context, j *job.Job) (problems
 }
 
 // callsAlready reports whether a job already runs with a file's functions. Only a function whose answers are recorded can change.
-func (s jobService) callsAlready(j *job.Job) bool {
+func (s jobService) callsAlready(j *plan.Plan) bool {
 	state := s.o.Router.State(0)
 	live, runs := state.Registry().Serving(j.Name)
 	runs = runs && !s.replay
-	f := j.First().Inputs[0].Process
+	f := j.Sources()[0].Process
 	if !runs || f == nil || !f.Recorded {
 		return runs
 	}
@@ -77,14 +78,14 @@ func (s jobService) callsAlready(j *job.Job) bool {
 	if g == nil {
 		return false
 	}
-	running := g.Job.Inputs[0].Process
+	running := g.Plan.Sources()[0].Process
 	return running != nil && running.Recorded && running.Signature() == f.Signature()
 }
 
 // missingFunctionsElsewhere asks a node of each other region whether it can call a job's functions: a region
 // that can't would hold the windows of all.
-func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, j *job.Job) (problems []string) {
-	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.First().Inputs, func(in job.Input) bool { return in.Process != nil }) {
+func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, j *plan.Plan) (problems []string) {
+	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.Sources(), func(in job.Input) bool { return in.Process != nil }) {
 		return nil
 	}
 	others := lists.Filter(s.o.Others(), func(r config.Region) bool { return !r.Witness })

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -24,7 +24,7 @@ func unreadable(st *shard.State, g *shard.Generation) []crdt.RegionID {
 }
 
 // borrow returns the logs that a replay reads from a mirror's copies. It warns of records that the replay will lack.
-func (c replayCall) borrow(ctx context.Context, j *job.Job, id crdt.GenerationID) (all []registry.Borrowed) {
+func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.GenerationID) (all []registry.Borrowed) {
 	st := c.o.Router.State(0)
 	serving := st.Generation(id)
 	if serving == nil { // the job has changed, so the registry refuses the replay

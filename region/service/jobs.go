@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -40,11 +41,11 @@ type jobService struct {
 const forwarded = "watershed-forwarded"
 
 // check parses a job file and asks the log about its topics.
-func (s jobService) check(ctx context.Context, name string, file []byte) (j *job.Job, problems, warnings []string) {
+func (s jobService) check(ctx context.Context, name string, file []byte) (j *plan.Plan, problems, warnings []string) {
 	name = cmp.Or(name, s.kind()+".yaml")
 	j, err := s.parse(name, file)
 	if err == nil {
-		err = j.RequireTopics(name)
+		err = j.Review.Unsaid
 	}
 	if err == nil {
 		j, err = s.pin(ctx, name, j)
@@ -63,7 +64,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 	if _, err = s.copiesToStart(j); err == nil {
 		warnings, err = s.o.Coordinator.Check(ctx, j)
 	}
-	warnings = slices.Concat(j.Warnings(), lacking, ofSinks, s.unwritable(j), s.waitWarnings(j), warnings)
+	warnings = slices.Concat(j.Review.Warnings, lacking, ofSinks, s.unwritable(j), s.waitWarnings(j), warnings)
 	if err != nil {
 		return nil, []string{name + ": " + err.Error()}, warnings
 	}
@@ -72,12 +73,12 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 
 // pin parses a checked job file again with the versions of built-ins that the job will run with. A running job keeps the
 // versions that it has pinned; a new one gets the newest that every node of every region has.
-func (s jobService) pin(ctx context.Context, name string, j *job.Job) (*job.Job, error) {
+func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.Plan, error) {
 	format := s.Workflows.CommonFormat(ctx)
-	if needs := registry.FormatOf(j.SinkPins()); needs > max(format, 1) {
+	if needs := j.Review.SinkFormat; needs > max(format, 1) {
 		return nil, fmt.Errorf("%s: what the job sends (emit.sinks, side_outputs, or the window's every or count) needs format %d, which is not in force in every region: run watershed upgrade", name, needs)
 	}
-	if needs := registry.FormatOf(j.SyntaxPins()); needs > max(format, 1) {
+	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
 		return nil, fmt.Errorf("%s: YAML aliases, lists beyond %d bytes, or retention: forever need format %d, which is not in force in every region: run watershed upgrade", name, job.MaxExpressionBytes, needs)
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
@@ -89,7 +90,7 @@ func (s jobService) pin(ctx context.Context, name string, j *job.Job) (*job.Job,
 	if s.pipes && !job.PinsAPipe(pins) {
 		return nil, fmt.Errorf("%s: pipes need the newest format in force in every region (watershed upgrade)", name)
 	}
-	pinned, err := job.ParsePinned(name, j.File, pins)
+	pinned, err := job.Load(name, j.File, pins)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s with these the file is wrong:\n%w", name, why, err)
 	}
@@ -155,9 +156,9 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 }
 
 // refused says why a changed file was refused for a live job.
-func (s *Server) refused(j *job.Job, result shard.Result) error {
+func (s *Server) refused(j *plan.Plan, result shard.Result) error {
 	live, ok := s.o.Router.Replica(0).State().Registry().Serving(j.Name)
-	old, err := job.ParsePinned(j.Name, live.File, live.Pinned)
+	old, err := job.Load(j.Name, live.File, live.Pinned)
 	if !ok || live.Generation != result.Generation || err != nil {
 		return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, result.Reason)
 	}
@@ -316,9 +317,9 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 		Lineage: toLineage(ref.lineage), Sources: s.sourcesOf(e, states, stands),
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
-		out.Warnings = append(out.Warnings, g.Job.Warnings()...)
+		out.Warnings = append(out.Warnings, g.Plan.Review.Warnings...)
 		if e.Generation != ref.lineage.Serving().ID { // only the generation that serves is worth a replay
-			advice := g.Job.CorrectionWarnings()
+			advice := g.Plan.Review.Corrections
 			out.Warnings = lists.Filter(out.Warnings, func(w string) bool { return !slices.Contains(advice, w) })
 		}
 		out.Outage = outageOf(states[0], g)

@@ -44,12 +44,12 @@ func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.
 			}
 		}
 		g := st.Generation(id)
-		if g == nil || !g.Job.Needs().Time {
+		if g == nil || !g.Plan.Needs().Time {
 			continue
 		}
 		j.Awaited = r.awaited(st, g)
-		for i := range g.Job.Inputs {
-			j.DisorderMs = max(j.DisorderMs, g.Job.Inputs[i].Bound)
+		for i := range g.Plan.Sources() {
+			j.DisorderMs = max(j.DisorderMs, g.Plan.Sources()[i].Bound)
 		}
 		source, at, ok := st.Slowest(first.Config(), g)
 		if !ok || at == crdt.MaxTime {
@@ -94,7 +94,7 @@ func (l *jobLook) addShard(st *shard.State, number uint32, waits []emission.Wait
 		}
 		j.Job.ChangedRows += uint64(g.Pending())
 		switch at := g.Result().Watermark; {
-		case !g.Job.Needs().Time || at == crdt.MaxTime:
+		case !g.Plan.Needs().Time || at == crdt.MaxTime:
 		case at == crdt.MinTime:
 			j.Incomplete = true
 		case j.Job.WatermarkMs == nil || at < *j.Job.WatermarkMs:

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -68,7 +68,7 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 		return nil, err
 	}
 	out := &watershedv1.RegionAwayResponse{From: s.o.Region, Shards: s.stranded(ctx, region)}
-	out.Jobs, out.Folds = namesOfJobs(first, func(j *job.Job) bool {
+	out.Jobs, out.Folds = namesOfJobs(first, func(j *plan.Plan) bool {
 		return absence.Timed(j) && !absence.ChoiceOf(j, first.Registry().Defaults()).Partial
 	})
 	return out, nil

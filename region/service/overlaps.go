@@ -6,13 +6,14 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // maxNeighbourWarnings is about how many warnings name other jobs.
 const maxNeighbourWarnings = 16
 
 // liveJobs returns the generation that serves a job, or nil, and all generations of other jobs and pipes.
-func (s *Server) liveJobs(name string) (same *job.Job, others []*job.Job) {
+func (s *Server) liveJobs(name string) (same *plan.Plan, others []*plan.Plan) {
 	state := s.o.Router.State(0)
 	if state == nil {
 		return nil, nil
@@ -22,9 +23,9 @@ func (s *Server) liveJobs(name string) (same *job.Job, others []*job.Job) {
 		switch g := state.Generation(e.Generation); {
 		case g == nil:
 		case e.Generation == serving.Generation:
-			same = g.Job
-		case g.Job.Name != name:
-			others = append(others, g.Job)
+			same = g.Plan
+		case g.Plan.Name != name:
+			others = append(others, g.Plan)
 		}
 	}
 	return same, others
@@ -32,9 +33,9 @@ func (s *Server) liveJobs(name string) (same *job.Job, others []*job.Job) {
 
 // checkSinks returns what is wrong with the names and targets of a job's sinks. What the job already runs with is a warning, so that its
 // file can be applied again.
-func (s *Server) checkSinks(file string, j *job.Job) (problems, warnings []string) {
+func (s *Server) checkSinks(file string, j *plan.Plan) (problems, warnings []string) {
 	live, others := s.liveJobs(j.Name)
-	if err := j.RequireNames(file); err != nil && live != nil && live.RequireNames(file) != nil {
+	if err := j.Review.Unfit; err != nil && live != nil && live.Review.Unfit != nil {
 		warnings = strings.Split(err.Error(), "\n")
 	} else if err != nil {
 		problems = strings.Split(err.Error(), "\n")
@@ -59,7 +60,7 @@ func (s *Server) conflictWarnings(id crdt.GenerationID) (warnings []string) {
 	if g == nil {
 		return nil
 	}
-	live := g.Job
+	live := g.Plan
 	_, others := s.liveJobs(live.Name)
 	for i := 0; i < len(others) && len(warnings) < maxNeighbourWarnings; i++ {
 		for _, o := range live.Overlaps(others[i], s.place) {

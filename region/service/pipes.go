@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -49,10 +50,10 @@ func otherKind(ref jobRef, verb string) string {
 }
 
 // parse reads a file of the service's kind, whose name must not be taken by one of the other kind.
-func (s jobService) parse(name string, file []byte) (*job.Job, error) {
-	parse := job.Parse
+func (s jobService) parse(name string, file []byte) (*plan.Plan, error) {
+	parse := job.LoadJob
 	if s.pipes {
-		parse = job.ParsePipe
+		parse = job.LoadPipe
 	}
 	j, err := parse(name, file)
 	if err != nil {

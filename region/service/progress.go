@@ -40,7 +40,7 @@ func (s *Server) progress(ctx context.Context, l registry.Lineage, g registry.Ge
 	st := s.o.Router.State(0)
 	if from, decided := st.Registry().WholeFrom(g.ID); decided {
 		if known := st.Generation(g.ID); known != nil {
-			from = max(from, switching.ThroughStages(known.Job, switching.UnreadUntil(st, known)))
+			from = max(from, switching.ThroughStages(known.Plan, switching.UnreadUntil(st, known)))
 		}
 		out.WholeFromMs = new(max(from, g.Start))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/sharing"
@@ -76,8 +77,8 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 			continue
 		}
 		reading = append(reading, g)
-		checks = append(checks, s.sinkChecks(ref, g.Job.Last())...)
-		checks = append(checks, s.functionChecks(ref.name(), g.Job, coordinates)...)
+		checks = append(checks, s.sinkChecks(ref, g.Plan)...)
+		checks = append(checks, s.functionChecks(ref.name(), g.Plan, coordinates)...)
 	}
 	if s.o.Logs == nil {
 		return checks
@@ -92,14 +93,14 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 	return checks
 }
 
-func (s *Server) sinkChecks(ref jobRef, j *job.Job) []standby.Check {
+func (s *Server) sinkChecks(ref jobRef, j *plan.Plan) []standby.Check {
 	if s.o.TrySink == nil || ref.isPipe() {
 		return nil
 	}
 	return lists.Map(j.Emit.Sinks, func(sink job.Sink) standby.Check {
 		name := sink.Kind() + ":" + sink.Target()
 		spec := emit.Spec{
-			Deployment: s.o.Deployment, Region: s.o.Region, Job: j, Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
+			Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
 			Shard: uint32(s.o.Shards - 1), Shards: s.o.Shards, Sinks: []job.Sink{sink},
 		}
 		if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, job.OutletOf(sink)); ok {
@@ -114,7 +115,7 @@ func (s *Server) sinkChecks(ref jobRef, j *job.Job) []standby.Check {
 }
 
 // functionChecks tries a fold on every node. One node of the region is enough for a source's function.
-func (s *Server) functionChecks(name string, j *job.Job, coordinates bool) (checks []standby.Check) {
+func (s *Server) functionChecks(name string, j *plan.Plan, coordinates bool) (checks []standby.Check) {
 	add := func(call string, ofOwner bool, try func(context.Context) error) {
 		checks = append(checks, standby.Check{
 			Kind: standby.Function, Job: name, Subject: call, Action: fmt.Sprintf("call %s for %s", call, name), OfOwner: ofOwner, Try: try,
@@ -123,7 +124,7 @@ func (s *Server) functionChecks(name string, j *job.Job, coordinates bool) (chec
 	if j.Needs().Processor && s.o.Folds != nil {
 		add(j.Fold.Call(), true, func(ctx context.Context) error { return s.o.Folds.CheckFold(ctx, j.Fold) })
 	}
-	for _, in := range j.Inputs {
+	for _, in := range j.Sources() {
 		if coordinates && in.Process != nil && s.o.Functions != nil && !s.o.Coordinator.Has(in.Process) {
 			add(in.Process.Call(), false, func(ctx context.Context) error { return s.o.Functions(ctx, in.Process) })
 		}
@@ -134,7 +135,7 @@ func (s *Server) functionChecks(name string, j *job.Job, coordinates bool) (chec
 func (s *Server) sourceChecks(reading []*shard.Generation) []standby.Check {
 	topics := map[string]bool{}
 	for _, g := range reading {
-		for _, in := range g.Job.Inputs {
+		for _, in := range g.Plan.Sources() {
 			topics[in.Topic] = true
 		}
 	}
@@ -147,7 +148,7 @@ func (s *Server) sourceChecks(reading []*shard.Generation) []standby.Check {
 func (s *Server) mirrorChecks(origin crdt.RegionID, reading []*shard.Generation) []standby.Check {
 	partitions := map[string]int32{}
 	for _, g := range reading {
-		if !g.Job.Needs().Shards { // nobody continues a pipe
+		if !g.Plan.Needs().Shards { // nobody continues a pipe
 			continue
 		}
 		for st := range g.Sources(origin) {

@@ -92,13 +92,13 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 		if g == nil || !g.Sends() || (ref.only && g.ID != ref.generation.ID) {
 			continue
 		}
-		all = append(all, g.Job.Emit.Outlets()...)
-		outlets := lists.Filter(g.Job.Emit.Outlets(), func(outlet string) bool {
+		all = append(all, g.Plan.Emit.Outlets()...)
+		outlets := lists.Filter(g.Plan.Emit.Outlets(), func(outlet string) bool {
 			return slices.Contains([]string{"", outlet, sinks.KindOf(outlet).Name}, in.GetSink())
 		})
 		if len(outlets) > 0 {
 			order := &peerv1.RepairOrder{Id: rand.Text(), Generation: g.ID[:], DryRun: in.GetDryRun(), Without: in.GetWithout(), Outlets: outlets}
-			orders = append(orders, repairOrder{order, g.Job.Emit.EveryRegion})
+			orders = append(orders, repairOrder{order, g.Plan.Emit.EveryRegion})
 		}
 	}
 	switch slices.Sort(all); {

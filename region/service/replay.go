@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -62,7 +63,7 @@ func (s lifecycleService) Replay(ctx context.Context, in *watershedv1.ReplayRequ
 			c.out.Missing = s.Workflows.AwaitLineage(ctx, l)
 		}
 	}
-	if j, err := job.Parse(c.fileName(), in.GetFile()); err == nil && c.out.GetBegun() && !in.GetDryRun() { // without a file its pipes run already
+	if j, err := job.LoadJob(c.fileName(), in.GetFile()); err == nil && c.out.GetBegun() && !in.GetDryRun() { // without a file its pipes run already
 		copying, err := s.startCopies(ctx, j)
 		c.out.Warnings = append(copying, c.out.Warnings...)
 		return c.out, err
@@ -81,7 +82,7 @@ func (c replayCall) lineage(ctx context.Context) (none registry.Lineage, _ error
 	case name == "" && len(c.in.GetFile()) == 0:
 		return none, status.Error(codes.InvalidArgument, "a replay needs a job's name or its file")
 	case name == "":
-		j, err := job.Parse(c.fileName(), c.in.GetFile())
+		j, err := job.LoadJob(c.fileName(), c.in.GetFile())
 		if err != nil {
 			return none, status.Error(codes.InvalidArgument, err.Error())
 		}
@@ -118,8 +119,8 @@ func (c replayCall) needless(l registry.Lineage) bool {
 		return false
 	}
 	// With the newest versions even the same file may mean something else, which is no change of the user's.
-	old, errOld := job.ParsePinned(e.Name, e.File, e.Pinned)
-	j, err := job.ParsePinned(c.fileName(), c.file(e), e.Pinned)
+	old, errOld := job.Load(e.Name, e.File, e.Pinned)
+	j, err := job.Load(c.fileName(), c.file(e), e.Pinned)
 	if errOld != nil || err != nil || j.Name != l.Job || j.Meaning() != e.Meaning {
 		return false
 	}
@@ -131,8 +132,8 @@ func (c replayCall) needless(l registry.Lineage) bool {
 // next returns the next command that the request needs, or errNoEdit, and whether another may follow. It fills in the answer.
 func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.Command, more bool, err error) {
 	c.out.Reset()
+	var j *plan.Plan
 	var plan replayPlan
-	var j *job.Job
 	if running, replays := l.Replay(); !c.needless(*l) {
 		if j, plan, err = c.plan(ctx, *l); err != nil {
 			return nil, false, err
@@ -178,7 +179,7 @@ func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.C
 }
 
 // plan checks the file, and decides the replay.
-func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *job.Job, plan replayPlan, err error) {
+func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan, plan replayPlan, err error) {
 	a := replayAsk{in: c.in, now: time.Now().UnixMilli()}
 	if err := read.Await(ctx, c.o.Router.Replica(0), read.SurelyWithin, func(st *shard.State) bool {
 		a.reg, a.serving = st.Registry(), st.Generation(l.Serving().ID)
@@ -200,15 +201,15 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *job.Job, p
 		return nil, plan, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	c.out.Generation, c.out.Begun = plan.replay.Name, plan.begins()
-	if old := a.serving.Job.Plan(); len(c.in.GetFile()) == 0 && old.SQLNulls && old.Versions["nulls"] < a.job.Plan().Versions["nulls"] {
+	if old := a.serving.Plan; len(c.in.GetFile()) == 0 && old.SQLNulls && old.Versions["nulls"] < a.job.Versions["nulls"] {
 		c.out.Warnings = append(c.out.Warnings, "if the job is written in SQL, this replay keeps its earlier translation: --job FILE.sql --abandon gives it the corrected one")
 	}
-	c.out.Changes, c.out.Updates = a.serving.Job.Diff(a.job)
+	c.out.Changes, c.out.Updates = a.serving.Plan.Diff(a.job)
 	return a.job, plan, nil
 }
 
 // begin checks what a new generation needs of the deployment, adds it to a Lineage, and returns the command that does so.
-func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *job.Job, plan replayPlan) (registry.Command, error) {
+func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *plan.Plan, plan replayPlan) (registry.Command, error) {
 	if problems := c.missingFunctionsElsewhere(ctx, c.fileName(), j); problems != nil {
 		return nil, status.Error(codes.FailedPrecondition, strings.Join(problems, "\n"))
 	}
@@ -224,6 +225,6 @@ func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *job.Job, 
 	warnings, err := c.shareSinks(ctx, l, j)
 	c.out.Warnings = append(c.out.Warnings, warnings...)
 	begin := &registry.JobBegin{Lineage: *l}
-	begin.JobApply = registry.JobApply{Name: plan.replay.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
+	begin.JobApply = registry.JobApply{Name: plan.replay.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	return begin, err
 }

@@ -19,7 +19,7 @@ import (
 // replayAsk is all that decides a replay. Its methods are pure.
 type replayAsk struct {
 	in       *watershedv1.ReplayRequest
-	job      *job.Job          // the new file, with the newest versions
+	job      *plan.Plan        // the new file, with the newest versions
 	serving  *shard.Generation // as shard 0 has it
 	reg      *registry.Registry
 	now      int64
@@ -38,10 +38,10 @@ func (p replayPlan) begins() bool { return p.replay.ID == crdt.GenerationID{} }
 
 // plan decides a request for a job with a Lineage.
 func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
-	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Window.Kind == keyspace.Global && a.job.Needs().Queries {
+	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Last().Window.Kind == keyspace.Global && a.job.Needs().Queries {
 		return p, fmt.Errorf("job %s has a global window, whose rows would lack the earlier records: give its file a start instead of --from", l.Job)
 	}
-	if a.job.Needs().Owner != a.serving.Job.Needs().Owner {
+	if a.job.Needs().Owner != a.serving.Plan.Needs().Owner {
 		return p, fmt.Errorf("only one of job %s and the file has a fold, so no switch could follow: apply the file under another name", l.Job)
 	}
 	if running, ok := l.Replay(); ok {
@@ -73,16 +73,16 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 // they rule it out.
 func (a replayAsk) copies(start int64) bool {
 	old := a.serving
-	changes, _ := old.Job.Diff(a.job)
+	changes, _ := old.Plan.Diff(a.job)
 	same := lists.All(changes, plan.KeepsCells)
 	if a.inherits && !a.job.Needs().Owner {
-		same = same || old.Job.From(start).Plan().SameCells(a.job.From(start).Plan())
+		same = same || old.Plan.From(start).SameCells(a.job.From(start))
 	}
 	if a.in.FromMs != nil || len(changes) == 0 || !same || len(a.reg.VerdictsOf(old.ID)) > 0 {
 		return false
 	}
 	// With the replay's versions, the old file must mean what it does now.
-	if anew, err := job.Parse(old.Name, old.Job.File); err != nil || !slices.Equal(anew.Builtins(), old.Job.Builtins()) {
+	if anew, err := job.LoadJob(old.Name, old.Plan.File); err != nil || !slices.Equal(job.BuiltinsOf(anew), job.BuiltinsOf(old.Plan)) {
 		return false
 	}
 	return a.inherits || !slices.ContainsFunc(slices.Collect(maps.Keys(old.Points())), func(s crdt.Source) bool {
@@ -136,9 +136,9 @@ func (a replayAsk) start(l registry.Lineage) int64 {
 	if a.in.FromMs == nil {
 		from = a.retained()
 	}
-	start := a.job.Plan().Start
+	start := a.job.Start
 	least := start.Resolve(a.now)
-	if start.Kind == plan.Latest && a.serving.Job.Plan().Start.Kind == plan.Latest {
+	if start.Kind == plan.Latest && a.serving.Plan.Start.Kind == plan.Latest {
 		least = l.Serving().Start
 	}
 	return a.job.FirstWindow(max(from, least))
@@ -146,7 +146,7 @@ func (a replayAsk) start(l registry.Lineage) int64 {
 
 // retained returns the start of the first window that either the serving generation or the replay would hold now.
 func (a replayAsk) retained() int64 {
-	w := a.job.Window
+	w := a.job.Last().Window
 	if !a.job.Needs().Queries || w.Kind == keyspace.Global {
 		return crdt.MinTime
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -21,9 +22,9 @@ type replayWorld struct {
 	serving *shard.Generation
 }
 
-func faresJob(t *testing.T, name, aggregate, rest string) *job.Job {
+func faresJob(t *testing.T, name, aggregate, rest string) *plan.Plan {
 	t.Helper()
-	j, err := job.Parse("job.yaml", fmt.Appendf(nil, "{name: %s, sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: %s}}], %s}", name, aggregate, rest))
+	j, err := job.LoadJob("job.yaml", fmt.Appendf(nil, "{name: %s, sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: %s}}], %s}", name, aggregate, rest))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,10 +33,10 @@ func faresJob(t *testing.T, name, aggregate, rest string) *job.Job {
 
 const hourly = "window: {tumbling: 1h}, retention: 2h"
 
-func newReplayWorld(t *testing.T, first *job.Job, others ...string) *replayWorld {
+func newReplayWorld(t *testing.T, first *plan.Plan, others ...string) *replayWorld {
 	w := &replayWorld{t: t, reg: registry.New()}
 	id := w.enter(&registry.JobApply{Name: first.Name, File: first.File, Meaning: first.Meaning()})
-	w.serving = &shard.Generation{ID: id, Job: first, Horizon: crdt.MinTime, Watermark: crdt.MinTime}
+	w.serving = &shard.Generation{ID: id, Plan: first, Horizon: crdt.MinTime, Watermark: crdt.MinTime}
 	for _, name := range others {
 		w.enter(&registry.JobApply{Name: name, File: []byte(name)})
 	}
@@ -53,13 +54,13 @@ func (w *replayWorld) enter(c registry.Command) crdt.GenerationID {
 	return e.Generation
 }
 
-func (w *replayWorld) plan(j *job.Job, in *watershedv1.ReplayRequest) (replayPlan, error) {
+func (w *replayWorld) plan(j *plan.Plan, in *watershedv1.ReplayRequest) (replayPlan, error) {
 	l, _ := w.reg.Lineage(j.Name)
 	return replayAsk{in: in, job: j, serving: w.serving, reg: w.reg, now: 1000 * hourMs}.plan(l)
 }
 
 // begin plans a replay and enters it.
-func (w *replayWorld) begin(j *job.Job, in *watershedv1.ReplayRequest) registry.Generation {
+func (w *replayWorld) begin(j *plan.Plan, in *watershedv1.ReplayRequest) registry.Generation {
 	w.t.Helper()
 	p, err := w.plan(j, in)
 	if err != nil || !p.begins() || p.abandons() {
@@ -73,7 +74,7 @@ func (w *replayWorld) begin(j *job.Job, in *watershedv1.ReplayRequest) registry.
 	return p.replay
 }
 
-func (w *replayWorld) refuses(j *job.Job, in *watershedv1.ReplayRequest, want string) {
+func (w *replayWorld) refuses(j *plan.Plan, in *watershedv1.ReplayRequest, want string) {
 	w.t.Helper()
 	if p, err := w.plan(j, in); err == nil || !strings.Contains(err.Error(), want) {
 		w.t.Errorf("%v: %+v, %v; want %q", in, p, err, want)
@@ -165,13 +166,13 @@ func TestOnlyAChangeThatKeepsTheCellsCopiesThem(t *testing.T) {
 	w := newReplayWorld(t, faresJob(t, "fares", "count()", hourly))
 	derived := faresJob(t, "fares", "count()", hourly+", derive: {twice: 2 * n}, having: n > 1")
 	for name, c := range map[string]struct {
-		job    *job.Job
+		job    *plan.Plan
 		from   *int64
 		copies bool
 	}{
 		"derive and having": {derived, nil, true},
 		"with --from":       {derived, new(int64(hourMs)), false},
-		"the same file":     {w.serving.Job, nil, false},
+		"the same file":     {w.serving.Plan, nil, false},
 		"an aggregate too":  {faresJob(t, "fares", "sum(x)", hourly+", having: n > 1"), nil, false},
 		"the lateness":      {faresJob(t, "fares", "count()", hourly+", allowed_lateness: 1m"), nil, false},
 	} {
@@ -180,7 +181,7 @@ func TestOnlyAChangeThatKeepsTheCellsCopiesThem(t *testing.T) {
 		}
 	}
 	var err error
-	w.serving.Job, err = job.ParsePinned("fares", w.serving.Job.File, job.BuiltinsAt(1))
+	w.serving.Plan, err = job.Load("fares", w.serving.Plan.File, job.BuiltinsAt(1))
 	if err != nil {
 		t.Fatal(err)
 	}

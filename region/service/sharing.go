@@ -13,7 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/sharing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -23,7 +23,7 @@ const fitWithin = 5 * time.Second
 
 // shareSinks sets the Sinks of a Lineage whose last generation is a replay that is about to begin with a file, and has no ID yet. It
 // refuses a file that does not fit them.
-func (s *Server) shareSinks(ctx context.Context, l *registry.Lineage, j *job.Job) (warnings []string, err error) {
+func (s *Server) shareSinks(ctx context.Context, l *registry.Lineage, j *plan.Plan) (warnings []string, err error) {
 	files := sharing.In(s.o.Router.State(0), *l)
 	files.Sinks, err = files.Replay(l.Generations[len(l.Generations)-1].Number, j)
 	if err != nil {
@@ -49,7 +49,7 @@ func (s *Server) CheckFit(ctx context.Context, l registry.Lineage, to crdt.Gener
 
 // fit compares a generation's file with those of its sinks' other writers, and then asks this region's targets. One that does not answer
 // gives a warning: its rows wait anyway.
-func (s *Server) fit(ctx context.Context, files sharing.Files, id crdt.GenerationID, j *job.Job, correction bool) (warnings []string, err error) {
+func (s *Server) fit(ctx context.Context, files sharing.Files, id crdt.GenerationID, j *plan.Plan, correction bool) (warnings []string, err error) {
 	misfits := slices.Concat(files.Misfits(id, j, correction), files.Aliases(id, j, s.place))
 	if len(misfits) > 0 {
 		return nil, refusedSinks(j, misfits...)
@@ -60,7 +60,7 @@ func (s *Server) fit(ctx context.Context, files sharing.Files, id crdt.Generatio
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, fitWithin)
-		err := s.o.Fits(ctx, emit.Spec{Job: j, Began: sink.Began, Sinks: j.Emit.SinksOf(outlet), Sharers: func() []*job.Job { return files.Sharers(id, outlet) }})
+		err := s.o.Fits(ctx, emit.Spec{Stage: j.Last(), Began: sink.Began, Sinks: j.Emit.SinksOf(outlet), Sharers: func() []*plan.Stage { return files.Sharers(id, outlet) }})
 		if cancel(); errors.Is(err, emit.ErrShape) {
 			misfits = append(misfits, fmt.Sprintf("the sink %s: %v", outlet, err))
 		} else if err != nil {
@@ -75,7 +75,7 @@ func (s *Server) fit(ctx context.Context, files sharing.Files, id crdt.Generatio
 
 // checkApplied refuses a new file for a job's serving generation that clashes with the sinks of the job's other generations. A file
 // with another meaning is left to the registry, which refuses it.
-func (s *Server) checkApplied(j *job.Job) error {
+func (s *Server) checkApplied(j *plan.Plan) error {
 	st := s.o.Router.State(0)
 	l, ok := st.Registry().Lineage(j.Name)
 	if e, _ := st.Registry().Serving(j.Name); !ok || len(l.Generations) == 1 || e.Meaning != j.Meaning() {
@@ -91,6 +91,6 @@ func (s *Server) checkApplied(j *job.Job) error {
 	return nil
 }
 
-func refusedSinks(j *job.Job, why ...string) error {
+func refusedSinks(j *plan.Plan, why ...string) error {
 	return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, strings.Join(why, "\n"))
 }

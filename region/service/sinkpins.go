@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -16,8 +17,8 @@ func withNewSinks(live, newest []job.Pinned) []job.Pinned {
 
 // withSharedSinks returns the pins of a replay. A sink that it shares with the serving generation keeps its version, since readers
 // rely on what that writes.
-func withSharedSinks(newest []job.Pinned, serving registry.Entry, replay *job.Job) []job.Pinned {
-	before, err := job.ParsePinned(serving.Name, serving.File, serving.Pinned)
+func withSharedSinks(newest []job.Pinned, serving registry.Entry, replay *plan.Plan) []job.Pinned {
+	before, err := job.Load(serving.Name, serving.File, serving.Pinned)
 	if err != nil { // then it writes to no sink here
 		return newest
 	}

@@ -104,7 +104,7 @@ func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 	if st.Emits(g) || !g.Sends() {
 		x.Senders = []uint32{uint32(r.Shard())}
 	}
-	if g.Job.Needs().Owner && addFold(&x, r, g, st.Lineage(g).Timeline) != nil {
+	if g.Plan.Needs().Owner && addFold(&x, r, g, st.Lineage(g).Timeline) != nil {
 		return nil
 	}
 	return workflow.EncodeExtent(x)

@@ -15,7 +15,7 @@ import (
 
 // A hold stops no Feed, so a boundary below those windows would not stand.
 func TestAnExtentCountsAsClosedWhatTheFirstStageHasYetToFeed(t *testing.T) {
-	j, err := job.Parse("a.yaml", []byte(`{name: a, emit: {sinks: [{kafka: {topic: out}}]}, sources: [{stage: b, key: [n], aggregates: {m: count()}}],
+	j, err := job.LoadJob("a.yaml", []byte(`{name: a, emit: {sinks: [{kafka: {topic: out}}]}, sources: [{stage: b, key: [n], aggregates: {m: count()}}],
 		stages: {b: {window: {tumbling: 1s}, sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: count()}}]}}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +32,7 @@ func TestAnExtentCountsAsClosedWhatTheFirstStageHasYetToFeed(t *testing.T) {
 	defer m.Close()
 	id := registry.GenerationOf(1, 1)
 	commands := []shard.Command{&shard.Raise{Format: format.Stages},
-		&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}}
+		&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}}
 	for _, region := range []crdt.RegionID{"a", "b"} {
 		s := crdt.Source{Region: region, Topic: "t"}
 		first := crdt.FirstPoint(s, 0)

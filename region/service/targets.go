@@ -3,12 +3,12 @@ package service
 import (
 	"fmt"
 
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // unwritable returns which sinks of a job this node can't write to, and why. These are warnings, as for a missing topic: the
 // rows wait until the node can.
-func (s *Server) unwritable(j *job.Job) (warnings []string) {
+func (s *Server) unwritable(j *plan.Plan) (warnings []string) {
 	if s.o.Targets == nil {
 		return nil
 	}

@@ -9,14 +9,14 @@ import (
 )
 
 // orderWarnings returns warnings about rows that go from one job to another out of time order, where j is one of the two, or a pipe between them.
-func orderWarnings(j *job.Job, others []*job.Job) (warnings []string) {
+func orderWarnings(j *plan.Plan, others []*plan.Plan) (warnings []string) {
 	writers := writersOf(append(slices.Clone(others), j))
-	for _, reader := range append([]*job.Job{j}, others...) {
-		for i := range reader.First().Inputs {
-			if !needsOrder(reader, &reader.First().Inputs[i]) {
+	for _, reader := range append([]*plan.Plan{j}, others...) {
+		for i := range reader.Sources() {
+			if !needsOrder(reader, &reader.Sources()[i]) {
 				continue
 			}
-			topic := reader.First().Inputs[i].Topic
+			topic := reader.Sources()[i].Topic
 			way := upstreamOf(topic, writers)
 			if reader != j && !slices.Contains(way, j) {
 				continue
@@ -31,10 +31,10 @@ func orderWarnings(j *job.Job, others []*job.Job) (warnings []string) {
 }
 
 // writersOf returns the jobs and pipes that write rows, by topic.
-func writersOf(all []*job.Job) map[string][]*job.Job {
-	writers := make(map[string][]*job.Job)
+func writersOf(all []*plan.Plan) map[string][]*plan.Plan {
+	writers := make(map[string][]*plan.Plan)
 	for _, j := range all {
-		for _, topic := range j.Plan().Topics(plan.Rows, plan.Records) {
+		for _, topic := range j.Topics(plan.Rows, plan.Records) {
 			writers[topic] = append(writers[topic], j)
 		}
 	}
@@ -42,19 +42,19 @@ func writersOf(all []*job.Job) map[string][]*job.Job {
 }
 
 // needsOrder reports whether the rows of another job can be late for an input. A record's timestamp is when its row was sent.
-func needsOrder(j *job.Job, in *job.Input) bool {
+func needsOrder(j *plan.Plan, in *job.Input) bool {
 	return j.First().Needs().Order && !in.Table && in.Fields[in.Time.Field].Own != job.OwnTimestamp
 }
 
 // upstreamOf returns the jobs and pipes whose rows reach a topic. A pipe keeps partitions and their order, so it counts with what it reads.
-func upstreamOf(topic string, writers map[string][]*job.Job) (way []*job.Job) {
+func upstreamOf(topic string, writers map[string][]*plan.Plan) (way []*plan.Plan) {
 	for topics := []string{topic}; len(topics) > 0; topics = topics[1:] {
 		for _, w := range writers[topics[0]] {
 			if slices.Contains(way, w) {
 				continue
 			}
 			if way = append(way, w); !w.Needs().Shards {
-				topics = append(topics, w.Inputs[0].Topic)
+				topics = append(topics, w.Sources()[0].Topic)
 			}
 		}
 	}
@@ -62,12 +62,12 @@ func upstreamOf(topic string, writers map[string][]*job.Job) (way []*job.Job) {
 }
 
 // orderWarning says why the rows that reach a topic are out of time order, and what to do; "" if they are in order.
-func orderWarning(topic string, way []*job.Job) string {
+func orderWarning(topic string, way []*plan.Plan) string {
 	topics := []string{topic}
-	var first *job.Job
+	var first *plan.Plan
 	for _, w := range way {
 		if !w.Needs().Shards {
-			topics = append(topics, w.Inputs[0].Topic)
+			topics = append(topics, w.Sources()[0].Topic)
 			continue
 		}
 		for _, to := range w.Emit.Topics() {

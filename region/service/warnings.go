@@ -50,9 +50,9 @@ func leftOutWarnings(g *shard.Generation, region string, all []*regionv1.LeftOut
 		if stage == nil {
 			continue
 		}
-		what := "rows of the stage " + answer.StageLabel(stage.Job) + " that are left out because an expression fails"
-		if stage.Job.Derived != nil || stage.Job.Having != nil {
-			what = "rows of the stage " + answer.StageLabel(stage.Job) + " that lack a value or are left out because an expression fails"
+		what := "rows of the stage " + answer.StageLabel(stage.Spec) + " that are left out because an expression fails"
+		if stage.Spec.Aggregation().Derived != nil || stage.Spec.Aggregation().Having != nil {
+			what = "rows of the stage " + answer.StageLabel(stage.Spec) + " that lack a value or are left out because an expression fails"
 		}
 		if first.GetCrowded() {
 			what = fmt.Sprintf("keys that give no rows in a window, because they have more than %d pairs there", rows.MaxPairs)

@@ -131,10 +131,10 @@ func (g *Generation) leastPresent(region crdt.RegionID, away bool) (least int64,
 }
 
 // SendsPartial reports whether sinks get partial windows. Feeders always do.
-func (g *Generation) SendsPartial() bool { return g.Job.Emit.Partial || g.Absence.Sinks }
+func (g *Generation) SendsPartial() bool { return g.Plan.Emit.Partial || g.Absence.Sinks }
 
 // Closed returns the time up to which the stage's windows are due for sinks.
-func (g *Generation) Closed() int64 {
+func (g *StageView) Closed() int64 {
 	if g.SendsPartial() {
 		return g.Partial
 	}
@@ -142,13 +142,13 @@ func (g *Generation) Closed() int64 {
 }
 
 // HoldsPartial reports whether rows of partial windows have gone into a global stage. It can't tell them from the others.
-func (g *Generation) HoldsPartial() bool {
-	return g.number > 0 && g.Job.Window.Kind == keyspace.Global && g.stages[g.number-1].sum.incomplete
+func (g *StageView) HoldsPartial() bool {
+	return g.Spec.Number > 0 && g.Spec.Window.Kind == keyspace.Global && g.stages[g.Spec.Number-1].sum.incomplete
 }
 
 // FeedsPartial reports whether a Feed of the stage's windows up to to has rows that sources were left out of.
-func (g *Generation) FeedsPartial(to int64) bool {
-	if g.Job.Window.Kind == keyspace.Global {
+func (g *StageView) FeedsPartial(to int64) bool {
+	if g.Spec.Window.Kind == keyspace.Global {
 		return g.HoldsPartial()
 	}
 	return to > g.Watermark

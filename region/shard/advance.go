@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // sameHistory reports whether two points at one offset can belong to one log. A source that has ended keeps its offset and
@@ -140,7 +141,7 @@ func (a *applier) add(g *Generation, c *Advance) {
 
 // inParts reports whether the store may keep the large sets of a generation's first stage in parts.
 func (a *applier) inParts(g *Generation) bool {
-	return a.st.Format >= format.CellParts && g.Job.Maker().CountsInParts()
+	return a.st.Format >= format.CellParts && rows.NewMaker(g.Plan.First()).CountsInParts()
 }
 
 // touch marks the rows of a stage that deltas change.

@@ -36,7 +36,7 @@ func BenchmarkApply(b *testing.B) {
 			m.Apply(4, Encode(c))
 			j := mustJob(b, jobFile("{tumbling: 10ms}"))
 			s := sourceOf("a", 0)
-			at, cell := crdt.FirstPoint(s, 0), cellOf(b, j, 5)
+			at, cell := crdt.FirstPoint(s, 0), cellOf(b, j.Last(), 5)
 			var commands [][]byte
 			for i := range b.N {
 				to := at.After(at.Offset+999, crdt.Hash{byte(i)}, 1, crdt.Counted)
@@ -71,7 +71,7 @@ func BenchmarkRowsOf(b *testing.B) {
 	defer closeMachine(b, m)
 	id := startJob(b, m)
 	s := sourceOf("a", 0)
-	at, cell := crdt.FirstPoint(s, 0), cellOf(b, mustJob(b, jobFile("{tumbling: 10ms}")), 5)
+	at, cell := crdt.FirstPoint(s, 0), cellOf(b, mustJob(b, jobFile("{tumbling: 10ms}")).Last(), 5)
 	const keys = 1250
 	for w := range int64(100) {
 		to := at.After(at.Offset+999, crdt.Hash{byte(w)}, 1, crdt.Counted)
@@ -96,7 +96,7 @@ func BenchmarkRowsOf(b *testing.B) {
 			b.Fatal(err)
 		}
 		rows := 0
-		err = snap.RowsOf(snap.Generation(id), keyOf(fmt.Sprint(i%keys)), job.Everything(), func(*job.Row) error { rows++; return nil })
+		err = snap.RowsOf(snap.Generation(id).First(), keyOf(fmt.Sprint(i%keys)), job.Everything(), func(*job.Row) error { rows++; return nil })
 		if err = errors.Join(err, snap.Close()); err != nil || rows != 100 {
 			b.Fatalf("%d rows: %v", rows, err)
 		}

@@ -68,8 +68,8 @@ func (l link) fed(c Caveats) Caveats {
 }
 
 // Inherited returns the caveats that the stage has from all stages before it.
-func (g *Generation) Inherited() (c Caveats) {
-	for i := range g.number {
+func (g *StageView) Inherited() (c Caveats) {
+	for i := range g.Spec.Number {
 		s := &g.stages[i]
 		c = s.link.fed(c.With(s.caveats))
 	}
@@ -87,18 +87,18 @@ type stageID struct {
 	number     int
 }
 
-func (f *foundCaveats) add(g *Generation, c Caveats) {
+func (f *foundCaveats) add(g *StageView, c Caveats) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.of == nil {
 		f.of = map[stageID]Caveats{}
 	}
-	id := stageID{g.ID, g.number}
+	id := stageID{g.ID, g.Spec.Number}
 	f.of[id] = f.of[id].With(c)
 }
 
 // NoteCaveat remembers a caveat of a window of the stage that g shows.
-func (s *Snapshot) NoteCaveat(g *Generation, kind rows.Caveat, end int64) {
+func (s *Snapshot) NoteCaveat(g *StageView, kind rows.Caveat, end int64) {
 	var c Caveats
 	c[kind] = max(end, 1)
 	s.found.add(g, c)
@@ -106,7 +106,7 @@ func (s *Snapshot) NoteCaveat(g *Generation, kind rows.Caveat, end int64) {
 }
 
 // shardSpan returns a span as the shard sees it: with its horizon, and with what notes the rows' flaws.
-func (s *Snapshot) shardSpan(g *Generation, span job.Span) job.Span {
+func (s *Snapshot) shardSpan(g *StageView, span job.Span) job.Span {
 	span.Horizon = g.Horizon
 	span.Overflowed = s.noteOverflow(g)
 	span.Derived = s.noteFailures(g)
@@ -115,14 +115,14 @@ func (s *Snapshot) shardSpan(g *Generation, span job.Span) job.Span {
 }
 
 // Found returns the caveats of the rows that the snapshot has made of a stage so far.
-func (s *Snapshot) Found(g *Generation) Caveats {
+func (s *Snapshot) Found(g *StageView) Caveats {
 	s.found.mu.Lock()
 	defer s.found.mu.Unlock()
-	return s.found.of[stageID{g.ID, g.number}]
+	return s.found.of[stageID{g.ID, g.Spec.Number}]
 }
 
 // FeedCaveats is Found, if the format in force lets a Feed carry that.
-func (s *Snapshot) FeedCaveats(g *Generation) Caveats {
+func (s *Snapshot) FeedCaveats(g *StageView) Caveats {
 	if s.Format < format.Repair {
 		return Caveats{}
 	}
@@ -135,8 +135,8 @@ func (m *Machine) Caveats(id crdt.GenerationID) (bits uint32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.of, func(s stageID, _ Caveats) bool { return st.Generation(s.generation) == nil })
-	for g := st.Generation(id); g != nil; g = g.Stage(g.number + 1) {
-		for _, kind := range g.Inherited().With(f.of[stageID{id, g.number}]).After(g.Horizon) {
+	for g := st.Generation(id).First(); g != nil; g = g.Stage(g.Spec.Number + 1) {
+		for _, kind := range g.Inherited().With(f.of[stageID{id, g.Spec.Number}]).After(g.Horizon) {
 			bits |= 1 << kind
 		}
 	}

@@ -14,15 +14,15 @@ import (
 
 // GrewFrom reports whether a stage is a first one with a global window, and has only been added to since it was before. Then
 // ChangedKeys finds all that has changed, however many dirty rows its outboxes have forgotten.
-func (g *Generation) GrewFrom(before *Generation) bool {
+func (g *StageView) GrewFrom(before *StageView) bool {
 	replaced := func(origin crdt.RegionID) bool { return g.Copy(origin) != before.Copy(origin) }
-	return g.number == 0 && g.Job.Window.Kind == keyspace.Global && g.Job == before.Job &&
+	return g.Spec.Number == 0 && g.Spec.Window.Kind == keyspace.Global && g.Spec == before.Spec &&
 		!slices.ContainsFunc(slices.Concat(g.Origins(), before.Origins()), replaced)
 }
 
 // ChangedKeys calls each with the keys whose slots were added to or swept after an applied index: as dirty rows name them, in order, and at most
 // n at a time. It walks over all slots of a global window, which costs far less than making their rows.
-func (s *Snapshot) ChangedKeys(g *Generation, after uint64, n int, each func(keys [][]byte) error) (err error) {
+func (s *Snapshot) ChangedKeys(g *StageView, after uint64, n int, each func(keys [][]byte) error) (err error) {
 	sweeps, err := s.sweepsAfter(g, after)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (s *Snapshot) ChangedKeys(g *Generation, after uint64, n int, each func(key
 		streams = append(streams, changedSlots{it, after, sweeps})
 	}
 	var keys [][]byte
-	slots, suffixes := job.MergeStreams(streams...), g.Job.Stage().Keys()
+	slots, suffixes := job.MergeStreams(streams...), g.Spec.Keys()
 	for slots.Next() {
 		key := suffixes.UserKey(slots.Slot().Key)
 		if len(keys) > 0 && bytes.Equal(key, keys[len(keys)-1]) {

@@ -24,15 +24,15 @@ import (
 // examples holds a command of every kind.
 func examples(tb testing.TB) []Command {
 	tb.Helper()
-	j, err := job.ParsePinned("example", jobFile("{tumbling: 10ms}"), nil)
+	j, err := job.Load("example", jobFile("{tumbling: 10ms}"), nil)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	id, s, t := registry.GenerationOf(1<<16|3, 7), sourceOf("a", 0), sourceOf("a", 1)
 	points := []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 4)}, {Source: t, Point: pointOf(t, "", 3, 99)}}
 	marks := []SourceMark{{s, points[0].Point.Mark()}, {t, points[1].Point.Mark()}}
-	deltas := []crdt.Delta{{Slot: crdt.Slot{Time: -10, Key: keyOf("k")}, Cell: cellOf(tb, j, 3, 4)},
-		{Slot: crdt.Slot{Time: 10, Key: keyOf(""), Class: 2}, Cell: cellOf(tb, j, 5)}}
+	deltas := []crdt.Delta{{Slot: crdt.Slot{Time: -10, Key: keyOf("k")}, Cell: cellOf(tb, j.Last(), 3, 4)},
+		{Slot: crdt.Slot{Time: 10, Key: keyOf(""), Class: 2}, Cell: cellOf(tb, j.Last(), 5)}}
 	advance := crdt.Advance{Generation: id, Origin: "a", Deltas: deltas,
 		Ranges: []crdt.Range{{Source: s, From: points[0].Point.Mark(), To: pointOf(s, "", 9, 50)}}}
 	install := crdt.Install{Generation: id, Origin: "a", Copy: 3, To: crdt.Frontier{s: points[0].Point, t: points[1].Point}, Horizon: -7}
@@ -42,7 +42,7 @@ func examples(tb testing.TB) []Command {
 	drivers := tables.Live{ID: table.IDOf(1<<16, 3), Def: table.Def{Name: "drivers", Type: table.Owned, Durability: table.Quorum, TTL: 1000, MaxBytes: 64}}
 	tableEntry := registry.Entry{Epoch: 1, Position: 3, Op: registry.TableAdded, Generation: id, Name: "drivers", File: []byte("f"), Table: drivers.Def}
 	return append([]Command{
-		&AddGeneration{id, "count", []byte("file"), [32]byte{1, 2}, j.Builtins()},
+		&AddGeneration{id, "count", []byte("file"), [32]byte{1, 2}, job.BuiltinsOf(j)},
 		&UpdateGeneration{id, []byte("file"), [32]byte{3}},
 		&DropGeneration{id},
 		&AddSources{id, "a", points},
@@ -56,7 +56,7 @@ func examples(tb testing.TB) []Command {
 		&Install{install, 2, marks},
 		&outbox.Plan{Generation: id, N: 4, Partial: true, To: 70},
 		&outbox.Done{Generation: id, N: 4, Index: 1234, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}, {End: crdt.MaxTime, Key: keyOf("l")}}},
-		&registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: j.Builtins()},
+		&registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.BuiltinsOf(j)},
 		&registry.JobDelete{Epoch: 1 << 16, Name: "count"},
 		&RegistryCopy{[]registry.Entry{entry, taggedEntry, tableEntry}},
 		&SourcesDecided{id, []registry.Decided{{SourcePoint: points[0], TopicID: "topic"}, {SourcePoint: points[1], TopicID: ""}}},
@@ -70,7 +70,7 @@ func examples(tb testing.TB) []Command {
 	}, append(append(append(exampleOwn(), tableExamples()...), &registry.ChangeRegion{Epoch: 1 << 16, Region: "c", Stage: registry.Leaving},
 		&members.Tell{At: id, Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Member}}}), append(sealExamples(),
 		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritDirty, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
-		&registry.JobApplyTagged{JobApply: registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: j.Builtins()}, Tag: registry.Tag{7}},
+		&registry.JobApplyTagged{JobApply: registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.BuiltinsOf(j)}, Tag: registry.Tag{7}},
 		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Plan{Generation: id, N: 4, To: 70}},
 		verdictExamples()[0], verdictExamples()[1], &PinMarks{id, "b", []MarkNumber{{s, 0}, {t, 70_000}}},
 		&outbox.Repair{Generation: id, Epoch: 2<<16 | 1, Step: outbox.RepairAsk, Asked: 3, Causes: outbox.NewOwner, Count: 4, Full: 5, Partial: 6, UpTo: 7, Shown: 8, Away: true},

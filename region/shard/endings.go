@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // maxEndings bounds each of a calendar's two lists.
@@ -61,26 +62,26 @@ func (e *endings) note(before *State, index uint64, change *Change) {
 			delete(e.of, g.ID)
 			return
 		} else if last < g.Partial {
-			c.late = append(c.late, ending{last + g.Job.Window.Size, bytes.Clone(g.Job.Stage().Keys().UserKey(d.Slot.Key)), index})
+			c.late = append(c.late, ending{last + g.Plan.First().Window.Size, bytes.Clone(g.Plan.First().Keys().UserKey(d.Slot.Key)), index})
 		}
 	}
 }
 
 // endingKeys returns sorted keys, among which are all whose sessions end in a span. It returns false if a walk over all keys is as cheap, or
 // has to find them.
-func (s *Snapshot) endingKeys(g *Generation, span job.Span) (keys [][]byte, ok bool, err error) {
-	if g.number > 0 || span.To > g.Partial || g.Partial == crdt.MaxTime || span.From >= span.To || span.From <= span.To-g.Job.Window.Size {
+func (s *Snapshot) endingKeys(g *StageView, span job.Span) (keys [][]byte, ok bool, err error) {
+	if g.Spec.Number > 0 || span.To > g.Partial || g.Partial == crdt.MaxTime || span.From >= span.To || span.From <= span.To-g.Spec.Window.Size {
 		return nil, false, nil
 	}
 	e := s.endings
-	c, usable := e.calendarOf(s, g)
+	c, usable := e.calendarOf(s, g.Generation)
 	if !usable {
 		return nil, false, nil
 	}
 	if keys, ok = e.keys(c, s, g, span); ok {
 		return keys, true, nil
 	}
-	next := calendar{since: s.Index, copies: g.copies(), from: span.From, to: g.Job.Window.LastCell(span.To) - 1}
+	next := calendar{since: s.Index, copies: g.copies(), from: span.From, to: g.Spec.Window.LastCell(span.To) - 1}
 	walked, err := next.fill(s, g)
 	if err != nil {
 		return nil, false, fmt.Errorf("find the sessions of %s that end next: %w", g.Name, err)
@@ -103,7 +104,7 @@ func (e *endings) calendarOf(s *Snapshot, g *Generation) (*calendar, bool) {
 }
 
 // keys is endingKeys, if the calendar covers the span.
-func (e *endings) keys(c *calendar, s *Snapshot, g *Generation, span job.Span) (keys [][]byte, ok bool) {
+func (e *endings) keys(c *calendar, s *Snapshot, g *StageView, span job.Span) (keys [][]byte, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	same := slices.Equal(c.copies, g.copies())
@@ -135,15 +136,15 @@ func (e *endings) renew(c *calendar, next calendar, walked int) {
 }
 
 // fill lists the stored cells, and lowers to if they are too many. It returns how many slots it has read.
-func (c *calendar) fill(s *Snapshot, g *Generation) (walked int, err error) {
-	from, to := g.Job.EndTimes(job.Span{From: c.from, To: c.to, Horizon: g.Horizon})
-	suffixes := g.Job.Stage().Keys()
+func (c *calendar) fill(s *Snapshot, g *StageView) (walked int, err error) {
+	from, to := rows.EndTimes(g.Spec.Window, job.Span{From: c.from, To: c.to, Horizon: g.Horizon})
+	suffixes := g.Spec.Keys()
 	for _, origin := range g.Origins() {
 		var bad error
 		err := s.Slots(g, origin, from, to, func(slot crdt.Slot, cell []byte) bool {
 			var last int64
 			_, _, last, bad = crdt.CellHead(cell)
-			if end := last + g.Job.Window.Size; end > c.from && end <= c.to {
+			if end := last + g.Spec.Window.Size; end > c.from && end <= c.to {
 				c.stored = append(c.stored, ending{end: end, key: bytes.Clone(suffixes.UserKey(slot.Key))})
 			}
 			if walked++; len(c.stored) == 2*maxEndings {

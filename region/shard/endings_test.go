@@ -24,11 +24,11 @@ func newOneJob(tb testing.TB, file []byte, format uint32) *oneJob {
 	s := &oneJob{openMachine(tb, twoRegions(), vfs.NewMem()), tb, crdt.GenerationID{1}}
 	tb.Cleanup(func() { closeMachine(tb, s.Machine) })
 	s.must(&Raise{Format: format})
-	j, err := job.Parse("j", file)
+	j, err := job.LoadJob("j", file)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s.must(&AddGeneration{ID: s.id, Name: j.Name, File: file, Meaning: j.Meaning(), Pinned: j.Builtins()})
+	s.must(&AddGeneration{ID: s.id, Name: j.Name, File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	for _, region := range []string{"a", "b"} {
 		source := sourceOf(region, 0)
 		s.must(&AddSources{Generation: s.id, Origin: source.Region, Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
@@ -49,8 +49,8 @@ func (s *oneJob) step(region string, watermark int64, events map[string]int64) (
 	g, source := s.State().Generation(s.id), sourceOf(region, 0)
 	var deltas []crdt.Delta
 	for key, at := range events {
-		time, _, _ := g.Job.Window.Place(at, crdt.MinTime, 0)
-		deltas = append(deltas, crdt.Delta{Slot: crdt.Slot{Time: time, Key: keyOf(key)}, Cell: cellOf(s.tb, g.Job, at)})
+		time, _, _ := g.Plan.First().Window.Place(at, crdt.MinTime, 0)
+		deltas = append(deltas, crdt.Delta{Slot: crdt.Slot{Time: time, Key: keyOf(key)}, Cell: cellOf(s.tb, g.Plan.First(), at)})
 	}
 	slices.SortFunc(deltas, func(a, b crdt.Delta) int { return crdt.CompareSlots(a.Slot, b.Slot) })
 	p, _ := g.Point(source)
@@ -87,9 +87,9 @@ func (s *oneJob) ended(snap *Snapshot, from int64, walk bool) (list []string) {
 	}
 	var err error
 	if walk {
-		err = snap.rows(g, span, each, func(it *keyspace.Iter, _, _ int64) job.Stream { return it })
+		err = snap.rows(g.First(), span, each, func(it *keyspace.Iter, _, _ int64) job.Stream { return it })
 	} else {
-		err = snap.Rows(g, span, each)
+		err = snap.Rows(g.First(), span, each)
 	}
 	if err != nil {
 		s.tb.Fatal(err)

@@ -81,26 +81,26 @@ type FeedDone struct {
 func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
 
 // NewFeed returns the Feed of a feeder's open plan, yet without After and without slots. g is from Generation.For.
-func (s *Snapshot) NewFeed(g *Generation) Feed {
+func (s *Snapshot) NewFeed(g *OutletView) Feed {
 	return Feed{Generation: g.ID, Stage: g.Outbox.Feeds, From: s.cfg.Shard, Watermark: g.Watermark, Horizon: g.Horizon,
 		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To),
 		Partial: s.Format >= format.Repair && g.FeedsPartial(g.Outbox.Open.To)}
 }
 
 // SettledUpTo returns the Settled of a Feed of the stage's windows up to to.
-func (g *Generation) SettledUpTo(to int64) int64 {
+func (g *OutletView) SettledUpTo(to int64) int64 {
 	switch {
-	case g.Job.Window.Kind == keyspace.Global:
+	case g.Spec.Window.Kind == keyspace.Global:
 		return crdt.MinTime
-	case g.number > 0:
-		return g.stages[g.number-1].sum.settled
+	case g.Spec.Number > 0:
+		return g.stages[g.Spec.Number-1].sum.settled
 	}
 	return g.Settled(to, g.Points())
 }
 
 // Accounts reports whether a feeder's outbox accounts for a cursor: up to its To, only dirty rows have changed since. Otherwise the
 // Feed must replace AllSlots. g is from Generation.For.
-func (s *Snapshot) Accounts(g *Generation, c FeedCursor) bool {
+func (s *Snapshot) Accounts(g *OutletView, c FeedCursor) bool {
 	if c.Index == 0 || (c.Chunk != 0 && c.Chunk&narrowChunk == 0) {
 		return false
 	}
@@ -146,9 +146,9 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 	p.cursor, p.horizon = next, max(p.horizon, a.st.horizonAfter(g, c.Stage, c.Horizon))
 	horizon := max(before.sum.horizon, p.horizon)
 	replaced, added, err := a.editSlots(g.Stage(c.Stage), c, horizon)
-	if fed := g.Stage(c.Stage); err == nil && fed.Job.Stage().Sorts {
+	if fed := g.Stage(c.Stage); err == nil && fed.Spec.Sorts {
 		var counters []crdt.Delta
-		counters, err = a.recount(fed.copies()[0], fed.Job.Schema(), replaced, added)
+		counters, err = a.recount(fed.copies()[0], fed.Spec.Schema(), replaced, added)
 		replaced = append(replaced, counters...)
 	}
 	switch a.end(Applied, ""); {
@@ -184,9 +184,9 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 // horizonAfter returns the horizon of a later stage once the stage before has one. Each stage has a start of its own, which hides nothing
 // that the next one needs.
 func (s *State) horizonAfter(g *Generation, number int, before int64) int64 {
-	started := s.Started(g).Stages()
-	first := started[number].Stage().FirstHorizon()
-	if before <= started[number-1].Stage().FirstHorizon() {
+	started := s.Started(g).Stages
+	first := started[number].FirstHorizon()
+	if before <= started[number-1].FirstHorizon() {
 		return first
 	}
 	return max(first, g.stages[number-1].link.down(before))

@@ -185,7 +185,7 @@ func (c *Config) validateFeed(s *State, f *Feed) error {
 	if g == nil {
 		return nil // applying it says so
 	}
-	keys := g.Job.Stage().Keys()
+	keys := g.Spec.Keys()
 	for _, deltas := range [...][]crdt.Delta{f.Deltas, f.Subtract} {
 		ofRows := make([]crdt.Delta, len(deltas))
 		for i, d := range deltas {
@@ -193,12 +193,12 @@ func (c *Config) validateFeed(s *State, f *Feed) error {
 			if !ok || from != f.From || len(d.Slot.Key) > keyspace.MaxUserKey || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) != c.Shard {
 				return fmt.Errorf("%w: delta %d: its key is not from shard %d for shard %d", ErrInvalid, i, f.From, c.Shard)
 			}
-			if first, last := g.Job.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
+			if first, last := g.Spec.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
 				return fmt.Errorf("%w: delta %d: class %d serves no window", ErrInvalid, i, d.Slot.Class)
 			}
 			ofRows[i] = crdt.Delta{Slot: crdt.Slot{Time: int64(i), Key: key}, Cell: d.Cell} // decoding checks the order
 		}
-		if err := (&crdt.Advance{Origin: deltasOrigin, Deltas: ofRows}).Validate(g.Job.Schema()); err != nil {
+		if err := (&crdt.Advance{Origin: deltasOrigin, Deltas: ofRows}).Validate(g.Spec.Schema()); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
 	}

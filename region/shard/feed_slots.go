@@ -31,10 +31,10 @@ type slotEdit struct {
 }
 
 // editSlots returns the slots above the horizon that a Feed sets or deletes, and those that it adds to. A Feed that only adds reads nothing.
-func (a *applier) editSlots(g *Generation, c *Feed, horizon int64) (replaced, added []crdt.Delta, err error) {
+func (a *applier) editSlots(g *StageView, c *Feed, horizon int64) (replaced, added []crdt.Delta, err error) {
 	e := slotEdit{from: c.From, deltas: above(c.Deltas, horizon), subtract: above(c.Subtract, horizon), room: cmp.Or(a.cfg.Replaced, maxReplaced)}
 	e.grace = e.room
-	if len(c.Replace) == 0 && g.Job.Stage().Keys().Named && g.stages[g.number-1].link.from.Kind == keyspace.Global {
+	if len(c.Replace) == 0 && g.Spec.Keys().Named && g.stages[g.Spec.Number-1].link.from.Kind == keyspace.Global {
 		return exchangeRows(e.deltas, e.subtract), nil, nil
 	}
 	if len(c.Replace) == 0 && len(e.subtract) == 0 {

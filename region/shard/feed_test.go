@@ -13,13 +13,14 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // fedDelta returns the slot of a later stage of a chainFile that some rows with one count give.
-func fedDelta(stage *job.Job, from keyspace.ShardID, time, count int64, rows int) crdt.Delta {
+func fedDelta(stage *plan.Stage, from keyspace.ShardID, time, count int64, rows int) crdt.Delta {
 	cell := crdt.NewCell(stage.Schema())
 	for range rows {
 		cell.Touch(0)
@@ -37,7 +38,7 @@ func feedExamples(tb testing.TB) []Command {
 		&Feed{Generation: id, Stage: 1},
 		&Feed{id, 2, 300, FeedCursor{Index: 4, Chunk: 7}, at, true, true, 15, 10, crdt.MinTime,
 			[]SlotRange{{crdt.MinTime, nil, 10, keyOf("k")}, {10, keyOf("k"), 10, nil}},
-			[]crdt.Delta{fedDelta(j, 300, 10, 1, 2), fedDelta(j, 300, 20, 1, 1)}, []crdt.Delta{fedDelta(j, 300, 20, 2, 1)}, true, false, false, Caveats{}},
+			[]crdt.Delta{fedDelta(j.Last(), 300, 10, 1, 2), fedDelta(j.Last(), 300, 20, 1, 1)}, []crdt.Delta{fedDelta(j.Last(), 300, 20, 2, 1)}, true, false, false, Caveats{}},
 		&FeedDone{id, 1, 4, at, -10},
 	}
 }
@@ -71,7 +72,7 @@ func TestFeedsDecodeToThemselvesAndMalformedOnesDoNot(t *testing.T) {
 func TestALargeFeedIsCompressedUpToALimit(t *testing.T) {
 	j, c := chainJob(t, twoStages), &Feed{Stage: 1}
 	for count := range int64(2000) {
-		c.Deltas = append(c.Deltas, fedDelta(j, 0, 10, count, 1))
+		c.Deltas = append(c.Deltas, fedDelta(j.Last(), 0, 10, count, 1))
 	}
 	raw := Encode(c)
 	if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, Command(c)) || 2*len(raw) > len(appendDeltas(nil, c.Deltas)) {
@@ -92,7 +93,7 @@ type fedShard struct {
 	m       *Machine
 	fs      vfs.FS
 	id      crdt.GenerationID
-	job     *job.Job
+	job     *plan.Plan
 	cursors [2]FeedCursor
 	changed int // slots of which watches were last told
 }
@@ -103,7 +104,7 @@ func newFedShard(tb testing.TB, file []byte) *fedShard {
 	x.m.o.Observe = func(c Change) { x.changed = len(c.Added) }
 	tb.Cleanup(func() { closeMachine(tb, x.m) })
 	x.do(Applied, &Raise{Format: format.Stages})
-	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: file, Meaning: x.job.Meaning(), Pinned: x.job.Builtins()})
+	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: file, Meaning: x.job.Meaning(), Pinned: job.BuiltinsOf(x.job)})
 	return x
 }
 
@@ -131,7 +132,7 @@ func (x *fedShard) take(c *Feed) Result {
 	return res
 }
 
-func (x *fedShard) result() *Generation { return x.m.State().Generation(x.id).Result() }
+func (x *fedShard) result() *StageView { return x.m.State().Generation(x.id).Result() }
 
 // want compares the rows, each as end/key=count, and then the sink's dirty rows.
 func (x *fedShard) want(want string) {
@@ -158,10 +159,10 @@ func (x *fedShard) want(want string) {
 
 func TestAFeedAppliesOnceAndNeverGoesBackUnasked(t *testing.T) {
 	x := newFedShard(t, twoStages)
-	first := x.feed(0, 10, fedDelta(x.job, 0, 10, 1, 1))
+	first := x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1))
 	x.take(first)
 	x.do(Duplicate, first)
-	second, rival := x.feed(0, 20, fedDelta(x.job, 0, 20, 1, 1)), x.feed(0, 20, fedDelta(x.job, 0, 20, 1, 1))
+	second, rival := x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1)), x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1))
 	rival.Cursor.Index++
 	x.take(second)
 	if res := x.do(Refused, rival); res.Cursor != second.Cursor || x.do(Duplicate, &Feed{Generation: x.id, Stage: 1}).Cursor != second.Cursor {
@@ -179,7 +180,7 @@ func TestAFeedAppliesOnceAndNeverGoesBackUnasked(t *testing.T) {
 func TestAStageWaitsForAllShardsAndForAFeedsLastChunk(t *testing.T) {
 	x := newFedShard(t, chainFile("retention: forever, "+withSink, "{tumbling: 5ms}", globalWindow))
 	x.take(x.feed(0, 20))
-	chunk, plan := x.feed(1, 10, fedDelta(x.job, 1, crdt.MaxTime, 1, 1)), &outbox.Plan{Generation: x.id, N: 1, To: outbox.GlobalEnd}
+	chunk, plan := x.feed(1, 10, fedDelta(x.job.Last(), 1, crdt.MaxTime, 1, 1)), &outbox.Plan{Generation: x.id, N: 1, To: outbox.GlobalEnd}
 	chunk.More = true
 	x.take(chunk)
 	x.do(Duplicate, chunk)
@@ -188,7 +189,7 @@ func TestAStageWaitsForAllShardsAndForAFeedsLastChunk(t *testing.T) {
 	}
 	x.do(Refused, plan)
 	other := *chunk // of another leader with the same view
-	other.Deltas = []crdt.Delta{fedDelta(x.job, 1, crdt.MaxTime, 2, 1)}
+	other.Deltas = []crdt.Delta{fedDelta(x.job.Last(), 1, crdt.MaxTime, 2, 1)}
 	x.do(Refused, &other)
 
 	other.More, other.After = false, x.cursors[1]
@@ -200,14 +201,14 @@ func TestAStageWaitsForAllShardsAndForAFeedsLastChunk(t *testing.T) {
 
 func TestAFeedMarksOnlyTheRowsThatItChanges(t *testing.T) {
 	x := newFedShard(t, twoStages)
-	x.take(x.feed(0, 30, fedDelta(x.job, 0, 10, 1, 1), fedDelta(x.job, 0, 10, 2, 1), fedDelta(x.job, 0, 10, 3, 1), fedDelta(x.job, 0, 20, 1, 3),
-		fedDelta(x.job, 0, 20, 2, 1), fedDelta(x.job, 0, 20, 3, 1)))
-	x.take(x.feed(1, 30, fedDelta(x.job, 1, 10, 1, 5)))
+	x.take(x.feed(0, 30, fedDelta(x.job.Last(), 0, 10, 1, 1), fedDelta(x.job.Last(), 0, 10, 2, 1), fedDelta(x.job.Last(), 0, 10, 3, 1), fedDelta(x.job.Last(), 0, 20, 1, 3),
+		fedDelta(x.job.Last(), 0, 20, 2, 1), fedDelta(x.job.Last(), 0, 20, 3, 1)))
+	x.take(x.feed(1, 30, fedDelta(x.job.Last(), 1, 10, 1, 5)))
 	x.do(Applied, &outbox.Plan{Generation: x.id, N: 1, To: 30})
 
-	c := x.feed(0, 30, fedDelta(x.job, 0, 10, 1, 1), fedDelta(x.job, 0, 10, 3, 2), fedDelta(x.job, 0, 20, 3, 1))
+	c := x.feed(0, 30, fedDelta(x.job.Last(), 0, 10, 1, 1), fedDelta(x.job.Last(), 0, 10, 3, 2), fedDelta(x.job.Last(), 0, 20, 3, 1))
 	c.Replace = []SlotRange{{From: 10, To: 10}}
-	c.Subtract = []crdt.Delta{fedDelta(x.job, 0, 20, 1, 1), fedDelta(x.job, 0, 20, 2, 1), fedDelta(x.job, 0, 20, 3, 1)}
+	c.Subtract = []crdt.Delta{fedDelta(x.job.Last(), 0, 20, 1, 1), fedDelta(x.job.Last(), 0, 20, 2, 1), fedDelta(x.job.Last(), 0, 20, 3, 1)}
 	if x.take(c); x.changed != 4 {
 		t.Errorf("watches were told of %d slots", x.changed)
 	}
@@ -216,9 +217,9 @@ func TestAFeedMarksOnlyTheRowsThatItChanges(t *testing.T) {
 
 func TestSubtractingWhatAStageLacksAsksForAllSlots(t *testing.T) {
 	x := newFedShard(t, twoStages)
-	x.take(x.feed(0, 10, fedDelta(x.job, 0, 10, 1, 1)))
-	c := x.feed(0, 20, fedDelta(x.job, 0, 20, 1, 1))
-	c.Subtract = []crdt.Delta{fedDelta(x.job, 0, 10, 1, 2)}
+	x.take(x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1)))
+	c := x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1))
+	c.Subtract = []crdt.Delta{fedDelta(x.job.Last(), 0, 10, 1, 2)}
 	if res := x.do(Refused, c); res.Cursor.Chunk == 0 {
 		t.Errorf("the cursor stays %+v", res.Cursor)
 	}
@@ -227,7 +228,7 @@ func TestSubtractingWhatAStageLacksAsksForAllSlots(t *testing.T) {
 
 func TestAFeedThatOnlyAddsReadsNothing(t *testing.T) {
 	x := newFedShard(t, twoStages)
-	c := x.feed(0, 10, fedDelta(x.job, 0, 10, 1, 1))
+	c := x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1))
 	if _, w, res, _ := apply(x.m.Config(), x.m.State(), nil, 3, Encode(c), c); res.Code != Applied || len(w.Adds) != 1 {
 		t.Errorf("%+v with %+v", res, w)
 	}
@@ -243,13 +244,13 @@ func TestValidateRefusesAFeedsForeignSlots(t *testing.T) {
 			foreign = key
 		}
 	}
-	good := fedDelta(x.job, 0, 10, mine, 1)
+	good := fedDelta(x.job.Last(), 0, 10, mine, 1)
 	if err := x.m.Validate(x.feed(0, 10, good)); err != nil {
 		t.Fatal(err)
 	}
 	for name, d := range map[string]crdt.Delta{
-		"for another shard":  fedDelta(x.job, 0, 10, foreign, 1),
-		"from another shard": fedDelta(x.job, 1, 10, mine, 1),
+		"for another shard":  fedDelta(x.job.Last(), 0, 10, foreign, 1),
+		"from another shard": fedDelta(x.job.Last(), 1, 10, mine, 1),
 		"of another schema":  {Slot: good.Slot, Cell: cellOf(t, x.job.First(), 1)},
 		"without a part":     {Cell: good.Cell},
 	} {
@@ -266,7 +267,7 @@ func TestValidateRefusesAFeedsForeignSlots(t *testing.T) {
 
 func TestAnOutboxAccountsOnlyForWholeViewsOfItsOwnSinceTheLastDone(t *testing.T) {
 	x, outlet := newFedShard(t, twoStages), FeederOutlet(1)
-	read := func(use func(*Snapshot, *Generation)) {
+	read := func(use func(*Snapshot, *OutletView)) {
 		s, err := x.m.Snapshot()
 		if err != nil {
 			t.Fatal(err)
@@ -276,12 +277,12 @@ func TestAnOutboxAccountsOnlyForWholeViewsOfItsOwnSinceTheLastDone(t *testing.T)
 	}
 	view := func() (c FeedCursor) {
 		x.do(Applied, newCheck(x.m))
-		read(func(s *Snapshot, g *Generation) { c = s.NewFeed(g).Cursor })
+		read(func(s *Snapshot, g *OutletView) { c = s.NewFeed(g).Cursor })
 		return c
 	}
 	want := func(accounted bool, cursors ...FeedCursor) {
 		t.Helper()
-		read(func(s *Snapshot, g *Generation) {
+		read(func(s *Snapshot, g *OutletView) {
 			for _, c := range cursors {
 				if s.Accounts(g, c) != accounted {
 					t.Errorf("%+v is accounted for: %t", c, !accounted)
@@ -310,7 +311,7 @@ func TestAnOutboxAccountsOnlyForWholeViewsOfItsOwnSinceTheLastDone(t *testing.T)
 
 func TestARestoredRegionDropsWhatItWasFed(t *testing.T) {
 	x := newFedShard(t, twoStages)
-	x.take(x.feed(0, 10, fedDelta(x.job, 0, 10, 1, 1)))
+	x.take(x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1)))
 	x.take(x.feed(1, 10))
 	x.do(Applied, &outbox.Plan{Generation: x.id, N: 1, To: 10})
 	if _, err := x.m.Checkpoint("durable"); err != nil {
@@ -335,22 +336,22 @@ func TestARestoredRegionDropsWhatItWasFed(t *testing.T) {
 
 func TestAnUpdateKeepsTheStagesAndADropRemovesThem(t *testing.T) {
 	x := newFedShard(t, twoStages)
-	x.take(x.feed(0, 10, fedDelta(x.job, 0, 10, 1, 1)))
+	x.take(x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1)))
 	x.do(Applied, &UpdateGeneration{x.id, chainFile("retention: 1h, "+withSink, "{tumbling: 5ms}", "{tumbling: 10ms}"), x.job.Meaning()})
-	if x.want("10/1=1"); x.result().Job.Retention != 3_600_000 {
-		t.Errorf("the last stage has a retention of %d", x.result().Job.Retention)
+	if x.want("10/1=1"); x.result().Plan.Retention != 3_600_000 {
+		t.Errorf("the last stage has a retention of %d", x.result().Plan.Retention)
 	}
 	x.do(Applied, &DropGeneration{x.id})
 	if left := image(t, x.m); strings.Contains(left, `"mF`) {
 		t.Errorf("the store still holds\n%s", left)
 	}
-	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: twoStages, Meaning: x.job.Meaning(), Pinned: x.job.Builtins()})
+	x.do(Applied, &AddGeneration{ID: x.id, Name: "chain", File: twoStages, Meaning: x.job.Meaning(), Pinned: job.BuiltinsOf(x.job)})
 	x.want("")
 }
 
 func TestALaterStageHasNoWindowsBeforeTheStart(t *testing.T) {
 	x := newFedShard(t, chainFile("start: 1970-01-01T00:00:00.015Z, "+withSink, "{session: 2ms}", "{tumbling: 10ms}"))
-	x.take(x.feed(0, 30, fedDelta(x.job, 0, 20, 1, 1), fedDelta(x.job, 0, 30, 1, 1)))
+	x.take(x.feed(0, 30, fedDelta(x.job.Last(), 0, 20, 1, 1), fedDelta(x.job.Last(), 0, 30, 1, 1)))
 	x.want("30/1=1")
 }
 
@@ -370,7 +371,7 @@ func TestTheHorizonThatAStageWillGetIsTheOneThatFeedsGiveIt(t *testing.T) {
 // Otherwise a region that makes the stage again keeps windows that lack the sessions which were cut before retention was changed.
 func TestSessionsThatWereCutStayOutWhenRetentionBecomesForever(t *testing.T) {
 	down := func(retention string) int64 {
-		return linkTo(chainJob(t, chainFile("max_session: 20s, retention: "+retention, "{session: 2s}", "{tumbling: 10s}"))).down(100_000)
+		return linkTo(chainJob(t, chainFile("max_session: 20s, retention: "+retention, "{session: 2s}", "{tumbling: 10s}")).Last()).down(100_000)
 	}
 	if was, is := down("1h"), down("forever"); was != is {
 		t.Errorf("the stage's horizon was %d, and is %d", was, is)
@@ -407,7 +408,7 @@ func TestTimesCrossALinkSoThatNoStageOutlivesItsInput(t *testing.T) {
 	} {
 		file := `{name: a, retention: 1h, stages: {` + c.stages + `}, sources: [{stage: j, key: [x], aggregates: {n: "count()"}}], ` + c.last + `}`
 		const at = 100_500
-		l := linkTo(chainJob(t, []byte(file)))
+		l := linkTo(chainJob(t, []byte(file)).Last())
 		got := [...]int64{l.watermark(at) / 1000, l.down(at) / 1000, l.up(at) / 1000}
 		if got != [...]int64{c.watermark, c.down, c.up} || l.down(l.up(at)) > at {
 			t.Errorf("%s\ngives %v", file, got)
@@ -422,7 +423,7 @@ func BenchmarkFeed(b *testing.B) {
 			x := newFedShard(b, twoStages)
 			var once, twice []crdt.Delta
 			for key := range int64(1000) {
-				once, twice = append(once, fedDelta(x.job, 0, 10, key, 1)), append(twice, fedDelta(x.job, 0, 10, key, 2))
+				once, twice = append(once, fedDelta(x.job.Last(), 0, 10, key, 1)), append(twice, fedDelta(x.job.Last(), 0, 10, key, 2))
 			}
 			x.take(x.feed(0, 10, sortedDeltas(once)...))
 			sortedDeltas(twice)

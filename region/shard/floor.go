@@ -12,21 +12,21 @@ import (
 // Floor returns the highest horizon that this region allows for a generation; its peers are told of it. A horizon is proposed
 // no higher than the least floor of all regions, so that none loses rows that it has not sent. A floor may lie below the
 // present horizon.
-func (s *Snapshot) Floor(g *Generation) (int64, error) {
+func (s *Snapshot) Floor(g *StageView) (int64, error) {
 	base := floorBase(s.Members(s.cfg), g, s.Unreachable, s.unsent(g))
-	if base == crdt.MaxTime || g.Job.Retention == plan.Forever {
+	if base == crdt.MaxTime || g.Plan.Retention == plan.Forever {
 		return g.Horizon, nil // an infinite watermark fires windows and never moves the horizon
 	}
 	needed := s.neededByOthers(g)
 	base = min(base, needed)
-	unfolded, err := s.oldestUnfolded(g)
+	unfolded, err := s.oldestUnfolded(g.Generation)
 	if err != nil {
 		return 0, err
 	}
-	h := min(g.Job.Window.HorizonAt(min(base, unfolded), g.Job.Retention), g.neededByNext())
+	h := min(g.Spec.Window.HorizonAt(min(base, unfolded), g.Plan.Retention), g.neededByNext())
 	h = s.spareSeams(g, h)
 	// Within one cell's length of time, a higher horizon takes the head of no further session.
-	if g.Job.Window.Kind != keyspace.Session || g.Job.Window.LastEnd(h) <= g.Horizon {
+	if g.Spec.Window.Kind != keyspace.Session || g.Spec.Window.LastEnd(h) <= g.Horizon {
 		return h, nil
 	}
 	open, err := s.oldestOpen(g, base, h)
@@ -36,41 +36,41 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 	now := min(g.Watermark, needed)
 	// a session does not grow longer while it waits for a sink
 	now = min(now, s.unsent(g))
-	return min(h, max(open, saturatingSub(now, g.Job.MaxSession))), nil
+	return min(h, max(open, saturatingSub(now, g.Plan.MaxSession))), nil
 }
 
 // laterFloor is Floor for a later stage. Feeds take it up the chain.
-func (s *State) laterFloor(cfg *Config, g *Generation) int64 {
+func (s *State) laterFloor(cfg *Config, g *StageView) int64 {
 	base := floorBase(s.Members(cfg), g, s.Unreachable, s.unsent(g))
-	if base == crdt.MaxTime || g.Job.Retention == plan.Forever || g.Job.Window.Kind == keyspace.Global {
+	if base == crdt.MaxTime || g.Plan.Retention == plan.Forever || g.Spec.Window.Kind == keyspace.Global {
 		return g.Horizon
 	}
-	return min(g.Job.Window.HorizonAt(min(base, s.neededByOthers(g)), g.Job.Retention), g.neededByNext())
+	return min(g.Spec.Window.HorizonAt(min(base, s.neededByOthers(g)), g.Plan.Retention), g.neededByNext())
 }
 
 // unsent returns the window end up to which no outlet of a stage needs its rows any more.
-func (s *State) unsent(g *Generation) int64 {
+func (s *State) unsent(g *StageView) int64 {
 	switch {
-	case g.number < len(g.stages):
+	case g.Spec.Number < len(g.stages):
 		return g.feeder().Sent()
-	case s.Emits(g):
+	case s.Emits(g.Generation):
 		return g.released()
-	case g.number > 0 && g.Sends(): // where another region sends a later stage, the cursors follow it
+	case g.Spec.Number > 0 && g.Sends(): // where another region sends a later stage, the cursors follow it
 		return g.Sent()
 	}
 	return crdt.MaxTime
 }
 
 // neededByNext returns the highest horizon of a stage that the next one allows.
-func (g *Generation) neededByNext() int64 {
-	if g.number == len(g.stages) {
+func (g *StageView) neededByNext() int64 {
+	if g.Spec.Number == len(g.stages) {
 		return crdt.MaxTime
 	}
-	return g.stages[g.number].link.up(g.feeder().Floor)
+	return g.stages[g.Spec.Number].link.up(g.feeder().Floor)
 }
 
 // floorBase returns the event time up to which this region needs nothing any more, before subtracting retention.
-func floorBase(members []crdt.RegionID, g *Generation, unreachable []crdt.RegionID, sent int64) int64 {
+func floorBase(members []crdt.RegionID, g *StageView, unreachable []crdt.RegionID, sent int64) int64 {
 	if g.Watermark == crdt.MaxTime {
 		return crdt.MaxTime
 	}
@@ -90,8 +90,8 @@ func floorBase(members []crdt.RegionID, g *Generation, unreachable []crdt.Region
 
 // oldestOpen returns the greatest horizon below h that leaves every session whole that is not final at the event time
 // base: one below (first cell + gap) of the oldest, else h.
-func (s *Snapshot) oldestOpen(g *Generation, base, h int64) (oldest int64, err error) {
-	w := g.Job.Window
+func (s *Snapshot) oldestOpen(g *StageView, base, h int64) (oldest int64, err error) {
+	w := g.Spec.Window
 	var cells []*cellCursor
 	defer func() {
 		for _, c := range cells {
@@ -108,7 +108,7 @@ func (s *Snapshot) oldestOpen(g *Generation, base, h int64) (oldest int64, err e
 		cells = append(cells, c)
 	}
 	// A session that begins in a cell of time t, its end + gap, is cut by a horizon from t - gap on.
-	runs, userKey := map[string]run{}, g.Job.Stage().Keys().UserKey
+	runs, userKey := map[string]run{}, g.Spec.Keys().UserKey
 	for {
 		time, ok := leastTime(cells)
 		if !ok || len(runs) == 0 && saturatingSub(time, w.Size) > h {
@@ -128,7 +128,7 @@ func (s *Snapshot) oldestOpen(g *Generation, base, h int64) (oldest int64, err e
 				r = run{begin: time, lost: w.HeadLost(w.SlotStart(time), g.Horizon)}
 			}
 			r.time, r.last = time, span.last
-			if !r.lost && w.FinalAt(r.last+w.Size, g.Job.Lateness) > base {
+			if !r.lost && w.FinalAt(r.last+w.Size, g.Spec.Lateness) > base {
 				h = min(h, saturatingSub(r.begin, w.Size+1))
 				continue
 			}

@@ -22,7 +22,7 @@ func (s *Snapshot) Fold(id crdt.GenerationID, at election.Position) (*foldlog.Vi
 }
 
 // Cells calls each with the slots of all origins whose times are in [from, to], in order, until it returns false or fails.
-func (s *Snapshot) Cells(g *Generation, from, to int64, each func(slot crdt.Slot, cell []byte) (bool, error)) (err error) {
+func (s *Snapshot) Cells(g *StageView, from, to int64, each func(slot crdt.Slot, cell []byte) (bool, error)) (err error) {
 	if from > to {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (s *Snapshot) Cells(g *Generation, from, to int64, each func(slot crdt.Slot
 // oldestUnfolded returns the earliest place of an event that a step may still need, crdt.MaxTime for a job without a fold. A step
 // that is not confirmed may be cut off, and then the next owner needs its events.
 func (s *Snapshot) oldestUnfolded(g *Generation) (int64, error) {
-	if !g.Job.Needs().Owner {
+	if !g.Plan.Needs().Owner {
 		return crdt.MaxTime, nil
 	}
 	v, err := s.Fold(g.ID, s.own.Record.Confirmed)
@@ -84,5 +84,5 @@ func (s *Snapshot) FoldSent(g *Generation, upTo int64) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return v.Past(sent.Least(g.Job.FoldOutlets()), upTo)
+	return v.Past(sent.Least(g.Plan.FoldOutlets()), upTo)
 }

@@ -123,12 +123,12 @@ func TestRaiseBeyondThisBuildStops(t *testing.T) {
 
 // What a job pins of the newest format is refused until that is in force.
 func TestPinsOfANewerFormatAreRefusedUntilItIsInForce(t *testing.T) {
-	j, err := job.Parse("job.yaml", jobFile("{tumbling: 10ms}"))
+	j, err := job.LoadJob("job.yaml", jobFile("{tumbling: 10ms}"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg, st := &Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}, newState()
-	entry := registry.Entry{Epoch: 1 << 17, Position: 1, Op: registry.JobAdded, Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
+	entry := registry.Entry{Epoch: 1 << 17, Position: 1, Op: registry.JobAdded, Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	old := entry
 	old.Pinned = job.Released()
 	commands := []Command{&registry.JobApply{Name: "count", Pinned: entry.Pinned}, &AddGeneration{Name: "count", Pinned: entry.Pinned},

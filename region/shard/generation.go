@@ -26,7 +26,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 		a.end(Duplicate, "")
 		return
 	}
-	j, err := job.ParsePinned(c.Name, bytes.Clone(c.File), c.Pinned)
+	j, err := job.Load(c.Name, bytes.Clone(c.File), c.Pinned)
 	if err != nil {
 		a.end(Malformed, "%v", err)
 		return
@@ -34,8 +34,8 @@ func (a *applier) addGeneration(c *AddGeneration) {
 	g := &Generation{ID: c.ID, Name: c.Name, Meaning: c.Meaning, Pinned: c.Pinned, Horizon: crdt.MinTime,
 		Watermark: crdt.MinTime, Partial: crdt.MinTime, origins: map[crdt.RegionID]*originState{},
 		outboxes: outbox.NewSet()}
-	g.setJob(j, a.cfg.Shards)
-	g.Horizon = a.st.Started(g).Plan().First().FirstHorizon()
+	g.setPlan(j, a.cfg.Shards)
+	g.Horizon = a.st.Started(g).First().FirstHorizon()
 	a.fitOutlets(g)
 	a.enterGeneration(g)
 	a.followTimelines()
@@ -52,11 +52,11 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	case g.Meaning != c.Meaning:
 		a.end(Refused, "another meaning is another generation")
 		return
-	case bytes.Equal(g.Job.File, c.File):
+	case bytes.Equal(g.Plan.File, c.File):
 		a.end(Duplicate, "")
 		return
 	}
-	j, err := job.ParsePinned(g.Name, bytes.Clone(c.File), g.Pinned)
+	j, err := job.Load(g.Name, bytes.Clone(c.File), g.Pinned)
 	if err != nil {
 		a.end(Malformed, "%v", err)
 		return
@@ -66,10 +66,10 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		emitted[box.Outlet] = box.Emits
 	}
 	// A different trigger may send rows that this one has not marked as dirty. A different interval alone does not.
-	was := g.Job.Last().Trigger
-	triggered := j.Trigger.Count != was.Count || j.Trigger.Set() != was.Set()
+	was := g.Plan.Last().Trigger
+	triggered := j.Last().Trigger.Count != was.Count || j.Last().Trigger.Set() != was.Set()
 	g = a.edit(c.ID)
-	g.setJob(j, a.cfg.Shards)
+	g.setPlan(j, a.cfg.Shards)
 	a.fitOutlets(g)
 	a.followTimelines()
 	for box := range a.outboxes(g) {
@@ -152,7 +152,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 	case *AddSources:
 		g := s.generations[cmd.Generation]
 		for _, sp := range cmd.Sources {
-			if g != nil && int(sp.Source.Input) >= len(g.Job.Inputs) {
+			if g != nil && int(sp.Source.Input) >= len(g.Plan.Sources()) {
 				return fmt.Errorf("%w: source %v of input %d", ErrInvalid, sp.Source, sp.Source.Input)
 			}
 		}
@@ -169,16 +169,16 @@ func (c *Config) validateDeltas(s *State, x *crdt.Advance) error {
 	if g == nil {
 		return nil
 	}
-	if err := x.Validate(g.Job.Schema()); err != nil {
+	if err := x.Validate(g.Plan.First().Schema()); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	keys := g.Job.Stage().Keys()
+	keys := g.Plan.First().Keys()
 	for i, d := range x.Deltas {
 		belongs := g.isSweep(d.Slot) || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) == c.Shard
 		if len(d.Slot.Key) > keyspace.MaxUserKey || !belongs {
 			return fmt.Errorf("%w: delta %d: its key is not of shard %d", ErrInvalid, i, c.Shard)
 		}
-		if first, last := g.Job.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
+		if first, last := g.Plan.First().Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
 			return fmt.Errorf("%w: delta %d: class %d serves no window", ErrInvalid, i, d.Slot.Class)
 		}
 	}

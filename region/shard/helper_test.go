@@ -13,7 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -35,12 +35,12 @@ func jobFile(window string, options ...string) []byte {
 const withSink = "emit: {sinks: [{kafka: {topic: out}}]}"
 
 // cellOf returns the encoded cell of records of the given event times.
-func cellOf(tb testing.TB, j *job.Job, times ...int64) []byte {
+func cellOf(tb testing.TB, j *plan.Stage, times ...int64) []byte {
 	tb.Helper()
 	c := crdt.NewCell(j.Schema())
 	for _, t := range times {
 		c.Touch(t)
-		for i := range j.Aggregates {
+		for i := range j.Aggregation().Aggregates {
 			c.Add(i, crdt.Null(), crdt.Order{Time: t})
 		}
 	}
@@ -153,8 +153,7 @@ func dump(tb testing.TB, s *Snapshot) string {
 			if name := outbox.EncodedName(o.Outlet); name != "" {
 				fmt.Fprintf(&b, "  sink %s\n", name)
 			}
-			view := *g // For would hide an unused outbox
-			view.Outbox = o
+			view := OutletView{g.First(), o} // For would hide an unused outbox
 			dumpOutbox(tb, &b, s, &view)
 		}
 	}
@@ -185,7 +184,7 @@ func dumpOrigin(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation, r
 		}
 		b.WriteByte('\n')
 	}
-	err := s.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+	err := s.Slots(g.First(), region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 		fmt.Fprintf(b, "    slot %s/%s", timeText(slot.Time), keyName(slot.Key))
 		if slot.Class > 0 {
 			fmt.Fprintf(b, "/%d", slot.Class)
@@ -198,9 +197,9 @@ func dumpOrigin(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation, r
 	}
 }
 
-func dumpStage(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation) {
+func dumpStage(tb testing.TB, b *strings.Builder, s *Snapshot, g *StageView) {
 	tb.Helper()
-	fmt.Fprintf(b, "  stage %d fed %t %+v\n", g.number, g.Fed(), g.stages[g.number-1].parts)
+	fmt.Fprintf(b, "  stage %d fed %t %+v\n", g.Spec.Number, g.Fed(), g.stages[g.Spec.Number-1].parts)
 	if err := s.Cells(g, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) (bool, error) {
 		fmt.Fprintf(b, "    slot %s/%x/%d = %x\n", timeText(slot.Time), slot.Key, slot.Class, cell)
 		return true, nil
@@ -209,7 +208,7 @@ func dumpStage(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation) {
 	}
 }
 
-func dumpOutbox(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation) {
+func dumpOutbox(tb testing.TB, b *strings.Builder, s *Snapshot, g *OutletView) {
 	tb.Helper()
 	o := g.Outbox
 	if o.Feeds > 0 {

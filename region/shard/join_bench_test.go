@@ -75,7 +75,7 @@ func BenchmarkJoin(b *testing.B) {
 			rows, records := 0, 0
 			for i := int64(0); b.Loop(); i++ {
 				end := 1000 * (joinSeconds - i%12)
-				if err := snap.Rows(g, job.Span{From: end - 1000, To: end}, func(*job.Row) error { rows++; return nil }); err != nil {
+				if err := snap.Rows(g.First(), job.Span{From: end - 1000, To: end}, func(*job.Row) error { rows++; return nil }); err != nil {
 					b.Fatal(err)
 				}
 				records += joinRate
@@ -94,7 +94,7 @@ func BenchmarkGlobalJoin(b *testing.B) {
 		keys = append(keys, crdt.Int(k).AppendKey(nil))
 	}
 	for b.Loop() {
-		if err := snap.RowsOfKeys(g, keys, job.Everything(), func(*job.Row) error { return nil }); err != nil {
+		if err := snap.RowsOfKeys(g.First(), keys, job.Everything(), func(*job.Row) error { return nil }); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -25,7 +25,7 @@ import (
 type joinRig struct {
 	testing.TB
 	m       *Machine
-	job     *job.Job
+	job     *plan.Plan
 	id      crdt.GenerationID
 	index   uint64
 	feeds   [4]*processor.Feed // by log: a's l and r, then b's
@@ -58,16 +58,16 @@ func newJoinRig(tb testing.TB, m *Machine, members string) *joinRig {
 	file := fmt.Appendf(nil, `{name: j, retention: forever, select: {l: l.v, r: r.v}, %s, sources: [
 		{as: l, topic: l, format: json, time: {field: ts, unit: ms}, out_of_orderness: 0s, key: [k], unique: id},
 		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, out_of_orderness: 0s, key: [k], %s}]}`, members, second)
-	j, err := job.Parse("j", file)
+	j, err := job.LoadJob("j", file)
 	r := &joinRig{TB: tb, m: m, job: j, id: registry.GenerationOf(1, 1), fed: map[joinWindow][]string{}}
 	r.must(err)
 	r.apply(&Raise{format.Repair})
-	r.apply(&AddGeneration{ID: r.id, Name: "j", File: file, Meaning: j.Meaning(), Pinned: j.Builtins()})
+	r.apply(&AddGeneration{ID: r.id, Name: "j", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	var sources []crdt.SourcePoint
 	for i := range r.feeds {
 		s := joinSource(i)
 		sources = append(sources, crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)})
-		r.feeds[i] = processor.NewFeed(j.Plan().First(), r.id, s.Region, 1)
+		r.feeds[i] = processor.NewFeed(j.First(), r.id, s.Region, 1)
 		_, err := r.feeds[i].Add(s, decode.Layout{}, []crdt.Point{sources[i].Point})
 		r.must(err)
 	}
@@ -98,7 +98,7 @@ func (r *joinRig) write(i int, records ...joinRecord) {
 	r.feeds[i].Expire(0, r.m.State().Generation(r.id).Horizon, false)
 	for _, x := range records {
 		value := fmt.Appendf(nil, `{"k":%d,"ts":%d,"id":%d,"v":%d}`, x.key, x.time, x.id, x.v)
-		if table := r.job.First().Inputs[i%2].Table; table && x.deleted {
+		if table := r.job.Sources()[i%2].Table; table && x.deleted {
 			value = fmt.Appendf(nil, `{"op":"d","before":%s,"after":null,"ts_ms":%d}`, value, x.time)
 		} else if table {
 			value = fmt.Appendf(nil, `{"op":"r","before":null,"after":%s}`, value)
@@ -126,8 +126,8 @@ func into(rows map[joinWindow][]string) func(*job.Row) error {
 
 // feed reads what a feeder reads: the windows that have closed since the last time, and the dirty rows. It returns how many those were.
 func (r *joinRig) feed() (dirty int) {
-	g, global := r.m.State().Generation(r.id).For(FeederOutlet(1)), r.job.Window.Period() == 0
-	span := job.Span{From: g.Outbox.Partial, To: max(g.Job.Window.LastEnd(g.Partial), g.Outbox.Shown)}
+	g, global := r.m.State().Generation(r.id).For(FeederOutlet(1)), r.job.First().Window.Period() == 0
+	span := job.Span{From: g.Outbox.Partial, To: max(g.Spec.Window.LastEnd(g.Partial), g.Outbox.Shown)}
 	next := &outbox.Plan{Generation: r.id, N: g.Outbox.Last + 1, To: span.To}
 	if global {
 		next.To, span.To = outbox.GlobalEnd, crdt.MaxTime
@@ -139,7 +139,7 @@ func (r *joinRig) feed() (dirty int) {
 	g = snap.Generation(r.id).For(FeederOutlet(1))
 	if span.From < outbox.GlobalEnd {
 		maps.DeleteFunc(r.fed, func(at joinWindow, _ []string) bool { return at.end > span.From })
-		r.must(snap.Rows(g, span, into(r.fed)))
+		r.must(snap.Rows(g.StageView, span, into(r.fed)))
 	}
 	marks, err := snap.DirtyRows(g, outbox.MaxDirty)
 	r.must(err)
@@ -148,7 +148,7 @@ func (r *joinRig) feed() (dirty int) {
 			m.End = crdt.MaxTime
 		}
 		delete(r.fed, joinWindow{m.End, string(m.Key)})
-		r.must(snap.RowsOf(g, m.Key, job.Span{From: m.End - 1, To: m.End}, into(r.fed)))
+		r.must(snap.RowsOf(g.StageView, m.Key, job.Span{From: m.End - 1, To: m.End}, into(r.fed)))
 	}
 	r.apply(&FeedDone{Generation: r.id, Stage: 1, N: next.N, Cursor: snap.NewFeed(g).Cursor, Floor: crdt.MinTime})
 	return len(marks)
@@ -176,15 +176,15 @@ func (r *joinRig) values(horizon int64) (list []string) {
 }
 
 // counted returns the records that count, by input: none is late or a repeat.
-func counted(j *job.Job, logs [4][]joinRecord) (inputs [2][]joinRecord) {
+func counted(j *plan.Plan, logs [4][]joinRecord) (inputs [2][]joinRecord) {
 	seen := map[[4]int64]bool{}
 	for i, records := range logs {
 		latest := int64(0)
 		for _, x := range records {
 			name := [4]int64{int64(i % 2), x.key, x.time, x.id}
-			late := j.Window.Period() > 0 && j.Window.NextEnd(x.time)+j.Lateness <= latest
+			late := j.First().Window.Period() > 0 && j.First().Window.NextEnd(x.time)+j.First().Lateness <= latest
 			latest = max(latest, x.time)
-			if j.Inputs[i%2].Table {
+			if j.Sources()[i%2].Table {
 				x.latest = latest
 			} else if late || seen[name] {
 				continue
@@ -216,8 +216,8 @@ func asOf(versions []joinRecord, time int64) []joinRecord {
 }
 
 // expectedJoin is joinRig.values for a left lookup or another join that is full, from the logs alone.
-func expectedJoin(j *job.Job, logs [4][]joinRecord, horizon int64) (list []string) {
-	join, end, inputs := j.Stage().Body.(*plan.Select).Join, j.Window.NextEnd, counted(j, logs)
+func expectedJoin(j *plan.Plan, logs [4][]joinRecord, horizon int64) (list []string) {
+	join, end, inputs := j.First().Body.(*plan.Select).Join, j.First().Window.NextEnd, counted(j, logs)
 	add := func(time, key int64, l, r any) {
 		if end(time) > horizon {
 			list = append(list, fmt.Sprintf("%d %d [%v,%v]", end(time), key, l, r))
@@ -302,7 +302,7 @@ func TestNewWindowsAndDirtyRowsAddUpToTheJoinOfTheLogs(t *testing.T) {
 			r := newJoinRig(t, openMachine(t, twoRegions(), vfs.NewMem()), members)
 			dirty[members] += r.play(rng, logs, horizon)
 			closeMachine(t, r.m)
-			if got, want := r.values(horizon), expectedJoin(r.job.First(), logs, horizon); !slices.Equal(got, want) {
+			if got, want := r.values(horizon), expectedJoin(r.job, logs, horizon); !slices.Equal(got, want) {
 				t.Fatalf("seed %d, %s, above %d:\n got %q\nwant %q", seed, members, horizon, got, want)
 			}
 			maps.DeleteFunc(r.fed, func(at joinWindow, _ []string) bool { return at.end <= horizon })

@@ -19,18 +19,18 @@ type keyStream struct {
 	near     bool     // the iterator's next slot may be wanted, and a step costs less than a seek
 }
 
-func (g *Generation) keyStream(it *keyspace.Iter, keys [][]byte, from, to int64) *keyStream {
+func (g *StageView) keyStream(it *keyspace.Iter, keys [][]byte, from, to int64) *keyStream {
 	if g.endAfter(it, keys) {
 		from = to // the one time of its slots, so that the first seek skips the earlier keys
 	}
-	suffixes := g.Job.Stage().Keys()
-	return &keyStream{Iter: it, window: g.Job.Window, keys: keys, left: keys, from: from, to: to,
-		several: g.Job.Window.Sliced() || suffixes.Named || suffixes.Parts}
+	suffixes := g.Spec.Keys()
+	return &keyStream{Iter: it, window: g.Spec.Window, keys: keys, left: keys, from: from, to: to,
+		several: g.Spec.Window.Sliced() || suffixes.Named || suffixes.Parts}
 }
 
 // endAfter ends a walk over a global window after the last of some sorted keys, and reports whether it did.
-func (g *Generation) endAfter(it *keyspace.Iter, keys [][]byte) bool {
-	ends := g.Job.Window.Kind == keyspace.Global && len(keys) > 0
+func (g *StageView) endAfter(it *keyspace.Iter, keys [][]byte) bool {
+	ends := g.Spec.Window.Kind == keyspace.Global && len(keys) > 0
 	if ends {
 		it.EndAfter(keys[len(keys)-1])
 	}

@@ -20,7 +20,7 @@ func newVisitors(tb testing.TB, window string, format uint32) *oneJob {
 // visit adds the ids in [from, to) to a key. Each has 32 random characters.
 func (s *oneJob) visit(region, key string, from, to int) {
 	x, deltas := s.step(region, 0, map[string]int64{key: 1})
-	cell := crdt.NewCell(s.State().Generation(s.id).Job.Schema())
+	cell := crdt.NewCell(s.State().Generation(s.id).Plan.First().Schema())
 	for i := from; i < to; i++ {
 		id := rand.NewPCG(uint64(i), 1)
 		cell.Touch(1)
@@ -48,13 +48,13 @@ func (s *oneJob) visitors(keys ...[]byte) (list []string, parted int) {
 	}
 	var err error
 	if keys == nil {
-		err = snap.Rows(g, job.Everything(), each)
+		err = snap.Rows(g.First(), job.Everything(), each)
 	} else {
-		err = snap.RowsOfKeys(g, keys, job.Everything(), each)
+		err = snap.RowsOfKeys(g.First(), keys, job.Everything(), each)
 	}
 	for _, origin := range g.Origins() {
 		if err == nil {
-			err = snap.Walk(g, origin, crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
+			err = snap.Walk(g.First(), origin, crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
 				if _, parts := it.CellInParts(); parts != nil {
 					parted++
 				}

@@ -47,9 +47,9 @@ type leftOutRow struct {
 }
 
 // NoteLeftOut remembers that a row of the stage that g shows is left out, for `job show`. It does not keep the key.
-func (s *Snapshot) NoteLeftOut(g *Generation, key []byte, end int64, why error) {
+func (s *Snapshot) NoteLeftOut(g *StageView, key []byte, end int64, why error) {
 	_, derived := errors.AsType[rows.Failure](why)
-	kind := leftOutKind{g.ID, g.number, errors.Is(why, rows.ErrCrowded), derived}
+	kind := leftOutKind{g.ID, g.Spec.Number, errors.Is(why, rows.ErrCrowded), derived}
 	row, l := leftOutRow{kind, xxh3.Hash(key), end}, s.leftOut
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,16 +59,16 @@ func (s *Snapshot) NoteLeftOut(g *Generation, key []byte, end int64, why error) 
 	if _, known := l.rows[row]; known || len(l.rows) >= maxLeftOut && l.kinds[kind] != "" {
 		return
 	}
-	l.rows[row], l.kinds[kind] = struct{}{}, fmt.Sprintf("%s: %v", rows.Describe(g.Job.KeyNames, key, end), why)
+	l.rows[row], l.kinds[kind] = struct{}{}, fmt.Sprintf("%s: %v", rows.Describe(g.Spec.Key, key, end), why)
 }
 
 // noteFailures returns the rows.Span.Derived of one read. A row whose expressions fail no more is forgotten: a divisor is often zero only
 // until the next record comes.
-func (s *Snapshot) noteFailures(g *Generation) func(key []byte, end int64, failure error) {
-	if g.Job.Derived == nil && g.Job.Having == nil {
+func (s *Snapshot) noteFailures(g *StageView) func(key []byte, end int64, failure error) {
+	if g.Spec.Aggregation().Derived == nil && g.Spec.Aggregation().Having == nil {
 		return nil
 	}
-	kind := leftOutKind{generation: g.ID, stage: g.number, derived: true}
+	kind := leftOutKind{generation: g.ID, stage: g.Spec.Number, derived: true}
 	l := s.leftOut
 	l.mu.Lock()
 	_, failedBefore := l.kinds[kind]

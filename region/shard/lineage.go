@@ -8,7 +8,7 @@ import (
 // Lineage returns what the shard was told of a generation's job. It is nil if the job was only ever applied: then the generation
 // serves all windows. A shard is told of a Lineage before the generations that it begins.
 func (s *State) Lineage(g *Generation) *registry.Lineage {
-	return LastTell[*registry.TellLineages](s).Of(g.Job.Name, g.ID)
+	return LastTell[*registry.TellLineages](s).Of(g.Plan.Name, g.ID)
 }
 
 // NameOf returns what metrics and messages call a generation: its job's name if it serves the next windows.
@@ -42,17 +42,17 @@ func (g *Generation) AfterEvents(at *SourceState) int64 {
 	if w := at.Point.Watermark; w == crdt.MinTime || w == crdt.MaxTime {
 		return w
 	}
-	return at.Point.Watermark + g.Job.Inputs[at.Source.Input].Bound + 1
+	return at.Point.Watermark + g.Plan.Sources()[at.Source.Input].Bound + 1
 }
 
 // Keeps reports whether records of a source may still count in the generation's rows. A table's never age, nor do a fold's.
 func (g *Generation) Keeps(at *SourceState) bool {
-	switch until, needs := g.AfterEvents(at), g.Job.Needs(); {
+	switch until, needs := g.AfterEvents(at), g.Plan.Needs(); {
 	case until == crdt.MinTime || !needs.Shards:
 		return false
-	case g.Job.Inputs[at.Source.Input].Table || needs.Owner || g.Horizon == crdt.MinTime:
+	case g.Plan.Sources()[at.Source.Input].Table || needs.Owner || g.Horizon == crdt.MinTime:
 		return true
 	default:
-		return until > g.Job.Window.Start(g.Horizon)
+		return until > g.Plan.First().Window.Start(g.Horizon)
 	}
 }

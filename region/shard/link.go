@@ -3,7 +3,7 @@ package shard
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // link converts times between a stage and the one that it feeds.
@@ -14,15 +14,14 @@ type link struct {
 }
 
 // linkTo returns the link from the stage before.
-func linkTo(to *job.Job) link {
-	stage := to.Stage()
-	from := to.Stages()[stage.Number-1]
+func linkTo(to *plan.Stage) link {
+	from := to.Plan.Stages[to.Number-1]
 	l := link{from: from.Window, to: to.Window}
-	if !stage.Inherits {
-		l.lag = to.Plan().Reach(stage.Number - 1)
+	if !to.Inherits {
+		l.lag = to.Plan.Reach(to.Number - 1)
 	}
 	if l.from.Kind == keyspace.Session {
-		l.session = from.MaxSession + l.from.Size
+		l.session = from.Plan.MaxSession + l.from.Size
 	}
 	return l
 }

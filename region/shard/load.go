@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -80,8 +81,8 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 		for _, origin := range g.origins {
 			origin.sources.seal()
 		}
-		if g.Job != nil { // else the load has failed
-			g.outboxes.Loaded(g.Job.Emit.Outlets())
+		if g.Plan != nil { // else the load has failed
+			g.outboxes.Loaded(g.Plan.Emit.Outlets())
 			st.loadShares(g)
 		}
 	}
@@ -122,10 +123,10 @@ func (l *loader) generation(name, value *registry.Reader) {
 	g.readHead(value)
 	file, _, err := l.v.Get(fileKey(g.ID))
 	if err == nil && value.Err == nil {
-		var j *job.Job
-		j, err = job.ParsePinned(g.Name, bytes.Clone(file), g.Pinned)
+		var j *plan.Plan
+		j, err = job.Load(g.Name, bytes.Clone(file), g.Pinned)
 		if err == nil {
-			g.setJob(j, l.shards)
+			g.setPlan(j, l.shards)
 		}
 	}
 	if err != nil {

@@ -10,13 +10,14 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-func mustJob(tb testing.TB, file []byte) *job.Job {
+func mustJob(tb testing.TB, file []byte) *plan.Plan {
 	tb.Helper()
-	j, err := job.ParsePinned("test", file, nil)
+	j, err := job.Load("test", file, nil)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -41,12 +42,12 @@ func startJob(tb testing.TB, m *Machine, options ...string) crdt.GenerationID {
 }
 
 // step is an Advance of source a/0 by one record, from offset n, into window 10 under a key.
-func step(tb testing.TB, j *job.Job, n int64, keys ...string) *Advance {
+func step(tb testing.TB, j *plan.Plan, n int64, keys ...string) *Advance {
 	s := sourceOf("a", 0)
 	c := &Advance{crdt.Advance{Generation: registry.GenerationOf(1, 1), Origin: "a",
 		Ranges: []crdt.Range{{Source: s, From: pointOf(s, "", n, 20).Mark(), To: pointOf(s, "", n+1, 20)}}}}
 	for _, k := range keys {
-		c.Deltas = append(c.Deltas, crdt.Delta{Slot: crdt.Slot{Time: 10, Key: keyOf(k)}, Cell: cellOf(tb, j, 5)})
+		c.Deltas = append(c.Deltas, crdt.Delta{Slot: crdt.Slot{Time: 10, Key: keyOf(k)}, Cell: cellOf(tb, j.Last(), 5)})
 	}
 	sortedDeltas(c.Deltas)
 	return c

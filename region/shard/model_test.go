@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -104,7 +105,7 @@ func twinOf(tb rapid.TB, m *Machine, id crdt.GenerationID) *twin {
 	w, g := newTwin(), s.Generation(id)
 	w.points, w.horizon = g.Points(), g.Horizon
 	for _, region := range g.Origins() {
-		err := s.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+		err := s.Slots(g.First(), region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 			w.slots[modelSlot{region, slot.Time, string(slot.Key)}] = records(cell)
 			return true
 		})
@@ -119,7 +120,7 @@ func twinOf(tb rapid.TB, m *Machine, id crdt.GenerationID) *twin {
 type fuzzer struct {
 	t    *testing.T
 	rt   *rapid.T
-	job  *job.Job
+	job  *plan.Plan
 	id   crdt.GenerationID
 	twin *twin
 	m    *Machine
@@ -131,7 +132,7 @@ type fuzzer struct {
 // come to the same bytes, those of a replica that never crashed.
 func TestReplayAfterACrashGivesTheBytesOfAReplicaThatNeverCrashed(t *testing.T) {
 	file := jobFile("{tumbling: 10ms}", "retention: 50ms", withSink)
-	j, err := job.ParsePinned("model", file, nil)
+	j, err := job.Load("model", file, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,7 +188,7 @@ func (f *fuzzer) deltas() (list []crdt.Delta) {
 		end, k := 10*f.int("end", 0, 20), rapid.SampledFrom([]string{"k", "l"}).Draw(f.rt, "key")
 		if name := fmt.Sprint(end, k); !seen[name] {
 			seen[name] = true
-			list = append(list, crdt.Delta{Slot: crdt.Slot{Time: end, Key: keyOf(k)}, Cell: cellOf(f.t, f.job, make([]int64, f.int("n", 1, 3))...)})
+			list = append(list, crdt.Delta{Slot: crdt.Slot{Time: end, Key: keyOf(k)}, Cell: cellOf(f.t, f.job.Last(), make([]int64, f.int("n", 1, 3))...)})
 		}
 	}
 	return sortedDeltas(list)

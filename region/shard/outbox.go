@@ -7,24 +7,24 @@ import (
 
 // Emits reports whether this region sends the rows of a generation to sinks by an outbox. A fold has none.
 func (s *State) Emits(g *Generation) bool {
-	return (s.Owns() || g.Job.Emit.EveryRegion && !s.removed) && g.Sends()
+	return (s.Owns() || g.Plan.Emit.EveryRegion && !s.removed) && g.Sends()
 }
 
 // Sends reports whether any region sends the rows of a generation to sinks.
-func (g *Generation) Sends() bool { return len(g.Job.Emit.Sinks) > 0 && g.Job.Needs().Queries }
+func (g *Generation) Sends() bool { return len(g.Plan.Emit.Sinks) > 0 && g.Plan.Needs().Queries }
 
 // outbox returns this command's Step on an outbox of a generation.
-func (a *applier) outbox(g *Generation, box *outbox.State) *outbox.Step {
-	g = g.Stage(g.readBy(box))
-	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Job: g.Job, Seams: a.st.seams(g), Sources: g, Index: a.index, Horizon: g.Horizon,
-		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.Emits(g) && !box.Unused, Epoch: a.st.Epoch(),
+func (a *applier) outbox(whole *Generation, box *outbox.State) *outbox.Step {
+	g := whole.Stage(whole.readBy(box))
+	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Stage: g.Spec, Seams: a.st.seams(g), Sources: g, Index: a.index, Horizon: g.Horizon,
+		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.Emits(g.Generation) && !box.Unused, Epoch: a.st.Epoch(),
 		Format: a.st.Format}
 }
 
 // changeOwner adapts the outboxes when the region becomes the shard's owner or ceases to be it. former is the owner before.
 func (a *applier) changeOwner(former crdt.RegionID) {
 	for _, g := range a.st.Generations() {
-		if !g.Sends() || g.Job.Emit.EveryRegion {
+		if !g.Sends() || g.Plan.Emit.EveryRegion {
 			continue
 		}
 		g = a.edit(g.ID)
@@ -45,15 +45,12 @@ func tracksDirtyRows(box *outbox.Step) bool {
 
 // Settled returns the window end up to which rows are final, given a shard at the points at that has sent everything up to
 // sent. Every source had passed those windows by more than the job's allowed lateness, so none of their rows is sent again.
-func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
-	if g.number > 0 { // its own sources tell nothing. Its feeders do, but as of now, so what has changed since must be sent too
-		if g.Outbox.Outlet != "" {
-			sent = min(sent, g.Outbox.Sent())
-		}
-		return min(sent, g.stages[g.number-1].sum.settled)
+func (g *StageView) Settled(sent int64, at crdt.Frontier) int64 {
+	if g.Spec.Number > 0 { // its own sources tell nothing. Its feeders do
+		return min(sent, g.stages[g.Spec.Number-1].sum.settled)
 	}
-	final := g.Job.Window.FinalAt(0, g.Job.Lateness) // so long after its end
-	stage := g.Job.Stage()
+	final := g.Spec.Window.FinalAt(0, g.Spec.Lateness) // so long after its end
+	stage := g.Spec
 	for _, origin := range g.origins {
 		for st := range origin.sources.all() {
 			p, ok := at[st.Source]
@@ -68,6 +65,14 @@ func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
 		}
 	}
 	return sent
+}
+
+// Settled is that of the stage. The feeders of a later one tell it as of now, so what has changed since must be sent too.
+func (g *OutletView) Settled(sent int64, at crdt.Frontier) int64 {
+	if g.Spec.Number > 0 {
+		sent = min(sent, g.Outbox.Sent())
+	}
+	return g.StageView.Settled(sent, at)
 }
 
 // Latest returns the greatest time that a source is known to have reached, crdt.MinTime for none.

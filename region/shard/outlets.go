@@ -7,27 +7,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
-// For returns the generation as one of its outlets sees it: the Stage that the outlet reads, with the outlet's Outbox. A sink reads the
-// last stage. It is nil if g is, or the job has no such outlet.
-//
-// A sink that waits for all sources sees no partial windows, and a global stage that holds some is not Fed for it.
-func (g *Generation) For(outlet string) *Generation {
-	if g == nil {
-		return nil
-	}
-	box := g.outboxes.Find(outlet)
-	if box == nil {
-		return nil
-	}
-	view := *g.Stage(g.readBy(box))
-	view.Outbox = *box
-	if box.Feeds == 0 && !g.SendsPartial() {
-		view.Partial = view.Watermark
-		view.withheld = view.HoldsPartial()
-	}
-	return &view
-}
-
 // Outboxes yields the outlets of the job's sinks by name, each with its outbox.
 func (g *Generation) Outboxes() iter.Seq2[string, *outbox.State] {
 	return func(yield func(string, *outbox.State) bool) {

@@ -93,7 +93,7 @@ func (a *applier) resume(change func()) {
 	former, _ := a.st.Owner()
 	var silent []*Generation
 	for _, g := range a.st.Generations() {
-		if g.Job.Emit.EveryRegion && !a.st.Emits(g) {
+		if g.Plan.Emit.EveryRegion && !a.st.Emits(g) {
 			silent = append(silent, g)
 		}
 	}

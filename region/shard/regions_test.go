@@ -23,12 +23,12 @@ type regionWorld struct {
 }
 
 func newRegionWorld(t *testing.T, cfg Config, fs vfs.FS, options ...string) *regionWorld {
-	j, err := job.ParsePinned("example", jobFile("{tumbling: 10ms}", append(options, "retention: 10ms")...), nil)
+	j, err := job.Load("example", jobFile("{tumbling: 10ms}", append(options, "retention: 10ms")...), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	w := &regionWorld{t, openMachine(t, cfg, fs), registry.GenerationOf(1<<16, 1)}
-	w.do(Applied, &AddGeneration{w.id, "count", j.File, j.Meaning(), j.Builtins()})
+	w.do(Applied, &AddGeneration{w.id, "count", j.File, j.Meaning(), job.BuiltinsOf(j)})
 	for _, region := range []string{"a", "b"} {
 		s := sourceOf(region, 0)
 		w.do(Applied, &AddSources{w.id, s.Region, []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
@@ -67,7 +67,7 @@ func (w *regionWorld) floor() int64 {
 		w.t.Fatal(err)
 	}
 	defer snap.Close()
-	h, err := snap.Floor(snap.Generation(w.id))
+	h, err := snap.Floor(snap.Generation(w.id).First())
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -15,14 +15,14 @@ import (
 // Rows calls each with the rows of a generation in a span, by window end, window start, key; the shard's own horizon
 // overrides the span's. Rows are complete where the watermark has passed their window. each must not keep the row; its
 // error ends the walk and is returned as it is.
-func (s *Snapshot) Rows(g *Generation, span job.Span, each func(*job.Row) error) error {
-	if g.Job.Needs().Pairs {
+func (s *Snapshot) Rows(g *StageView, span job.Span, each func(*job.Row) error) error {
+	if g.Spec.Needs().Pairs {
 		return s.joined(g, nil, span, func(r *rows.JoinReader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
 	}
-	if s.memory != nil && g.Job.Maker().HoldsSlices() {
+	if s.memory != nil && rows.NewMaker(g.Spec).HoldsSlices() {
 		return s.slicedRows(g, span, each)
 	}
-	if g.Job.Window.Kind == keyspace.Session && span.From > g.Horizon {
+	if g.Spec.Window.Kind == keyspace.Session && span.From > g.Horizon {
 		if keys, known, err := s.endingKeys(g, span); err != nil {
 			return err
 		} else if known {
@@ -33,39 +33,39 @@ func (s *Snapshot) Rows(g *Generation, span job.Span, each func(*job.Row) error)
 }
 
 // RowsOf is Rows for a single key. It skips the slots of other keys. The key of a select may lack its last member, `row`.
-func (s *Snapshot) RowsOf(g *Generation, key []byte, span job.Span, each func(*job.Row) error) error {
+func (s *Snapshot) RowsOf(g *StageView, key []byte, span job.Span, each func(*job.Row) error) error {
 	return s.RowsOfKeys(g, [][]byte{key}, span, each)
 }
 
 // RowsOfKeys is RowsOf for several keys, in one walk. They must be sorted, and none may be the beginning of another.
-func (s *Snapshot) RowsOfKeys(g *Generation, keys [][]byte, span job.Span, each func(*job.Row) error) error {
-	if g.Job.Maker().KeepsTotals() {
+func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+	if rows.NewMaker(g.Spec).KeepsTotals() {
 		return s.totalRowsOf(g, keys, span, each)
 	}
-	if !g.Job.Needs().Pairs {
+	if !g.Spec.Needs().Pairs {
 		return s.storedRowsOf(g, keys, span, each)
 	}
 	return s.joined(g, keys, span, func(r *rows.JoinReader, span job.Span) error { return r.RowsOf(keys, span, g.markComplete(each)) })
 }
 
-func (s *Snapshot) storedRowsOf(g *Generation, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+func (s *Snapshot) storedRowsOf(g *StageView, keys [][]byte, span job.Span, each func(*job.Row) error) error {
 	return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) job.Stream { return g.keyStream(it, keys, from, to) })
 }
 
-func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
+func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 	stream func(it *keyspace.Iter, from, to int64) job.Stream) (err error) {
 	span = s.shardSpan(g, span)
 	span.EmptyKey = keyspace.ShardOf(nil, s.cfg.Shards) == s.cfg.Shard
-	from, to := g.Job.SlotTimes(span)
-	ends := g.Job.Window.Kind == keyspace.Session && span.From > span.Horizon // the cells before those are looked up as needed
+	from, to := rows.SlotTimes(g.Spec.Window, span)
+	ends := g.Spec.Window.Kind == keyspace.Session && span.From > span.Horizon // the cells before those are looked up as needed
 	if ends {
-		from, to = g.Job.EndTimes(span)
+		from, to = rows.EndTimes(g.Spec.Window, span)
 	}
 	if from > to {
 		return nil
 	}
 	var streams []job.Stream
-	if rows.FollowsSweeps(g.Job.Inputs) { // the rows of any key need them all
+	if rows.FollowsSweeps(g.Spec.Inputs) { // the rows of any key need them all
 		var sweeps []*keyspace.Iter
 		sweeps, err = s.openSweeps(g)
 		defer func() { err = errors.Join(err, closeAll(sweeps)) }()
@@ -86,24 +86,24 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 	if ends {
 		cells := g.finder(s.view)
 		defer func() { err = errors.Join(err, cells.close()) }()
-		return g.Job.Sessions(span, job.MergeStreams(streams...), cells.lookup, g.markComplete(each))
+		return rows.NewMaker(g.Spec).Sessions(span, job.MergeStreams(streams...), cells.lookup, g.markComplete(each))
 	}
-	if maker := g.Job.Maker(); maker.KeepsTotals() {
+	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() {
 		return maker.RowsWithTotals(span, job.MergeStreams(streams...), stageTotals{s, g}, g.markComplete(each))
 	}
-	return g.Job.Rows(span, job.MergeStreams(streams...), g.markComplete(each))
+	return rows.NewMaker(g.Spec).Rows(span, job.MergeStreams(streams...), g.markComplete(each))
 }
 
-// SessionOver calls each with the row that now contains the key's session that once ended at end; see job.Job.SessionOver.
-func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, span job.Span, each func(*job.Row) error) (err error) {
+// SessionOver calls each with the row that now contains the key's session that once ended at end; see rows.Maker.SessionOver.
+func (s *Snapshot) SessionOver(g *StageView, key []byte, end int64, span job.Span, each func(*job.Row) error) (err error) {
 	span = s.shardSpan(g, span)
 	cells := g.finder(s.view)
 	defer func() { err = errors.Join(err, cells.close()) }()
-	return g.Job.SessionOver(key, end, span, cells.lookup, g.markComplete(each))
+	return rows.NewMaker(g.Spec).SessionOver(key, end, span, cells.lookup, g.markComplete(each))
 }
 
 // markComplete marks each row as complete or not, and passes it on.
-func (g *Generation) markComplete(each func(*job.Row) error) func(*job.Row) error {
+func (g *StageView) markComplete(each func(*job.Row) error) func(*job.Row) error {
 	each = rows.Lend(each)
 	return func(r *job.Row) error {
 		r.Complete = r.End <= g.Watermark
@@ -114,15 +114,15 @@ func (g *Generation) markComplete(each func(*job.Row) error) func(*job.Row) erro
 // finder looks up the cells of all origins in a view. Where records have slots of their own it folds them, with iterators that it keeps
 // until close.
 type finder struct {
-	g      *Generation
+	g      *StageView
 	view   *keyspace.View
 	copies []keyspace.Copy
 	folds  bool
 	iters  []*keyspace.Iter
 }
 
-func (g *Generation) finder(view *keyspace.View) *finder {
-	return &finder{g: g, view: view, copies: g.copies(), folds: g.Job.Stage().Keys().Grouped}
+func (g *StageView) finder(view *keyspace.View) *finder {
+	return &finder{g: g, view: view, copies: g.copies(), folds: g.Spec.Keys().Grouped}
 }
 
 // lookup is a keyspace.Lookup.
@@ -151,7 +151,7 @@ func (f *finder) fold(slot crdt.Slot) (cells [][]byte, err error) {
 		f.iters = append(f.iters, it)
 	}
 	streams := lists.Map(f.iters, func(it *keyspace.Iter) job.Stream { return f.g.keyStream(it, [][]byte{slot.Key}, slot.Time, slot.Time) })
-	folded := f.g.Job.Maker().Cells(job.MergeStreams(streams...))
+	folded := rows.NewMaker(f.g.Spec).Cells(job.MergeStreams(streams...))
 	for folded.Next() {
 		cells = append(cells, bytes.Clone(folded.Cell()))
 	}
@@ -166,7 +166,7 @@ func (f *finder) close() error {
 }
 
 // lookup finds the cells of all origins as the last command left them. It takes a view of the store when it is first asked.
-func (a *applier) lookup(g *Generation) keyspace.Lookup {
+func (a *applier) lookup(g *StageView) keyspace.Lookup {
 	var stored *finder
 	return func(slot crdt.Slot) ([][]byte, error) {
 		if stored == nil {
@@ -182,7 +182,7 @@ func (a *applier) lookup(g *Generation) keyspace.Lookup {
 }
 
 // current names the copy that holds an origin's slots.
-func (g *Generation) current(region crdt.RegionID) keyspace.Copy {
+func (g *StageView) current(region crdt.RegionID) keyspace.Copy {
 	if region == fedOrigin {
 		return g.copies()[0]
 	}
@@ -190,8 +190,8 @@ func (g *Generation) current(region crdt.RegionID) keyspace.Copy {
 }
 
 // Holders lists the origins under which Snapshot.Slots finds the stage's slots. A later stage has one of its own.
-func (g *Generation) Holders() []crdt.RegionID {
-	if g.number > 0 {
+func (g *StageView) Holders() []crdt.RegionID {
+	if g.Spec.Number > 0 {
 		return []crdt.RegionID{fedOrigin}
 	}
 	return g.Origins()

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -72,13 +73,13 @@ func (sc *scenario) command(verb string, a *args) Command {
 func (sc *scenario) generation(verb string, a *args) Command {
 	n := int(a.int(strings.TrimPrefix(a.next(), "g")))
 	file := sc.jobOf(a)
-	j, err := job.ParsePinned("scenario", file, nil)
+	j, err := job.Load("scenario", file, nil)
 	if err != nil {
 		a.t.Fatalf("job: %v", err)
 	}
 	if verb == "job" {
 		sc.jobs[n] = j
-		return &AddGeneration{ID: registry.GenerationOf(1, uint64(n)), Name: "count", File: file, Meaning: j.Meaning(), Pinned: j.Builtins()}
+		return &AddGeneration{ID: registry.GenerationOf(1, uint64(n)), Name: "count", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	}
 	return &UpdateGeneration{registry.GenerationOf(1, uint64(n)), file, j.Meaning()}
 }
@@ -92,13 +93,13 @@ func (a *args) points(origin string, words []string) (list []crdt.SourcePoint) {
 	return list
 }
 
-func (sc *scenario) jobFor(id crdt.GenerationID) *job.Job {
+func (sc *scenario) jobFor(id crdt.GenerationID) *plan.Plan {
 	for n, j := range sc.jobs {
 		if registry.GenerationOf(1, uint64(n)) == id {
 			return j
 		}
 	}
-	j, err := job.ParsePinned("unknown", jobFile("{tumbling: 10ms}"), nil)
+	j, err := job.Load("unknown", jobFile("{tumbling: 10ms}"), nil)
 	if err != nil {
 		sc.t.Fatal(err)
 	}
@@ -163,11 +164,11 @@ func (sc *scenario) registry(verb string, a *args) Command {
 	switch verb {
 	case "apply": // apply name window=... [sink]
 		name, file := a.next(), sc.jobOf(a)
-		j, err := job.ParsePinned("scenario", file, nil)
+		j, err := job.Load("scenario", file, nil)
 		if err != nil {
 			a.t.Fatalf("job: %v", err)
 		}
-		return &registry.JobApply{Epoch: 1, Name: name, File: file, Meaning: j.Meaning(), Pinned: j.Builtins()}
+		return &registry.JobApply{Epoch: 1, Name: name, File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	case "delete":
 		return &registry.JobDelete{Epoch: 1, Name: a.next()}
 	case "copy": // copy position[@epoch]:op:name...

@@ -17,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -66,7 +67,7 @@ type scenario struct {
 	m     *Machine
 	fs    vfs.FS
 	cfg   Config
-	jobs  map[int]*job.Job
+	jobs  map[int]*plan.Plan
 	index uint64
 	at    uint64 // index of the last view taken
 }
@@ -152,7 +153,7 @@ func (a *args) position(s crdt.Source, text string) crdt.Point {
 func (a *args) source(origin, text string) crdt.Source { return sourceIn(a, origin, text) }
 
 // deltas reads "time/key[/class]:records".
-func (a *args) deltas(j *job.Job, text string) (list []crdt.Delta) {
+func (a *args) deltas(j *plan.Plan, text string) (list []crdt.Delta) {
 	for _, d := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
 		slot, n, _ := strings.Cut(d, ":")
 		parts := append(strings.Split(slot, "/"), "0")
@@ -167,7 +168,7 @@ func (a *args) deltas(j *job.Job, text string) (list []crdt.Delta) {
 			}
 		}
 		list = append(list, crdt.Delta{Slot: crdt.Slot{Time: a.int(parts[0]), Key: keyOf(parts[1]), Class: uint16(a.int(parts[2]))},
-			Cell: cellOf(a.t, j, times...)})
+			Cell: cellOf(a.t, j.Last(), times...)})
 	}
 	return sortedDeltas(list)
 }
@@ -216,7 +217,7 @@ func (sc *scenario) shard(a *args) string {
 		sc.cfg.Self = crdt.RegionID(x)
 	}
 	sc.cfg.Owner = a.named["owner"] != "false"
-	sc.fs, sc.index, sc.jobs = vfs.NewMem(), 0, map[int]*job.Job{}
+	sc.fs, sc.index, sc.jobs = vfs.NewMem(), 0, map[int]*plan.Plan{}
 	sc.m = openMachine(sc.t, sc.cfg, sc.fs)
 	return ""
 }
@@ -276,7 +277,7 @@ func (sc *scenario) read(verb string, a *args) (text string) {
 		return account(s, a)
 	case "floor":
 		var h int64
-		h, err = s.Floor(s.Generation(a.generation()))
+		h, err = s.Floor(s.Generation(a.generation()).First())
 		return fmt.Sprintf("floor %s\n", timeText(h))
 	case "rows":
 		g := s.Generation(a.generation())
@@ -285,9 +286,9 @@ func (sc *scenario) read(verb string, a *args) (text string) {
 			return nil
 		}
 		if k, ok := a.named["key"]; ok {
-			err = s.RowsOf(g, keyOf(k), job.Everything(), each)
+			err = s.RowsOf(g.First(), keyOf(k), job.Everything(), each)
 		} else {
-			err = s.Rows(g, job.Everything(), each)
+			err = s.Rows(g.First(), job.Everything(), each)
 		}
 	case "out":
 		list, complete, e := s.PeerEntriesAfter(uint64(a.int(a.next())), 100)

@@ -62,16 +62,16 @@ func TestASealedLogHoldsBackSettlingOnlyWhileRecordsAreToCome(t *testing.T) {
 	old := sourceOf("a", 0)
 	next := old
 	next.Incarnation = 1
-	g := &Generation{Job: mustJob(t, jobFile("{tumbling: 10ms}")), origins: map[crdt.RegionID]*originState{"a": {}}}
+	g := &Generation{Plan: mustJob(t, jobFile("{tumbling: 10ms}")), origins: map[crdt.RegionID]*originState{"a": {}}}
 	g.sourcesOf("a").put(SourceState{Source: old, Point: pointOf(old, "", 3, 30)}, place{})
 	g.sourcesOf("a").put(SourceState{Source: next, Point: pointOf(next, "", 2, 90)}, place{})
 	at := g.Points()
-	if got := g.Settled(80, at); got != 80 {
+	if got := g.First().Settled(80, at); got != 80 {
 		t.Errorf("with all of the old log it is %d", got)
 	}
 	for _, offset := range []int64{2, 4} { // some has come since, or was thrown away
 		at[old] = pointOf(old, "", offset, 30)
-		if got := g.Settled(80, at); got != crdt.MinTime {
+		if got := g.First().Settled(80, at); got != crdt.MinTime {
 			t.Errorf("with %d records of the old log, of which 3 are here, it is %d", offset, got)
 		}
 	}

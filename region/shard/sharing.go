@@ -10,9 +10,9 @@ import (
 )
 
 // Rivals lists the other generations that write to an outlet's sink, each as that outlet sees it. g is from Generation.For.
-func (s *State) Rivals(g *Generation) []*Generation { return s.rivals(g.ID, &g.Outbox) }
+func (s *State) Rivals(g *OutletView) []*OutletView { return s.rivals(g.ID, &g.Outbox) }
 
-func (s *State) rivals(id crdt.GenerationID, box *outbox.State) (list []*Generation) {
+func (s *State) rivals(id crdt.GenerationID, box *outbox.State) (list []*OutletView) {
 	if box.Share == nil {
 		return nil
 	}
@@ -26,11 +26,11 @@ func (s *State) rivals(id crdt.GenerationID, box *outbox.State) (list []*Generat
 
 // AwaitsRival reports whether an outlet may plan nothing yet. A rival's cancelled batch could still be committed after its correction,
 // and a rival that has no account yet does not know what the sink holds.
-func (s *State) AwaitsRival(g *Generation) bool { return s.awaitsRival(g.ID, &g.Outbox) }
+func (s *State) AwaitsRival(g *OutletView) bool { return s.awaitsRival(g.ID, &g.Outbox) }
 
 func (s *State) awaitsRival(id crdt.GenerationID, box *outbox.State) bool {
-	return slices.ContainsFunc(s.rivals(id, box), func(g *Generation) bool {
-		return g.Outbox.Void || g.Outbox.From != "" && s.Emits(g)
+	return slices.ContainsFunc(s.rivals(id, box), func(g *OutletView) bool {
+		return g.Outbox.Void || g.Outbox.From != "" && s.Emits(g.Generation)
 	})
 }
 
@@ -38,7 +38,7 @@ func (s *State) awaitsRival(id crdt.GenerationID, box *outbox.State) bool {
 // that it has sent. It is 0 while the region may send, and before format.Repair for a job without a Lineage or stages. With stages the
 // owner returns the epoch that it sends under.
 func (s *State) Yielded(g *Generation) uint64 {
-	switch staged := outbox.Sweeps(g.Job.Last()); {
+	switch staged := outbox.Sweeps(g.Plan.Last()); {
 	case staged && s.Owns():
 		return uint64(s.Epoch())
 	case !staged && (s.Owns() || (s.Lineage(g) == nil && s.Format < format.Repair)):
@@ -54,15 +54,15 @@ func (s *State) Yielded(g *Generation) uint64 {
 
 // neededByOthers returns the event time from which a generation keeps its windows for the sake of its job's other generations. A switch
 // may give it all that the serving one has not closed, and a correction reads it to find the rows to retract.
-func (s *State) neededByOthers(g *Generation) int64 {
-	l, needed := s.Lineage(g), int64(crdt.MaxTime)
-	if l == nil || !g.Job.Needs().Queries {
+func (s *State) neededByOthers(g *StageView) int64 {
+	l, needed := s.Lineage(g.Generation), int64(crdt.MaxTime)
+	if l == nil || !g.Spec.Needs().Queries {
 		return needed
 	}
-	if s.Held(g) { // the horizons that the switch was told must stand
+	if s.Held(g.Generation) { // the horizons that the switch was told must stand
 		return crdt.MinTime
 	}
-	if g.number < len(g.stages) { // switches are about the last stage, whose floor comes up the chain
+	if g.Spec.Number < len(g.stages) { // switches are about the last stage, whose floor comes up the chain
 		return needed
 	}
 	if serving := s.generations[l.Serving().ID].Result(); serving != nil && serving.ID != g.ID {
@@ -70,8 +70,8 @@ func (s *State) neededByOthers(g *Generation) int64 {
 	}
 	for _, box := range g.Outboxes() {
 		for _, rival := range s.rivals(g.ID, box) {
-			if s.Emits(rival) {
-				needed = min(needed, rival.Outbox.Retracted(g.Job))
+			if s.Emits(rival.Generation) {
+				needed = min(needed, rival.Outbox.Retracted(g.Spec))
 			}
 		}
 	}

@@ -57,11 +57,11 @@ func (w *world) naive(src crdt.Source, log simLog) (watermark int64, counts crdt
 
 // naiveWindows lists the windows that a record at et is not late for.
 func (w *world) naiveWindows(et, watermark int64) (list []simWindow) {
-	size, step := w.job.Window.Size, w.job.Window.Size
-	if w.job.Window.Kind == keyspace.Hopping {
-		step = w.job.Window.Every
+	size, step := w.job.First().Window.Size, w.job.First().Window.Size
+	if w.job.First().Window.Kind == keyspace.Hopping {
+		step = w.job.First().Window.Every
 	}
-	if w.job.Window.Kind == keyspace.Session {
+	if w.job.First().Window.Kind == keyspace.Session {
 		list = []simWindow{{et, et + size}}
 	} else {
 		for start := int64(-1200); start <= et; start += step {
@@ -70,15 +70,15 @@ func (w *world) naiveWindows(et, watermark int64) (list []simWindow) {
 			}
 		}
 	}
-	return slices.DeleteFunc(list, func(x simWindow) bool { return x.end+w.job.Lateness <= watermark })
+	return slices.DeleteFunc(list, func(x simWindow) bool { return x.end+w.job.First().Lateness <= watermark })
 }
 
 // naiveRows makes windows straight from their definition.
 func (w *world) naiveRows(kept []keptRec, horizon int64) map[simRow]simValue {
 	sums, out := map[simRow][2]int64{}, map[simRow]simValue{}
 	add := func(id simRow, n, sum int64) { sums[id] = [2]int64{sums[id][0] + n, sums[id][1] + sum} }
-	gap := w.job.Window.Size
-	if w.job.Window.Kind != keyspace.Session {
+	gap := w.job.First().Window.Size
+	if w.job.First().Window.Kind != keyspace.Session {
 		for _, r := range kept {
 			for _, x := range r.windows {
 				if x.end > horizon {
@@ -120,12 +120,12 @@ func (w *world) naiveSlots(kept []keptRec, horizon int64) map[string][]byte {
 	cells := map[crdt.RegionID]simCells{}
 	for _, r := range kept {
 		s := simSlot{key: r.key}
-		switch size := w.job.Window.Size; w.job.Window.Kind {
+		switch size := w.job.First().Window.Size; w.job.First().Window.Kind {
 		case keyspace.Session:
 			s.time = (floorDiv(r.et, size) + 2) * size
 		case keyspace.Hopping:
-			s.time = floorDiv(r.et, w.job.Window.Every)*w.job.Window.Every + size
-			s.class = uint16(size/w.job.Window.Every) - uint16(len(r.windows))
+			s.time = floorDiv(r.et, w.job.First().Window.Every)*w.job.First().Window.Every + size
+			s.class = uint16(size/w.job.First().Window.Every) - uint16(len(r.windows))
 		default:
 			s.time = (floorDiv(r.et, size) + 1) * size
 		}
@@ -149,7 +149,7 @@ func (w *world) naiveSlots(kept []keptRec, horizon int64) map[string][]byte {
 func (sh *simShard) slots(s *Snapshot) map[string][]byte {
 	out, g := map[string][]byte{}, s.Generation(sh.w.gen)
 	for _, origin := range g.Origins() {
-		err := s.Slots(g, origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+		err := s.Slots(g.First(), origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 			out[fmt.Sprintf("%s %d/%d %x", origin, slot.Time, slot.Class, slot.Key)] = slices.Clone(cell)
 			return true
 		})
@@ -170,9 +170,9 @@ func (sh *simShard) rows(s *Snapshot) map[simRow]simValue {
 		}
 	}
 	g := s.Generation(sh.w.gen)
-	err := s.Rows(g, job.Everything(), into(out))
+	err := s.Rows(g.First(), job.Everything(), into(out))
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		err = errors.Join(err, s.RowsOf(g, []byte(key), job.Everything(), into(single)))
+		err = errors.Join(err, s.RowsOf(g.First(), []byte(key), job.Everything(), into(single)))
 	}
 	sh.w.need(err == nil, "rows: %v", err)
 	sh.w.need(maps.Equal(out, single), "%s: rows read by key differ:\nall %v\none %v", sh.name(), out, single)
@@ -235,10 +235,10 @@ func (w *world) checkPair(x, y *simShard) {
 	final := func(rows map[simRow]simValue) map[simRow]simValue {
 		maps.DeleteFunc(rows, func(id simRow, _ simValue) bool {
 			hidden := id.end <= horizon
-			if w.job.Window.Kind == keyspace.Session {
-				hidden = (floorDiv(id.start, w.job.Window.Size)+1)*w.job.Window.Size <= horizon
+			if w.job.First().Window.Kind == keyspace.Session {
+				hidden = (floorDiv(id.start, w.job.First().Window.Size)+1)*w.job.First().Window.Size <= horizon
 			}
-			return hidden || w.job.Window.FinalAt(id.end, w.job.Lateness) > least
+			return hidden || w.job.First().Window.FinalAt(id.end, w.job.First().Lateness) > least
 		})
 		return rows
 	}
@@ -350,7 +350,7 @@ func (w *world) finish() {
 // checkSink demands that the sink holds every row that has fired as it is, and every row that expired as it was last.
 func (w *world) checkSink(sh *simShard, kept []keptRec) {
 	g := sh.generation()
-	if len(g.Job.Emit.Sinks) == 0 {
+	if len(g.Plan.Emit.Sinks) == 0 {
 		return
 	}
 	for id, v := range w.naiveRows(kept, crdt.MinTime) {

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -42,7 +43,7 @@ func TestSinksEndWithTheShardsRowsThroughSimulatedOwnerChanges(t *testing.T) {
 type ownerWorld struct {
 	t         *testing.T
 	rng       *rand.Rand
-	job       *job.Job
+	job       *plan.Plan
 	id        crdt.GenerationID
 	outlet    string // that the regions send by; any other one of the job is down
 	regions   [2]*ownerRegion
@@ -132,7 +133,7 @@ func (r *ownerRegion) must(c Command) Result {
 	return res
 }
 
-func (r *ownerRegion) generation() *Generation { return r.m.State().Generation(r.w.id).For(r.w.outlet) }
+func (r *ownerRegion) generation() *OutletView { return r.m.State().Generation(r.w.id).For(r.w.outlet) }
 
 func (w *ownerWorld) step() {
 	x := w.rng.IntN(2)
@@ -163,7 +164,7 @@ func (r *ownerRegion) produce() {
 	st, _ := r.generation().SourceState(s)
 	c := &Advance{crdt.Advance{Generation: w.id, Origin: r.cfg.Self,
 		Ranges: []crdt.Range{{Source: s, From: st.Point.Mark(), To: st.Point.After(st.Point.Offset, crdt.Hash{1}, w.now, crdt.Counted)}},
-		Deltas: []crdt.Delta{{Slot: crdt.Slot{Time: at - at%10 + 10, Key: keyOf(string(rune('u' + w.rng.IntN(3))))}, Cell: cellOf(w.t, w.job, at)}}}}
+		Deltas: []crdt.Delta{{Slot: crdt.Slot{Time: at - at%10 + 10, Key: keyOf(string(rune('u' + w.rng.IntN(3))))}, Cell: cellOf(w.t, w.job.Last(), at)}}}}
 	r.out = append(r.out, c)
 	r.must(c)
 }
@@ -236,9 +237,9 @@ func (r *ownerRegion) emit(other *ownerRegion) bool {
 	st, g := r.m.State(), r.generation()
 	o := g.Outbox
 	switch {
-	case !st.Emits(g) && o.Open == nil:
+	case !st.Emits(g.Generation) && o.Open == nil:
 		return false
-	case !st.Emits(g) && (r.batch == nil || !r.batch.written):
+	case !st.Emits(g.Generation) && (r.batch == nil || !r.batch.written):
 		r.must(&outbox.Unsent{Generation: r.w.id, N: o.Last})
 		r.batch = nil
 	case o.From != "":
@@ -277,7 +278,7 @@ func (r *ownerRegion) gather() *sentBatch {
 	if err != nil {
 		r.w.t.Fatal(err)
 	}
-	err = s.Rows(g, job.Span{From: crdt.MinTime, To: o.Open.To, Hidden: true}, func(row *job.Row) error {
+	err = s.Rows(g.StageView, job.Span{From: crdt.MinTime, To: o.Open.To, Hidden: true}, func(row *job.Row) error {
 		marked := slices.ContainsFunc(b.marks, func(m outbox.DirtyRow) bool { return m.End == row.End && string(m.Key) == string(row.Key) })
 		if row.End <= o.Full && !marked || row.End > o.Full && row.Hidden && row.End > o.Shown {
 			return nil
@@ -360,7 +361,7 @@ func (w *ownerWorld) finish() {
 	}
 	defer s.Close()
 	g := s.Generation(w.id).For(w.outlet)
-	err = s.Rows(g, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
+	err = s.Rows(g.StageView, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
 		id, last := simRow{row.Start, row.End, string(row.Key)}, sentVersion{retracted: true}
 		seen := map[sentVersion]bool{}
 		for _, v := range w.sent[id] {

@@ -18,7 +18,7 @@ func (sh *simShard) snapshot() *Snapshot {
 func (sh *simShard) floor() int64 {
 	s := sh.snapshot()
 	defer s.Close()
-	h, err := s.Floor(s.Generation(sh.w.gen))
+	h, err := s.Floor(s.Generation(sh.w.gen).First())
 	sh.w.need(err == nil, "floor: %v", err)
 	return h
 }
@@ -69,7 +69,7 @@ func (sh *simShard) stateJoin(y *simShard, origin crdt.RegionID, now bool) bool 
 		}
 	}
 	var all []crdt.Delta
-	err := theirs.Slots(g, origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+	err := theirs.Slots(g.First(), origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 		slot.Key = slices.Clone(slot.Key)
 		all = append(all, crdt.Delta{Slot: slot, Cell: slices.Clone(cell)})
 		return true
@@ -329,7 +329,7 @@ func (sh *simShard) gather() *simBatch {
 	marks, err := s.DirtyRows(g, w.rng.IntN(5)+1)
 	w.need(err == nil, "dirty rows: %v", err)
 	b := &simBatch{n: o.Last, index: s.Index, rows: map[simRow]simValue{}, marks: marks}
-	err = s.Rows(g, job.Everything(), func(r *job.Row) error {
+	err = s.Rows(g.StageView, job.Everything(), func(r *job.Row) error {
 		id, v := rowOf(r)
 		if r.End > from && r.End <= o.Open.To || slices.ContainsFunc(marks, func(m outbox.DirtyRow) bool {
 			return m.End == r.End && string(m.Key) == id.key

@@ -22,7 +22,7 @@ type chainFeeder struct {
 
 type chainView struct {
 	snap  *Snapshot // closed: it only accounts for cursors
-	g     *Generation
+	g     *OutletView
 	head  Feed
 	rows  chainRows
 	dirty map[chainRow]bool
@@ -77,11 +77,11 @@ func (w *chainWorld) deliverLate() {
 }
 
 // closedEnd returns the end of a plan that takes all windows that a stage has closed.
-func closedEnd(g *Generation) int64 {
-	if g.Job.Window.Kind == keyspace.Global {
+func closedEnd(g *OutletView) int64 {
+	if g.Spec.Window.Kind == keyspace.Global {
 		return outbox.GlobalEnd
 	}
-	return g.Job.Window.LastEnd(g.Partial)
+	return g.Spec.Window.LastEnd(g.Partial)
 }
 
 // step takes a view, or sends a Feed to a shard that lacks the view, or closes the plan.
@@ -116,14 +116,14 @@ func (f *chainFeeder) begin() {
 	}
 	w.read(f.from, func(s *Snapshot) {
 		g = s.Generation(w.id).For(outlet)
-		f.view = &chainView{s, g, s.NewFeed(g), w.rows(s, g), w.dirty(s, g)}
+		f.view = &chainView{s, g, s.NewFeed(g), w.rows(s, g.StageView), w.dirty(s, g)}
 	})
 	for d := range f.targets {
 		f.targets[d].lost, f.targets[d].chunks = f.targets[d].cursor, nil
 	}
 }
 
-func (w *chainWorld) dirty(s *Snapshot, g *Generation) map[chainRow]bool {
+func (w *chainWorld) dirty(s *Snapshot, g *OutletView) map[chainRow]bool {
 	list, err := s.DirtyRows(g, outbox.MaxDirty)
 	if err != nil {
 		w.t.Fatal(err)
@@ -260,8 +260,8 @@ func (w *chainWorld) emit(x *chainShard) {
 	if w.stalled == len(w.stages)-1 {
 		return
 	}
-	if plan.To != outbox.GlobalEnd && plan.To > g.Watermark && g.Job.Window.LastEnd(g.Watermark) > g.Outbox.Full {
-		plan.To = g.Job.Window.LastEnd(g.Watermark)
+	if plan.To != outbox.GlobalEnd && plan.To > g.Watermark && g.Spec.Window.LastEnd(g.Watermark) > g.Outbox.Full {
+		plan.To = g.Spec.Window.LastEnd(g.Watermark)
 	}
 	plan.Partial = plan.To != outbox.GlobalEnd && plan.To > g.Watermark
 	if w.propose(x, plan).Code != Applied {
@@ -270,7 +270,7 @@ func (w *chainWorld) emit(x *chainShard) {
 	done := &outbox.Done{Generation: w.id, N: plan.N}
 	w.read(x, func(s *Snapshot) {
 		g = s.Generation(w.id).For("kafka")
-		rows, dirty := w.rows(s, g), w.dirty(s, g)
+		rows, dirty := w.rows(s, g.StageView), w.dirty(s, g)
 		sent := func(r chainRow) bool {
 			end := min(r.end, outbox.GlobalEnd)
 			return dirty[r] || end > max(g.Outbox.Partial, g.Horizon) && end <= plan.To

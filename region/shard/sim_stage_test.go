@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -71,7 +72,7 @@ type chainWorld struct {
 	rng     *rand.Rand
 	stats   map[string]int
 	id      crdt.GenerationID
-	stages  []*job.Job
+	stages  []*plan.Stage
 	logs    [2][]chainRecord
 	truth   chainRows
 	shards  [2][]*chainShard
@@ -105,9 +106,9 @@ func chainFile(options string, windows ...string) []byte {
 
 const globalWindow = "{global: true}"
 
-func chainJob(tb testing.TB, file []byte) *job.Job {
+func chainJob(tb testing.TB, file []byte) *plan.Plan {
 	tb.Helper()
-	j, err := job.Parse("chain", file)
+	j, err := job.LoadJob("chain", file)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -131,7 +132,7 @@ func newChainWorld(t *testing.T, seed uint64, stats map[string]int) *chainWorld 
 	}
 	file := chainFile(options+", emit: {from: every-region, sinks: [{kafka: {topic: out}}]}", windows...)
 	j := chainJob(t, file)
-	w.stages = j.Stages()
+	w.stages = j.Stages
 	w.writeLogs()
 	shards := 1 + w.rng.IntN(3)
 	for r, region := range chainRegions {
@@ -141,7 +142,7 @@ func newChainWorld(t *testing.T, seed uint64, stats map[string]int) *chainWorld 
 			x.m = openMachine(t, x.cfg, x.fs)
 			w.shards[r] = append(w.shards[r], x)
 			w.must(x, &Raise{Format: format.Stages})
-			w.must(x, &AddGeneration{ID: w.id, Name: "chain", File: file, Meaning: j.Meaning(), Pinned: j.Builtins()})
+			w.must(x, &AddGeneration{ID: w.id, Name: "chain", File: file, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 			for _, origin := range chainRegions {
 				source := sourceOf(string(origin), 0)
 				w.must(x, &AddSources{w.id, origin, []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
@@ -230,7 +231,7 @@ func (w *chainWorld) read(x *chainShard, use func(*Snapshot)) {
 	use(s)
 }
 
-func (w *chainWorld) rows(s *Snapshot, g *Generation) chainRows {
+func (w *chainWorld) rows(s *Snapshot, g *StageView) chainRows {
 	rows := chainRows{}
 	if err := s.Rows(g, job.Everything(), func(r *job.Row) error {
 		rows[chainRow{r.End, r.KeyValues[0].Int()}] = [2]int64{r.Values[0].Int(), r.Values[len(r.Values)-1].Int()}
@@ -313,7 +314,7 @@ func (w *chainWorld) install(x *chainShard, origin, to int) {
 func (w *chainWorld) raiseHorizon(r int, x *chainShard) {
 	w.read(x, func(s *Snapshot) {
 		var err error
-		x.told, err = s.Floor(s.Generation(w.id))
+		x.told, err = s.Floor(s.Generation(w.id).First())
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -390,7 +391,7 @@ func (w *chainWorld) checkSettled(x *chainShard) {
 	w.read(x, func(s *Snapshot) {
 		g := s.Generation(w.id).Result()
 		upTo := g.Settled(g.Watermark, nil)
-		if g.Job.Lateness == 0 && g.Job.Window.Kind != keyspace.Global {
+		if g.Spec.Lateness == 0 && g.Spec.Window.Kind != keyspace.Global {
 			upTo = g.Watermark
 		}
 		w.compare("settled rows", x, w.rows(s, g), g.Horizon, upTo)
@@ -433,7 +434,7 @@ func (w *chainWorld) finish() {
 	settle()
 	for _, x := range all {
 		g := w.generation(x)
-		if global := g.Result().Job.Window.Kind == keyspace.Global; global != (g.Horizon == crdt.MinTime) || !global && g.Result().Horizon < chainEnd/2 {
+		if global := g.Result().Spec.Window.Kind == keyspace.Global; global != (g.Horizon == crdt.MinTime) || !global && g.Result().Horizon < chainEnd/2 {
 			w.t.Errorf("the horizons end at %d and %d", g.Horizon, g.Result().Horizon)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -77,7 +77,7 @@ func (r simRec) hash() crdt.Hash {
 
 // simJob is the job of a run, and what of it the machine does not know.
 type simJob struct {
-	*job.Job
+	*plan.Plan
 	file          []byte
 	bound, maxFut int64
 	keys          int
@@ -177,7 +177,7 @@ func (w *world) drawJob() simJob {
 	}
 	file := jobFile(window, options...)
 	file = []byte(strings.Replace(string(file), "n: count()", "n: count()\n      s: sum(v)", 1))
-	return simJob{Job: mustJob(w.t, file), file: file, bound: w.pick(0, 2, 6), maxFut: 20, keys: w.rng.IntN(4) + 2}
+	return simJob{Plan: mustJob(w.t, file), file: file, bound: w.pick(0, 2, 6), maxFut: 20, keys: w.rng.IntN(4) + 2}
 }
 
 func (w *world) newShard(x, s, shards int) *simShard {

@@ -152,7 +152,7 @@ func (w *world) judge(src crdt.Source, at crdt.Point, r simRec) (crdt.Point, sim
 		j.outcome = crdt.Invalid
 	default:
 		var ok bool
-		j.time, j.class, ok = w.job.Window.Place(r.et, at.Watermark, w.job.Lateness)
+		j.time, j.class, ok = w.job.First().Window.Place(r.et, at.Watermark, w.job.First().Lateness)
 		if !ok {
 			j.outcome, j.time, j.class = crdt.Late, 0, 0
 		}
@@ -183,7 +183,7 @@ func (w *world) key(key int) []byte { return crdt.Text(string(rune('a' + key))).
 func (c simCells) add(w *world, s simSlot, r simRec) {
 	cell := c[s]
 	if cell == nil {
-		cell = crdt.NewCell(w.job.Schema())
+		cell = crdt.NewCell(w.job.First().Schema())
 		c[s] = cell
 	}
 	cell.Touch(r.et)

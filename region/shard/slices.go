@@ -20,9 +20,9 @@ type Memory interface {
 const sliceStep = 256 << 10
 
 // slicedRows is Rows for hopping and cumulative windows. A query reads all shards at once, so each may take only its part of the memory.
-func (s *Snapshot) slicedRows(g *Generation, span job.Span, each func(*job.Row) error) (err error) {
+func (s *Snapshot) slicedRows(g *StageView, span job.Span, each func(*job.Row) error) (err error) {
 	span = s.shardSpan(g, span)
-	from, to := g.Job.SlotTimes(span)
+	from, to := rows.SlotTimes(g.Spec.Window, span)
 	var origins []rows.Cursor
 	for _, c := range g.copies() {
 		it, failed := s.view.Iter(c, from, to)
@@ -43,5 +43,5 @@ func (s *Snapshot) slicedRows(g *Generation, span job.Span, each func(*job.Row) 
 		}
 		return true
 	}
-	return g.Job.Maker().RowsWithin(span, origins, fits, g.markComplete(each))
+	return rows.NewMaker(g.Spec).RowsWithin(span, origins, fits, g.markComplete(each))
 }

@@ -48,12 +48,12 @@ func (s *Snapshot) Tables() tables.View { return s.State.tables.At(s.view) }
 
 // Slots calls each with the slots of an origin whose times are in [from, to], in the order of time, key, class, until it
 // returns false. Its arguments are valid during the call.
-func (s *Snapshot) Slots(g *Generation, origin crdt.RegionID, from, to int64, each func(slot crdt.Slot, cell []byte) bool) error {
+func (s *Snapshot) Slots(g *StageView, origin crdt.RegionID, from, to int64, each func(slot crdt.Slot, cell []byte) bool) error {
 	return s.Walk(g, origin, from, to, func(it *keyspace.Iter) bool { return each(it.Slot(), it.Cell()) })
 }
 
 // Walk is Slots for callers that need no whole cells. each must not move the iterator.
-func (s *Snapshot) Walk(g *Generation, origin crdt.RegionID, from, to int64, each func(*keyspace.Iter) bool) (err error) {
+func (s *Snapshot) Walk(g *StageView, origin crdt.RegionID, from, to int64, each func(*keyspace.Iter) bool) (err error) {
 	it, err := s.Iter(g, origin, from, to)
 	if err != nil {
 		return fmt.Errorf("scan slots: %w", err)
@@ -69,15 +69,15 @@ func (s *Snapshot) Walk(g *Generation, origin crdt.RegionID, from, to int64, eac
 
 // Iter returns an iterator over the slots of an origin whose times are in [from, to]. Close it before the snapshot. A later stage has no
 // origins, and gives all its slots.
-func (s *Snapshot) Iter(g *Generation, origin crdt.RegionID, from, to int64) (*keyspace.Iter, error) {
-	if g.number > 0 {
+func (s *Snapshot) Iter(g *StageView, origin crdt.RegionID, from, to int64) (*keyspace.Iter, error) {
+	if g.Spec.Number > 0 {
 		return s.view.Iter(g.copies()[0], from, to)
 	}
 	return s.view.Iter(g.current(origin), from, to)
 }
 
 // DirtyRows lists the dirty rows of a generation's Outbox in order of window end and key, at most limit.
-func (s *Snapshot) DirtyRows(g *Generation, limit int) ([]outbox.DirtyRow, error) {
+func (s *Snapshot) DirtyRows(g *OutletView, limit int) ([]outbox.DirtyRow, error) {
 	return g.Outbox.DirtyRows(s.view, g.ID, limit)
 }
 

@@ -123,7 +123,7 @@ func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err er
 	if g.isSweep(slot) {
 		return keyspace.AllParts, true, nil
 	}
-	part, err = s.partOfKey(g.Job.Stage().Keys().ShardKey(slot.Key))
+	part, err = s.partOfKey(g.Plan.First().Keys().ShardKey(slot.Key))
 	return part, true, err
 }
 

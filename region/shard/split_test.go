@@ -84,7 +84,7 @@ func byKeys(t *testing.T, s *Snapshot) (lines []string) {
 	var errs []error
 	for _, g := range s.Generations() {
 		for _, origin := range g.Origins() {
-			errs = append(errs, s.Slots(g, origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+			errs = append(errs, s.Slots(g.First(), origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 				add(keyspace.ShardOf(slot.Key, s.cfg.Shards), g.ID, origin, slot, cell)
 				return true
 			}))
@@ -215,12 +215,12 @@ func TestASplitRefusesWhatItHasNoRuleFor(t *testing.T) {
 			fs := vfs.NewMem()
 			m := openMachine(t, twoRegions(), fs)
 			defer closeMachine(t, m)
-			j, err := job.Parse("job", []byte(cmp.Or(x.job, string(jobFile("{tumbling: 1s}")))))
+			j, err := job.LoadJob("job", []byte(cmp.Or(x.job, string(jobFile("{tumbling: 1s}")))))
 			if err != nil {
 				t.Fatal(err)
 			}
 			for i, c := range []Command{&Raise{Format: format.Stages},
-				&AddGeneration{ID: registry.GenerationOf(1, 1), Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: j.Builtins()}} {
+				&AddGeneration{ID: registry.GenerationOf(1, 1), Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.BuiltinsOf(j)}} {
 				if res := m.Apply(uint64(i+1), Encode(c)).(Result); res.Code != Applied {
 					t.Fatalf("%T: %+v", c, res)
 				}

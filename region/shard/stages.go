@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -17,7 +17,6 @@ const fedOrigin crdt.RegionID = "_"
 
 // stage is a later stage of a generation. It is replaced, never changed.
 type stage struct {
-	job     *job.Job
 	link    link
 	parts   []part   // by feeding shard
 	sum     progress // the least of the parts
@@ -60,14 +59,15 @@ func (s *stage) addUp() {
 	}
 }
 
-// setJob gives a generation a job, of which it has the first stage itself. Later stages keep what they were fed.
-func (g *Generation) setJob(j *job.Job, shards int) {
-	g.Job, g.stages = j.First(), slices.Clone(g.stages)
-	for i, later := range j.Stages()[1:] {
+// setPlan gives a generation a plan. Later stages keep what they were fed.
+func (g *Generation) setPlan(j *plan.Plan, shards int) {
+	g.Plan = j
+	g.stages = slices.Clone(g.stages)
+	for i, later := range j.Stages[1:] {
 		if i == len(g.stages) {
 			g.stages = append(g.stages, stage{parts: slices.Repeat([]part{{progress: unfed}}, shards), sum: unfed})
 		}
-		g.stages[i].job, g.stages[i].link = later, linkTo(later)
+		g.stages[i].link = linkTo(later)
 	}
 }
 
@@ -75,45 +75,19 @@ func (g *Generation) setJob(j *job.Job, shards int) {
 func (g *Generation) Stages() int { return len(g.stages) + 1 }
 
 // Number returns the number of the stage that g shows.
-func (g *Generation) Number() int { return g.number }
-
-// Stage returns the generation as one of its stages sees it: with that stage's Job, Horizon, watermarks and slots, and with the ID and the
-// sources of the whole. Stage 0 is the generation itself. It is nil if g is, or the job has no such stage.
-func (g *Generation) Stage(number int) *Generation {
-	if g == nil || number < 0 || number > len(g.stages) {
-		return nil
-	}
-	if g.first != nil {
-		g = g.first
-	}
-	if number == 0 {
-		return g
-	}
-	view, s := *g, &g.stages[number-1]
-	view.first, view.number, view.Job = g, number, s.job
-	view.Horizon, view.Watermark, view.Partial = s.sum.horizon, s.sum.watermark, s.sum.partial
-	return &view
-}
-
-// Result returns the stage whose rows are the job's: those that queries read and sinks get. It is nil if g is.
-func (g *Generation) Result() *Generation {
-	if g == nil || g.number == len(g.stages) {
-		return g
-	}
-	return g.Stage(len(g.stages))
-}
+func (g *StageView) Number() int { return g.Spec.Number }
 
 // Fed reports whether all shards have fed the stage. Until then it lacks rows, so it must not be read or sent. The first stage always is.
-func (g *Generation) Fed() bool {
-	return g.number == 0 || (g.stages[g.number-1].sum.fed && !g.stages[g.number-1].stale && !g.withheld)
+func (g *StageView) Fed() bool {
+	return g.Spec.Number == 0 || (g.stages[g.Spec.Number-1].sum.fed && !g.stages[g.Spec.Number-1].stale && !g.withheld)
 }
 
 // SlowestFeeder returns the shard that a later stage waits for: one that has not fed it, or else the one with the least watermark.
-func (g *Generation) SlowestFeeder() (from keyspace.ShardID, fed bool) {
-	if g.number == 0 {
+func (g *StageView) SlowestFeeder() (from keyspace.ShardID, fed bool) {
+	if g.Spec.Number == 0 {
 		return 0, true
 	}
-	parts := g.stages[g.number-1].parts
+	parts := g.stages[g.Spec.Number-1].parts
 	for i, p := range parts {
 		if !p.fed {
 			return keyspace.ShardID(i), false
@@ -157,13 +131,13 @@ func (g *Generation) Feeders() iter.Seq2[string, *outbox.State] {
 }
 
 // feeder returns the outbox of a stage that is not the last.
-func (g *Generation) feeder() *outbox.State {
-	return &g.outboxes[len(g.outboxes)-len(g.stages)+g.number]
+func (g *StageView) feeder() *outbox.State {
+	return &g.outboxes[len(g.outboxes)-len(g.stages)+g.Spec.Number]
 }
 
 // outlets returns the names of the sinks' outlets, and then those of the feeders.
 func (g *Generation) outlets() []string {
-	names := g.Job.Emit.Outlets()
+	names := g.Plan.Emit.Outlets()
 	for i := range g.stages {
 		names = append(names, FeederOutlet(i+1))
 	}
@@ -179,9 +153,9 @@ func (g *Generation) readBy(box *outbox.State) int {
 }
 
 // copies names the copies that hold the stage's slots.
-func (g *Generation) copies() []keyspace.Copy {
-	if g.number > 0 {
-		return []keyspace.Copy{{Generation: g.ID, Origin: fedOrigin, Number: uint32(g.number)}}
+func (g *StageView) copies() []keyspace.Copy {
+	if g.Spec.Number > 0 {
+		return []keyspace.Copy{{Generation: g.ID, Origin: fedOrigin, Number: uint32(g.Spec.Number)}}
 	}
 	list := make([]keyspace.Copy, 0, len(g.origins))
 	for _, region := range g.Origins() {
@@ -199,7 +173,7 @@ func (a *applier) dropFed() {
 		}
 		g = a.edit(g.ID)
 		g.stages = nil
-		g.setJob(g.Job, a.cfg.Shards)
+		g.setPlan(g.Plan, a.cfg.Shards)
 		a.Clear(keyspace.PrefixRange(name(namePart, g.ID[:])))
 		for i := range g.stages {
 			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(i + 1), UpTo: crdt.MaxTime})

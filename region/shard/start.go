@@ -2,7 +2,7 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -21,11 +21,11 @@ func (s *State) Paused(g *Generation) bool {
 }
 
 // Started returns a generation's job with the generation's start. Whoever judges its records must use this one.
-func (s *State) Started(g *Generation) *job.Job {
+func (s *State) Started(g *Generation) *plan.Plan {
 	if part, ok := s.part(g); ok {
-		return g.Job.From(part.Start)
+		return g.Plan.From(part.Start)
 	}
-	return g.Job
+	return g.Plan
 }
 
 // KindWholeFrom is the kind of WholeFrom.

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -37,13 +38,14 @@ type State struct {
 	tables      *tables.State       // never nil
 }
 
-// Generation is one live generation on the shard. It is immutable once it was handed out.
+// Generation is one live generation of a job on the shard. Its times are those of its sources: a StageView has those of a stage.
+// It is immutable once it was handed out.
 type Generation struct {
 	ID      crdt.GenerationID
 	Name    string
 	Meaning [32]byte
 	Pinned  []job.Pinned
-	Job     *job.Job // the first stage, unless it is a view of another
+	Plan    *plan.Plan
 
 	// Horizon is the window end at and below which the shard holds nothing; crdt.MinTime at first.
 	Horizon int64
@@ -55,16 +57,12 @@ type Generation struct {
 	// Expired counts records of this region's Advances that the horizon had already passed: it is a metric, and not part of
 	// any digest.
 	Expired uint64
-	// Outbox is set only in what For returns.
-	Outbox   outbox.State
+
 	outboxes outbox.Set
 
 	origins map[crdt.RegionID]*originState
 
-	stages   []stage     // the later ones; replaced, never changed
-	number   int         // of the stage that a view shows; see Stage
-	first    *Generation // of a view: the generation itself
-	withheld bool        // of a sink's view: see For
+	stages []stage // the later ones; replaced, never changed
 }
 
 // originState is what a generation holds of one origin: of all sources whose logs are in one region.

@@ -13,11 +13,11 @@ import (
 
 // isSweep reports whether a slot keeps a sweep of another job, and so belongs to every shard.
 func (g *Generation) isSweep(slot crdt.Slot) bool {
-	return slot.Time == rows.SweepsTime && rows.FollowsSweeps(g.Job.Inputs)
+	return slot.Time == rows.SweepsTime && rows.FollowsSweeps(g.Plan.Sources())
 }
 
 // openSweeps returns an iterator over the sweeps of each origin. The caller closes them, also after an error.
-func (s *Snapshot) openSweeps(g *Generation) (open []*keyspace.Iter, _ error) {
+func (s *Snapshot) openSweeps(g *StageView) (open []*keyspace.Iter, _ error) {
 	for _, c := range g.copies() {
 		it, err := s.view.Iter(c, rows.SweepsTime, rows.SweepsTime)
 		if err != nil {
@@ -33,7 +33,7 @@ func closeAll(open []*keyspace.Iter) error {
 }
 
 // sweepsAfter returns the sweeps that have come after an applied index, or nil.
-func (s *Snapshot) sweepsAfter(g *Generation, index uint64) (sweeps *rows.Sweeps, _ error) {
+func (s *Snapshot) sweepsAfter(g *StageView, index uint64) (sweeps *rows.Sweeps, _ error) {
 	open, err := s.openSweeps(g)
 	for _, it := range open {
 		for err == nil && it.Next() {

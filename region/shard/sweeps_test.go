@@ -24,16 +24,16 @@ func TestASweepVoidsAnotherOriginsRowsInEveryPartOfASplit(t *testing.T) {
 	fs, id := vfs.NewMem(), registry.GenerationOf(1, 1)
 	m := openMachine(t, twoRegions(), fs)
 	defer closeMachine(t, m)
-	j, err := job.Parse("job", []byte(`{name: j, sources: [{topic: rows, format: json, table: true, envelope: rows}], select: {n: n}}`))
+	j, err := job.LoadJob("job", []byte(`{name: j, sources: [{topic: rows, format: json, table: true, envelope: rows}], select: {n: n}}`))
 	check(err)
 	records := map[crdt.RegionID][]string{"a": {
 		`{"window_end":"9999-12-31T23:59:59.999Z","sweep":"0001-01-01T00:00:00Z","shard":"0/1","revision":25,"retracted":true}`}}
 	for n := range 30 {
 		records["b"] = append(records["b"], fmt.Sprintf(`{"window_end":null,"key":{"k":%d},"n":1,"shard":"0/1","revision":%[1]d}`, n))
 	}
-	commands := []Command{&Raise{Format: Format}, &AddGeneration{ID: id, Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: j.Builtins()}}
+	commands := []Command{&Raise{Format: Format}, &AddGeneration{ID: id, Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.BuiltinsOf(j)}}
 	for origin, values := range records {
-		source, feed := crdt.Source{Region: origin, Topic: "rows"}, processor.NewFeed(j.Stage(), id, origin, 1)
+		source, feed := crdt.Source{Region: origin, Topic: "rows"}, processor.NewFeed(j.Last(), id, origin, 1)
 		first, err := feed.Add(source, decode.Layout{}, []crdt.Point{crdt.FirstPoint(source, 0)})
 		check(err)
 		reader, err := feed.Reader(source)
@@ -54,7 +54,7 @@ func TestASweepVoidsAnotherOriginsRowsInEveryPartOfASplit(t *testing.T) {
 	check(err)
 	left := 0
 	for _, part := range parts {
-		check(part.Rows(part.Generation(id), job.Everything(), func(*job.Row) error {
+		check(part.Rows(part.Generation(id).First(), job.Everything(), func(*job.Row) error {
 			left++
 			return nil
 		}))

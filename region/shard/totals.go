@@ -15,11 +15,11 @@ import (
 // stageTotals is the rows.Totals of a stage in a snapshot.
 type stageTotals struct {
 	snap *Snapshot
-	g    *Generation
+	g    *StageView
 }
 
-func (g *Generation) totalsName() totals.Stage {
-	return totals.Stage{Generation: g.ID, Number: g.number}
+func (g *StageView) totalsName() totals.Stage {
+	return totals.Stage{Generation: g.ID, Number: g.Spec.Number}
 }
 
 // Costly implements rows.Totals.
@@ -36,12 +36,12 @@ func (t stageTotals) Of(key []byte) (*crdt.Total, error) {
 		streams := lists.Map(iters, func(it *keyspace.Iter) rows.Stream {
 			return t.g.keyStream(it, [][]byte{key}, crdt.MaxTime, crdt.MaxTime)
 		})
-		return t.g.Job.Maker().AddUp(rows.MergeStreams(streams...), fits)
+		return rows.NewMaker(t.g.Spec).AddUp(rows.MergeStreams(streams...), fits)
 	})
 }
 
 // openGlobal opens the slots of a global stage. The iterators must be closed after an error too.
-func (g *Generation) openGlobal(view *keyspace.View) (iters []*keyspace.Iter, err error) {
+func (g *StageView) openGlobal(view *keyspace.View) (iters []*keyspace.Iter, err error) {
 	for _, c := range g.copies() {
 		it, err := view.Iter(c, crdt.MaxTime, crdt.MaxTime)
 		if err != nil {
@@ -54,7 +54,7 @@ func (g *Generation) openGlobal(view *keyspace.View) (iters []*keyspace.Iter, er
 
 // totalRowsOf is RowsOfKeys for a stage that keeps totals. It does not even seek the keys that have one, since the store merges the
 // sets of each slot that it finds.
-func (s *Snapshot) totalRowsOf(g *Generation, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
+func (s *Snapshot) totalRowsOf(g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
 	read := 0
 	for i, key := range keys {
 		total, err := stageTotals{s, g}.Of(key)
@@ -63,7 +63,7 @@ func (s *Snapshot) totalRowsOf(g *Generation, keys [][]byte, span rows.Span, eac
 		}
 		if total != nil && err == nil {
 			read = i + 1
-			err = g.Job.Maker().RowOfTotal(s.shardSpan(g, span), key, total, g.markComplete(each))
+			err = rows.NewMaker(g.Spec).RowOfTotal(s.shardSpan(g, span), key, total, g.markComplete(each))
 		}
 		if err != nil {
 			return err
@@ -90,7 +90,7 @@ func (m *Machine) noteTotals(before, after *State, stored storeReader, w *Writes
 		switch {
 		case was == nil || g == nil || !slices.Equal(was.copies(), g.copies()) || w.takeFrom(g.copies()):
 			m.totals.Forget(name)
-		case change.Generation == g.ID && change.Stage == g.number:
+		case change.Generation == g.ID && change.Stage == g.Spec.Number:
 			if m.noteGains(g, stored, change.Added) != nil { // a reader will meet that error
 				m.totals.Forget(name)
 			}
@@ -108,8 +108,8 @@ func (w *Writes) takeFrom(copies []keyspace.Copy) bool {
 }
 
 // noteGains notes what deltas add to the watched keys of a stage.
-func (m *Machine) noteGains(g *Generation, stored storeReader, deltas []crdt.Delta) (err error) {
-	keys := g.Job.Stage().Keys()
+func (m *Machine) noteGains(g *StageView, stored storeReader, deltas []crdt.Delta) (err error) {
+	keys := g.Spec.Keys()
 	gains := gainFinder{g: g, stored: stored, unique: keys.Grouped}
 	defer func() { err = errors.Join(err, closeAll(gains.iters)) }()
 	for len(deltas) > 0 {
@@ -132,7 +132,7 @@ func (m *Machine) noteGains(g *Generation, stored storeReader, deltas []crdt.Del
 
 // gainFinder turns a command's deltas into what they add to totals. It opens the store when it first has to look for repeats.
 type gainFinder struct {
-	g      *Generation
+	g      *StageView
 	stored storeReader
 	unique bool
 	iters  []*keyspace.Iter
@@ -145,7 +145,7 @@ func (f *gainFinder) of(deltas []crdt.Delta) (cell []byte, err error) {
 		return bytes.Clone(deltas[0].Cell), nil
 	}
 	if f.gains == nil {
-		f.gains, err = f.g.Job.Maker().NewGains(f.open)
+		f.gains, err = rows.NewMaker(f.g.Spec).NewGains(f.open)
 		if err != nil {
 			return nil, err
 		}

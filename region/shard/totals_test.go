@@ -39,9 +39,9 @@ func (w *workedShard) totalRows(snap *Snapshot, keys ...int64) (list []string) {
 		encoded = append(encoded, crdt.Int(k).AppendKey(nil))
 	}
 	if keys == nil {
-		w.must(snap.Rows(g, rows.Everything(), each))
+		w.must(snap.Rows(g.First(), rows.Everything(), each))
 	} else {
-		w.must(snap.RowsOfKeys(g, encoded, rows.Everything(), each))
+		w.must(snap.RowsOfKeys(g.First(), encoded, rows.Everything(), each))
 	}
 	return list
 }

@@ -57,7 +57,7 @@ func replicate(b *testing.B, file string, records []log.Record) {
 			b.Fatal(err)
 		}
 	}
-	j, err := job.Parse("j", []byte(file))
+	j, err := job.LoadJob("j", []byte(file))
 	must(err)
 	var replicas []*Machine
 	for range 3 {
@@ -78,9 +78,9 @@ func replicate(b *testing.B, file string, records []log.Record) {
 		}
 	}
 	id, source := crdt.GenerationID{1}, topicSource("a", 0)
-	first, feed := crdt.FirstPoint(source, 0), processor.NewFeed(j.Stage(), id, "a", 1)
+	first, feed := crdt.FirstPoint(source, 0), processor.NewFeed(j.Last(), id, "a", 1)
 	apply(&Raise{Format: format.Repair})
-	apply(&AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: j.Builtins()})
+	apply(&AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	apply(&AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})
 	_, err = feed.Add(source, decode.Layout{}, []crdt.Point{first})
 	must(err)
@@ -95,7 +95,7 @@ func replicate(b *testing.B, file string, records []log.Record) {
 	snap, err := replicas[0].Snapshot()
 	must(err)
 	seen := 0
-	must(snap.Rows(snap.Generation(id), job.Everything(), func(r *job.Row) error { seen += int(r.Revision); return nil }))
+	must(snap.Rows(snap.Generation(id).First(), job.Everything(), func(r *job.Row) error { seen += int(r.Revision); return nil }))
 	if must(snap.Close()); seen != len(records) {
 		b.Fatalf("the rows have %d of %d records", seen, len(records))
 	}

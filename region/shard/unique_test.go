@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -36,14 +37,14 @@ func newWorkedShard(t *testing.T, file string) *workedShard {
 	cfg.Shards = 2
 	w := &workedShard{t: t, m: openMachine(t, cfg, vfs.NewMem()), id: registry.GenerationOf(1, 1), feeds: map[crdt.RegionID]*processor.Feed{}}
 	t.Cleanup(func() { closeMachine(t, w.m) })
-	j, err := job.Parse("test", []byte(file))
+	j, err := job.LoadJob("test", []byte(file))
 	w.must(err)
 	w.apply(&Raise{Format: format.Repair})
-	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: j.Builtins()})
+	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	for _, region := range cfg.Regions {
-		w.feeds[region] = processor.NewFeed(j.Plan().First(), w.id, region, cfg.Shards)
+		w.feeds[region] = processor.NewFeed(j.First(), w.id, region, cfg.Shards)
 		add := &AddSources{Generation: w.id, Origin: region}
-		for input := range j.Inputs {
+		for input := range j.Sources() {
 			s := topicSource(region, input)
 			first := crdt.FirstPoint(s, 0)
 			_, err := w.feeds[region].Add(s, decode.Layout{}, []crdt.Point{first, first})
@@ -93,18 +94,18 @@ func (w *workedShard) shows(keys []string) (lines []string, dirty []outbox.Dirty
 	defer func() { w.must(snap.Close()) }()
 	g := snap.Generation(w.id)
 	add := func(r *job.Row) error {
-		lines = append(lines, string(g.Job.AppendRow(nil, r, true)))
+		lines = append(lines, string(rows.NewJSON(g.Plan.First()).AppendRow(nil, r, true)))
 		return nil
 	}
 	for _, span := range []job.Span{job.Everything(), {From: 30, To: 150}} {
-		w.must(snap.Rows(g, span, add))
+		w.must(snap.Rows(g.First(), span, add))
 		for _, k := range keys {
 			v, _ := crdt.ParseDecimal(k)
 			lines = append(lines, "of "+k)
-			w.must(snap.RowsOf(g, v.AppendKey(nil), span, add))
+			w.must(snap.RowsOf(g.First(), v.AppendKey(nil), span, add))
 		}
 	}
-	floor, err := snap.Floor(g)
+	floor, err := snap.Floor(g.First())
 	w.must(err)
 	for outlet := range g.Outboxes() {
 		dirty, err = snap.DirtyRows(g.For(outlet), 1000)
@@ -149,7 +150,7 @@ func TestAShardWithRepeatsShowsWhatOneWithEmptyRecordsDoes(t *testing.T) {
 				}
 				if marked += len(dirty); id == 199 {
 					g := plain.m.State().Generation(plain.id)
-					to := map[bool]int64{false: 120, true: outbox.GlobalEnd}[g.Job.Trigger.Set()]
+					to := map[bool]int64{false: 120, true: outbox.GlobalEnd}[g.Plan.First().Trigger.Set()]
 					unique.apply(&outbox.Plan{Generation: g.ID, N: 1, To: to})
 					plain.apply(&outbox.Plan{Generation: g.ID, N: 1, To: to})
 				}
@@ -181,11 +182,11 @@ func TestASelectsDirtyRowNamesOneRowAndItsKeyReadsAll(t *testing.T) {
 	defer func() { w.must(snap.Close()) }()
 	g := snap.Generation(w.id)
 	values := func(key []byte) (all []int64) {
-		w.must(snap.RowsOf(g, key, job.Everything(), func(r *job.Row) error { all = append(all, r.Values[0].Int()); return nil }))
+		w.must(snap.RowsOf(g.First(), key, job.Everything(), func(r *job.Row) error { all = append(all, r.Values[0].Int()); return nil }))
 		return all
 	}
 	for _, d := range dirty {
-		if one, all := values(d.Key), values(g.Job.Stage().Keys().ShardKey(d.Key)); !slices.Equal(one, []int64{15}) || !slices.Equal(all, []int64{10, 15, 20, 3000}) {
+		if one, all := values(d.Key), values(g.Plan.First().Keys().ShardKey(d.Key)); !slices.Equal(one, []int64{15}) || !slices.Equal(all, []int64{10, 15, 20, 3000}) {
 			t.Errorf("a dirty row reads %v, and its key %v", one, all)
 		}
 	}

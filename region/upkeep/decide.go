@@ -190,7 +190,7 @@ func (d *Decider) reach(s *Observation) shard.Command {
 		var without []crdt.RegionID
 		for i := range s.Peers {
 			p := &s.Peers[i]
-			partial := g.Job.Emit.Partial && s.Now.Sub(p.Heard) >= time.Duration(g.Job.Emit.PartialAfter)*time.Millisecond
+			partial := g.Plan.Emit.Partial && s.Now.Sub(p.Heard) >= time.Duration(g.Plan.Emit.PartialAfter)*time.Millisecond
 			if slices.Contains(c.Unreachable, p.Region) && partial && s.State.Format < format.Repair {
 				without = append(without, p.Region)
 			}
@@ -301,7 +301,7 @@ func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 // sender reports whether the region that sends a generation's rows is known, and its floor with it. While a shard changes
 // hands the old owner allows any horizon again, and the new one has not yet reported what remains to be sent.
 func (s *Observation) sender(g *shard.Generation) bool {
-	return !g.Sends() || g.Job.Emit.EveryRegion || s.State.Emits(g) || slices.ContainsFunc(s.Peers, func(p peer.View) bool {
+	return !g.Sends() || g.Plan.Emit.EveryRegion || s.State.Emits(g) || slices.ContainsFunc(s.Peers, func(p peer.View) bool {
 		told := p.Told[g.ID]
 		return told != nil && told.Sent > crdt.MinTime
 	})

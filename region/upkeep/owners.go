@@ -13,7 +13,7 @@ func (d *Decider) followOwners(s *Observation) (list []shard.Command) {
 		return nil
 	}
 	for _, g := range s.State.Generations() {
-		if !outbox.Sweeps(g.Job.Last()) || s.State.Emits(g) {
+		if !outbox.Sweeps(g.Plan.Last()) || s.State.Emits(g) {
 			continue
 		}
 		sent := min(s.ownerSent(g), g.Result().Watermark)

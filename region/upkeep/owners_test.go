@@ -19,11 +19,11 @@ stages: {a: {window: {tumbling: 1s}, sources: [{topic: events, format: json, tim
 func TestALastStageThatAnotherRegionSendsKeepsWhatItsPresentOwnerHasNotSent(t *testing.T) {
 	b := newBench(t)
 	j := peertest.NewJob(t, 2, []byte(stagedFile))
-	parsed, err := job.Parse("staged", j.Add.File)
+	parsed, err := job.LoadJob("staged", j.Add.File)
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.Add.Pinned = parsed.Builtins()
+	j.Add.Pinned = job.BuiltinsOf(parsed)
 	epoch := election.EpochOf(3, 2)
 	b.apply(&shard.Raise{Format: format.Stages}, j.Add, &ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: epoch}},
 		&shard.Feed{Generation: j.ID, Stage: 1, Cursor: shard.FeedCursor{Index: 1, To: 9000}, Watermark: 9000, Settled: crdt.MinTime, Horizon: crdt.MinTime})

@@ -40,7 +40,7 @@ func (t *trimmer) round(ctx context.Context) (err error) {
 	last := t.walks
 	t.walks = map[originOf]walk{}
 	for _, g := range t.replica.State().Generations() {
-		if !g.Job.Needs().Versions {
+		if !g.Plan.Needs().Versions {
 			continue
 		}
 		for _, origin := range g.Origins() {
@@ -58,7 +58,7 @@ func (t *trimmer) round(ctx context.Context) (err error) {
 
 func countedVersions(g *shard.Generation, origin crdt.RegionID) (n uint64) {
 	for st := range g.Sources(origin) {
-		if g.Job.Inputs[st.Source.Input].Table {
+		if g.Plan.Sources()[st.Source.Input].Table {
 			n += st.Point.Counts[crdt.Counted]
 		}
 	}

@@ -27,11 +27,11 @@ func TestVersionsAreTrimmedOnceNoLookupCanReadThem(t *testing.T) {
 	}}, "a")
 	j, a := peertest.NewJob(t, 1, []byte(lookupFile)), w.Region("a")
 	source := crdt.Source{Input: 1, Region: "a", Topic: "events"}
-	parsed, err := job.Parse("count", j.Add.File)
+	parsed, err := job.LoadJob("count", j.Add.File)
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.Add.Pinned = parsed.Builtins()
+	j.Add.Pinned = job.BuiltinsOf(parsed)
 	a.Must(&shard.Raise{Format: format.Repair}, j.Add,
 		&shard.AddSources{Generation: j.ID, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 
@@ -74,7 +74,7 @@ func versionsOf(t *testing.T, r *peertest.Region, id crdt.GenerationID) (list []
 		t.Fatal(err)
 	}
 	defer snap.Close()
-	if err := snap.Slots(snap.Generation(id), r.Name, rows.VersionsTime, rows.VersionsTime, func(slot crdt.Slot, _ []byte) bool {
+	if err := snap.Slots(snap.Generation(id).First(), r.Name, rows.VersionsTime, rows.VersionsTime, func(slot crdt.Slot, _ []byte) bool {
 		key, time, _ := rows.CutVersionKey(slot.Key)
 		v, _, _ := crdt.CutKey(key)
 		list = append(list, fmt.Sprintf("%d@%d", v.Int(), time))

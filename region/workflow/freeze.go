@@ -223,7 +223,7 @@ func (w *Runner) leastOffsetIn(ctx context.Context, log crdt.Source) (least int6
 			return 0, err
 		}
 		for _, s := range stands {
-			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Job.Needs().Shards && !w.registry().Generation(g.ID).StoppedForGood() {
+			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Plan.Needs().Shards && !w.registry().Generation(g.ID).StoppedForGood() {
 				least = min(least, s.Point.Offset)
 			}
 		}
@@ -235,7 +235,7 @@ func (w *Runner) leastOffsetIn(ctx context.Context, log crdt.Source) (least int6
 func (w *Runner) pausedReader(log crdt.Source) (*shard.Generation, bool) {
 	return lists.Find(w.Router.State(0).Generations(), func(g *shard.Generation) bool {
 		part := w.registry().Generation(g.ID)
-		return part.Rate == 0 && !part.StoppedForGood() && slices.ContainsFunc(g.Job.Inputs, func(in job.Input) bool { return in.Topic == log.Topic })
+		return part.Rate == 0 && !part.StoppedForGood() && slices.ContainsFunc(g.Plan.Sources(), func(in job.Input) bool { return in.Topic == log.Topic })
 	})
 }
 

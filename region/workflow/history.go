@@ -31,7 +31,7 @@ func (w *Runner) allowFor(ctx context.Context, h *registry.Hold, in *watershedv1
 		h.Drop = append(h.Drop, crdt.RegionID(name))
 	}
 	st := w.Router.State(0)
-	if g := st.Generation(h.To); len(h.Drop) == 0 && g != nil && !g.Job.Needs().Pairs {
+	if g := st.Generation(h.To); len(h.Drop) == 0 && g != nil && !g.Plan.Needs().Pairs {
 		return nil
 	}
 	h.Seams = st.Format >= format.Repair && w.CommonFormat(ctx) >= format.Repair
@@ -71,7 +71,7 @@ func (w *Runner) foresee(ctx context.Context, h registry.Hold, v switching.View,
 // waits a moment for those that are on their way.
 func (w *Runner) CheckSent(ctx context.Context, l registry.Lineage, g registry.Generation) error {
 	replay, _ := l.Replay()
-	if known := w.Router.State(0).Generation(g.ID); g.ID == replay.ID || (known != nil && len(known.Job.Emit.Sinks) == 0) {
+	if known := w.Router.State(0).Generation(g.ID); g.ID == replay.ID || (known != nil && len(known.Plan.Emit.Sinks) == 0) {
 		return nil
 	}
 	began, err := w.survey(ctx, l, nil)
@@ -97,7 +97,7 @@ func (w *Runner) unreplayable(region string) (jobs []string) {
 	for _, g := range st.Generations() {
 		for at := range g.Sources(crdt.RegionID(region)) {
 			if g.Keeps(at) {
-				jobs = append(jobs, g.Job.Name)
+				jobs = append(jobs, g.Plan.Name)
 				break
 			}
 		}

@@ -142,8 +142,8 @@ func (w *Runner) describeSeal(seal *registry.Seal) *watershedv1.SealedSource {
 		out.Silent = append(out.Silent, string(region))
 	}
 	for _, end := range seal.Ends {
-		if g := w.Router.State(0).Generation(end.Generation); g != nil && !g.Job.Needs().Shards {
-			out.Pipes = append(out.Pipes, &watershedv1.SealedPipe{Pipe: g.Job.Name, Offset: end.Point.Offset})
+		if g := w.Router.State(0).Generation(end.Generation); g != nil && !g.Plan.Needs().Shards {
+			out.Pipes = append(out.Pipes, &watershedv1.SealedPipe{Pipe: g.Plan.Name, Offset: end.Point.Offset})
 		}
 	}
 	return out

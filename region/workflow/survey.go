@@ -102,7 +102,7 @@ func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
 		if e.Generation != g.ID {
 			return v, status.Errorf(codes.Aborted, "%s was deleted meanwhile", g.Label())
 		}
-		j, err := job.ParsePinned(e.Name, e.File, e.Pinned)
+		j, err := job.Load(e.Name, e.File, e.Pinned)
 		if err != nil {
 			return v, err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -41,23 +42,23 @@ func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
 			t.Fatalf("%T: %v, %v", c, result, err)
 		}
 	}
-	application := func(name string, parse func(string, []byte) (*job.Job, error), file string) registry.JobApply {
+	application := func(name string, parse func(string, []byte) (*plan.Plan, error), file string) registry.JobApply {
 		t.Helper()
 		j, err := parse(name, []byte(file))
 		if err != nil {
 			t.Fatal(err)
 		}
-		return registry.JobApply{Name: name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
+		return registry.JobApply{Name: name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	}
 	if err := w.raise(t.Context(), format.Lineages); err != nil {
 		t.Fatal(err)
 	}
 	const file = "name: j\nsources: [{topic: in, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}]\nwindow: {tumbling: 1s}\n"
-	enter(new(application("j", job.Parse, file)))
-	enter(new(application("p", job.ParsePipe, "name: p\nfrom: {topic: in, format: json}\nprocess: {call: p.f, version: 1, takes: {k: text}, gives: {n: int}}\nto: {topic: out}\n")))
+	enter(new(application("j", job.LoadJob, file)))
+	enter(new(application("p", job.LoadPipe, "name: p\nfrom: {topic: in, format: json}\nprocess: {call: p.f, version: 1, takes: {k: text}, gives: {n: int}}\nto: {topic: out}\n")))
 	l, _ := w.registry().Lineage("j")
 	l.Generations = append(l.Generations, registry.Generation{Number: 2, Name: "j-v2", Rate: registry.Unlimited, Start: crdt.MinTime})
-	enter(&registry.JobBegin{JobApplyTagged: registry.JobApplyTagged{JobApply: application("j-v2", job.Parse, file)}, Lineage: l})
+	enter(&registry.JobBegin{JobApplyTagged: registry.JobApplyTagged{JobApply: application("j-v2", job.LoadJob, file)}, Lineage: l})
 	w.play = func(string, proto.Message) (proto.Message, error) {
 		return nil, status.Error(codes.Unimplemented, "unknown method")
 	}

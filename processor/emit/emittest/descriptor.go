@@ -12,10 +12,10 @@ import (
 // descriptor checks what the core believes of a sink against the sink's job and its driver. That a kind is Transactional is shown
 // by rowsAndCursor.
 func descriptor(c *contract) {
-	sink, j := c.spec.Sinks[0], c.spec.Job
+	sink, stage := c.spec.Sinks[0], c.spec.Stage
 	traits, outlet := sinks.TraitsOf(sink), job.OutletOf(sink)
-	if sink.Target() == "" || !slices.Equal(j.Emit.Outlets(), []string{outlet}) {
-		c.Errorf("the sink has the target %q, and the job the outlets %q", sink.Target(), j.Emit.Outlets())
+	if sink.Target() == "" || !slices.Equal(stage.Plan.Emit.Outlets(), []string{outlet}) {
+		c.Errorf("the sink has the target %q, and the job the outlets %q", sink.Target(), stage.Plan.Emit.Outlets())
 	}
 	if job.Exposes(outlet) == c.kind.Transactional {
 		c.Errorf("outlet %q exposes rows: %t, and its kind is transactional: %t", outlet, job.Exposes(outlet), c.kind.Transactional)

@@ -72,7 +72,7 @@ type Row struct {
 	Sweep int64
 }
 
-// FromJSON reads a row that job.Job.AppendSent has written.
+// FromJSON reads a row that rows.JSON.AppendSent has written.
 func FromJSON(t testing.TB, value []byte, epoch uint64) Row {
 	t.Helper()
 	var r struct {
@@ -108,7 +108,7 @@ func run(t *testing.T, kind string, s Sink, tests []test) {
 			if got := j.Emit.Sinks[0].Kind(); got != kind {
 				t.Fatalf("the target is of the kind %s, want %s", got, kind)
 			}
-			c.spec = emit.Spec{Deployment: "test", Region: "a", Job: j, Generation: crdt.GenerationID{5: 1, 7: 1, 15: 7}, Tag: "-0a1b", Shard: 3, Shards: 8,
+			c.spec = emit.Spec{Deployment: "test", Region: "a", Stage: j.Stage(), Generation: crdt.GenerationID{5: 1, 7: 1, 15: 7}, Tag: "-0a1b", Shard: 3, Shards: 8,
 				Epoch: epoch, Sinks: j.Emit.Sinks}
 			test.run(c)
 		})

@@ -5,22 +5,22 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/emit"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Successor returns the spec of a later generation with another job, which shares the sink of an earlier one.
-func Successor(earlier emit.Spec, j *job.Job) emit.Spec {
+func Successor(earlier emit.Spec, stage *plan.Stage) emit.Spec {
 	next := earlier
 	next.Began, next.BeganTag = earlier.Named()
 	next.Generation[15]++
-	next.Tag, next.Job, next.Sinks = "-2c3d", j, j.Emit.Sinks
-	next.Sharers = func() []*job.Job { return []*job.Job{earlier.Job} }
+	next.Tag, next.Stage, next.Sinks = "-2c3d", stage, stage.Plan.Emit.Sinks
+	next.Sharers = func() []*plan.Stage { return []*plan.Stage{earlier.Stage} }
 	return next
 }
 
 // sideBySide has transactions of two generations open at once, as around a switch.
 func sideBySide(c *contract) {
-	next := Successor(c.spec, c.spec.Job)
+	next := Successor(c.spec, c.spec.Stage)
 	if f, ok := c.Opener().(emit.Fitter); ok {
 		c.must(f.Fit(c.Context(), next))
 	}
@@ -45,7 +45,7 @@ func correction(c *contract) {
 	before := c.open(c.spec)
 	c.must(c.send(before, "old 1", all...))
 	corrected := []Row{version(0, "both", once+2), version(0, "new", once+1), retraction(0, "old", once)}
-	after := c.open(Successor(c.spec, c.spec.Job))
+	after := c.open(Successor(c.spec, c.spec.Stage))
 	c.must(c.send(after, "new 1", corrected...))
 	if c.Ranks {
 		c.must(c.send(before, "old 2", all[0]))

@@ -102,7 +102,7 @@ func readsRanks(c *contract) {
 	rows[2].Complete = false
 	Compare(c, c.Opener(), c.spec, Verdicts{Missing: 3}, typed(rows)...)
 
-	stranger, neighbour := c.spec, Successor(c.spec, c.spec.Job)
+	stranger, neighbour := c.spec, Successor(c.spec, c.spec.Stage)
 	stranger.Generation[14]++
 	neighbour.Shard++
 	c.must(c.send(c.open(stranger), "1", version(11, "foreign", 1)))
@@ -132,7 +132,7 @@ func (c *contract) specOf(body string) emit.Spec {
 	j, err := job.Parse("contract.yaml", fmt.Appendf(nil, "name: contract\n%s\nemit: {sinks: [%s]}", body, c.Target.Sink))
 	c.must(err)
 	spec := c.spec
-	spec.Job, spec.Sinks = j, j.Emit.Sinks
+	spec.Stage, spec.Sinks = j.Stage(), j.Emit.Sinks
 	return spec
 }
 
@@ -178,7 +178,7 @@ func readsSelects(c *contract) {
 sources: [{stage: counts, key: [k]}]
 select: {m: m}`)
 	row := withKey(Typed(1, 5, crdt.Null(), crdt.Int(2)), crdt.Text("7"), crdt.Text("0aZ~"))
-	sweep := emit.NewSweep(spec.Job, start, row.End, 5)
+	sweep := emit.NewSweep(spec.Stage, start, row.End, 5)
 	c.must(Send(c, c.Opener(), spec, "1", row))
 	c.must(Send(c, c.Opener(), spec, "2", sweep))
 	Compare(c, c.Opener(), spec, Verdicts{Equal: 1}, row)

@@ -20,7 +20,7 @@ func Spec(t testing.TB, members, sink string) emit.Spec {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return emit.Spec{Deployment: "test", Region: "a", Job: j, Generation: crdt.GenerationID{15: 7}, Tag: "-0a1b", Epoch: epoch, Sinks: j.Emit.Sinks}
+	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Stage(), Generation: crdt.GenerationID{15: 7}, Tag: "-0a1b", Epoch: epoch, Sinks: j.Emit.Sinks}
 }
 
 // Typed returns a complete row of the nth minute after 2024-01-01T23:50:00Z, with a key of one member.
@@ -55,7 +55,7 @@ func Send(t testing.TB, opener emit.Opener, spec emit.Spec, cursor string, rows 
 func Rejected(t testing.TB, r *emit.Rejects, spec emit.Spec) int {
 	t.Helper()
 	var m dto.Metric
-	if err := r.WithLabelValues(spec.Job.Name, spec.Sinks[0].Kind()).Write(&m); err != nil {
+	if err := r.WithLabelValues(spec.Stage.Plan.Name, spec.Sinks[0].Kind()).Write(&m); err != nil {
 		t.Fatal(err)
 	}
 	return int(m.GetCounter().GetValue())

@@ -31,7 +31,7 @@ func Staged(t testing.TB, more, emitted string) emit.Spec {
 		t.Fatal(err)
 	}
 	spec := Spec(t, "key: [k], aggregates: {n: count()}", "{kafka: {topic: out}}")
-	spec.Job, spec.Sinks, spec.Shard, spec.Shards = j, j.Emit.Sinks, 3, 8
+	spec.Stage, spec.Sinks, spec.Shard, spec.Shards = j.Stage(), j.Emit.Sinks, 3, 8
 	return spec
 }
 
@@ -51,7 +51,7 @@ func sweeps(c *contract) {
 	c.must(c.send(c.open(neighbour), "1", kept[2]))
 	c.must(c.write(o, kept[3]))
 	sweep := Row{End: swept[1].End, Sweep: kept[0].End, Epoch: epoch, Revision: 7, Retracted: true, Shard: "3/8"}
-	c.must(o.Write(c.Context(), []job.Row{emit.NewSweep(spec.Job, sweep.Sweep, sweep.End, sweep.Revision)}))
+	c.must(o.Write(c.Context(), []job.Row{emit.NewSweep(spec.Stage, sweep.Sweep, sweep.End, sweep.Revision)}))
 	c.must(o.Commit(c.Context(), "2"))
 	if !c.Current {
 		kept = slices.Concat(kept, swept, []Row{sweep})

@@ -52,9 +52,9 @@ type layout struct {
 
 func newLayout(spec emit.Spec, sink job.FilesSink) *layout {
 	l := &layout{spec: spec, schema: schema{Version: headVersion, Format: "jsonl", Stages: spec.Staged()}}
-	keys := spec.Job.KeyColumns()
-	l.Keys, l.Sessions = len(keys), spec.Job.Window.Kind == keyspace.Session
-	l.gives = slices.Concat(keys, spec.Job.ValueColumns())
+	keys := spec.Stage.KeyColumns()
+	l.Keys, l.Sessions = len(keys), spec.Stage.Window.Kind == keyspace.Session
+	l.gives = slices.Concat(keys, spec.Stage.ValueColumns())
 	for i, c := range l.gives {
 		l.Columns = append(l.Columns, column{Name: c.Name})
 		if sink.Parquet {

@@ -97,7 +97,7 @@ func (o *Opener) Place(sink job.Sink) string {
 func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
 	sink := spec.Sinks[0].(job.FilesSink)
 	for _, other := range spec.Others() {
-		theirs := newLayout(emit.Spec{Job: other}, other.Emit.SinksOf(job.OutletOf(sink))[0].(job.FilesSink))
+		theirs := newLayout(emit.Spec{Stage: other}, other.Plan.Emit.SinksOf(job.OutletOf(sink))[0].(job.FilesSink))
 		if err := newLayout(spec, sink).fits(theirs.schema, "the path has"); err != nil {
 			return err
 		}

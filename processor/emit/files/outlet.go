@@ -98,7 +98,7 @@ func (o *outlet) staging() string {
 
 // checkEpoch refuses an epoch below the head's, and otherwise raises the head's to it.
 func (o *outlet) checkEpoch(h *head) error {
-	if o.spec.Epoch == 0 || o.spec.Job.Emit.EveryRegion {
+	if o.spec.Epoch == 0 || o.spec.Stage.Plan.Emit.EveryRegion {
 		return nil
 	}
 	if h.Epoch > o.spec.Epoch {
@@ -167,7 +167,7 @@ func (o *outlet) OtherCursors(context.Context) (cursors []string, _ error) {
 const noHour = -1
 
 func (o *outlet) hourOf(row *job.Row) int64 {
-	if row.Global() || emit.IsSweep(row) && o.spec.Job.Window.Kind == keyspace.Global {
+	if row.Global() || emit.IsSweep(row) && o.spec.Stage.Window.Kind == keyspace.Global {
 		return noHour
 	}
 	start, _ := row.Bounds()
@@ -276,7 +276,7 @@ func (o *outlet) manifest(last []upload) ([]byte, error) {
 			return nil, err
 		}
 	}
-	body, err := json.Marshal(manifest{headVersion, o.spec.Job.Name, o.spec.GenerationName(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
+	body, err := json.Marshal(manifest{headVersion, o.spec.Stage.Plan.Name, o.spec.GenerationName(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
 	return append(body, '\n'), err
 }
 

@@ -19,7 +19,7 @@ func ridesSpec(t testing.TB) emit.Spec {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return emit.Spec{Deployment: "bench", Region: "a", Job: j, Epoch: 1, Sinks: j.Emit.Sinks}
+	return emit.Spec{Deployment: "bench", Region: "a", Stage: j.Stage(), Epoch: 1, Sinks: j.Emit.Sinks}
 }
 
 // ridesOf returns n rows of a minute.

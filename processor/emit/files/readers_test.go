@@ -92,7 +92,7 @@ func TestTheManualsExamplesReadTheFiles(t *testing.T) {
 		return emittest.Typed(0, revision, crdt.Text(key), crdt.Int(1), crdt.Text(key))
 	}
 	l.must(emittest.Send(t, l.opener(), staged, "1", row("stale", 6), row("new", 7)))
-	l.must(emittest.Send(t, l.opener(), staged, "2", emit.NewSweep(staged.Job, 0, row("", 0).End, 7)))
+	l.must(emittest.Send(t, l.opener(), staged, "2", emit.NewSweep(staged.Stage, 0, row("", 0).End, 7)))
 	swept := strings.ReplaceAll(string(regexp.MustCompile("(?s)```sql\n(WITH.*?)```").FindSubmatch(page)[1]), `"row"`, "k")
 	python(t, dir, "import duckdb\nprint(duckdb.sql('''"+swept+"''').select('k').fetchall())", "[('new',)]")
 }

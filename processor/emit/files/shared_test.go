@@ -13,7 +13,7 @@ func TestGenerationsWithOtherColumnsShareJSONLinesAndNoParquet(t *testing.T) {
 	for format, fits := range map[string]bool{"jsonl": true, "parquet": false} {
 		l, to := at(t, t.TempDir()), sink(", format: "+format)
 		first := emittest.Spec(t, counts, to)
-		second := emittest.Successor(first, emittest.Spec(t, "key: [k], aggregates: {n: count(), added: count()}", to).Job)
+		second := emittest.Successor(first, emittest.Spec(t, "key: [k], aggregates: {n: count(), added: count()}", to).Stage)
 		l.must(emittest.Send(t, l.opener(), first, "1", count(0, 1)))
 		for _, err := range []error{
 			l.opener().(emit.Fitter).Fit(t.Context(), second),

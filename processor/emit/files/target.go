@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // maxFile bounds a file that is read back. No outlet writes one that comes near it.
@@ -78,8 +79,8 @@ func (t *target) firstPartition(after int64) string {
 		return ""
 	}
 	start := after
-	for _, j := range append([]*job.Job{t.spec.Job}, t.spec.Others()...) {
-		w := j.Window
+	for _, stage := range append([]*plan.Stage{t.spec.Stage}, t.spec.Others()...) {
+		w := stage.Window
 		if w.Kind == keyspace.Session || w.Kind == keyspace.Global {
 			return ""
 		}
@@ -149,5 +150,5 @@ func (t *target) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, err
 	if t.Format == "parquet" {
 		return t.expectParquet(rows), nil
 	}
-	return stored.ExpectJSON(t.spec.Job, rows), nil
+	return stored.ExpectJSON(t.spec.Stage, rows), nil
 }

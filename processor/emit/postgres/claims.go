@@ -126,7 +126,7 @@ func (o *outlet) prepareClaims(ctx context.Context, rows []*job.Row) error {
 	_, err := o.tx.Exec(ctx, fmt.Sprintf(`DELETE FROM %s WHERE ctid = ANY (ARRAY (SELECT ctid FROM %[1]s
 		WHERE claimed_at < now() - $1::interval - interval '1 day' AND window_end + $1::interval < $2::%s
 		ORDER BY claimed_at LIMIT $3 FOR UPDATE SKIP LOCKED))`, o.table.siblingName(o.claims.name), o.table.columns[1].Type),
-		fmt.Sprint(min(o.spec.Job.Retention, maxClaimed.Milliseconds()), " ms"), end.Format(time.RFC3339Nano), 2*len(rows))
+		fmt.Sprint(min(o.spec.Stage.Plan.Retention, maxClaimed.Milliseconds()), " ms"), end.Format(time.RFC3339Nano), 2*len(rows))
 	return err
 }
 
@@ -145,7 +145,7 @@ func (o *outlet) queueClaims(b *pgx.Batch, rows []*job.Row) {
 		if !seen[id] && o.table.ambiguous(row) && !retractsAnothers(row) {
 			seen[id] = true
 			a.addIdentity(o.table, row)
-			a.add(text(string(o.spec.Job.AppendKey(nil, row.KeyValues))))
+			a.add(text(string(o.spec.AppendKey(nil, row.KeyValues))))
 		}
 	}
 	sender := emit.Spec{Generation: o.spec.Generation, Tag: o.spec.Tag}

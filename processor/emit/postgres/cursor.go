@@ -19,7 +19,7 @@ const cursorsColumns = `outlet text, sink text, region text, epoch bigint NOT NU
 	written_at timestamptz, PRIMARY KEY (outlet, sink, region)`
 
 // shared reports whether the outlet heeds the epochs of other regions.
-func (o *outlet) shared() bool { return o.spec.Epoch != 0 && !o.spec.Job.Emit.EveryRegion }
+func (o *outlet) shared() bool { return o.spec.Epoch != 0 && !o.spec.Stage.Plan.Emit.EveryRegion }
 
 // key returns the arguments $1 to $3 of the statements here, and more.
 func (o *outlet) key(more ...any) []any {

@@ -71,10 +71,11 @@ func equalKeysElsewhere(d *database) {
 	d.create("k text, n bigint")
 	spec := emittest.Spec(d, counts, out)
 	var err error
-	spec.Job, err = job.Parse("sessions.yaml", []byte(strings.Replace(string(spec.Job.File), "tumbling", "session", 1)))
+	sessions, err := job.LoadJob("sessions.yaml", []byte(strings.Replace(string(spec.Stage.Plan.File), "tumbling", "session", 1)))
 	d.must(err)
 	longer := keyed(text, 3)
 	longer.End += 60_000
+	spec.Stage = sessions.Last()
 	d.must(d.send(spec, keyed(number, 1), emittest.Typed(5, 2, number, crdt.Int(2)), longer))
 	d.want(outcome, "1 2|23505")
 }

@@ -161,7 +161,7 @@ func (o *outlet) reject(ctx context.Context, row *job.Row, refusal *pgconn.PgErr
 	defer cancel()
 	o.rejected, o.reason = o.rejected+1, fmt.Sprintf("%.*s (SQLSTATE %s)", maxReason, refusal.Message, refusal.Code)
 	_, err := o.tx.Exec(ctx, `INSERT INTO `+o.table.siblingName(rejectedTable)+` (job, sink, reason, content) VALUES ($1, $2, $3, $4)`,
-		o.spec.Job.Name, o.sink.Target(), o.reason, string(o.spec.AppendRanked(nil, row)))
+		o.spec.Stage.Plan.Name, o.sink.Target(), o.reason, string(o.spec.AppendRanked(nil, row)))
 	if err != nil {
 		return err
 	}

@@ -314,10 +314,11 @@ func appliedAgain(d *database) {
 func sessions(d *database) {
 	spec := emittest.Spec(d, counts, out)
 	var err error
-	spec.Job, err = job.Parse("sessions.yaml", []byte(strings.Replace(string(spec.Job.File), "tumbling", "session", 1)))
+	sessions, err := job.LoadJob("sessions.yaml", []byte(strings.Replace(string(spec.Stage.Plan.File), "tumbling", "session", 1)))
 	d.must(err)
 	session := func(k string, from, to int, revision uint64, retracted bool) job.Row {
 		row := emittest.Typed(from, revision, crdt.Text(k), crdt.Int(int64(revision)))
+		spec.Stage = sessions.Last()
 		row.End, row.Hidden = row.Start+int64(to-from)*60_000, retracted
 		return row
 	}

@@ -113,7 +113,7 @@ func (t *target) page(ctx context.Context, tx pgx.Tx, see func(*emit.Held) error
 		if values != nil {
 			h.Sum = stored.Sum(values)
 		}
-		if holder != nil && stored.ReadKey(&h, holder, t.spec.Job.KeyNames) {
+		if holder != nil && stored.ReadKey(&h, holder, t.spec.Stage.Key) {
 			return see(&h)
 		}
 		for i, cell := range key {

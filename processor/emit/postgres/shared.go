@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // The generations of a job that share a table have one key, and may have different values. The table has the columns of all of them.
@@ -30,7 +31,7 @@ func (o *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 }
 
 // fit fails with emit.ErrShape unless the table, once it is extended, takes the job's rows in place of those of others.
-func (t *table) fit(ctx context.Context, tx pgx.Tx, others []*job.Job) error {
+func (t *table) fit(ctx context.Context, tx pgx.Tx, others []*plan.Stage) error {
 	if err := t.locate(ctx, tx); err != nil {
 		return err
 	}
@@ -56,7 +57,7 @@ func (c column) sameName(other column) bool { return c.name == other.name }
 
 // unfitForSharing says what is wrong with a column that would do for the job alone, or returns "". The table would reject a row, and keep
 // the one that it corrects.
-func (t *table) unfitForSharing(f databaseColumn, others []*job.Job) string {
+func (t *table) unfitForSharing(f databaseColumn, others []*plan.Stage) string {
 	at := slices.IndexFunc(t.columns, func(c column) bool { return c.name == f.Name })
 	if at < 0 {
 		return ""
@@ -131,7 +132,7 @@ func (t *table) extend(ctx context.Context, tx pgx.Tx) error {
 
 // othersColumns returns the table's columns for values that only the job's other generations have. A row that replaces one of theirs
 // resets them. Columns that a user has added stay as they are.
-func (t *table) othersColumns(ctx context.Context, tx pgx.Tx, others []*job.Job) (names []string, err error) {
+func (t *table) othersColumns(ctx context.Context, tx pgx.Tx, others []*plan.Stage) (names []string, err error) {
 	var theirs []string
 	for _, other := range others {
 		for _, c := range other.ValueColumns() {

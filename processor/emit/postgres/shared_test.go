@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func TestGenerationsWithOtherColumnsShareATable(t *testing.T) {
@@ -21,7 +22,7 @@ func TestGenerationsWithOtherColumnsShareATable(t *testing.T) {
 }
 
 func (d *database) successor(of emit.Spec, members, sink string) emit.Spec {
-	return emittest.Successor(of, emittest.Spec(d, members, sink).Job)
+	return emittest.Successor(of, emittest.Spec(d, members, sink).Stage)
 }
 
 func (d *database) fit(spec emit.Spec) error { return d.opener().(emit.Fitter).Fit(d.Context(), spec) }
@@ -42,9 +43,9 @@ func gone(k string, revision uint64) job.Row {
 
 func otherColumns(d *database) {
 	const all = "SELECT k, n, dropped, added, remark FROM out ORDER BY k"
-	var sharers []*job.Job
+	var sharers []*plan.Stage
 	first := emittest.Spec(d, "key: [k], aggregates: {n: count(), dropped: count()}", out)
-	first.Sharers = func() []*job.Job { return sharers }
+	first.Sharers = func() []*plan.Stage { return sharers }
 	old, err := d.opener().Open(d.Context(), first) // before there is another generation
 	d.must(err)
 	defer old.Close()
@@ -56,7 +57,7 @@ func otherColumns(d *database) {
 	d.query("ALTER TABLE out ADD remark text; UPDATE out SET remark = 'seen'")
 
 	second := d.successor(first, "key: [k], aggregates: {added: count(), n: count()}", out)
-	sharers = append(sharers, second.Job)
+	sharers = append(sharers, second.Stage)
 	d.must(d.fit(second))
 	d.want("SELECT count(*) FROM pg_attribute WHERE attrelid = 'out'::regclass AND attname = 'added'", "0")
 	d.must(d.send(second, emittest.Typed(0, emit.Correction+1, crdt.Text("x"), crdt.Int(2), crdt.Int(1)), gone("y", emit.Correction)))

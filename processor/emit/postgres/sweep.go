@@ -38,7 +38,7 @@ func (o *outlet) sweep(ctx context.Context, sweep *job.Row) error {
 // sweptWindows returns the condition for a sweep's windows, with its arguments from $5 on. It bounds their starts too, since the index
 // begins with those. Other generations of a shared table may have had longer windows.
 func (o *outlet) sweptWindows(sweep *job.Row) (string, []any) {
-	w := o.spec.Job.Window
+	w := o.spec.Stage.Window
 	if w.Kind == keyspace.Global {
 		return "window_start IS NULL AND window_end IS NULL", nil
 	}

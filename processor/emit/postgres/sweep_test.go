@@ -18,7 +18,7 @@ func TestASweepReachesAGlobalWindowAndIsNeverPutAside(t *testing.T) {
 		return row
 	}
 	spec := emittest.Staged(t, "window: {global: true}", "sinks: ["+out+"]")
-	sweep := emit.NewSweep(spec.Job, crdt.MinTime, crdt.MaxTime, 7)
+	sweep := emit.NewSweep(spec.Stage, crdt.MinTime, crdt.MaxTime, 7)
 	d.must(d.send(spec, global("stale", 6), global("new", 7)))
 	d.must(d.send(spec, sweep))
 	d.want("SELECT k FROM out", "new")

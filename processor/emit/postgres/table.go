@@ -100,21 +100,21 @@ type table struct {
 }
 
 func newTable(spec emit.Spec, sink job.PostgresSink) *table {
-	j := spec.Job
-	t := &table{schema: sink.Schema, name: sink.Table, appends: sink.Append, sessions: j.Window.Kind == keyspace.Session && !sink.Append}
+	stage := spec.Stage
+	t := &table{schema: sink.Schema, name: sink.Table, appends: sink.Append, sessions: stage.Window.Kind == keyspace.Session && !sink.Append}
 	add := func(name string, s columnTypes, unique bool) {
 		t.columns = append(t.columns, column{name: name, columnTypes: s, unique: unique})
 	}
 	add("window_start", timeShape, true)
 	add("window_end", timeShape, true)
-	for _, c := range j.KeyColumns() {
+	for _, c := range stage.KeyColumns() {
 		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c, true), unique: true, gives: c.Type})
 	}
 	t.identity = len(t.columns)
-	for _, c := range j.ValueColumns() {
-		i := slices.IndexFunc(j.Aggregates, func(a job.Aggregate) bool { return a.Name == c.Name })
-		estimate := i < 0 || j.Aggregates[i].Op.Spec().Gives == aggregate.Float // the first: derived
-		if spec.Selects() {                                                     // its values are those of records
+	for _, c := range stage.ValueColumns() {
+		i := slices.IndexFunc(stage.Aggregation().Aggregates, func(a job.Aggregate) bool { return a.Name == c.Name })
+		estimate := i < 0 || stage.Aggregation().Aggregates[i].Op.Spec().Gives == aggregate.Float // the first: derived
+		if spec.Selects() {                                                                       // its values are those of records
 			estimate = c.Type == job.RowFloat
 		}
 		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c, false), gives: c.Type, estimate: estimate})

@@ -102,7 +102,7 @@ func (t *table) printed(value func(i int, c column) string) string {
 // Expect implements emit.Target. A row that only a constraint rejects counts as missing.
 func (t *target) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, error) {
 	if t.table == nil || len(rows) == 0 {
-		return stored.ExpectJSON(t.spec.Job, rows), nil // there is nothing to compare with
+		return stored.ExpectJSON(t.spec.Stage, rows), nil // there is nothing to compare with
 	}
 	list := make([]*job.Row, len(rows))
 	for i := range rows {

@@ -94,7 +94,7 @@ func (o *Opener) client(sink job.Sink) (*pulsar.Client, error) {
 
 // Open implements emit.Opener.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	out := &outlet{spec: spec, headers: []crdt.Header{{Key: "job", Value: []byte(spec.Job.Name)}}}
+	out := &outlet{spec: spec, headers: []crdt.Header{{Key: "job", Value: []byte(spec.Stage.Plan.Name)}}}
 	if spec.Epoch == 0 { // there is no earlier outlet to end
 		return out, nil
 	}
@@ -139,7 +139,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 		if emit.IsSweep(row) {
 			m.Key, from, to = nil, 0, o.writer.Partitions()-1
 		} else {
-			m.Key = o.spec.Job.AppendKey(m.Key[:0], row.KeyValues)
+			m.Key = o.spec.AppendKey(m.Key[:0], row.KeyValues)
 		}
 		for m.Partition = from; m.Partition <= to; m.Partition++ {
 			if err := o.writer.Write(ctx, &m); err != nil {

@@ -71,7 +71,7 @@ func specOf(t *testing.T) emit.Spec {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return emit.Spec{Job: j, Epoch: 1, Sinks: j.Emit.Sinks}
+	return emit.Spec{Stage: j.Stage(), Epoch: 1, Sinks: j.Emit.Sinks}
 }
 
 func send(t *testing.T, o *Opener, note string) error {

@@ -51,5 +51,5 @@ func (t *target) Scan(ctx context.Context, after int64, see func(*emit.Held) err
 
 // Expect implements emit.Target.
 func (t *target) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, error) {
-	return stored.ExpectJSON(t.spec.Job, rows), nil
+	return stored.ExpectJSON(t.spec.Stage, rows), nil
 }

@@ -55,7 +55,7 @@ func newBinaryRows(spec emit.Spec, registry *catalog.Catalog, keys []string) (_ 
 		}
 	}
 	if sink := spec.Sinks[0].(job.KafkaSink); sink.HasSchema() {
-		b.own, err = encode.NewRows(spec.Job, formatNamed(sink.Format.String()))
+		b.own, err = encode.NewRows(spec.Stage, formatNamed(sink.Format.String()))
 		if err != nil {
 			return nil, err
 		}
@@ -89,13 +89,13 @@ func (b *binaryRows) read(ctx context.Context, format schema.Format, r *log.Reco
 		h.Shard = v[fieldShard].Clone().Text()
 	}
 	if emit.IsSweep(&h.Row) {
-		h.Row = emit.NewSweep(b.spec.Job, v[fieldSweep].Int(), h.End, h.Revision)
+		h.Row = emit.NewSweep(b.spec.Stage, v[fieldSweep].Int(), h.End, h.Revision)
 		return true, nil
 	}
 	if !stored.ReadKey(h, r.Key, b.keys) {
 		return false, nil
 	}
-	if len(b.keys) < len(b.spec.Job.KeyNames) {
+	if len(b.keys) < len(b.spec.Stage.Key) {
 		if v[fieldRow].Kind() != crdt.KindText {
 			return false, nil
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // formatHeader is on rows that are not JSON. A sink's format may change while its job runs, so each row states its own.
@@ -40,7 +41,7 @@ func (o *outlet) register(ctx context.Context) error {
 		if !s.HasSchema() {
 			continue
 		}
-		rows, err := o.opener.rowsOf(o.spec.Job, s)
+		rows, err := o.opener.rowsOf(o.spec.Stage, s)
 		if err != nil {
 			return err
 		}
@@ -54,11 +55,11 @@ func (o *outlet) register(ctx context.Context) error {
 }
 
 // rowsOf returns the writer of a job's rows to a topic with a schema.
-func (k *Opener) rowsOf(j *job.Job, s job.KafkaSink) (*encode.Rows, error) {
+func (k *Opener) rowsOf(stage *plan.Stage, s job.KafkaSink) (*encode.Rows, error) {
 	if k.Registry == nil {
 		return nil, fmt.Errorf("topic %s gets %s, and this node has no schema registry (schema_registries in its configuration)", s.Topic, s.Format)
 	}
-	return encode.NewRows(j, formatNamed(s.Format.String()))
+	return encode.NewRows(stage, formatNamed(s.Format.String()))
 }
 
 func subjectOf(s job.KafkaSink) string { return s.Topic + "-value" }
@@ -114,7 +115,7 @@ func (o *outlet) completeSent(ctx context.Context, format schema.Format, r *log.
 		}
 	}
 	if f.readers[format] == nil {
-		rows, err := encode.NewRows(o.spec.Job, format)
+		rows, err := encode.NewRows(o.spec.Stage, format)
 		if err != nil {
 			return row, err
 		}

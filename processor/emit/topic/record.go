@@ -22,14 +22,14 @@ const rowSlack, maxRowGuess = 8, 4096
 // appendMessages makes a record of each row for each topic. Its key is the JSON of the row's key; see keyMembers. That or the shard chooses
 // the partition, so the rows of one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
 func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Message {
-	j := o.spec.Job
+	stage := o.spec.Stage
 	headers := []crdt.Header{
-		{Key: "job", Value: []byte(j.Name)},
+		{Key: "job", Value: []byte(stage.Plan.Name)},
 		{Key: "generation", Value: []byte(o.generation())},
 		{Key: "epoch", Value: strconv.AppendUint(nil, o.spec.Epoch, 10)},
 	}
 	messages = slices.Grow(messages, len(rows)*len(o.sinks))
-	printer, staged := job.Printer{Job: j}, o.spec.Staged()
+	printer, staged := o.spec.Printer(), o.spec.Staged()
 	b := make([]byte, 0, len(rows)*o.rowBytes)
 	for i := range rows {
 		var value, key []byte
@@ -40,7 +40,7 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 		}
 		if o.keyMembers > 0 {
 			from = len(b)
-			b = j.AppendKey(b, rows[i].KeyValues[:o.keyMembers])
+			b = o.spec.AppendKey(b, rows[i].KeyValues[:o.keyMembers])
 			key = b[from:len(b):len(b)]
 		}
 		for k, to := range o.sinks {

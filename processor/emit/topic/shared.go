@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Fit implements emit.Fitter. JSON takes any row, and a schema must be one that the registry would take next.
@@ -17,11 +18,11 @@ func (k *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 			continue
 		}
 		for _, other := range spec.Others() {
-			if err := keepsNumbers(spec.Job, other, sink); err != nil {
+			if err := keepsNumbers(spec.Stage, other, sink); err != nil {
 				return err
 			}
 		}
-		rows, err := k.rowsOf(spec.Job, sink)
+		rows, err := k.rowsOf(spec.Stage, sink)
 		if err == nil {
 			err = k.Registry.CheckCompatible(ctx, subjectOf(sink), rows.Schema)
 		}
@@ -34,14 +35,14 @@ func (k *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 
 // keepsNumbers fails if two generations give one number of a Protobuf field to different columns. A registry allows that where the
 // types agree, and a consumer that was compiled with one schema would then take one column for the other.
-func keepsNumbers(j, other *job.Job, sink job.KafkaSink) error {
+func keepsNumbers(stage, other *plan.Stage, sink job.KafkaSink) error {
 	same := func(s job.Sink) bool {
 		return s.Target() == sink.Topic && s.(job.KafkaSink).Format == job.Protobuf
 	}
-	if !same(sink) || !slices.ContainsFunc(other.Emit.SinksOf(job.KafkaKind), same) {
+	if !same(sink) || !slices.ContainsFunc(other.Plan.Emit.SinksOf(job.KafkaKind), same) {
 		return nil
 	}
-	for _, both := range [][2][]job.RowColumn{{j.KeyColumns(), other.KeyColumns()}, {j.ValueColumns(), other.ValueColumns()}} {
+	for _, both := range [][2][]job.RowColumn{{stage.KeyColumns(), other.KeyColumns()}, {stage.ValueColumns(), other.ValueColumns()}} {
 		for i := range min(len(both[0]), len(both[1])) {
 			if now, was := both[0][i], both[1][i]; now != was {
 				return fmt.Errorf("%w: Protobuf numbers fields by their order, and in topic %s %s %s would take the number of %s %s: "+

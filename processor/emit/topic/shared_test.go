@@ -67,7 +67,7 @@ func TestRowsOfAGenerationWithAnotherSchemaAreReadBack(t *testing.T) {
 		k, _ := newKafka(t)
 		withRegistry(t, k)
 		first := counting(t, format, "n")
-		second := emittest.Successor(first, counting(t, format, "n", "added").Job)
+		second := emittest.Successor(first, counting(t, format, "n", "added").Stage)
 		gone := emittest.Typed(0, emit.Correction, crdt.Text("old"))
 		gone.Hidden = true
 		err := errors.Join(k.Fit(t.Context(), second), // while the subject is missing
@@ -92,7 +92,7 @@ func TestASchemaThatWouldMisleadConsumersDoesNotFit(t *testing.T) {
 		{"json", "unwelcome", ""}, {"avro", "added n", ""}, {"avro", "n m unwelcome", `says "a new field"`},
 		{"protobuf", "n", ""}, {"protobuf", "n m added", ""}, {"protobuf", "n added m", "added int would take the number of m int"},
 	} {
-		err := k.Fit(t.Context(), emittest.Successor(counting(t, c.format, "n", "m"), counting(t, c.format, strings.Fields(c.names)...).Job))
+		err := k.Fit(t.Context(), emittest.Successor(counting(t, c.format, "n", "m"), counting(t, c.format, strings.Fields(c.names)...).Stage))
 		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, emit.ErrShape) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s with %s: %v, want %q", c.format, c.names, err, c.want)
 		}

@@ -21,7 +21,7 @@ func TestASweepReachesEveryPartitionThatMayHaveItsShardsRows(t *testing.T) {
 		}
 	}
 	spec := emittest.Staged(t, "", "sinks: [{kafka: {topic: by-key}}, {kafka: {topic: by-shard, partition_by: shard}}]")
-	if err := emittest.Send(t, k, spec, "1", emit.NewSweep(spec.Job, 0, 60_000, 519)); err != nil {
+	if err := emittest.Send(t, k, spec, "1", emit.NewSweep(spec.Stage, 0, 60_000, 519)); err != nil {
 		t.Fatal(err)
 	}
 	const want = `{"shard":"3/8","sweep":"1970-01-01T00:00:00Z","window_end":"1970-01-01T00:01:00Z"} ` +
@@ -57,7 +57,7 @@ func TestARecordsKeyHasRowOnlyIfItHasNothingElse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o, err := k.Open(t.Context(), emit.Spec{Job: j, Epoch: 1, Sinks: j.Emit.Sinks})
+		o, err := k.Open(t.Context(), emit.Spec{Stage: j.Stage(), Epoch: 1, Sinks: j.Emit.Sinks})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,7 +33,7 @@ func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 	sink := spec.Sinks[0].(job.KafkaSink)
 	id, _ := spec.Named()
 	t := &target{Topic: stored.Topic{Cluster: k.cluster, Name: sink.Topic}, spec: spec, sink: sink,
-		generation: hex.EncodeToString(id[:]), keys: spec.Job.KeyNames, json: stored.NewJSON(spec)}
+		generation: hex.EncodeToString(id[:]), keys: spec.Stage.Key, json: stored.NewJSON(spec)}
 	if spec.Selects() && len(t.keys) > 1 {
 		t.keys = t.keys[:len(t.keys)-1]
 	}
@@ -80,7 +80,7 @@ func (t *target) epochOf(r *log.Record) (epoch uint64, ours bool) {
 	for _, h := range r.Headers {
 		switch h.Key {
 		case "job":
-			ofJob = string(h.Value) == t.spec.Job.Name
+			ofJob = string(h.Value) == t.spec.Stage.Plan.Name
 		case "generation":
 			ofGeneration = string(h.Value) == t.generation
 		case "epoch":
@@ -106,11 +106,11 @@ func (t *target) Expect(_ context.Context, rows []job.Row) (expected []emit.Expe
 	if t.sink.HasSchema() {
 		expected, err = t.binary.expect(rows)
 	} else {
-		expected = stored.ExpectJSON(t.spec.Job, rows)
+		expected = stored.ExpectJSON(t.spec.Stage, rows)
 	}
 	var key []byte
 	for i := 0; i < len(expected) && t.newest != nil; i++ {
-		key = t.spec.Job.AppendKey(key[:0], rows[i].KeyValues[:len(t.keys)])
+		key = t.spec.AppendKey(key[:0], rows[i].KeyValues[:len(t.keys)])
 		end, known := t.newest[stored.Sum(key)]
 		expected[i].Kept = !known || rows[i].End >= end
 	}

@@ -49,7 +49,7 @@ func TestARowWithAnotherColumnDiffersThoughItsBytesAreEqual(t *testing.T) {
 		withRegistry(t, k)
 		first := counting(t, format, "n")
 		succeeds(t, emittest.Send(t, k, first, "1", counted(0, "x")))
-		emittest.Compare(t, k, emittest.Successor(first, counting(t, format, "m").Job), emittest.Verdicts{Different: 1}, counted(0, "x"))
+		emittest.Compare(t, k, emittest.Successor(first, counting(t, format, "m").Stage), emittest.Verdicts{Different: 1}, counted(0, "x"))
 	}
 }
 
@@ -73,7 +73,7 @@ func TestAScanWaitsForTransactionsAndSkipsWhatIsGoneOrForeign(t *testing.T) {
 	succeeds(t, err)
 	defer other.Close()
 	mine, theirs := counting(t, "json", "n"), counting(t, "json", "n")
-	theirs.Job.Name = "theirs"
+	theirs.Stage.Plan.Name = "theirs"
 	rows := []job.Row{counted(0, "x"), counted(1, "x")}
 	succeeds(t, emittest.Send(t, k, mine, "1", rows[0]))
 	succeeds(t, emittest.Send(t, k, theirs, "1", counted(0, "y")))

@@ -46,7 +46,7 @@ type outlet struct {
 func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	o := &outlet{opener: k, spec: spec}
 	if spec.Selects() {
-		o.keyMembers = len(spec.Job.KeyNames) - 1
+		o.keyMembers = len(spec.Stage.Key) - 1
 	}
 	for _, s := range spec.Sinks {
 		sink, ok := s.(job.KafkaSink)

@@ -49,7 +49,7 @@ func spec(t *testing.T, topics ...string) emit.Spec {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := emit.Spec{Deployment: "test", Job: j, Generation: crdt.GenerationID{15: 7}, Shard: 3, Epoch: 65537}
+	s := emit.Spec{Deployment: "test", Stage: j.Stage(), Generation: crdt.GenerationID{15: 7}, Shard: 3, Epoch: 65537}
 	for _, topic := range topics {
 		s.Sinks = append(s.Sinks, job.KafkaSink{Topic: topic})
 	}

@@ -51,7 +51,7 @@ type layout struct {
 	ranked  bool     // the row's number in its list follows them
 	aliased bool     // a retraction finds its row by an alias
 	tail    []byte   // of a row's JSON
-	printer job.Printer
+	printer emit.Printer
 
 	// The rows of one window arrive together, and share these.
 	start, end            int64
@@ -66,21 +66,21 @@ type member struct {
 }
 
 func newLayout(spec emit.Spec) *layout {
-	j := spec.Job
-	l := &layout{spec: spec, sink: spec.Sinks[0].(job.ValkeySink), tail: spec.AppendRank(nil), printer: job.Printer{Job: j},
-		global: j.Window.Kind == keyspace.Global, sessions: j.Window.Kind == keyspace.Session}
-	l.earlier = !l.sink.Windows && !l.global && (j.Having != nil || l.sessions || spec.Staged())
+	stage := spec.Stage
+	l := &layout{spec: spec, sink: spec.Sinks[0].(job.ValkeySink), tail: spec.AppendRank(nil), printer: spec.Printer(),
+		global: stage.Window.Kind == keyspace.Global, sessions: stage.Window.Kind == keyspace.Session}
+	l.earlier = !l.sink.Windows && !l.global && (stage.Aggregation().Having != nil || l.sessions || spec.Staged())
 	l.prefix = l.sink.Prefix
 	if l.earlier {
 		l.prefix = earlierKeys + l.prefix
 	}
-	names := j.KeyNames
-	if address, ok := j.Plan().Address(); ok && l.sink.Addressed {
+	names := stage.Key
+	if address, ok := stage.Plan.Address(); ok && l.sink.Addressed {
 		names = address.Columns
 		l.ranked = address.Ranked
 		l.aliased = spec.Selects() && spec.Staged()
 	}
-	columns := slices.Concat(j.KeyColumns(), j.ValueColumns())
+	columns := slices.Concat(stage.KeyColumns(), stage.ValueColumns())
 	for _, name := range names {
 		i := slices.IndexFunc(columns, func(c job.RowColumn) bool { return c.Name == name })
 		l.members = append(l.members, member{name, i, columns[i].Type == job.RowText})

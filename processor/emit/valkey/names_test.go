@@ -31,7 +31,7 @@ func pinnedSpec(t *testing.T, under uint32, body string) emit.Spec {
 	j, err = job.ParsePinned("test.yaml", []byte(file), j.Builtins())
 	must(t, err)
 	spec := specOf(t, minutes, "")
-	spec.Job, spec.Sinks, spec.Shards = j, j.Emit.Sinks, 2
+	spec.Stage, spec.Sinks, spec.Shards = j.Stage(), j.Emit.Sinks, 2
 	return spec
 }
 
@@ -44,7 +44,7 @@ func TestASelectsRowsAreNamedByWhatAReaderKnows(t *testing.T) {
 		"sources: [{topic: a, format: json, time: ts, key: [id]}], select: {n: n}": "p:<id>:<row>",
 	} {
 		spec := pinnedSpec(t, format.Repair, body)
-		warned := slices.ContainsFunc(spec.Job.Warnings(), func(w string) bool { return strings.Contains(w, "valkey") })
+		warned := slices.ContainsFunc(spec.Stage.Plan.Review.Warnings, func(w string) bool { return strings.Contains(w, "valkey") })
 		if got := newLayout(spec).pattern(); got != pattern || warned != strings.HasSuffix(pattern, "<row>") {
 			t.Errorf("%s: the names are %s, want %s; warned: %t", body, got, pattern, warned)
 		}
@@ -52,7 +52,7 @@ func TestASelectsRowsAreNamedByWhatAReaderKnows(t *testing.T) {
 			t.Errorf("%s: a running job's names have become %s", body, got)
 		}
 	}
-	next := emittest.Successor(pinnedSpec(t, format.Repair, places), pinnedSpec(t, format.Repair, ranking+"select: {n: best}").Job)
+	next := emittest.Successor(pinnedSpec(t, format.Repair, places), pinnedSpec(t, format.Repair, ranking+"select: {n: best}").Stage)
 	if err := New(nil).Fit(t.Context(), next); !errors.Is(err, emit.ErrShape) {
 		t.Errorf("a generation with other names may share the prefix: %v", err)
 	}

@@ -49,7 +49,7 @@ func (o *Opener) Place(sink job.Sink) string {
 func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
 	mine := newLayout(spec)
 	for _, other := range spec.Others() {
-		theirs := newLayout(emit.Spec{Job: other, Sinks: other.Emit.SinksOf(job.OutletOf(mine.sink))})
+		theirs := newLayout(emit.Spec{Stage: other, Sinks: other.Plan.Emit.SinksOf(job.OutletOf(mine.sink))})
 		selects := spec.Selects() || theirs.spec.Selects()
 		if selects && mine.sink.Addressed && mine.pattern() != theirs.pattern() {
 			return fmt.Errorf("%w: the keys are named %s, and would be named %s: give the sink another prefix",

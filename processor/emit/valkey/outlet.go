@@ -67,7 +67,7 @@ func (o *outlet) open(ctx context.Context) (err error) {
 
 // epoch returns the outlet's as the head has it, or "" if it does not heed those of other regions.
 func (o *outlet) epoch() string {
-	if o.spec.Epoch == 0 || o.spec.Job.Emit.EveryRegion {
+	if o.spec.Epoch == 0 || o.spec.Stage.Plan.Emit.EveryRegion {
 		return ""
 	}
 	return string(appendDigits(nil, o.spec.Epoch, 20))

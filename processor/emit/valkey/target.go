@@ -181,7 +181,7 @@ func (l *layout) shownName(row *job.Row) string {
 
 // Expect implements emit.Target. A global row that has expired counts as missing, since nothing tells it from a lost one.
 func (t *target) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, error) {
-	expected := stored.ExpectJSON(t.spec.Job, rows)
+	expected := stored.ExpectJSON(t.spec.Stage, rows)
 	if t.global {
 		return expected, nil
 	}

@@ -45,7 +45,7 @@ func specOf(t testing.TB, more, fields string) emit.Spec {
 	j, err := job.Parse("test.yaml", fmt.Appendf(nil,
 		"{name: p, sources: [{topic: events, format: json, time: ts, key: [k], aggregates: {n: count()}}], %s, emit: {sinks: [{valkey: {target: cache, %s}}]}}", more, fields))
 	must(t, err)
-	return emit.Spec{Deployment: "test", Region: "a", Job: j, Generation: crdt.GenerationID{15: 7}, Epoch: 1<<16 | 1, Sinks: j.Emit.Sinks}
+	return emit.Spec{Deployment: "test", Region: "a", Stage: j.Stage(), Generation: crdt.GenerationID{15: 7}, Epoch: 1<<16 | 1, Sinks: j.Emit.Sinks}
 }
 
 const minutes = "window: {tumbling: 1m}"
@@ -221,7 +221,7 @@ func TestASweepReachesLatestRowsAndGlobalOnesInSeveralCalls(t *testing.T) {
 			}
 		}
 		must(t, emittest.Send(t, opener, spec, "1", rows...))
-		must(t, emittest.Send(t, opener, spec, "2", emit.NewSweep(spec.Job, after, upTo, 7)))
+		must(t, emittest.Send(t, opener, spec, "2", emit.NewSweep(spec.Stage, after, upTo, 7)))
 		got := map[string]uint64{}
 		for _, text := range s.Rows(t, "p:*") {
 			r := emittest.FromJSON(t, []byte(text), 0)

@@ -137,7 +137,7 @@ func (o *outlet) post(ctx context.Context, id idempotencyKey, body []byte) error
 	if err != nil {
 		return err
 	}
-	err = o.endpoint.post(ctx, o.spec.Job.Name, id.String(), body)
+	err = o.endpoint.post(ctx, o.spec.Stage.Plan.Name, id.String(), body)
 	_, answered := errors.AsType[*statusError](err)
 	l.Release(err != nil && !answered)
 	return err
@@ -145,7 +145,7 @@ func (o *outlet) post(ctx context.Context, id idempotencyKey, body []byte) error
 
 func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 	body := o.spec.AppendRanked(nil, row)
-	id := keyOf(o.spec.Job.Name, body)
+	id := keyOf(o.spec.Stage.Plan.Name, body)
 	for !o.isDone(id) {
 		err := o.post(ctx, id, body)
 		if err == nil {
@@ -184,8 +184,8 @@ func backoff(first time.Duration, failures int) time.Duration {
 func (o *outlet) deadLetter(ctx context.Context, row *job.Row, id idempotencyKey, body []byte, tries int, why error) error {
 	header := func(key, value string) crdt.Header { return crdt.Header{Key: key, Value: []byte(value)} }
 	err := o.opener.letters.Send(ctx, log.Message{Topic: o.sink.DeadLetters, Partition: log.AnyPartition,
-		Key: o.spec.Job.AppendKey(nil, row.KeyValues), Value: body,
-		Headers: []crdt.Header{header("job", o.spec.Job.Name), header("target", o.sink.Target()), header("idempotency_key", id.String()),
+		Key: o.spec.AppendKey(nil, row.KeyValues), Value: body,
+		Headers: []crdt.Header{header("job", o.spec.Stage.Plan.Name), header("target", o.sink.Target()), header("idempotency_key", id.String()),
 			header("attempts", strconv.Itoa(tries)), header("reason", why.Error())}})
 	if err == nil {
 		o.opener.rejects.Add(o.spec, 1, "topic "+o.sink.DeadLetters, why.Error())

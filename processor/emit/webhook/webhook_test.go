@@ -217,10 +217,10 @@ func TestARowThatIsRefusedForGoodBecomesADeadLetter(t *testing.T) {
 // A key may have many rows of a fold at one time. Each has its own idempotency key.
 func TestEachRowOfAFoldHasItsOwnIdempotencyKey(t *testing.T) {
 	r, s := receive(t), spec(t, "")
-	var err error
-	s.Job, err = job.Parse("fold.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: [k], takes: {x: float}}],
+	folds, err := job.LoadJob("fold.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: [k], takes: {x: float}}],
 		fold: {call: a.b, version: 1, gives: {alert: text}}, emit: {sinks: [{webhook: {target: hook}}]}}`))
 	r.want(err, "")
+	s.Stage = folds.Last()
 	row := func(number int64) job.Row {
 		return emittest.Typed(0, 0, crdt.Text("x"), crdt.Int(number), crdt.Text("hot"))
 	}

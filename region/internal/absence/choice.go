@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -42,20 +42,20 @@ func millis(ms int64) time.Duration {
 }
 
 // Timed reports whether a job's results wait for a watermark. Those of a pipe, or of global windows alone, do not.
-func Timed(j *job.Job) bool {
-	return Folds(j) || (j.Needs().Time && slices.ContainsFunc(j.Stages(), func(stage *job.Job) bool {
+func Timed(j *plan.Plan) bool {
+	return Folds(j) || (j.Needs().Time && slices.ContainsFunc(j.Stages, func(stage *plan.Stage) bool {
 		return stage.Window.Kind != keyspace.Global
 	}))
 }
 
 // Folds reports whether a job is a fold. It can't correct a row, so nothing but its own file lets it go on without a source.
-func Folds(j *job.Job) bool { return j.Needs().Owner }
+func Folds(j *plan.Plan) bool { return j.Needs().Owner }
 
 // Unchosen reports whether a job has a choice to make, and its file makes none.
-func Unchosen(j *job.Job) bool { return Timed(j) && !j.Emit.Partial && !j.Emit.Waits }
+func Unchosen(j *plan.Plan) bool { return Timed(j) && !j.Emit.Partial && !j.Emit.Waits }
 
 // ChoiceOf returns what holds for a job.
-func ChoiceOf(j *job.Job, d registry.Defaults) registry.Defaults {
+func ChoiceOf(j *plan.Plan, d registry.Defaults) registry.Defaults {
 	if Unchosen(j) && !Folds(j) {
 		return d
 	}

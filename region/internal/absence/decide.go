@@ -50,8 +50,8 @@ func (s *sight) changes() (list []*shard.Absent) {
 
 // absence returns what a generation should go on without.
 func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
-	choice := ChoiceOf(g.Job, s.defaults)
-	if !Timed(g.Job) || (Folds(g.Job) && !choice.Partial) {
+	choice := ChoiceOf(g.Plan, s.defaults)
+	if !Timed(g.Plan) || (Folds(g.Plan) && !choice.Partial) {
 		return next
 	}
 	for _, r := range s.regions {
@@ -67,16 +67,16 @@ func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
 	}
 	slices.SortFunc(next.Sources, crdt.CompareSources)
 	excused := len(s.away) > 0 && lists.All(next.Origins(), func(id crdt.RegionID) bool { return slices.Contains(s.away, id) })
-	next.Sinks = !g.Job.Emit.Partial && (choice.Partial || excused)
+	next.Sinks = !g.Plan.Emit.Partial && (choice.Partial || excused)
 	return next
 }
 
 // patience returns how long a generation waits for a region that is silent.
 func (s *sight) patience(g *shard.Generation, id crdt.RegionID) time.Duration {
-	choice := ChoiceOf(g.Job, s.defaults)
+	choice := ChoiceOf(g.Plan, s.defaults)
 	after := max(millis(choice.PartialAfter), leastSilence)
 	switch {
-	case Folds(g.Job): // a false alarm changes the order of its events for good
+	case Folds(g.Plan): // a false alarm changes the order of its events for good
 		return max(after, s.unreachableAfter)
 	case !choice.Partial: // only its feeders go on
 		return logwatch.Noticed
@@ -120,7 +120,7 @@ func (s *sight) reaches(r region) bool {
 
 // absent returns the sources that are left out of a region that is not lost.
 func (s *sight) absent(g *shard.Generation, r region, patience time.Duration) (list []crdt.Source) {
-	returned := s.returned && r.Region == s.self && !Folds(g.Job)
+	returned := s.returned && r.Region == s.self && !Folds(g.Plan)
 	if len(r.logs.Silent) == 0 && g.Absence.Empty() && !returned {
 		return nil
 	}
@@ -149,7 +149,7 @@ func (s *sight) back(g *shard.Generation, r region, st *shard.SourceState) bool 
 	if st.Idle {
 		return true
 	}
-	if Folds(g.Job) { // waiting for a backlog is better than folding all of it out of order
+	if Folds(g.Plan) { // waiting for a backlog is better than folding all of it out of order
 		return r.logs.Up
 	}
 	end, known := r.logs.Ends[logwatch.PartitionOf(st.Source)]

@@ -252,9 +252,9 @@ func TestAFoldGoesOnOnlyByItsOwnFile(t *testing.T) {
 	for choice, out := range map[string][]crdt.Source{"": nil, "unreachable: {partial: 400ms},": {b0, b1}} {
 		r := newRig(t, "")
 		r.job = peertest.NewJob(t, 2, fmt.Appendf(nil, fold, choice))
-		j, err := job.Parse("f", r.job.Add.File)
+		j, err := job.LoadJob("f", r.job.Add.File)
 		r.must(err)
-		r.job.Add.Pinned = j.Builtins()
+		r.job.Add.Pinned = job.BuiltinsOf(j)
 		r.apply(r.job.Add)
 		r.defaults = registry.Defaults{Partial: true}
 		r.away = []crdt.RegionID{"b"}

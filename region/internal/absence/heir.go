@@ -35,5 +35,5 @@ func (s *sight) heirs() (list []crdt.RegionID) {
 // ownerWritesToLog reports whether a generation's rows go to the cluster of the region that owns the shard.
 func ownerWritesToLog(g *shard.Generation) bool {
 	withoutTarget := func(sink job.Sink) bool { return len(sinks.Named(sink.Kind()).Settings) == 0 }
-	return !g.Job.Emit.EveryRegion && g.Job.Needs().Shards && slices.ContainsFunc(g.Job.Emit.Sinks, withoutTarget)
+	return !g.Plan.Emit.EveryRegion && g.Plan.Needs().Shards && slices.ContainsFunc(g.Plan.Emit.Sinks, withoutTarget)
 }

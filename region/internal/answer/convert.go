@@ -67,7 +67,7 @@ func SourceOf(p *watershedv1.SourcePoint) crdt.Source {
 }
 
 // ShardState returns what an answer from a state reflects.
-func ShardState(r *replica.Replica, region string, st *shard.State, g *shard.Generation, omitPoints bool) *watershedv1.ShardState {
+func ShardState(r *replica.Replica, region string, st *shard.State, g *shard.StageView, omitPoints bool) *watershedv1.ShardState {
 	out := &watershedv1.ShardState{
 		Shard: uint32(r.Shard()), Region: region, AppliedIndex: st.Index, WatermarkMs: g.Watermark, HorizonMs: g.Horizon,
 		Generation: g.ID[:], StalenessMs: r.Staleness().Milliseconds(), Expired: g.Expired, Fold: toFoldState(r, g),
@@ -81,22 +81,22 @@ func ShardState(r *replica.Replica, region string, st *shard.State, g *shard.Gen
 }
 
 // Columns returns the columns of a stage's rows.
-func Columns(j *job.Job) *watershedv1.Columns {
+func Columns(stage *plan.Stage) *watershedv1.Columns {
 	name := func(c job.RowColumn) string { return c.Name }
-	key, values := j.KeyColumns(), j.ValueColumns()
+	key, values := stage.KeyColumns(), stage.ValueColumns()
 	return &watershedv1.Columns{
 		Key: lists.Map(key, name), KeyTypes: lists.Map(key, apivalue.TypeOf),
 		Values: lists.Map(values, name), ValueTypes: lists.Map(values, apivalue.TypeOf),
-		Global: j.Window.Kind == keyspace.Global, Selected: Selects(j),
+		Global: stage.Window.Kind == keyspace.Global, Selected: Selects(stage),
 	}
 }
 
 // ColumnsOf returns the columns of a generation, or nil if it is not known or has no rows to read.
 func ColumnsOf(g *shard.Generation) *watershedv1.Columns {
-	if g == nil || !g.Job.Needs().Queries {
+	if g == nil || !g.Plan.Needs().Queries {
 		return nil
 	}
-	return Columns(g.Job.Last())
+	return Columns(g.Plan.Last())
 }
 
 // ShownState is ShardState for a whole generation: with the times of its rows, and with its stages.
@@ -105,18 +105,18 @@ func ShownState(r *replica.Replica, region string, st *shard.State, g *shard.Gen
 	for i := 0; i < g.Stages() && g.Stages() > 1; i++ {
 		s := g.Stage(i)
 		from, _ := s.SlowestFeeder()
-		out.Stages = append(out.Stages, &watershedv1.StageState{Name: s.Job.Stage().Name, WatermarkMs: s.Watermark, HorizonMs: s.Horizon, Fed: s.Fed(),
+		out.Stages = append(out.Stages, &watershedv1.StageState{Name: s.Spec.Name, WatermarkMs: s.Watermark, HorizonMs: s.Horizon, Fed: s.Fed(),
 			WaitsFor: uint32(from)})
 	}
 	return out
 }
 
 // StageLabel returns what messages call a stage.
-func StageLabel(j *job.Job) string { return plan.StageLabel(j.Stage().Name, j.Last() == j) }
+func StageLabel(stage *plan.Stage) string { return stage.Label() }
 
 // toFoldState returns what is confirmed of a generation's fold on a replica; nil if it has none, or that can't be read.
-func toFoldState(r *replica.Replica, g *shard.Generation) *watershedv1.FoldState {
-	if !g.Job.Needs().Owner {
+func toFoldState(r *replica.Replica, g *shard.StageView) *watershedv1.FoldState {
+	if !g.Spec.Needs().Owner {
 		return nil
 	}
 	snap, err := r.Snapshot()
@@ -134,12 +134,12 @@ func toFoldState(r *replica.Replica, g *shard.Generation) *watershedv1.FoldState
 	}
 	owner, _ := snap.Owner()
 	return &watershedv1.FoldState{Owner: string(owner), EndMs: v.Done.End, Keys: v.Keys, Events: v.Events, Rows: v.Written.Rows,
-		Unsent: v.Written.Rows - sent.Least(g.Job.FoldOutlets()).Rows, Refused: v.Refused, LastRefusal: v.LastRefusal,
+		Unsent: v.Written.Rows - sent.Least(g.Plan.FoldOutlets()).Rows, Refused: v.Refused, LastRefusal: v.LastRefusal,
 		Warning: r.FoldWarning(g.ID)}
 }
 
 // Selects reports whether a stage's rows come from a select.
-func Selects(j *job.Job) bool {
-	slots := j.Stage().Keys()
-	return slots.Named && !slots.Grouped || j.Needs().Pairs
+func Selects(stage *plan.Stage) bool {
+	slots := stage.Keys()
+	return slots.Named && !slots.Grouped || stage.Needs().Pairs
 }

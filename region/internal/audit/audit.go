@@ -14,7 +14,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/digest"
@@ -53,7 +52,7 @@ func New(o Options, region *workflow.Runner, r *router.Router, registerer promet
 type subject struct {
 	id      crdt.GenerationID
 	name    string
-	job     *job.Job
+	spec    *plan.Stage
 	stage   int // its number
 	cells   plan.Cells
 	origins []crdt.RegionID
@@ -63,10 +62,10 @@ type subject struct {
 // subjectOf returns a generation of a job as a subject; false if it has no cells, or has not arrived yet.
 func (a *Auditor) subjectOf(l registry.Lineage, of registry.Generation) (*subject, bool) {
 	g := a.router.State(0).Generation(of.ID)
-	if g == nil || !g.Job.Needs().Shards {
+	if g == nil || !g.Plan.Needs().Shards {
 		return nil, false
 	}
-	s := &subject{id: g.ID, name: of.Name, job: g.Job, cells: g.Job.Plan().First().Cells(), origins: g.Origins(), asked: digest.Everything()}
+	s := &subject{id: g.ID, name: of.Name, spec: g.Plan.First(), cells: g.Plan.First().Cells(), origins: g.Origins(), asked: digest.Everything()}
 	if len(l.Generations) > 1 {
 		s.name = of.Label()
 	}

@@ -52,7 +52,7 @@ func (a *Auditor) openPair(ctx context.Context, p part, region crdt.RegionID, op
 	}
 	if err == nil {
 		x.overlap, err = digest.Overlap(x.own.head, x.other.head, p.cells.Lateness)
-		x.overlap.Through = p.job.Stage().Closed(x.overlap.Through)
+		x.overlap.Through = p.spec.Closed(x.overlap.Through)
 	}
 	if err != nil {
 		x.close()

@@ -36,7 +36,7 @@ func (a *Auditor) Recount(ctx context.Context, in *watershedv1.AuditRequest, sen
 	slices.Sort(origins)
 	return reporting(ctx, send, func(ctx context.Context, out *report) {
 		for _, s := range subjects {
-			if len(s.job.Stages()) > 1 && in.GetOrigin() == "" {
+			if len(s.spec.Plan.Stages) > 1 && in.GetOrigin() == "" {
 				out.gap(&watershedv1.AuditGap{Generation: s.name, Against: theLog, Reason: "its later stages are made of the logs of all regions, so only the first is recounted"})
 			}
 		}

@@ -15,7 +15,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/digest"
 )
@@ -138,8 +139,8 @@ func (p part) gap(against, reason string) *watershedv1.AuditGap {
 func (p part) difference(d digest.Difference, holders ...string) *watershedv1.AuditDifference {
 	out := &watershedv1.AuditDifference{Generation: p.name, Shard: uint32(p.shard), Origin: string(p.origin),
 		Key: fmt.Sprintf(`{"$bytes":"%x"}`, d.Slot.Key)}
-	if key, err := p.job.DecodeKey(d.Slot.Key); err == nil { // the key itself may be what was damaged
-		out.Key = strings.ToValidUTF8(string(p.job.AppendKey(nil, key)), "?")
+	if key, err := p.spec.DecodeKey(d.Slot.Key); err == nil { // the key itself may be what was damaged
+		out.Key = strings.ToValidUTF8(string(rows.NewJSON(p.spec).AppendKey(nil, key)), "?")
 	}
 	switch w := p.cells.Window; w.Kind {
 	case keyspace.Global:
@@ -156,8 +157,8 @@ func (p part) difference(d digest.Difference, holders ...string) *watershedv1.Au
 }
 
 // describer returns what describes a job's cells for people. The hash tells cells apart whose results are equal, or cut.
-func describer(j *job.Job) func(encoded []byte) string {
-	named := j.Stage().Keys().Named
+func describer(stage *plan.Stage) func(encoded []byte) string {
+	named := stage.Keys().Named
 	return func(encoded []byte) string {
 		hash := xxh3.Hash(encoded) >> 32
 		cell, err := crdt.DecodeCell(encoded)
@@ -168,8 +169,8 @@ func describer(j *job.Job) func(encoded []byte) string {
 			return fmt.Sprintf("%s (records %d, hash %08x)", short(string(cell.Result(0).AppendJSON(nil))), cell.Records, hash)
 		}
 		var text strings.Builder
-		for i := range min(cell.Columns(), len(j.Aggregates)) {
-			fmt.Fprintf(&text, "%s=%s ", j.Aggregates[i].Name, short(string(cell.Result(i).AppendJSON(nil))))
+		for i := range min(cell.Columns(), len(stage.Aggregation().Aggregates)) {
+			fmt.Fprintf(&text, "%s=%s ", stage.Aggregation().Aggregates[i].Name, short(string(cell.Result(i).AppendJSON(nil))))
 		}
 		return fmt.Sprintf("%s(records %d, hash %08x)", text.String(), cell.Records, hash)
 	}

@@ -102,7 +102,7 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 	reg := c.router.State(0).Registry()
 	for _, source := range furthest.Sources() {
 		// No record before a point is later than its watermark and the bound.
-		in, at := &c.job.Inputs[source.Input], furthest[source]
+		in, at := &c.spec.Inputs[source.Input], furthest[source]
 		latest := after(at.Watermark, in.Bound)
 		first, decided := lists.Find(reg.Decided(c.id), func(d registry.Decided) bool { return d.Source == source })
 		if !decided || reg.Seal(registry.LogOf(source)) != nil {
@@ -201,7 +201,7 @@ func (c *recount) keep(source crdt.Source, at crdt.Point, deltas []crdt.Delta) e
 	if err := c.o.Room(); err != nil {
 		return err
 	}
-	byShard, keys := map[keyspace.ShardID][]crdt.Delta{}, c.job.First().Stage().Keys()
+	byShard, keys := map[keyspace.ShardID][]crdt.Delta{}, c.spec.Plan.First().Keys()
 	give := func(id keyspace.ShardID, d crdt.Delta) {
 		x := c.copies[id]
 		if x == nil || at.Offset > x.head.Points[source].Offset {
@@ -255,7 +255,7 @@ func (c *recount) compare(ctx context.Context) (err error) {
 			if err != nil {
 				return digest.Page{}, err
 			}
-			p, err := digest.Read(rows.Trimmed(c.job.First().Stage(), r.Above, cells), r, limit, x.inParts, describer(c.job))
+			p, err := digest.Read(rows.Trimmed(c.spec.Plan.First(), r.Above, cells), r, limit, x.inParts, describer(c.spec))
 			return p, errors.Join(err, cells.Close())
 		}, c.rangeOf(x), whole)
 		if c.out.add(c.part(id), found, x.holder, theLog); err != nil {

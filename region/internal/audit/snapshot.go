@@ -176,7 +176,7 @@ func (s *snapshot) head(theirs crdt.Frontier) (*peerv1.DigestResponse, error) {
 	maps.DeleteFunc(passed, func(source crdt.Source, p crdt.Point) bool {
 		return near[source].Before == nil || *near[source].Before != p.Mark()
 	})
-	return &peerv1.DigestResponse{Node: s.node, Meaning: g.Meaning[:], Horizon: g.Horizon, InParts: g.Job.Maker().CountsInParts(),
+	return &peerv1.DigestResponse{Node: s.node, Meaning: g.Meaning[:], Horizon: g.Horizon, InParts: rows.NewMaker(g.Plan.First()).CountsInParts(),
 		Points: crdt.AppendFrontier(nil, own), Passed: crdt.AppendFrontier(nil, passed)}, nil
 }
 
@@ -189,7 +189,7 @@ func (s *snapshot) page(in *peerv1.DigestPage) (*peerv1.DigestResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := digest.Read(rows.Trimmed(g.Job.Stage(), r.Above, cells), r, int(min(in.GetCells(), digest.PageCells)), in.GetInParts(), describer(g.Job))
+	p, err := digest.Read(rows.Trimmed(g.Spec, r.Above, cells), r, int(min(in.GetCells(), digest.PageCells)), in.GetInParts(), describer(g.Spec))
 	return &peerv1.DigestResponse{Sum: p.Sum[:], Cells: uint32(p.Cells), Bytes: uint64(p.Bytes), More: p.More, Last: toSlot(p.Last), Value: p.Value},
 		errors.Join(err, cells.Close())
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/digest"
@@ -14,9 +13,8 @@ import (
 
 // comparableStages returns those of a generation's later stages that regions can compare, and reports the others as gaps.
 func (s *subject) comparableStages(in *watershedv1.AuditRequest, out *report) (list []*subject) {
-	for _, j := range s.job.Stages()[1:] {
-		stage := j.Stage()
-		later := &subject{id: s.id, name: s.name + ", stage " + plan.StageLabel(stage.Name, j.Last() == j), job: j, stage: stage.Number,
+	for _, stage := range s.spec.Plan.Stages[1:] {
+		later := &subject{id: s.id, name: s.name + ", stage " + stage.Label(), spec: stage, stage: stage.Number,
 			cells: stage.Cells(), asked: digest.Everything()}
 		switch {
 		case in.GetOrigin() != "": // a later stage has none

@@ -58,7 +58,7 @@ func (r *round) correct(held shard.FeedCursor) error {
 
 // compareChanged is correct for an outbox that has had too many dirty rows, if the stage grewFrom the cursor.
 func (r *round) compareChanged(held shard.FeedCursor) error {
-	err := r.snap.ChangedKeys(r.g, held.Index, r.limits.keys, func(keys [][]byte) error {
+	err := r.snap.ChangedKeys(r.g.StageView, held.Index, r.limits.keys, func(keys [][]byte) error {
 		return r.compareWindow(lists.Map(keys, func(key []byte) outbox.DirtyRow { return outbox.DirtyRow{End: outbox.GlobalEnd, Key: key} }))
 	})
 	if errors.Is(err, errTooMany) {
@@ -134,17 +134,17 @@ func (r *round) room() error {
 }
 
 // rowsOf calls each with the rows that dirty rows of one window end name in a view.
-func rowsOf(snap *shard.Snapshot, g *shard.Generation, dirty []outbox.DirtyRow, each func(*job.Row) error) error {
+func rowsOf(snap *shard.Snapshot, g *shard.OutletView, dirty []outbox.DirtyRow, each func(*job.Row) error) error {
 	end := dirty[0].End
-	if g.Job.Window.Kind != keyspace.Session {
-		return snap.RowsOfKeys(g, lists.Map(dirty, func(m outbox.DirtyRow) []byte { return m.Key }), spanOf(end-1, end), each)
+	if g.Spec.Window.Kind != keyspace.Session {
+		return snap.RowsOfKeys(g.StageView, lists.Map(dirty, func(m outbox.DirtyRow) []byte { return m.Key }), spanOf(end-1, end), each)
 	}
 	for _, m := range dirty {
 		key, start, ok := m.Session()
 		if !ok {
 			return fmt.Errorf("%w: the dirty row %x names no session", shard.ErrInvalid, m.Key)
 		}
-		err := snap.SessionOver(g, key, end, job.Span{}, func(row *job.Row) error {
+		err := snap.SessionOver(g.StageView, key, end, job.Span{}, func(row *job.Row) error {
 			if row.Start != start || row.End != end { // its present bounds have a dirty row of their own
 				return nil
 			}

@@ -33,20 +33,20 @@ func (e *Feeding) Due() (list []stall.Sight) {
 const firstFeed = time.Minute
 
 // sight describes the work of a feeder that has rows. Opening a plan is progress, and so is closing it.
-func (e *Feeding) sight(id feederID, g *shard.Generation, work stall.Work) stall.Sight {
+func (e *Feeding) sight(id feederID, g *shard.OutletView, work stall.Work) stall.Sight {
 	o := &g.Outbox
 	s := stall.Sight{Part: stall.Part{Work: work}, Done: 2 * int64(o.Last), Due: stall.Endless,
 		What: fmt.Sprintf("rows that have changed (%d)", o.Pending)}
 	switch to := goal(g); {
 	case to == crdt.MinTime, disowned(g):
 		s.What = "all rows"
-	case to > o.Full && g.Job.Window.Kind != keyspace.Global:
+	case to > o.Full && g.Spec.Window.Kind != keyspace.Global:
 		s.What = "windows that end by " + time.UnixMilli(to).UTC().Format(time.RFC3339Nano)
 	}
 	if o.Open != nil {
 		s.Done--
 	} else {
-		s.Pace = time.Duration(g.Job.Trigger.Every) * time.Millisecond
+		s.Pace = time.Duration(g.Spec.Trigger.Every) * time.Millisecond
 	}
 	f, ok := e.feeders.Runner(id)
 	if !ok {

@@ -76,10 +76,10 @@ func (v *lastView) set(snap *shard.Snapshot, now time.Time) (err error) {
 	return err
 }
 
-func (e *Feeding) newFeeder(id feederID, g *shard.Generation) *feeder {
+func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 	shards, stage := e.c.Replica.Config().Shards, g.Outbox.Feeds
-	return &feeder{Feeding: e, feederID: id, stage: stage, logger: e.c.Logger.With("job", g.Job.Name, "stage", stageName(g.Stage(stage))),
-		series: e.c.Metrics.begin(g.Job.Name, stageName(g.Stage(stage))), schedule: newSchedule(shards), targets: make([]target, shards)}
+	return &feeder{Feeding: e, feederID: id, stage: stage, logger: e.c.Logger.With("job", g.Plan.Name, "stage", stageName(g.Stage(stage))),
+		series: e.c.Metrics.begin(g.Plan.Name, stageName(g.Stage(stage))), schedule: newSchedule(shards), targets: make([]target, shards)}
 }
 
 // run feeds until ctx ends or the generation is gone.
@@ -134,12 +134,12 @@ func idle(ctx context.Context, changed <-chan struct{}, most time.Duration) {
 }
 
 // step does the work that is due, or else returns how long there is none if the shard does not change.
-func (f *feeder) step(ctx context.Context, g *shard.Generation, now func() time.Time) (wait time.Duration, err error) {
+func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.Time) (wait time.Duration, err error) {
 	if err := f.tendView(g, now()); err != nil || !ready(g) {
 		return dropView, err
 	}
 	untold := f.skipped || progressOf(g) != f.schedule.told
-	if untold && !f.c.Replica.State().Serves(g) { // a switch waits until every shard has heard
+	if untold && !f.c.Replica.State().Serves(g.Generation) { // a switch waits until every shard has heard
 		f.schedule.polls = min(f.schedule.polls, hastyPoll)
 	}
 	at, rows := f.schedule.next(g)
@@ -162,8 +162,8 @@ func (f *feeder) step(ctx context.Context, g *shard.Generation, now func() time.
 }
 
 // tendView keeps the last view young. While no row is dirty, a new view has the same rows.
-func (f *feeder) tendView(g *shard.Generation, now time.Time) error {
-	same := func(g *shard.Generation) bool {
+func (f *feeder) tendView(g *shard.OutletView, now time.Time) error {
+	same := func(g *shard.OutletView) bool {
 		return g != nil && g.Outbox.Fed == f.last.cursor && g.Outbox.Pending == 0
 	}
 	switch age := now.Sub(f.last.taken); {
@@ -183,7 +183,7 @@ func (f *feeder) tendView(g *shard.Generation, now time.Time) error {
 }
 
 // poll asks every shard for its cursor and its floor.
-func (f *feeder) poll(ctx context.Context, g *shard.Generation, now func() time.Time) error {
+func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.Time) error {
 	var asks sync.WaitGroup
 	errs, lost := make([]error, len(f.targets)), make([]bool, len(f.targets))
 	for i := range f.targets {
@@ -224,7 +224,7 @@ func (f *feeder) floor() int64 {
 }
 
 // feed makes a round. Without rows it is a poll that has something to tell.
-func (f *feeder) feed(ctx context.Context, g *shard.Generation, rows bool, now func() time.Time) error {
+func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now func() time.Time) error {
 	if g.Outbox.Open == nil {
 		plan := &outbox.Plan{Generation: f.generation, N: g.Outbox.Last + 1, To: goal(g)}
 		if err := f.propose(ctx, outbox.To(f.outlet, plan)); err != nil {

@@ -58,7 +58,7 @@ type feederID struct {
 }
 
 // in returns the stage that the feeder reads, with its outbox; nil if the generation is gone.
-func (id feederID) in(st *shard.State) *shard.Generation {
+func (id feederID) in(st *shard.State) *shard.OutletView {
 	return st.Generation(id.generation).For(id.outlet)
 }
 

@@ -19,7 +19,7 @@ import (
 // expire raises a shard's horizon to its floor.
 func (r *region) expire(id keyspace.ShardID) {
 	floor := int64(crdt.MinTime)
-	r.view(id, 0, func(snap *shard.Snapshot, g *shard.Generation) (err error) {
+	r.view(id, 0, func(snap *shard.Snapshot, g *shard.StageView) (err error) {
 		floor, err = snap.Floor(g)
 		return err
 	})
@@ -102,7 +102,7 @@ func (r *region) checkAgainst(whole *region) {
 	r.t.Helper()
 	last, want := len(r.job.Stages())-1, slots{}
 	for _, id := range keyspace.Shards(len(r.machines)) {
-		whole.view(id, last, func(snap *shard.Snapshot, g *shard.Generation) error {
+		whole.view(id, last, func(snap *shard.Snapshot, g *shard.StageView) error {
 			return snap.Cells(g, r.generation(id).Result().Horizon+1, crdt.MaxTime, func(slot crdt.Slot, cell []byte) (bool, error) {
 				want.put(id, slot, cell)
 				return true, nil

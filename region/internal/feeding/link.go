@@ -4,6 +4,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -19,11 +20,11 @@ type link struct {
 	prefix func(key []byte) []byte
 }
 
-func newLink(from, to *job.Job) link {
-	l, reads, next := link{from: from.Window, to: to.Window}, from.Stage(), to.Stage()
+func newLink(from, to *plan.Stage) link {
+	l, reads, next := link{from: from.Window, to: to.Window}, from, to
 	if reads.Keys().Named && !next.Inherits { // a row may have the time of its record
 		l.lag = from.Window.Period()
-		if first := from.First(); first.Needs().Pairs {
+		if first := from.Plan.First(); first.Needs().Pairs {
 			l.lag += first.Window.Size // it covers the join's reach
 		}
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -26,8 +25,8 @@ type series struct {
 }
 
 // stageName returns what metrics and stalls call a later stage.
-func stageName(g *shard.Generation) string {
-	return plan.StageLabel(g.Job.Stage().Name, g.Number() == g.Stages()-1)
+func stageName(g *shard.StageView) string {
+	return g.Spec.Label()
 }
 
 // NewMetrics returns metrics, registered with r unless that is nil.

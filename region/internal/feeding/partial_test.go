@@ -31,7 +31,7 @@ func TestStagesGoOnWithoutASourceWhileTheirSinksWait(t *testing.T) {
 			sendable := func() int {
 				return lists.Count(keyspace.Shards(2), func(id keyspace.ShardID) bool {
 					g := r.generation(id).For("kafka")
-					return g.Fed() && (g.Job.Window.Kind == keyspace.Global || g.Partial >= 2000)
+					return g.Fed() && (g.Spec.Window.Kind == keyspace.Global || g.Partial >= 2000)
 				})
 			}
 			tell(&shard.AddSources{Generation: r.id, Origin: "a", Sources: []crdt.SourcePoint{{Source: silent, Point: first}}})

@@ -257,7 +257,7 @@ func (s slots) put(id keyspace.ShardID, slot crdt.Slot, cell []byte) {
 	s[fmt.Sprintf("%d %d %d %x", id, slot.Time, slot.Class, slot.Key)] = string(cell)
 }
 
-func (r *region) view(id keyspace.ShardID, stage int, read func(*shard.Snapshot, *shard.Generation) error) {
+func (r *region) view(id keyspace.ShardID, stage int, read func(*shard.Snapshot, *shard.StageView) error) {
 	r.t.Helper()
 	snap, err := r.machines[id].Snapshot()
 	r.must(err)
@@ -269,7 +269,7 @@ func (r *region) view(id keyspace.ShardID, stage int, read func(*shard.Snapshot,
 func (r *region) held(stage int) slots {
 	all := slots{}
 	for _, id := range keyspace.Shards(len(r.machines)) {
-		r.view(id, stage, func(snap *shard.Snapshot, g *shard.Generation) error {
+		r.view(id, stage, func(snap *shard.Snapshot, g *shard.StageView) error {
 			return snap.Cells(g, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) (bool, error) {
 				if _, from, _ := keyspace.CutPart(slot.Key); from != keyspace.Counter { // checkSorted reads those
 					all.put(id, slot, cell)
@@ -286,12 +286,12 @@ func (r *region) due(stage int) slots {
 	all, shards := slots{}, keyspace.Shards(len(r.machines))
 	for _, from := range shards {
 		relay := processor.NewRelay(r.job.Stages()[stage-1].Stage(), r.job.Stages()[stage].Stage(), from, len(shards))
-		r.view(from, stage-1, func(snap *shard.Snapshot, g *shard.Generation) error {
+		r.view(from, stage-1, func(snap *shard.Snapshot, g *shard.StageView) error {
 			span := job.Everything()
-			if g.Job.Window.Kind != keyspace.Global {
+			if g.Spec.Window.Kind != keyspace.Global {
 				span.To = g.Partial
 			}
-			relay.MaxSession = g.Job.MaxSession
+			relay.MaxSession = g.Plan.MaxSession
 			return snap.Rows(g, span, func(row *job.Row) error {
 				relay.Add(row)
 				return nil

@@ -51,7 +51,7 @@ func (p *pass) run() error {
 			first = min(first, c.replace[0].from.Time)
 		}
 	}
-	err := p.snap.Rows(p.g, spanOf(p.link.before(first), p.feed.Cursor.To), func(row *job.Row) error {
+	err := p.snap.Rows(p.g.StageView, spanOf(p.link.before(first), p.feed.Cursor.To), func(row *job.Row) error {
 		full := p.relay.Size() >= p.limits.flush
 		if row.End != end || full {
 			end = row.End

@@ -38,7 +38,7 @@ type round struct {
 	ctx        context.Context
 	now        func() time.Time
 	snap       *shard.Snapshot
-	g          *shard.Generation // in snap
+	g          *shard.OutletView // in snap
 	link       link
 	feed       shard.Feed // without After and slots
 	skipsEmpty bool       // a shard that is at the last view gets no empty Feed
@@ -54,8 +54,8 @@ type round struct {
 	errs    []error // by shard
 }
 
-func (f *feeder) newRound(ctx context.Context, snap *shard.Snapshot, g *shard.Generation, now func() time.Time) *round {
-	return &round{feeder: f, ctx: ctx, now: now, snap: snap, g: g, link: newLink(g.Job, g.Stage(f.stage).Job), feed: snap.NewFeed(g),
+func (f *feeder) newRound(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, now func() time.Time) *round {
+	return &round{feeder: f, ctx: ctx, now: now, snap: snap, g: g, link: newLink(g.Spec, g.Stage(f.stage).Spec), feed: snap.NewFeed(g),
 		errs: make([]error, len(f.targets))}
 }
 
@@ -95,7 +95,7 @@ func (r *round) unseen(held shard.FeedCursor) bool {
 
 // grewFrom reports whether a cursor is that of the last view, and the slots tell what has changed since.
 func (r *round) grewFrom(held shard.FeedCursor) bool {
-	return r.last.snap != nil && held == r.last.cursor && r.g.GrewFrom(r.in(r.last.snap.State))
+	return r.last.snap != nil && held == r.last.cursor && r.g.GrewFrom(r.in(r.last.snap.State).StageView)
 }
 
 // bring takes the group from a cursor to the round's.
@@ -138,10 +138,10 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 }
 
 func (r *round) newRelay() *processor.Relay {
-	relay := processor.NewRelay(r.g.Job.Stage(), r.g.Stage(r.stage).Job.Stage(), r.feed.From, len(r.targets))
-	relay.MaxSession = r.g.Job.MaxSession
-	relay.LeftOut = func(row *job.Row, why string) { r.snap.NoteLeftOut(r.g, row.Key, row.End, errors.New(why)) }
-	relay.Cut = func(row *job.Row) { r.snap.NoteCaveat(r.g, rows.RowCut, row.End) }
+	relay := processor.NewRelay(r.g.Spec, r.g.Stage(r.stage).Spec, r.feed.From, len(r.targets))
+	relay.MaxSession = r.g.Plan.MaxSession
+	relay.LeftOut = func(row *job.Row, why string) { r.snap.NoteLeftOut(r.g.StageView, row.Key, row.End, errors.New(why)) }
+	relay.Cut = func(row *job.Row) { r.snap.NoteCaveat(r.g.StageView, rows.RowCut, row.End) }
 	return relay
 }
 
@@ -163,7 +163,7 @@ func (r *round) addWindows(from, to int64) error {
 		return nil
 	}
 	began := r.now()
-	err := r.snap.Rows(r.g, spanOf(from, to), func(row *job.Row) error {
+	err := r.snap.Rows(r.g.StageView, spanOf(from, to), func(row *job.Row) error {
 		if err := r.add(row); err != nil {
 			return err
 		}
@@ -253,7 +253,7 @@ func (r *round) start(each func(keyspace.ShardID) error) error {
 	if err := r.await(); err != nil {
 		return err
 	}
-	r.feed.Caveats = r.snap.FeedCaveats(r.g)
+	r.feed.Caveats = r.snap.FeedCaveats(r.g.StageView)
 	for _, id := range r.group {
 		r.sending.Go(func() { r.errs[id] = each(id) })
 	}

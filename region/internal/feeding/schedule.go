@@ -30,25 +30,25 @@ type progress struct {
 }
 
 // progressOf returns what a round that begins now would tell. g is from Generation.For.
-func progressOf(g *shard.Generation) progress {
+func progressOf(g *shard.OutletView) progress {
 	to := goal(g)
 	return progress{to, lastEnd(g, g.Watermark), lastEnd(g, g.SettledUpTo(to)), lastEnd(g, g.Horizon), g.FeedsPartial(to)}
 }
 
 // goal returns the end of the last window of a round that begins now.
-func goal(g *shard.Generation) int64 {
+func goal(g *shard.OutletView) int64 {
 	switch {
 	case g.Outbox.Open != nil:
 		return g.Outbox.Open.To
-	case g.Job.Window.Kind == keyspace.Global:
+	case g.Spec.Window.Kind == keyspace.Global:
 		return outbox.GlobalEnd
 	}
 	return max(lastEnd(g, g.Partial), g.Outbox.Shown)
 }
 
 // lastEnd returns the last time up to t at which a row of the stage can end.
-func lastEnd(g *shard.Generation, t int64) int64 {
-	switch w := &g.Job.Window; {
+func lastEnd(g *shard.OutletView, t int64) int64 {
+	switch w := &g.Spec.Window; {
 	case t == crdt.MaxTime: // it says only that no source is left
 		return crdt.MinTime
 	case w.Kind == keyspace.Session || w.Kind == keyspace.Global:
@@ -59,15 +59,15 @@ func lastEnd(g *shard.Generation, t int64) int64 {
 }
 
 // ready reports whether a stage's rows can be passed on: it has been fed, and lacks no window that it has passed on before.
-func ready(g *shard.Generation) bool {
-	return g.Fed() && (g.Job.Window.Kind == keyspace.Global || g.Partial >= g.Outbox.Shown)
+func ready(g *shard.OutletView) bool {
+	return g.Fed() && (g.Spec.Window.Kind == keyspace.Global || g.Partial >= g.Outbox.Shown)
 }
 
 // disowned reports whether the outbox accounts for no cursor, so that the next round replaces everything.
-func disowned(g *shard.Generation) bool { return g.Outbox.Fed == shard.FeedCursor{} }
+func disowned(g *shard.OutletView) bool { return g.Outbox.Fed == shard.FeedCursor{} }
 
 // hasRows reports whether the outbox has work for a round.
-func hasRows(g *shard.Generation) bool {
+func hasRows(g *shard.OutletView) bool {
 	return g.Outbox.Open != nil || g.Outbox.Pending > 0 || goal(g) > g.Outbox.Full || disowned(g)
 }
 
@@ -93,8 +93,8 @@ func newSchedule(shards int) schedule {
 
 // next returns when the feeder has work. With rows that is a round. Otherwise it is a poll, which fetches floors, finds shards that have
 // lost what they were fed, and tells of progress that closes no window.
-func (s *schedule) next(g *shard.Generation) (at time.Time, rows bool) {
-	global, o := g.Job.Window.Kind == keyspace.Global, &g.Outbox
+func (s *schedule) next(g *shard.OutletView) (at time.Time, rows bool) {
+	global, o := g.Spec.Window.Kind == keyspace.Global, &g.Outbox
 	completes := !global && min(lastEnd(g, g.Watermark), s.told.to) > s.told.complete
 	if global {
 		completes = s.told.partial && !g.HoldsPartial()
@@ -105,11 +105,11 @@ func (s *schedule) next(g *shard.Generation) (at time.Time, rows bool) {
 	switch {
 	case o.Pending >= manyDirty:
 	case global && !s.owed && !disowned(g):
-		at = s.begun.Add(max(s.pace, time.Duration(g.Job.Trigger.Every)*time.Millisecond))
+		at = s.begun.Add(max(s.pace, time.Duration(g.Spec.Trigger.Every)*time.Millisecond))
 	default:
 		at = s.begun.Add(s.pace)
 	}
-	rests := disowned(g) || s.corrects && o.Pending > 0 || g.Job.Window.Kind == keyspace.Session
+	rests := disowned(g) || s.corrects && o.Pending > 0 || g.Spec.Window.Kind == keyspace.Session
 	if rests && s.rested.After(at) {
 		at = s.rested
 	}
@@ -117,8 +117,8 @@ func (s *schedule) next(g *shard.Generation) (at time.Time, rows bool) {
 }
 
 // held returns how long a round that is due waits for the end of a backlog.
-func (s *schedule) held(g *shard.Generation, now time.Time) time.Duration {
-	if g.Job.Window.Kind != keyspace.Global || s.owed || g.Outbox.Open != nil || g.Outbox.Pending >= manyDirty {
+func (s *schedule) held(g *shard.OutletView, now time.Time) time.Duration {
+	if g.Spec.Window.Kind != keyspace.Global || s.owed || g.Outbox.Open != nil || g.Outbox.Pending >= manyDirty {
 		return 0
 	}
 	return s.rest.Left(now, g.Stage(0).Watermark)

@@ -53,7 +53,7 @@ func printInto(list *[]string) func(*rows.Row) error {
 // rowsIn returns the rows of a stage on the shards where it can be read.
 func (r *region) rowsIn(stage int) (list []string) {
 	for _, id := range keyspace.Shards(len(r.machines)) {
-		r.view(id, stage, func(snap *shard.Snapshot, g *shard.Generation) error {
+		r.view(id, stage, func(snap *shard.Snapshot, g *shard.StageView) error {
 			if !g.Fed() {
 				return nil
 			}
@@ -68,9 +68,9 @@ func (r *region) rowsOfCells(stage int) (list []string) {
 	relay := processor.NewRelay(r.job.Stages()[stage-1].Stage(), r.job.Stages()[stage].Stage(), 0, 1)
 	relay.OnlyAdds()
 	for _, id := range keyspace.Shards(len(r.machines)) {
-		r.view(id, stage-1, func(snap *shard.Snapshot, g *shard.Generation) error {
+		r.view(id, stage-1, func(snap *shard.Snapshot, g *shard.StageView) error {
 			span := rows.Everything()
-			if g.Job.Window.Kind != keyspace.Global {
+			if g.Spec.Window.Kind != keyspace.Global {
 				span.To = g.Partial
 			}
 			return snap.Rows(g, span, func(row *rows.Row) error {
@@ -147,7 +147,7 @@ func TestAChangeAmongManySortedRowsCostsThatRow(t *testing.T) {
 		}
 	}
 	r.check()
-	r.view(keyspace.ShardOf(nil, 3), 1, func(snap *shard.Snapshot, g *shard.Generation) error {
+	r.view(keyspace.ShardOf(nil, 3), 1, func(snap *shard.Snapshot, g *shard.StageView) error {
 		checks := 0
 		snap.Interrupt(func() error { // once in 32 slots
 			if checks++; checks > 2 {

@@ -77,7 +77,7 @@ func TestStagesBehindAnotherJobFollowItsSweeps(t *testing.T) {
 func (r *region) valuesByKey() map[int]int {
 	values := map[int]int{}
 	for _, id := range keyspace.Shards(len(r.machines)) {
-		r.view(id, 1, func(snap *shard.Snapshot, g *shard.Generation) error {
+		r.view(id, 1, func(snap *shard.Snapshot, g *shard.StageView) error {
 			return snap.Rows(g, job.Everything(), func(row *job.Row) error {
 				values[int(row.KeyValues[0].Int())] = int(row.Values[1].Int())
 				return nil

@@ -176,7 +176,7 @@ func (x *segment) lacks(to int64, r *regionEnds, at router.Progress) string {
 	})
 	for _, source := range sources {
 		p := at.Points[source]
-		if p.Watermark == crdt.MaxTime || isFinal(x.job, x.lastEnd(to), p.Watermark) {
+		if p.Watermark == crdt.MaxTime || isFinal(x.spec, x.lastEnd(to), p.Watermark) {
 			continue
 		}
 		end, told := r.ends[registry.LogOf(source)]
@@ -196,7 +196,7 @@ func (x *segment) lacks(to int64, r *regionEnds, at router.Progress) string {
 		return "no source of it is known, and it " + r.silent
 	}
 	for _, source := range slices.SortedFunc(maps.Keys(r.ends), crdt.CompareSources) {
-		for i, in := range x.job.First().Inputs {
+		for i, in := range x.spec.Plan.Sources() {
 			source.Input = uint16(i)
 			if _, read := at.Points[source]; in.Topic == source.Topic && !read {
 				return fmt.Sprintf("source %s is not being read yet", source)
@@ -208,7 +208,7 @@ func (x *segment) lacks(to int64, r *regionEnds, at router.Progress) string {
 
 // lastEnd returns the end by which the segment's last window with a record before a time is judged.
 func (x *segment) lastEnd(to int64) int64 {
-	switch w := x.job.Window; w.Kind {
+	switch w := x.spec.Window; w.Kind {
 	case keyspace.Global:
 		return crdt.MaxTime
 	case keyspace.Session:
@@ -224,7 +224,7 @@ func (c *completion) askEnds(ctx context.Context, regions []*regionEnds) bool {
 	due := lists.Filter(regions, func(r *regionEnds) bool { return time.Since(r.asked) >= endsEvery && ctx.Err() == nil })
 	var topics []string
 	for _, x := range c.q.segments {
-		for _, in := range x.job.First().Inputs {
+		for _, in := range x.spec.Plan.Sources() {
 			topics = append(topics, in.Topic)
 		}
 	}

@@ -150,7 +150,7 @@ type ends struct{ from, to int64 }
 
 // changes are rows that changed. Many watchers share them, so nobody may modify them.
 type changes struct {
-	g      *shard.Generation
+	g      *shard.StageView
 	name   string // of the generation, as rows have it
 	state  *watershedv1.ShardState
 	bare   *watershedv1.ShardState // the same without points
@@ -198,8 +198,8 @@ func (t *changes) message(omitPoints bool) (encoded, error) {
 }
 
 func newFeed(s *Server, w *watch) *feed {
-	f := &feed{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.job.Window, wake: make(chan struct{}, 1),
-		slots: w.segment.job.Stage().Keys(), pace: &s.feeds.pace, index: w.since, stage: w.segment.stage}
+	f := &feed{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
+		slots: w.segment.spec.Keys(), pace: &s.feeds.pace, index: w.since, stage: w.segment.stage}
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
@@ -299,7 +299,7 @@ func (f *feed) moved() bool {
 	g := st.Generation(f.generation).Stage(f.stage)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return g == nil || st.Lineage(g) != f.lineage || len(f.mu.dirty) > 0 || f.mu.all || f.mu.look || g.Watermark > f.watermark
+	return g == nil || st.Lineage(g.Generation) != f.lineage || len(f.mu.dirty) > 0 || f.mu.all || f.mu.look || g.Watermark > f.watermark
 }
 
 // flush reads the rows that changed since the last flush, and sends them.
@@ -365,12 +365,12 @@ func (f *feed) changedRows() (t *changes, err error) {
 }
 
 // endOutdated ends the watches whose timeline a state has left behind, before they get any row of that state. g may be nil.
-func (f *feed) endOutdated(st *shard.State, g *shard.Generation) {
+func (f *feed) endOutdated(st *shard.State, g *shard.StageView) {
 	if g != nil {
-		if st.Lineage(g) == f.lineage {
+		if st.Lineage(g.Generation) == f.lineage {
 			return
 		}
-		f.lineage = st.Lineage(g)
+		f.lineage = st.Lineage(g.Generation)
 	}
 	f.each(func(w *watch) {
 		if w.view.outdated(st) {
@@ -380,7 +380,7 @@ func (f *feed) endOutdated(st *shard.State, g *shard.Generation) {
 }
 
 // changed reads the rows of changed keys, and those that became complete, including hidden ones.
-func (f *feed) changed(snap *shard.Snapshot, g *shard.Generation, dirty map[string]ends, closed int64) (rows []*job.Row, err error) {
+func (f *feed) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[string]ends, closed int64) (rows []*job.Row, err error) {
 	span := job.Everything()
 	span.Hidden = true
 	add := func(r *job.Row) error {
@@ -471,7 +471,7 @@ func (f *feed) each(do func(*watch)) {
 	}
 }
 
-func copiesOf(g *shard.Generation) map[crdt.RegionID]uint32 {
+func copiesOf(g *shard.StageView) map[crdt.RegionID]uint32 {
 	if g.Number() > 0 { // Feeds bring what an installed copy changes
 		return nil
 	}

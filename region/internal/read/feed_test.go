@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -93,13 +94,13 @@ func TestWatchersShareAMessage(t *testing.T) {
 	for i := range ws {
 		ws[i] = watcher("x")
 		ws[i].server = New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry()})
-		ws[i].segment.job = &job.Job{}
+		ws[i].segment.spec = plan.NewStage(plan.Stage{Body: &plan.Windows{}})
 		ws[i].segment.from, ws[i].segment.to = crdt.MinTime, crdt.MaxTime
 		ws[i].send = func(m any) error { sent[i] = m; return nil }
 	}
 	f := testFeed(ws...)
 	say := func(r *job.Row) {
-		f.tell(t.Context(), &changes{g: &shard.Generation{}, state: &watershedv1.ShardState{Shard: 3}, rows: []*job.Row{r}})
+		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{Shard: 3}, rows: []*job.Row{r}})
 		for _, w := range ws {
 			if err := w.flush(t.Context()); err != nil {
 				t.Fatal(err)
@@ -183,7 +184,7 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			w := watcher("x")
 			w.server = New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry()})
-			w.segment.job, w.segment.from, w.segment.to = &job.Job{}, crdt.MinTime, crdt.MaxTime
+			w.segment.spec, w.segment.from, w.segment.to = plan.NewStage(plan.Stage{Body: &plan.Windows{}}), crdt.MinTime, crdt.MaxTime
 			w.send = func(m any) error {
 				_, err := Codec().Marshal(m)
 				return err
@@ -193,7 +194,7 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 			for p := range int32(8) { // partitions: points are most of a message
 				state.Points = append(state.Points, answer.Point(crdt.Source{Topic: "rides", Region: "us-east", Partition: p}, crdt.Point{Offset: 1 << 20}))
 			}
-			t := &changes{g: &shard.Generation{}, state: state, rows: []*job.Row{row}}
+			t := &changes{g: emptyStage(), state: state, rows: []*job.Row{row}}
 			b.ReportAllocs()
 			for b.Loop() {
 				if apart {
@@ -206,4 +207,8 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 			}
 		})
 	}
+}
+
+func emptyStage() *shard.StageView {
+	return (&shard.Generation{Plan: new(job.Job).Plan()}).First()
 }

@@ -67,7 +67,7 @@ func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error)
 	if err := readable(g); err != nil {
 		return nil, err
 	}
-	sel, err := newSelection(g.Job, scan.GetSelection())
+	sel, err := newSelection(g.Spec, scan.GetSelection())
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +81,10 @@ func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error)
 	if scan.GetTop() == 0 {
 		return q, nil
 	}
-	names := answer.Columns(g.Job).GetValues()
+	names := answer.Columns(g.Spec).GetValues()
 	q.by = slices.Index(names, scan.GetBy())
 	if q.by < 0 {
-		return nil, status.Errorf(codes.InvalidArgument, "%q is not a value of job %s, which has %q", scan.GetBy(), g.Job.Name, names)
+		return nil, status.Errorf(codes.InvalidArgument, "%q is not a value of job %s, which has %q", scan.GetBy(), g.Plan.Name, names)
 	}
 	if scan.GetTop() > MaxTop {
 		return nil, status.Errorf(codes.InvalidArgument, "top is %d, the limit is %d", scan.GetTop(), MaxTop)
@@ -112,8 +112,8 @@ func (q *query) rank(out func(sortedRow) error) (each func(sortedRow) error, don
 }
 
 // readable fails for a job whose rows no shard keeps.
-func readable(g *shard.Generation) error {
-	if !g.Job.Needs().Owner {
+func readable(g *shard.StageView) error {
+	if !g.Spec.Needs().Owner {
 		return nil
 	}
 	return status.Errorf(codes.FailedPrecondition, "job %s has a fold, whose rows go to its sinks alone; watershed job show says how far it has come", g.Name)

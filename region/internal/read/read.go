@@ -161,7 +161,7 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 			return err
 		}
 	}
-	state := q.reflects(snap.State, func(g *shard.Generation) *watershedv1.ShardState {
+	state := q.reflects(snap.State, func(g *shard.StageView) *watershedv1.ShardState {
 		return toAnswerState(r, s.o.Region, snap.State, g, q.sel.omitPoints)
 	})
 	state.Cut = q.cuts(snap)

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -32,31 +33,31 @@ func segmentsOf(v view, sel *selection) (list []*segment) {
 	last := len(v.timeline) - 1
 	for i, s := range v.timeline[:last] {
 		g, upTo := v.in(v.known, s.Generation), v.timeline[i+1].After
-		if g == nil || readable(g) != nil || g.Job.Window.Kind == keyspace.Global {
+		if g == nil || readable(g) != nil || g.Spec.Window.Kind == keyspace.Global {
 			continue
 		}
 		if upTo <= sel.from || sel.endsAfter != nil && upTo <= *sel.endsAfter {
 			continue
 		}
-		x := &segment{*sel, g.ID, g.Number(), s.After, upTo, newShape(g.Job, sel.job)}
-		if !slices.Equal(g.Job.KeyColumns(), sel.job.KeyColumns()) || answer.Selects(g.Job) != answer.Selects(sel.job) {
+		x := &segment{*sel, g.ID, g.Number(), s.After, upTo, newShape(g.Spec, sel.spec)}
+		if !slices.Equal(g.Spec.KeyColumns(), sel.spec.KeyColumns()) || answer.Selects(g.Spec) != answer.Selects(sel.spec) {
 			x.keys = nil
 		}
-		x.job = g.Job
+		x.spec = g.Spec
 		list = append(list, x)
 	}
 	return append(list, &segment{*sel, v.timeline[last].Generation, v.serving().Number(), v.timeline[last].After, crdt.MaxTime, nil})
 }
 
 // span returns the window ends to read in a shard.
-func (x *segment) span(g *shard.Generation) job.Span {
+func (x *segment) span(g *shard.StageView) job.Span {
 	span := x.selection.span(g)
 	span.From, span.To = max(span.From, x.after), min(span.To, x.upTo)
 	return span
 }
 
 // rows calls each with a shard's selected rows in order, in the answer's columns. each must not keep the row.
-func (x *segment) rows(snap *shard.Snapshot, g *shard.Generation, each func(*job.Row) error) error {
+func (x *segment) rows(snap *shard.Snapshot, g *shard.StageView, each func(*job.Row) error) error {
 	return x.read(snap, g, x.span(g), func(r *job.Row) error {
 		if r = x.shape.of(r); !x.wants(r) {
 			return nil
@@ -66,7 +67,7 @@ func (x *segment) rows(snap *shard.Snapshot, g *shard.Generation, each func(*job
 }
 
 // read calls each with a shard's rows in a span. If the selection names its keys, it reads no others.
-func (x *segment) read(snap *shard.Snapshot, g *shard.Generation, span job.Span, each func(*job.Row) error) error {
+func (x *segment) read(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
 	if x.keys == nil {
 		return snap.Rows(g, span, each)
 	}
@@ -84,7 +85,7 @@ func (x *segment) wanted(v view, members []crdt.RegionID) flush.Offsets {
 			w[source] = max(w[source], p.GetOffset())
 			continue
 		}
-		for i, in := range x.job.First().Inputs {
+		for i, in := range x.spec.Plan.Sources() {
 			source.Input = uint16(i)
 			if in.Topic == source.Topic && slices.Contains(members, source.Region) {
 				w[source] = max(w[source], p.GetOffset())
@@ -103,7 +104,7 @@ func (x *segment) reaches(w flush.Offsets) func(*shard.State) bool {
 		}
 		for source, offset := range w {
 			at, ok := g.Point(source)
-			if !ok && !g.Superseded(source) || ok && at.Offset < offset && !isFinal(x.job, x.upTo, at.Watermark) {
+			if !ok && !g.Superseded(source) || ok && at.Offset < offset && !isFinal(x.spec, x.upTo, at.Watermark) {
 				return false
 			}
 		}
@@ -113,12 +114,12 @@ func (x *segment) reaches(w flush.Offsets) func(*shard.State) bool {
 
 // isFinal reports whether a source with a watermark can add nothing more to the windows of a job that end up to a time. A replaced
 // generation stops reading then.
-func isFinal(j *job.Job, end, watermark int64) bool {
-	return end != crdt.MaxTime && watermark >= j.Window.FinalAt(end, j.Lateness)
+func isFinal(stage *plan.Stage, end, watermark int64) bool {
+	return end != crdt.MaxTime && watermark >= stage.Window.FinalAt(end, stage.Lateness)
 }
 
 // reflects returns what a shard's answer to a query reflects. alone returns that for one generation.
-func (v view) reflects(st *shard.State, alone func(*shard.Generation) *watershedv1.ShardState) *watershedv1.ShardState {
+func (v view) reflects(st *shard.State, alone func(*shard.StageView) *watershedv1.ShardState) *watershedv1.ShardState {
 	sum := alone(v.in(st, v.timeline.Last().Generation))
 	sum.Timeline = v.id()
 	if len(v.timeline) == 1 {
@@ -156,16 +157,16 @@ func (v view) reflects(st *shard.State, alone func(*shard.Generation) *watershed
 }
 
 // lowerPoints lowers points to those of a generation that serves the windows up to an end, where what it has not read may count in them.
-func lowerPoints(points []*watershedv1.SourcePoint, g *shard.Generation, end int64) {
+func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int64) {
 	for i := range points {
 		source := answer.SourceOf(points[i])
-		for input, in := range g.Job.First().Inputs {
+		for input, in := range g.Plan.Sources() {
 			if in.Topic != source.Topic {
 				continue
 			}
 			own := source
 			own.Input = uint16(input)
-			if at, ok := g.Point(own); ok && at.Offset < points[i].GetOffset() && !isFinal(g.Job, end, at.Watermark) {
+			if at, ok := g.Point(own); ok && at.Offset < points[i].GetOffset() && !isFinal(g.Spec, end, at.Watermark) {
 				points[i] = answer.Point(source, at)
 			}
 		}

@@ -58,10 +58,10 @@ func TestAKeyThatSpellsANumberReadsNoOtherKeys(t *testing.T) {
 	snap, err := m.Snapshot()
 	must(err)
 	defer snap.Close()
-	sel, err := newSelection(j, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Text("7"))}})
+	sel, err := newSelection(j.Stage(), &watershedv1.Selection{Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Text("7"))}})
 	must(err)
 	var read []byte
-	must((&segment{selection: *sel}).read(snap, snap.Generation(id), job.Everything(), func(r *job.Row) error {
+	must((&segment{selection: *sel}).read(snap, snap.Generation(id).First(), job.Everything(), func(r *job.Row) error {
 		read = append(r.KeyValues[0].AppendJSON(read), ' ')
 		return nil
 	}))
@@ -74,12 +74,12 @@ func TestAnEarlierRowGetsTheServingColumnsByName(t *testing.T) {
 	old := parseRides(t, "window: {tumbling: 1m}", `key: [zone, city, kind], aggregates: {n: count(), fare: sum(f), tip: sum(t), at: last(x), gone: count()}`)
 	next := parseRides(t, "window: {tumbling: 1m}", `columns: {zone: text}, key: [city, zone, car],
   aggregates: {fare: "sum(decimal(f, 2))", n: count(), tip: count(), at: "max(timestamp(x))", added: count()}`)
-	r := newShape(old, next).of(&job.Row{
+	r := newShape(old.Stage(), next.Stage()).of(&job.Row{
 		KeyValues: []crdt.Value{crdt.Int(7), crdt.Text("Basel"), crdt.Text("van")},
 		Values:    []crdt.Value{crdt.Int(3), crdt.Float(1.5), crdt.Float(0.5), crdt.Text("noon"), crdt.Int(3)},
 	})
 	got := string(crdt.ListOf(append(r.KeyValues, r.Values...)...).AppendJSON(nil))
-	if want := `["Basel","7",null,1.50,3,null,null,null]`; got != want || newShape(old, old) != nil {
+	if want := `["Basel","7",null,1.50,3,null,null,null]`; got != want || newShape(old.Stage(), old.Stage()) != nil {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -109,7 +109,7 @@ func TestASourceIsCompleteIfItIsFinalOrReadToItsEndAndPastTheTimeOrIdle(t *testi
 		{watermark: 2 * minute, ends: map[crdt.Source]int64{sealed: 0}, says: "has stopped"},
 		{watermark: 2 * minute, ends: map[crdt.Source]int64{source: 10, other: 1}, says: "b/rides/1 is not being read yet"},
 	} {
-		x := &segment{selection: selection{job: j}, upTo: crdt.MaxTime}
+		x := &segment{selection: selection{spec: j.Stage()}, upTo: crdt.MaxTime}
 		if c.upTo != 0 {
 			x.upTo = c.upTo
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -26,7 +27,7 @@ const (
 
 // selection is a request's choice of rows, checked against its job.
 type selection struct {
-	job    *job.Job
+	spec   *plan.Stage
 	local  bool // consistency
 	closed bool
 	// omitPoints says that the caller needs no points in the shards' states.
@@ -43,9 +44,9 @@ type selection struct {
 	seen []*watershedv1.SourcePoint
 }
 
-func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
+func newSelection(stage *plan.Stage, in *watershedv1.Selection) (*selection, error) {
 	s := &selection{
-		job: j, closed: in.GetClosed(), from: crdt.MinTime, to: crdt.MaxTime, allowed: make([][]crdt.Value, len(j.KeyNames)),
+		spec: stage, closed: in.GetClosed(), from: crdt.MinTime, to: crdt.MaxTime, allowed: make([][]crdt.Value, len(stage.Key)),
 		local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL && in.GetComplete() == nil,
 		seen:  in.GetSeen(), omitPoints: in.GetOmitPoints(), endsAfter: in.EndsAfterMs,
 	}
@@ -59,10 +60,10 @@ func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
 		return nil, status.Errorf(codes.InvalidArgument, "the answer should reflect %d points, the limit is %d", len(s.seen), MaxSeen)
 	}
 	for _, f := range in.GetKey() {
-		i := slices.Index(j.KeyNames, f.GetName())
+		i := slices.Index(stage.Key, f.GetName())
 		if i < 0 {
 			return nil, status.Errorf(codes.InvalidArgument, "%q is not part of the key of job %s, which has %q",
-				f.GetName(), j.Name, j.KeyNames)
+				f.GetName(), stage.Plan.Name, stage.Key)
 		}
 		if s.allowed[i] != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "the key's %s is given twice", f.GetName())
@@ -71,7 +72,7 @@ func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
 		if err != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "the key's %s: %v", f.GetName(), err)
 		}
-		s.allowed[i] = filterValues(v, f.GetExact(), j.KeyColumns()[i].Type)
+		s.allowed[i] = filterValues(v, f.GetExact(), stage.KeyColumns()[i].Type)
 	}
 	s.keys = s.enumerate()
 	return s, nil
@@ -117,7 +118,7 @@ func filterValues(v crdt.Value, exact bool, column job.RowType) []crdt.Value {
 // enumerate returns all keys that can match, or nil if a part of the key is not given or there are too many.
 func (s *selection) enumerate() [][]byte {
 	keys, allowed := [][]byte{nil}, s.allowed
-	if answer.Selects(s.job) && len(allowed) > 1 {
+	if answer.Selects(s.spec) && len(allowed) > 1 {
 		allowed = allowed[:len(allowed)-1]
 	}
 	for _, values := range allowed {
@@ -147,9 +148,9 @@ func (s *selection) shards(of int) []keyspace.ShardID {
 }
 
 // span returns the window ends to read in a shard.
-func (s *selection) span(g *shard.Generation) job.Span {
+func (s *selection) span(g *shard.StageView) job.Span {
 	span := job.Everything()
-	switch w := s.job.Window; w.Kind {
+	switch w := s.spec.Window; w.Kind {
 	case keyspace.Tumbling, keyspace.Hopping, keyspace.Cumulative:
 		span.From, span.To = lastBefore(w, s.from), lastBefore(w, s.to)
 	case keyspace.Session:

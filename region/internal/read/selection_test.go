@@ -29,7 +29,7 @@ func keyPart(name string, v crdt.Value) *watershedv1.KeyFilter {
 
 func mustSelect(t *testing.T, in *watershedv1.Selection) *selection {
 	t.Helper()
-	s, err := newSelection(minutes, in)
+	s, err := newSelection(minutes.Stage(), in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestWrongSelectionsAreRefused(t *testing.T) {
 		"beyond 64 bits":                {Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Big("99999999999999999999"))}},
 		"the limit is":                  {Seen: make([]*watershedv1.SourcePoint, MaxSeen+1)},
 	} {
-		if _, err := newSelection(minutes, in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
+		if _, err := newSelection(minutes.Stage(), in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
 			t.Errorf("got %v, want InvalidArgument that says %s", err, says)
 		}
 	}
@@ -82,7 +82,7 @@ func TestADecimalSelectsItsKeyByAllDigits(t *testing.T) {
 		key, _ := crdt.ParseDecimal(digits)
 		other, _ := crdt.ParseDecimal(next)
 		for _, filter := range []*watershedv1.Value{apivalue.Of(key), {Decimal: digits}, apivalue.Of(crdt.Text(digits))} {
-			s, err := newSelection(j, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{{Name: "id", Value: filter}}})
+			s, err := newSelection(j.Stage(), &watershedv1.Selection{Key: []*watershedv1.KeyFilter{{Name: "id", Value: filter}}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -109,7 +109,7 @@ func TestOnlyAWholeKeySparesShards(t *testing.T) {
 
 // A request bounds the starts of windows, and the store is read by their ends. Both must select the same windows.
 func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
-	g := &shard.Generation{Job: &job.Job{Emit: job.Emit{Partial: true}}, Partial: 180_000}
+	g := &shard.Generation{Plan: (&job.Job{Emit: job.Emit{Partial: true}}).Plan(), Partial: 180_000}
 	for _, c := range []struct {
 		from, to int64
 		closed   bool
@@ -122,7 +122,7 @@ func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
 		{1, 60_000, false, nil},
 	} {
 		s := mustSelect(t, &watershedv1.Selection{FromMs: &c.from, ToMs: &c.to, Closed: c.closed})
-		span := s.span(g)
+		span := s.span(g.First())
 		var read []int64
 		for start := int64(-180_000); start < 360_000; start += 60_000 {
 			row := &job.Row{Start: start, End: start + 60_000}
@@ -176,7 +176,7 @@ func TestColumnsHaveTheirTypesAndSayWhetherTheWindowIsGlobal(t *testing.T) {
 			{Kind: watershedv1.ColumnType_KIND_TIME}, {Kind: watershedv1.ColumnType_KIND_LIST},
 		},
 	}
-	if got := answer.ColumnsOf(&shard.Generation{Job: j}); !proto.Equal(got, want) || answer.Columns(minutes).GetGlobal() {
+	if got := answer.ColumnsOf(&shard.Generation{Plan: j.Plan()}); !proto.Equal(got, want) || answer.Columns(minutes.Stage()).GetGlobal() {
 		t.Errorf("got %v", got)
 	}
 }
@@ -184,7 +184,7 @@ func TestColumnsHaveTheirTypesAndSayWhetherTheWindowIsGlobal(t *testing.T) {
 func TestEndsAfterSparesEarlierWindows(t *testing.T) {
 	for from, want := range map[int64]int64{0: 90_000, 180_000: 180_000} {
 		s := mustSelect(t, &watershedv1.Selection{FromMs: &from, EndsAfterMs: new(int64(90_000))})
-		if got := s.span(&shard.Generation{}).From; got != want {
+		if got := s.span(emptyStage()).From; got != want {
 			t.Errorf("with starts from %d it reads the ends after %d, want %d", from, got, want)
 		}
 	}

@@ -19,7 +19,7 @@ type member struct {
 	from int // -1 if it has none
 }
 
-func newShape(from, to *job.Job) *shape {
+func newShape(from, to *plan.Stage) *shape {
 	if slices.Equal(from.KeyColumns(), to.KeyColumns()) && slices.Equal(from.ValueColumns(), to.ValueColumns()) {
 		return nil
 	}

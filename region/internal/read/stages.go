@@ -11,7 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -29,7 +29,7 @@ func (v view) ofStage(name string) (view, error) {
 		return v, nil
 	}
 	g := v.serving()
-	names := lists.Map(g.Job.Stages(), func(j *job.Job) string { return j.Stage().Name })
+	names := lists.Map(g.Plan.Stages, func(stage *plan.Stage) string { return stage.Name })
 	number := slices.Index(names, name)
 	if number < 0 {
 		names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
@@ -40,7 +40,7 @@ func (v view) ofStage(name string) (view, error) {
 }
 
 // in returns the stage of a generation that the view reads in a shard, or nil.
-func (v view) in(st *shard.State, id crdt.GenerationID) *shard.Generation {
+func (v view) in(st *shard.State, id crdt.GenerationID) *shard.StageView {
 	if v.stage != nil {
 		return st.Generation(id).Stage(*v.stage)
 	}
@@ -48,7 +48,7 @@ func (v view) in(st *shard.State, id crdt.GenerationID) *shard.Generation {
 }
 
 // in returns the stage that the segment reads in a shard, or nil.
-func (x *segment) in(st *shard.State) *shard.Generation {
+func (x *segment) in(st *shard.State) *shard.StageView {
 	return st.Generation(x.generation).Stage(x.stage)
 }
 
@@ -73,17 +73,17 @@ func (x *segment) awaitFed(ctx context.Context, r *replica.Replica) {
 }
 
 // checkFed fails for a stage that lacks rows because a shard has not fed it. g may be nil.
-func checkFed(g *shard.Generation) error {
+func checkFed(g *shard.StageView) error {
 	if g == nil || g.Fed() {
 		return nil
 	}
 	from, _ := g.SlowestFeeder()
 	return status.Errorf(codes.Unavailable, "job %s has no rows yet: shard %d has not fed the stage %s; try again, or see `watershed explain %[1]s`",
-		g.Job.Name, from, answer.StageLabel(g.Job))
+		g.Plan.Name, from, answer.StageLabel(g.Spec))
 }
 
 // toAnswerState is answer.ShardState for rows of the stage that g shows. Those of a later stage reflect no points.
-func toAnswerState(r *replica.Replica, region string, st *shard.State, g *shard.Generation, omitPoints bool) *watershedv1.ShardState {
+func toAnswerState(r *replica.Replica, region string, st *shard.State, g *shard.StageView, omitPoints bool) *watershedv1.ShardState {
 	state := answer.ShardState(r, region, st, g, omitPoints || g.Number() > 0)
 	state.Cut = appendCuts(nil, g.Inherited().After(g.Horizon))
 	return state

@@ -37,13 +37,13 @@ func (s *Server) Get(ctx context.Context, in *watershedv1.GetRequest) (out *wate
 
 func (s *Server) get(ctx context.Context, q *query, by time.Time) (*watershedv1.GetResponse, error) {
 	if q.sel.keys == nil {
-		return nil, status.Errorf(codes.InvalidArgument, "Get needs every part of the key of job %s: %q", q.sel.job.Name,
-			q.sel.job.KeyNames)
+		return nil, status.Errorf(codes.InvalidArgument, "Get needs every part of the key of job %s: %q", q.sel.spec.Plan.Name,
+			q.sel.spec.Key)
 	}
 	if err := s.awaitComplete(ctx, q, by); err != nil {
 		return nil, err
 	}
-	out := &watershedv1.GetResponse{Columns: answer.Columns(q.sel.job), Complete: q.scan.GetSelection().GetComplete() != nil}
+	out := &watershedv1.GetResponse{Columns: answer.Columns(q.sel.spec), Complete: q.scan.GetSelection().GetComplete() != nil}
 	var size answer.Page
 	states, err := s.merge(ctx, q, func(e sortedRow) error {
 		if len(out.Rows) == MaxGet {
@@ -78,7 +78,7 @@ func (s *Server) Scan(in *watershedv1.ScanRequest, stream watershedv1.StateServi
 	by := completeBy(ctx, complete)
 	var sent *watershedv1.Columns // before any shard is asked, so that the client knows that this node answers
 	return s.withQuery(ctx, in, func(q *query) error {
-		switch columns := answer.Columns(q.sel.job); {
+		switch columns := answer.Columns(q.sel.spec); {
 		case sent == nil:
 			sent = columns
 			first := &watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Columns{Columns: columns}, Complete: complete != nil}

@@ -36,7 +36,7 @@ func newView(l registry.Lineage, only *registry.Generation, st *shard.State) vie
 }
 
 // serving returns the generation of the last segment, at the stage that is read. It gives an answer its columns.
-func (v view) serving() *shard.Generation { return v.in(v.known, v.timeline.Last().Generation) }
+func (v view) serving() *shard.StageView { return v.in(v.known, v.timeline.Last().Generation) }
 
 // id identifies the timeline. Edits that leave it as it is, such as a pause, don't disturb reads.
 func (v view) id() []byte {
@@ -112,8 +112,8 @@ func (s *Server) view(ctx context.Context, name string) (v view, err error) {
 	if _, _, there := s.o.Router.State(0).Registry().Resolve(name); there && status.Code(err) == codes.NotFound {
 		return v, status.Errorf(codes.Unavailable, "shard 0 has not been told of job %q yet", name)
 	}
-	if err == nil && !v.serving().Job.Needs().Shards {
-		return v, status.Errorf(codes.NotFound, "%s is a pipe: its rows are in topic %s", name, v.serving().Job.Plan().Forwards())
+	if err == nil && !v.serving().Spec.Needs().Shards {
+		return v, status.Errorf(codes.NotFound, "%s is a pipe: its rows are in topic %s", name, v.serving().Plan.Forwards())
 	}
 	return v, err
 }
@@ -150,8 +150,8 @@ func toldView(st *shard.State, name string) (v view, ok bool) {
 }
 
 // generationName returns the name that a generation's rows have in answers: none while it is its job's first and only one.
-func generationName(st *shard.State, g *shard.Generation) string {
-	l := st.Lineage(g)
+func generationName(st *shard.State, g *shard.StageView) string {
+	l := st.Lineage(g.Generation)
 	if l == nil || len(l.Generations) == 1 && l.Generations[0].Number == 1 {
 		return ""
 	}

@@ -48,7 +48,7 @@ func (s *Server) Watch(in *watershedv1.WatchRequest, stream watershedv1.StateSer
 		return err
 	}
 	return s.withQuery(ctx, &watershedv1.ScanRequest{Selection: in.GetSelection()}, func(q *query) error {
-		if err := watchable(q.sel.job); err != nil {
+		if err := watchable(q.sel.spec); err != nil {
 			return err
 		}
 		h := &header{stream: stream, sent: make(chan struct{})}
@@ -89,7 +89,7 @@ func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.Shar
 				return err
 			}
 		}
-		return h.send(answer.Columns(q.sel.job))
+		return h.send(answer.Columns(q.sel.spec))
 	})
 	return shards.Wait()
 }
@@ -309,7 +309,7 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 func keyOf(r *job.Row) sentKey { return sentKey{r.End, string(r.Key)} }
 
 // expire forgets sent rows that are gone, if there are many.
-func (w *watch) expire(g *shard.Generation) {
+func (w *watch) expire(g *shard.StageView) {
 	if len(w.sent) <= maxSent/2 {
 		return
 	}
@@ -376,7 +376,7 @@ func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
 			b.server.remembered.Give(1)
 		}
 	default:
-		if b.remember(k); b.sent != nil && b.segment.job.Window.Kind == keyspace.Session {
+		if b.remember(k); b.sent != nil && b.segment.spec.Window.Kind == keyspace.Session {
 			b.sessions.add(r)
 		}
 	}

@@ -11,16 +11,16 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/limit"
-	"github.com/watershed-db/watershed/region/shard"
 )
 
 func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 	var got []string
 	w := watcher("x")
 	w.server = New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry()})
-	w.segment.job = &job.Job{Window: keyspace.Window{Kind: keyspace.Session, Size: 10}}
+	w.segment.spec = plan.NewStage(plan.Stage{Body: &plan.Windows{}, Window: keyspace.Window{Kind: keyspace.Session, Size: 10}})
 	w.segment.from, w.segment.to = crdt.MinTime, crdt.MaxTime
 	w.send = func(m any) error {
 		r, plain := m.(*watershedv1.WatchResponse)
@@ -35,8 +35,8 @@ func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 		}
 		return nil
 	}
-	f, g := testFeed(w), &shard.Generation{}
-	g.Job = w.segment.job
+	f, g := testFeed(w), emptyStage()
+	g.Spec = w.segment.spec
 	g.Watermark = 100
 	for i, c := range []struct {
 		start, end int64

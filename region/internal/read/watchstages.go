@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -18,11 +19,11 @@ import (
 var errMissedRetractions = status.Error(codes.Unavailable, "rows have vanished faster than the watch could tell")
 
 // watchable fails for the rows of a join, which no slot has.
-func watchable(j *job.Job) error {
-	if !j.Needs().Pairs {
+func watchable(stage *plan.Stage) error {
+	if !stage.Needs().Pairs {
 		return nil
 	}
-	return status.Errorf(codes.InvalidArgument, "the stage %s is a join, which can't be watched: watch the stage after it, or the job", answer.StageLabel(j))
+	return status.Errorf(codes.InvalidArgument, "the stage %s is a join, which can't be watched: watch the stage after it, or the job", answer.StageLabel(stage))
 }
 
 // noteEmptied remembers the rows that may have vanished with a deleted slot. f.mu is held.
@@ -37,20 +38,20 @@ func (f *feed) noteEmptied(key []byte, from, to int64) {
 }
 
 // vanished returns a hidden row for each of the emptied ones that is not among the rows.
-func vanished(g *shard.Generation, emptied map[sentKey]struct{}, rows []*job.Row) (gone []*job.Row, err error) {
+func vanished(g *shard.StageView, emptied map[sentKey]struct{}, rows []*job.Row) (gone []*job.Row, err error) {
 	if len(emptied) == 0 {
 		return nil, nil
 	}
 	for _, r := range rows {
 		delete(emptied, keyOf(r))
 	}
-	nulls := make([]crdt.Value, len(g.Job.ValueColumns()))
+	nulls := make([]crdt.Value, len(g.Spec.ValueColumns()))
 	for _, k := range slices.SortedFunc(maps.Keys(emptied), compareSent) {
-		key, err := g.Job.DecodeKey([]byte(k.key))
+		key, err := g.Spec.DecodeKey([]byte(k.key))
 		if err != nil {
 			return nil, err
 		}
-		gone = append(gone, &job.Row{Start: g.Job.Window.Start(k.end), End: k.end, Key: []byte(k.key), KeyValues: key, Values: nulls, Hidden: true,
+		gone = append(gone, &job.Row{Start: g.Spec.Window.Start(k.end), End: k.end, Key: []byte(k.key), KeyValues: key, Values: nulls, Hidden: true,
 			Complete: k.end <= g.Watermark})
 	}
 	return gone, nil
@@ -61,7 +62,7 @@ func compareSent(a, b sentKey) int {
 }
 
 // revise gives a row of a later stage the revision that it has in watches: the applied index, since the number of its rows may fall.
-func revise(r *job.Row, snap *shard.Snapshot, g *shard.Generation) {
+func revise(r *job.Row, snap *shard.Snapshot, g *shard.StageView) {
 	if g.Number() > 0 {
 		r.Revision = snap.Index
 	}
@@ -70,5 +71,5 @@ func revise(r *job.Row, snap *shard.Snapshot, g *shard.Generation) {
 // retractsUnsent reports whether the segment's hidden rows have all existed once. Then a watcher is told of them although it was not sent
 // them, since it may have them from a query.
 func (x *segment) retractsUnsent() bool {
-	return x.job.Having == nil && x.job.Window.Kind != keyspace.Session
+	return x.spec.Aggregation().Having == nil && x.spec.Window.Kind != keyspace.Session
 }

@@ -164,7 +164,7 @@ func TestOneScanServesAllShardsThoughOneFails(t *testing.T) {
 		var seen atomic.Int32
 		errFull := errors.New("full")
 		errs := lists.Concurrently([]uint32{0, 1, 2}, func(i uint32) error {
-			return scans.Read(t.Context(), emit.Spec{Job: j, Shard: i % 2, Shards: 2, Sinks: j.Emit.Sinks}, 0, func(e *Entry) error {
+			return scans.Read(t.Context(), emit.Spec{Stage: j.Stage(), Shard: i % 2, Shards: 2, Sinks: j.Emit.Sinks}, 0, func(e *Entry) error {
 				if uint32(keyspace.ShardOf(e.Key, 2)) != i {
 					return errFull
 				}

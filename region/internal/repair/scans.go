@@ -165,8 +165,8 @@ func (s *Scans) read(ctx context.Context, x *scan) error {
 		return err
 	}
 	x.target = target
-	keys := x.spec.Job.Stage().Keys()
-	global := x.spec.Job.Window.Kind == keyspace.Global
+	keys := x.spec.Stage.Keys()
+	global := x.spec.Stage.Window.Kind == keyspace.Global
 	return target.Scan(ctx, x.after, func(h *emit.Held) error {
 		switch {
 		case emit.IsSweep(&h.Row):

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -20,24 +21,24 @@ import (
 type Files struct {
 	registry.Lineage
 	// Of returns a generation's file, or nil if it is not known.
-	Of func(crdt.GenerationID) *job.Job
+	Of func(crdt.GenerationID) *plan.Plan
 }
 
 // In returns a Lineage with the files that the state of shard 0 has.
 func In(st *shard.State, l registry.Lineage) Files {
-	return Files{l, func(id crdt.GenerationID) *job.Job {
+	return Files{l, func(id crdt.GenerationID) *plan.Plan {
 		if g := st.Generation(id); g != nil {
-			return g.Job.Last()
+			return g.Plan
 		}
 		g, _ := l.Generation(id) // the registry has it before the shard is told
 		e, _ := st.Registry().Job(g.Name)
-		j, _ := job.ParsePinned(e.Name, e.File, e.Pinned)
+		j, _ := job.Load(e.Name, e.File, e.Pinned)
 		return j
 	}}
 }
 
 // outletsOf returns the outlets of a file that generations can share.
-func outletsOf(j *job.Job) []string {
+func outletsOf(j *plan.Plan) []string {
 	if j.Needs().Owner {
 		return j.FoldOutlets()
 	}
@@ -45,7 +46,7 @@ func outletsOf(j *job.Job) []string {
 }
 
 // targets returns what an outlet of a file writes to, sorted: nothing if the file has no such outlet.
-func targets(j *job.Job, outlet string) []string {
+func targets(j *plan.Plan, outlet string) []string {
 	if outlet == job.RefusalsOutlet && slices.Contains(outletsOf(j), outlet) {
 		return []string{j.SideOutputs.Invalid}
 	}
@@ -53,7 +54,7 @@ func targets(j *job.Job, outlet string) []string {
 }
 
 // meeting lists the generations other than self that write to a target of an outlet of a file. The one that serves comes first.
-func (f Files) meeting(self crdt.GenerationID, j *job.Job, outlet string) (list []registry.Generation) {
+func (f Files) meeting(self crdt.GenerationID, j *plan.Plan, outlet string) (list []registry.Generation) {
 	mine := targets(j, outlet)
 	for _, g := range slices.Backward(f.Generations) {
 		if g.ID == self || g.ID == (crdt.GenerationID{}) {
@@ -72,7 +73,7 @@ func (f Files) meeting(self crdt.GenerationID, j *job.Job, outlet string) (list 
 
 // Replay returns the Lineage's Sinks once a generation with a number has begun with a file: it shares each sink that another generation
 // writes to. The Lineage may list the new generation already, without an ID.
-func (f Files) Replay(number uint32, j *job.Job) ([]registry.Sink, error) {
+func (f Files) Replay(number uint32, j *plan.Plan) ([]registry.Sink, error) {
 	all := slices.Clone(f.Sinks)
 	for _, outlet := range outletsOf(j) {
 		met := f.meeting(crdt.GenerationID{}, j, outlet)
@@ -106,7 +107,7 @@ func allWrite(sink registry.Sink, outlet string, list []registry.Generation) err
 }
 
 // Apply fails if a file would make a live generation write to another's sink without sharing it. Both would send the same windows.
-func (f Files) Apply(id crdt.GenerationID, j *job.Job) error {
+func (f Files) Apply(id crdt.GenerationID, j *plan.Plan) error {
 	for _, outlet := range outletsOf(j) {
 		sink, _ := f.Sink(id, outlet)
 		if err := allWrite(sink, outlet, f.meeting(id, j, outlet)); err != nil {
@@ -116,25 +117,25 @@ func (f Files) Apply(id crdt.GenerationID, j *job.Job) error {
 	return nil
 }
 
-// Sharers returns the files of the other generations that write to the sink of a generation's outlet.
-func (f Files) Sharers(id crdt.GenerationID, outlet string) (files []*job.Job) {
+// Sharers returns the last stages of the other generations that write to the sink of a generation's outlet.
+func (f Files) Sharers(id crdt.GenerationID, outlet string) (stages []*plan.Stage) {
 	sink, _ := f.Sink(id, outlet)
 	for _, g := range f.Generations {
 		if g.ID == id || !slices.Contains(sink.Writers, g.Number) {
 			continue
 		}
 		if other := f.Of(g.ID); other != nil && slices.Contains(outletsOf(other), outlet) {
-			files = append(files, other)
+			stages = append(stages, other.Last())
 		}
 	}
-	return files
+	return stages
 }
 
 // Misfits says why a generation's file does not fit the sinks that it shares. A correction asks for more.
-func (f Files) Misfits(id crdt.GenerationID, j *job.Job, correction bool) (list []string) {
+func (f Files) Misfits(id crdt.GenerationID, j *plan.Plan, correction bool) (list []string) {
 	for _, outlet := range j.Emit.Outlets() {
 		for _, other := range f.Sharers(id, outlet) {
-			if why := misfit(j, other, outlet, correction); why != "" {
+			if why := misfit(j, other.Plan, outlet, correction); why != "" {
 				list = append(list, fmt.Sprintf("the sink %s %s", outlet, why))
 				break
 			}
@@ -143,18 +144,18 @@ func (f Files) Misfits(id crdt.GenerationID, j *job.Job, correction bool) (list 
 	return list
 }
 
-func misfit(j, other *job.Job, outlet string, correction bool) string {
+func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 	if mine, theirs := rowsOf(j), rowsOf(other); mine != theirs {
 		return fmt.Sprintf("has rows of %s, and the file gives rows of %s: name another target", theirs, mine)
 	}
-	if staged := len(j.Stages()) > 1; staged != (len(other.Stages()) > 1) {
+	if staged := j.Revises(); staged != other.Revises() {
 		return "would get rows of a job with stages or a join, and of one without: only the first have a shard, and sweeps; name another target"
 	}
 	sink := j.Emit.SinksOf(outlet)[0]
-	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.KeyNames, other.KeyNames); why != "" {
+	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.Last().Key, other.Last().Key); why != "" {
 		return why
 	}
-	if correction && !slices.Equal(j.KeyColumns(), other.KeyColumns()) {
+	if correction && !slices.Equal(j.Last().KeyColumns(), other.Last().KeyColumns()) {
 		return fmt.Sprintf("has rows with the key (%s), which a generation with the key (%s) can't retract: switch at next, or name another target",
 			keyOf(other), keyOf(j))
 	}
@@ -162,23 +163,23 @@ func misfit(j, other *job.Job, outlet string, correction bool) string {
 }
 
 // rowsOf names the kind of a job's rows. Rows of different kinds have no timeline in common.
-func rowsOf(j *job.Job) string {
+func rowsOf(j *plan.Plan) string {
 	switch {
 	case j.Needs().Owner:
 		return "a fold"
-	case j.Window.Kind == keyspace.Global:
+	case j.Last().Window.Kind == keyspace.Global:
 		return "a global window"
 	}
 	return "windows"
 }
 
-func keyOf(j *job.Job) string {
-	return strings.Join(lists.Map(j.KeyColumns(), func(c job.RowColumn) string { return c.Name + " " + c.Type.String() }), ", ")
+func keyOf(j *plan.Plan) string {
+	return strings.Join(lists.Map(j.Last().KeyColumns(), func(c job.RowColumn) string { return c.Name + " " + c.Type.String() }), ", ")
 }
 
 // Aliases lists the sinks of a generation's file that spell another generation's table or path differently. They would not be shared,
-// and both would write there. place is that of job.Job.Overlaps.
-func (f Files) Aliases(id crdt.GenerationID, j *job.Job, place func(job.Sink) string) (list []string) {
+// and both would write there. place is that of plan.Plan.Overlaps.
+func (f Files) Aliases(id crdt.GenerationID, j *plan.Plan, place func(job.Sink) string) (list []string) {
 	for _, g := range f.Generations {
 		if g.ID == id || f.Of(g.ID) == nil {
 			continue

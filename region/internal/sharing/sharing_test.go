@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -22,15 +23,15 @@ const (
 type life struct {
 	*testing.T
 	Files
-	files map[crdt.GenerationID]*job.Job
+	files map[crdt.GenerationID]*plan.Plan
 }
 
 func v(number int) crdt.GenerationID { return registry.GenerationOf(1, uint64(number)) }
 
 // file returns a job file with sinks, in which pairs of texts are replaced.
-func file(t *testing.T, sinks string, replaced ...string) *job.Job {
+func file(t *testing.T, sinks string, replaced ...string) *plan.Plan {
 	t.Helper()
-	j, err := job.Parse("job.yaml", []byte(strings.NewReplacer(replaced...).Replace(`{name: j, window: {tumbling: 1m}, emit: {sinks: [`+sinks+`]},
+	j, err := job.LoadJob("job.yaml", []byte(strings.NewReplacer(replaced...).Replace(`{name: j, window: {tumbling: 1m}, emit: {sinks: [`+sinks+`]},
 		side_outputs: {late: {topic: late}}, sources: [{topic: in, format: json, time: ts, key: [k, l], aggregates: {n: count()}}]}`)))
 	if err != nil {
 		t.Fatal(err)
@@ -39,8 +40,8 @@ func file(t *testing.T, sinks string, replaced ...string) *job.Job {
 }
 
 func begin(t *testing.T, sinks string) *life {
-	l := &life{T: t, files: map[crdt.GenerationID]*job.Job{v(1): file(t, sinks)}}
-	l.Files = Files{registry.PlainLineage("j", v(1)), func(id crdt.GenerationID) *job.Job { return l.files[id] }}
+	l := &life{T: t, files: map[crdt.GenerationID]*plan.Plan{v(1): file(t, sinks)}}
+	l.Files = Files{registry.PlainLineage("j", v(1)), func(id crdt.GenerationID) *plan.Plan { return l.files[id] }}
 	return l
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/sharing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -187,7 +187,7 @@ func (g *Generation) begins() int64 { return max(g.WholeFrom, g.Start) }
 
 // wholeAfter returns the end of the last window in which a generation may lack records that a rival has.
 func wholeAfter(to *Generation, rivals []*Generation) int64 {
-	from, w := to.begins(), to.Job.Window.Original()
+	from, w := to.begins(), to.Job.Last().Window.Original()
 	switch {
 	case lists.All(rivals, func(g *Generation) bool { return g.begins() >= from }):
 		return crdt.MinTime
@@ -209,10 +209,10 @@ func (v View) keptAfter(to *Generation, rivals []*Generation) int64 {
 	for _, g := range append([]*Generation{to}, rivals...) {
 		horizon := g.Horizon
 		if time := min(g.Closed, v.serving().Closed); time != crdt.MaxTime {
-			horizon = max(horizon, g.Job.Window.HorizonAt(time, g.Job.Retention))
+			horizon = max(horizon, g.Job.Last().Window.HorizonAt(time, g.Job.Retention))
 		}
 		// Up to the horizon that its start has set, a rival never had rows. So a replay may fill in the time before.
-		if g == to || horizon > g.Job.From(g.Start).Plan().Last().FirstHorizon() {
+		if g == to || horizon > g.Job.From(g.Start).Last().FirstHorizon() {
 			kept = max(kept, g.floor(horizon))
 		}
 	}
@@ -233,7 +233,7 @@ func checkGlobal(to, serving *Generation, h registry.Hold) error {
 
 // fits refuses a generation whose file does not fit a sink that it shares.
 func (v View) fits(to *Generation, correction bool) error {
-	files := sharing.Files{Lineage: v.Lineage, Of: func(id crdt.GenerationID) *job.Job { return v.generation(id).Job }}
+	files := sharing.Files{Lineage: v.Lineage, Of: func(id crdt.GenerationID) *plan.Plan { return v.generation(id).Job }}
 	if why := files.Misfits(to.ID, to.Job, correction); len(why) > 0 {
 		return fmt.Errorf("%s does not fit: %s", to.Label(), strings.Join(why, "; "))
 	}

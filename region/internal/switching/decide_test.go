@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -25,13 +26,13 @@ const (
 var v1, v2 = registry.GenerationOf(1, 1), registry.GenerationOf(1, 2)
 
 // parse returns a job with a body, which keeps 100 seconds.
-func parse(t *testing.T, key, body string) *job.Job {
+func parse(t *testing.T, key, body string) *plan.Plan {
 	t.Helper()
 	takes := "aggregates: {n: count()}"
 	if body == fold {
 		takes = "takes: {n: int}"
 	}
-	j, err := job.Parse("j.yaml", fmt.Appendf(nil, "name: j\nsources:\n  - {topic: in, format: json, time: {field: ts, unit: ms}, key: [%s], %s}\n%s\n%s"+
+	j, err := job.LoadJob("j.yaml", fmt.Appendf(nil, "name: j\nsources:\n  - {topic: in, format: json, time: {field: ts, unit: ms}, key: [%s], %s}\n%s\n%s"+
 		"emit: {sinks: [{kafka: {topic: out}}]}\n", key, takes, body, map[bool]string{false: "retention: 100s\n"}[body == global]))
 	if err != nil {
 		t.Fatal(err)

@@ -50,7 +50,7 @@ func (v View) spoils(to *Generation, l Lack) int64 {
 // lastWindowBefore returns the end of the last window that an event before a time can count in. It may have been part of a session that
 // begins within its gap.
 func (g *Generation) lastWindowBefore(t int64) int64 {
-	w := g.Job.Window.Original()
+	w := g.Job.Last().Window.Original()
 	if w.Kind == keyspace.Session {
 		return t + 2*w.Size
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -66,7 +66,7 @@ func TestAReplacedGenerationIsNeededUntilItsRowsAndRetractionsAreSent(t *testing
 }
 
 func TestAJoinWithAnotherIntervalGetsASeamOrSaysThatItTears(t *testing.T) {
-	join := func(rest string) *job.Job {
+	join := func(rest string) *plan.Plan {
 		return parseFile(t, `select: {v: b.v}, sources: [{as: a, topic: a, format: json, time: ts, key: [k]},
 			{as: b, topic: b, format: json, time: ts, key: [k]}], `+rest)
 	}
@@ -112,7 +112,7 @@ func TestCellsCanBeCopiedOnlyIfEachRecordHasTheSameOutcome(t *testing.T) {
 		{"10s", "20s"}:           false, // other records are late
 	} {
 		changed := parseFile(t, strings.Replace(file, edit[0], edit[1], 1))
-		if got := parseFile(t, file).Plan().SameCells(changed.Plan()); got != want {
+		if got := parseFile(t, file).SameCells(changed); got != want {
 			t.Errorf("%q: %t", edit, got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -55,8 +56,8 @@ func Lacks(st *shard.State, g *shard.Generation) (list []Lack) {
 		for _, origin := range other.Origins() {
 			inherits := st.Inherits(g, origin)
 			for has := range other.Sources(origin) {
-				for i := range g.Job.Inputs {
-					if l, lacks := lackOf(st, g, &g.Job.Inputs[i], other, has); lacks {
+				for i := range g.Plan.Sources() {
+					if l, lacks := lackOf(st, g, &g.Plan.Sources()[i], other, has); lacks {
 						l.Coming = inherits
 						list = addLack(list, l)
 					}
@@ -72,7 +73,7 @@ func lackOf(st *shard.State, g *shard.Generation, in *job.Input, other *shard.Ge
 	source := has.Source
 	source.Input = uint16(in.Index)
 	// Only a compacted topic's own region can copy it anew.
-	recopied := cmp.Or(in.CopyOf, in.Topic) == cmp.Or(other.Job.Inputs[has.Source.Input].CopyOf, source.Topic) && !g.Declared(source.Region)
+	recopied := cmp.Or(in.CopyOf, in.Topic) == cmp.Or(other.Plan.Sources()[has.Source.Input].CopyOf, source.Topic) && !g.Declared(source.Region)
 	until := other.AfterEvents(has)
 	if (in.Topic != source.Topic && !recopied) || has.Unread() || until == crdt.MinTime {
 		return Lack{}, false
@@ -120,8 +121,8 @@ func UnreadUntil(st *shard.State, g *shard.Generation) int64 {
 }
 
 // ThroughStages returns a time after every row that the last stage reads, and that may depend on events before a time.
-func ThroughStages(j *job.Job, until int64) int64 {
-	stages := j.Stages()
+func ThroughStages(j *plan.Plan, until int64) int64 {
+	stages := j.Stages
 	for i, next := range stages[1:] {
 		switch w := stages[i].Window; {
 		case until == crdt.MinTime || until >= registry.NeverWhole || w.Kind == keyspace.Global:

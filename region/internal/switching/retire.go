@@ -54,7 +54,7 @@ func (v View) lastWindow(g *Generation) int64 {
 // expired reports whether retention has passed a replaced generation's last window. Its own time stands still once it is paused.
 func (v View) expired(g *Generation, last int64) bool {
 	serving := v.serving()
-	return g.Job.Window.HorizonAt(serving.Watermark, max(g.Job.Retention, serving.Job.Retention)) >= last
+	return g.Job.Last().Window.HorizonAt(serving.Watermark, max(g.Job.Retention, serving.Job.Retention)) >= last
 }
 
 // retracted reports whether the generations of the timeline are through with the windows that a replaced one may have sent. They make

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -21,8 +20,8 @@ import (
 // goes by the times of the records.
 func (g *Generation) sliced() *plan.Select {
 	body := g.Job.First().Selection()
-	inherits := func(j *job.Job) bool { return j.Stage().Inherits }
-	if body == nil || body.Join == nil || body.Join.Kind != plan.Interval || !lists.All(g.Job.Stages()[1:], inherits) {
+	inherits := func(stage *plan.Stage) bool { return stage.Inherits }
+	if body == nil || body.Join == nil || body.Join.Kind != plan.Interval || !lists.All(g.Job.Stages[1:], inherits) {
 		return nil
 	}
 	return body
@@ -102,5 +101,5 @@ func (v View) sew(l *registry.Lineage, to *Generation, h registry.Hold, after in
 // pairsUnlike reports whether two outer joins may disagree on whether a record has had a partner before the boundary, for another reason
 // than their intervals.
 func pairsUnlike(old, to *Generation) bool {
-	return outer(old, to) && !old.Job.First().Stage().PairsLike(to.Job.First().Stage())
+	return outer(old, to) && !old.Job.First().PairsLike(to.Job.First())
 }

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-func parseFile(t *testing.T, body string) *job.Job {
+func parseFile(t *testing.T, body string) *plan.Plan {
 	t.Helper()
-	j, err := job.Parse("j.yaml", fmt.Appendf(nil, "{name: j, retention: 100s, emit: {sinks: [{kafka: {topic: out}}]}, %s}", body))
+	j, err := job.LoadJob("j.yaml", fmt.Appendf(nil, "{name: j, retention: 100s, emit: {sinks: [{kafka: {topic: out}}]}, %s}", body))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func (v View) Stuck(id crdt.GenerationID, began View) error {
 }
 
 // Staged reports whether a generation has several stages.
-func (v View) Staged(id crdt.GenerationID) bool { return len(v.generation(id).Job.Stages()) > 1 }
+func (v View) Staged(id crdt.GenerationID) bool { return len(v.generation(id).Job.Stages) > 1 }
 
 // Unfed reports whether a generation's last stage lacks some of what its first one had in an earlier View.
 func (v View) Unfed(id crdt.GenerationID, began View) bool {

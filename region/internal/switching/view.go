@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -26,7 +27,7 @@ type View struct {
 type Generation struct {
 	registry.Generation
 	Extent
-	Job *job.Job
+	Job *plan.Plan
 }
 
 // generation returns nil for one that was deleted.
@@ -56,27 +57,27 @@ func (v View) rivals(of *Generation, after int64) (list []*Generation) {
 // folds reports whether each row is made once, by the owner, and so can be neither made again nor retracted.
 func (g *Generation) folds() bool { return g.Job.Needs().Owner }
 
-func (g *Generation) global() bool { return !g.folds() && g.Job.Window.Kind == keyspace.Global }
+func (g *Generation) global() bool { return !g.folds() && g.Job.Last().Window.Kind == keyspace.Global }
 
 // placesLateRecordsUnlike reports whether two generations select records of topics, and may put a late one into different slices.
 func (g *Generation) placesLateRecordsUnlike(o *Generation) bool {
-	selects := func(j *job.Job) bool {
-		keys := j.First().Stage().Keys()
+	selects := func(j *plan.Plan) bool {
+		keys := j.First().Keys()
 		return keys.Named && !keys.Grouped
 	}
 	return selects(g.Job) && selects(o.Job) &&
-		!slices.EqualFunc(g.Job.First().Inputs, o.Job.First().Inputs, func(a, b job.Input) bool { return a.Bound == b.Bound })
+		!slices.EqualFunc(g.Job.Sources(), o.Job.Sources(), func(a, b job.Input) bool { return a.Bound == b.Bound })
 }
 
 // gridless reports whether any time is a boundary: a session can end at any time, and a fold's rows have any.
-func (g *Generation) gridless() bool { return g.folds() || g.Job.Window.Period() == 0 }
+func (g *Generation) gridless() bool { return g.folds() || g.Job.Last().Window.Period() == 0 }
 
 // floor returns the last boundary at or before a time.
 func (g *Generation) floor(t int64) int64 {
 	if g.gridless() {
 		return t
 	}
-	return g.Job.Window.LastEnd(t)
+	return g.Job.Last().Window.LastEnd(t)
 }
 
 // ceiling returns the first boundary at or after a time.
@@ -84,7 +85,7 @@ func (g *Generation) ceiling(t int64) int64 {
 	if g.floor(t) == t {
 		return t
 	}
-	return g.Job.Window.NextEnd(t)
+	return g.Job.Last().Window.NextEnd(t)
 }
 
 // maxRounds bounds the search for a common boundary. Windows with different offsets may have none.

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -28,13 +29,13 @@ func File(options ...string) []byte {
 type Job struct {
 	ID  crdt.GenerationID
 	Add *shard.AddGeneration
-	job *job.Job
+	job *plan.Plan
 }
 
 // NewJob returns the job of a file as generation n.
 func NewJob(t testing.TB, n uint64, file []byte) *Job {
 	t.Helper()
-	j, err := job.Parse("count", file)
+	j, err := job.LoadJob("count", file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +78,7 @@ func (j *Job) Step(s crdt.Source, history string, n, m int64, key string) *shard
 		time := 100 * (i + 1)
 		slot := crdt.Slot{Time: (time/1000 + 1) * 1000, Key: crdt.Text(key).AppendKey(nil)}
 		if last := len(c.Deltas); last == 0 || c.Deltas[last-1].Slot.Time != slot.Time {
-			cell, c.Deltas = crdt.NewCell(j.job.Schema()), append(c.Deltas, crdt.Delta{Slot: slot})
+			cell, c.Deltas = crdt.NewCell(j.job.Last().Schema()), append(c.Deltas, crdt.Delta{Slot: slot})
 		}
 		cell.Touch(time)
 		cell.Add(0, crdt.Null(), crdt.Order{Time: time})
@@ -108,7 +109,7 @@ func (r *Region) Dump(j *Job) string {
 		for _, st := range g.SourceStates(region) {
 			fmt.Fprintf(&b, "  %d: %d %x %d\n", st.Source.Partition, st.Point.Offset, st.Point.Chain[:4], st.Point.Watermark)
 		}
-		err := snap.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+		err := snap.Slots(g.First(), region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 			c, err := crdt.DecodeCell(cell)
 			if err != nil {
 				t.Fatal(err)
@@ -170,7 +171,7 @@ func (r *Region) Records(j *Job) (n int64) {
 	defer snap.Close()
 	g := snap.Generation(j.ID)
 	for _, region := range g.Origins() {
-		err := snap.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(_ crdt.Slot, cell []byte) bool {
+		err := snap.Slots(g.First(), region, crdt.MinTime, crdt.MaxTime, func(_ crdt.Slot, cell []byte) bool {
 			c, err := crdt.DecodeCell(cell)
 			if err != nil {
 				t.Fatal(err)

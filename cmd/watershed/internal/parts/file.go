@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -63,9 +63,9 @@ func (n *Node) followFile(ctx context.Context, env *region.Env) error {
 }
 
 // liveJobs returns the first stages of all live generations, pipes included.
-func liveJobs(env *region.Env) (jobs []*job.Job) {
+func liveJobs(env *region.Env) (jobs []*plan.Plan) {
 	for _, g := range env.Router.State(0).Generations() {
-		jobs = append(jobs, g.Job)
+		jobs = append(jobs, g.Plan)
 	}
 	return jobs
 }

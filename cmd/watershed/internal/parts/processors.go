@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -82,7 +83,7 @@ func (ps *processors) start(c config.Processor, number int) *entry {
 }
 
 // prune stops the processors that neither the file nor the jobs need, and reports on the others.
-func (ps *processors) prune(jobs []*job.Job) {
+func (ps *processors) prune(jobs []*plan.Plan) {
 	ended, needed := ps.Prune(jobs)
 	for _, p := range ended {
 		ps.logger.Info("stopped a processor that is no longer in the file", "command", p.Name())
@@ -126,7 +127,7 @@ func environment(p config.Processor) []string {
 }
 
 // job returns the job of a live generation.
-func (n *Node) job(id crdt.GenerationID) (*job.Job, error) {
+func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 	r := n.router.Load()
 	if r == nil {
 		return nil, errors.New("the node does not run yet")
@@ -134,11 +135,11 @@ func (n *Node) job(id crdt.GenerationID) (*job.Job, error) {
 	reg := r.State(0).Registry()
 	for _, e := range reg.Jobs() {
 		if e.Generation == id {
-			j, err := job.ParsePinned(e.Name, e.File, e.Pinned)
+			j, err := job.Load(e.Name, e.File, e.Pinned)
 			if err != nil {
 				return nil, err
 			}
-			return j.From(reg.Generation(id).Start).First(), nil
+			return j.From(reg.Generation(id).Start), nil
 		}
 	}
 	return nil, fmt.Errorf("generation %x is not live", id)

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // JSON reads rows from their JSON, one after another. It is not safe for concurrent use.
@@ -22,7 +23,7 @@ type JSON struct {
 
 // NewJSON returns a reader of the rows of a spec.
 func NewJSON(spec emit.Spec) *JSON {
-	return &JSON{keys: spec.Job.KeyNames, generation: spec.GenerationName()}
+	return &JSON{keys: spec.Stage.Key, generation: spec.GenerationName()}
 }
 
 // ReadRanked reads what emit.Spec.AppendRanked writes, and reports whether it is a row that names the spec's generation.
@@ -101,8 +102,8 @@ func Member(row []byte, name string) (v crdt.Value) {
 func appendName(b []byte, name string) []byte { return append(append(append(b, 0), name...), 0) }
 
 // ExpectJSON implements emit.Target.Expect for a target that keeps the JSON of every row.
-func ExpectJSON(j *job.Job, rows []job.Row) []emit.Expected {
-	columns := j.ValueColumns()
+func ExpectJSON(stage *plan.Stage, rows []job.Row) []emit.Expected {
+	columns := stage.ValueColumns()
 	expected := make([]emit.Expected, len(rows))
 	var values []byte
 	for i := range rows {

@@ -24,7 +24,7 @@ func TestEveryKeyComesBackFromItsJSON(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		row := emittest.Typed(0, 3, value.Draw(t, "key").Canonical(), value.Draw(t, "a"), value.Draw(t, "b"))
 		text := spec.AppendRanked(nil, &row)
-		if !r.ReadRanked(text) || !bytes.Equal(r.Key, row.Key) || r.Sum != ExpectJSON(spec.Job, []job.Row{row})[0].Sum ||
+		if !r.ReadRanked(text) || !bytes.Equal(r.Key, row.Key) || r.Sum != ExpectJSON(spec.Stage, []job.Row{row})[0].Sum ||
 			r.Epoch != spec.Epoch || r.Shard != "" {
 			t.Fatalf("%s is read as %+v", text, r.Held)
 		}

@@ -20,10 +20,10 @@ func TestAStepOverManySourcesFitsIntoTheLog(t *testing.T) {
 		p.Sources[source] = fold.Reached{Offset: rand.Int64N(1 << 34), Watermark: p.End + rand.Int64N(60_000)}
 	}
 	b, j := &Batch{head: Head{Done: p}, to: p, next: []byte("k")}, &job.Job{Name: "j"}
-	if _, err := b.Entries(j, format.PackedHeads-1); err == nil || !strings.Contains(err.Error(), "30000 sources exceeds the limit of 1 MiB: run watershed upgrade") {
+	if _, err := b.Entries(j.Plan(), format.PackedHeads-1); err == nil || !strings.Contains(err.Error(), "30000 sources exceeds the limit of 1 MiB: run watershed upgrade") {
 		t.Errorf("in an earlier format: %v", err)
 	}
-	entries, err := b.Entries(j, format.PackedHeads)
+	entries, err := b.Entries(j.Plan(), format.PackedHeads)
 	if err != nil {
 		t.Fatal(err)
 	}

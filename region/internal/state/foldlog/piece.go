@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/processor/fold"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const (
@@ -61,7 +61,7 @@ func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, 
 // Entries returns the entries that log a folded batch. The first one must expect the head that the batch was loaded at,
 // each other one the head of the entry before it. The log may end after any of them: a key's state and its rows count with
 // the same head. format is the shard's. Entries fails if the job has too many sources for a head.
-func (b *Batch) Entries(j *job.Job, format uint32) ([]*ownedtable.Op, error) {
+func (b *Batch) Entries(j *plan.Plan, format uint32) ([]*ownedtable.Op, error) {
 	p := &piece{format: format, table: b.table, head: b.head, from: b.head.Numbered, stands: b.to.End == b.head.Done.End}
 	p.head.Job = j.Name
 	p.whole, p.chunk.End = p.head, p.head.Written

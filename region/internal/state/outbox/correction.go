@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -43,18 +43,18 @@ func (s Stretch) with(o Stretch) Stretch {
 }
 
 // Reach returns the greatest end that a row of a job may have now, if it was sent within the Stretch. Sessions grow.
-func (s Stretch) Reach(j *job.Job) int64 {
-	switch j.Window.Kind {
+func (s Stretch) Reach(stage *plan.Stage) int64 {
+	switch stage.Window.Kind {
 	case keyspace.Global:
 		return crdt.MaxTime
 	case keyspace.Session:
-		return min(s.UpTo, crdt.MaxTime-j.MaxSession) + j.MaxSession
+		return min(s.UpTo, crdt.MaxTime-stage.Plan.MaxSession) + stage.Plan.MaxSession
 	}
 	return s.UpTo
 }
 
 // Retracted returns the window end up to which the outbox needs no rows of a rival with a job any more. The rival's horizon waits for it.
-func (o *State) Retracted(rival *job.Job) int64 {
+func (o *State) Retracted(rival *plan.Stage) int64 {
 	if o.From != "" {
 		return crdt.MinTime
 	}
@@ -96,7 +96,7 @@ func (s *Step) Follow(share *Share, e Edit) {
 	}
 	contested := Stretch{e.After, e.Shown}
 	switch {
-	case !Sweeps(s.Job):
+	case !Sweeps(s.Stage):
 		s.Contested = s.Contested.with(contested)
 	case s.Emits: // sweeps void the rivals' rows
 		s.Shown = max(s.Shown, e.Shown)

@@ -86,7 +86,7 @@ func (s *Step) disown() {
 func (s *Step) planFeed(command Command) {
 	c, ok := command.(*Plan)
 	least, limit := s.Shown, s.PartialWatermark
-	if s.Job.Window.Kind == keyspace.Global {
+	if s.Stage.Window.Kind == keyspace.Global {
 		least, limit = GlobalEnd, GlobalEnd
 	}
 	switch {

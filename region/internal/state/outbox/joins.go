@@ -10,7 +10,7 @@ import (
 // touchJoin is Touch for the slots of a join. A dirty row stands for all rows that a key has in a window. A record can change those of
 // every window that reads its slot, and a version of a lookup's table those of all windows from its time on.
 func (s *Step) touchJoin(deltas []crdt.Delta) {
-	w := &s.Job.Window
+	w := &s.Stage.Window
 	var marked window // the first window that was marked for the last key; so were all later ones that its slots change
 	markedAt := crdt.MinTime
 	for i := range deltas {
@@ -42,7 +42,7 @@ func (s *Step) touchJoin(deltas []crdt.Delta) {
 // markFrom marks a key in the windows from one to the last, as far as they are above the horizon. If the dirty rows have no room for
 // them all, it marks none and takes the cursors back at once. So a version from long ago costs no more than any other.
 func (s *Step) markFrom(k window, last int64) {
-	w := &s.Job.Window
+	w := &s.Stage.Window
 	if k.end <= s.Horizon {
 		k.end = w.NextEnd(s.Horizon)
 	}
@@ -61,10 +61,10 @@ func (s *Step) markFrom(k window, last int64) {
 // acrossSeams returns the last window that reads a slot, given the one that would without seams.
 func (s *Step) acrossSeams(last int64) int64 {
 	for _, seam := range s.Seams {
-		if last >= seam.Until(s.Job.Selection()) {
+		if last >= seam.Until(s.Stage.Selection()) {
 			continue
 		}
-		if further := last + seam.Back(s.Job.Selection()); further > seam.At {
+		if further := last + seam.Back(s.Stage.Selection()); further > seam.At {
 			last = further
 		}
 	}

@@ -171,7 +171,7 @@ func (s *Step) BeginRepairs() {
 }
 
 // rowsVanish reports whether a row can go without leaving a cell that names it.
-func (s *Step) rowsVanish() bool { return Sweeps(s.Job) || s.Job.Window.Kind == keyspace.Session }
+func (s *Step) rowsVanish() bool { return Sweeps(s.Stage) || s.Stage.Window.Kind == keyspace.Session }
 
 // overflow sends the windows after t again, since the dirty rows have no room. That names no row that is gone, so a repair follows
 // where rows can go. It lets a pass end that is under way, or a busy job would never finish one.
@@ -211,7 +211,7 @@ func (s *Step) followDebts(e Edit, skip int64, count uint64) {
 	causes := e.Causes
 	if s.compares() && (e.Shown > e.After || s.Count > count) {
 		causes |= Corrected
-		skip = max(skip, LastEnd(s.Job, min(e.Shown, s.PartialWatermark)))
+		skip = max(skip, LastEnd(s.Stage, min(e.Shown, s.PartialWatermark)))
 	}
 	if causes != 0 && s.Emits {
 		s.owe(causes, e.After, skip)
@@ -311,14 +311,14 @@ func (s *Step) ask(c *Repair) {
 func (s *Step) replace(c *Repair) {
 	s.Unreadable = c.Unreadable
 	sentHere := s.Debt.Causes.Has(OldState) && !s.Debt.Causes.Has(NewOwner)
-	if !sentHere || c.Unreadable || Sweeps(s.Job) {
+	if !sentHere || c.Unreadable || Sweeps(s.Stage) {
 		s.Debt.Skip = crdt.MinTime
 		s.Debt.UpTo = min(s.Debt.UpTo, s.Partial)
 	}
 	s.Shown = max(s.Shown, s.Theirs)
 	switch {
-	case !s.Debt.Causes.Has(NewOwner) || s.Job.Emit.EveryRegion:
-	case Sweeps(s.Job):
+	case !s.Debt.Causes.Has(NewOwner) || s.Stage.Plan.Emit.EveryRegion:
+	case Sweeps(s.Stage):
 		s.Doubt = uint64(s.Epoch)
 	default:
 		s.suspect(s.Theirs)

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -39,7 +38,7 @@ type Step struct {
 	Changed bool // by the command: else it leaves the generation alone
 
 	Generation                  crdt.GenerationID
-	Job                         *job.Job
+	Stage                       *plan.Stage // whose rows the outbox sends
 	Seams                       []plan.Seam // of its join
 	Sources                     Sources
 	Index                       uint64 // of the command
@@ -121,7 +120,7 @@ func (s *Step) retreat(t int64) {
 	if s.Open != nil {
 		s.Shown = max(s.Shown, s.Open.To)
 	}
-	if s.Job.Window.Kind == keyspace.Session { // the bounds of what was sent are unknown from here on, as those of another region's rows
+	if s.Stage.Window.Kind == keyspace.Session { // the bounds of what was sent are unknown from here on, as those of another region's rows
 		s.Theirs = max(s.Theirs, s.Shown)
 	}
 	s.Full, s.Partial, s.Void = min(s.Full, t), min(s.Partial, t), s.Open != nil && s.Share != nil
@@ -153,7 +152,7 @@ func (s *Step) Plan(c *Plan) {
 	if c.Partial {
 		cursor, limit = max(s.Full, s.Partial), s.PartialWatermark
 	}
-	if s.Job.Trigger.Set() || cursor == GlobalEnd { // dirty rows may be inherited from a region that still had the trigger
+	if s.Stage.Trigger.Set() || cursor == GlobalEnd { // dirty rows may be inherited from a region that still had the trigger
 		limit = GlobalEnd
 	}
 	limit = min(limit, max(cursor, s.Share.Clip(limit)))
@@ -242,9 +241,9 @@ func (s *Step) Unsent(c *Unsent) {
 // above, without this region having heard of it. Before format 2 its cursors are kept.
 func (s *Step) Succeed(former crdt.RegionID, self bool) {
 	switch {
-	case Sweeps(s.Job) && s.Format >= format.Repair:
+	case Sweeps(s.Stage) && s.Format >= format.Repair:
 		s.succeedUnsure()
-	case Sweeps(s.Job):
+	case Sweeps(s.Stage):
 		s.beginAgain()
 	case s.Until == s.Epoch && s.Until > 0 && s.Format < 2:
 		s.Until = 0
@@ -259,7 +258,7 @@ func (s *Step) Succeed(former crdt.RegionID, self bool) {
 func (s *Step) Cede() {
 	was := s.Repairs
 	s.Repairs = Repairs{Unreadable: was.Unreadable}
-	if Sweeps(s.Job) {
+	if Sweeps(s.Stage) {
 		s.Doubt = 0
 		return
 	}
@@ -292,7 +291,7 @@ func (s *Step) suspect(shown int64) {
 
 // Inherit takes over what was sent by other regions.
 func (s *Step) Inherit(c *Inherit) {
-	if Sweeps(s.Job) {
+	if Sweeps(s.Stage) {
 		s.inheritSwept(c)
 		return
 	}

@@ -45,7 +45,7 @@ func (g *generation) do(want string, command func(s *Step)) {
 	g.T.Helper()
 	g.index++
 	g.Ended = ""
-	command(&Step{Shard: g, State: &g.box, Generation: id, Job: tumbling, Sources: g, Index: g.index, Horizon: 0, Watermark: g.clock, PartialWatermark: g.clock,
+	command(&Step{Shard: g, State: &g.box, Generation: id, Stage: tumbling.Stage(), Sources: g, Index: g.index, Horizon: 0, Watermark: g.clock, PartialWatermark: g.clock,
 		Emits: g.emits, Epoch: epoch})
 	if !strings.HasPrefix(g.Ended, want) || want == "" && g.Ended != "" {
 		g.T.Errorf("command %d: %q, want %q", g.index, g.Ended, want)

@@ -4,12 +4,12 @@ import (
 	"iter"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Sweeps reports whether the outboxes of a stage send to sinks, and need sweeps: it is the last of several. Regions feed it at different
 // moments, so no owner can tell which rows another one has sent.
-func Sweeps(j *job.Job) bool { return j.First() != j && j.Last() == j }
+func Sweeps(stage *plan.Stage) bool { return stage.IsLast() && stage.Plan.Revises() }
 
 // Swept yields the stretches that the open plan has to sweep, each as (after, upTo]: its windows beyond the cursors, if the sink may have
 // rows of them. The plan sends all rows of these windows, so a sweep voids only those that don't exist.
@@ -29,7 +29,7 @@ func (o *State) Swept(id crdt.GenerationID, horizon int64) iter.Seq2[int64, int6
 // beginAgain makes an outbox that Sweeps send all rows. As an owner's it is in Doubt, since earlier owners may still send.
 func (s *Step) beginAgain() {
 	s.Rewind(s.Horizon)
-	if !s.Job.Emit.EveryRegion {
+	if !s.Stage.Plan.Emit.EveryRegion {
 		s.Doubt = uint64(s.Epoch)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -14,16 +15,16 @@ import (
 const GlobalEnd = crdt.MaxTime - 1
 
 // LastEnd returns the end of the last window that is to be sent at a watermark; crdt.MinTime where there is none.
-func LastEnd(j *job.Job, watermark int64) int64 {
+func LastEnd(stage *plan.Stage, watermark int64) int64 {
 	switch {
-	case j.Trigger.Set():
+	case stage.Trigger.Set():
 		return GlobalEnd
 	case watermark == crdt.MaxTime:
 		return crdt.MinTime
-	case j.Window.Kind == keyspace.Session: // one can end at any time
+	case stage.Window.Kind == keyspace.Session: // one can end at any time
 		return watermark
 	}
-	return j.Window.LastEnd(watermark)
+	return stage.Window.LastEnd(watermark)
 }
 
 // startSize is the size of a session's start in the key of its dirty row.
@@ -33,8 +34,8 @@ const startSize = 8
 const MaxDirtyKey = keyspace.MaxUserKey + startSize
 
 // DirtyRowOf returns the dirty row of a job's row, with a copy of its Key.
-func DirtyRowOf(j *job.Job, row *job.Row) DirtyRow {
-	if j.Window.Kind == keyspace.Session {
+func DirtyRowOf(stage *plan.Stage, row *job.Row) DirtyRow {
+	if stage.Window.Kind == keyspace.Session {
 		return DirtyRow{End: row.End, Key: sessionKey(row.Key, row.Start)}
 	}
 	return DirtyRow{End: min(row.End, GlobalEnd), Key: append([]byte{}, row.Key...)}
@@ -63,20 +64,20 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 		}
 		return nil
 	}
-	if s.Job.Needs().Pairs {
+	if s.Stage.Needs().Pairs {
 		s.touchJoin(deltas)
 		return nil
 	}
-	deltas = byUserKey(s.Job, deltas)
+	deltas = byUserKey(s.Stage, deltas)
 	switch {
-	case s.Job.Window.Kind == keyspace.Session:
+	case s.Stage.Window.Kind == keyspace.Session:
 		return s.touchSessions(deltas, stored)
-	case s.Job.Window.Kind == keyspace.Global && (s.Feeds > 0 || Sweeps(s.Job)): // every change counts
+	case s.Stage.Window.Kind == keyspace.Global && (s.Feeds > 0 || Sweeps(s.Stage)): // every change counts
 		for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
 			s.markDirty(window{GlobalEnd, string(deltas[i].Slot.Key)})
 		}
 		return nil
-	case s.Job.Trigger.Set():
+	case s.Stage.Trigger.Set():
 		return s.touchGlobal(deltas, stored)
 	}
 	for i := range deltas {
@@ -86,15 +87,15 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 }
 
 // byUserKey returns deltas under the keys that dirty rows name. It gives each such slot once, except to sessions, which need every time.
-func byUserKey(j *job.Job, deltas []crdt.Delta) []crdt.Delta {
-	keys := j.Stage().Keys()
+func byUserKey(stage *plan.Stage, deltas []crdt.Delta) []crdt.Delta {
+	keys := stage.Keys()
 	if !keys.Grouped && !keys.Parts {
 		return deltas
 	}
 	out := make([]crdt.Delta, 0, len(deltas))
 	for _, d := range deltas {
 		d.Slot.Key = keys.UserKey(d.Slot.Key)
-		if n := len(out); n == 0 || j.Window.Kind == keyspace.Session || crdt.CompareSlots(out[n-1].Slot, d.Slot) != 0 {
+		if n := len(out); n == 0 || stage.Window.Kind == keyspace.Session || crdt.CompareSlots(out[n-1].Slot, d.Slot) != 0 {
 			out = append(out, d)
 		}
 	}
@@ -102,7 +103,7 @@ func byUserKey(j *job.Job, deltas []crdt.Delta) []crdt.Delta {
 }
 
 func (s *Step) touchWindows(slot crdt.Slot) {
-	w, planned := &s.Job.Window, s.Planned()
+	w, planned := &s.Stage.Window, s.Planned()
 	for end, last := w.Windows(slot.Time, slot.Class); end <= planned; end = w.NextEnd(end) {
 		if end > s.Horizon {
 			s.markDirty(window{end, string(slot.Key)})
@@ -115,7 +116,7 @@ func (s *Step) touchWindows(slot crdt.Slot) {
 
 func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
 	for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
-		fires, err := s.Job.Fires(deltas[i].Slot, deltas[i].Cell, stored)
+		fires, err := rows.NewMaker(s.Stage).Fires(deltas[i].Slot, deltas[i].Cell, stored)
 		if err != nil {
 			return err
 		}
@@ -154,7 +155,7 @@ func (s *Step) touchSessions(deltas []crdt.Delta, stored keyspace.Lookup) error 
 
 // touchKey is touchSessions for the deltas of one key.
 func (s *Step) touchKey(key []byte, deltas []*crdt.Delta, stored keyspace.Lookup) error {
-	w := s.Job.Window
+	w := s.Stage.Window
 	before := w.Trail(key, stored)
 	after := w.Trail(key, func(slot crdt.Slot) ([][]byte, error) { return before.Cells(slot.Time), before.Err })
 	for _, d := range deltas {

@@ -99,7 +99,7 @@ func (c *JobApply) Pins() (string, []job.Pinned) { return c.Name, c.Pinned }
 
 // Prepare checks the job's file, and draws its tag if the format in force has tags.
 func (c *JobApply) Prepare(o Owner) (Command, error) {
-	j, err := job.ParsePinned(c.Name, c.File, c.Pinned)
+	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
 		return nil, errors.New("the job file does not mean what the command says")
 	}

@@ -86,7 +86,7 @@ func (c *JobBegin) ReadBody(r *Reader) {
 
 // Prepare checks the job's file, and draws its tag.
 func (c *JobBegin) Prepare(o Owner) (Command, error) {
-	j, err := job.ParsePinned(c.Name, c.File, c.Pinned)
+	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Lineage.Job || j.Meaning() != c.Meaning {
 		return nil, errors.New("the job file does not mean what the command says")
 	}

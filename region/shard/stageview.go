@@ -1,0 +1,69 @@
+package shard
+
+import (
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+)
+
+// StageView is a generation as one of its stages sees it: with that stage's times and slots, and with the ID and the sources of the whole.
+type StageView struct {
+	*Generation
+	Spec *plan.Stage
+	// These hide those of the Generation, and mean the same for the stage.
+	Horizon, Watermark, Partial int64
+
+	withheld bool // see For
+}
+
+// OutletView is a stage as a sink or a feeder sees it.
+type OutletView struct {
+	*StageView
+	Outbox outbox.State
+}
+
+// Stage returns the view of a stage. It is nil if g is, or the job has no such stage.
+func (g *Generation) Stage(number int) *StageView {
+	switch {
+	case g == nil || number < 0 || number > len(g.stages):
+		return nil
+	case number == 0:
+		return g.First()
+	}
+	sum := &g.stages[number-1].sum
+	return &StageView{Generation: g, Spec: g.Plan.Stages[number], Horizon: sum.horizon, Watermark: sum.watermark, Partial: sum.partial}
+}
+
+// First returns the view of the first stage. It is nil if g is.
+func (g *Generation) First() *StageView {
+	if g == nil {
+		return nil
+	}
+	return &StageView{Generation: g, Spec: g.Plan.First(), Horizon: g.Horizon, Watermark: g.Watermark, Partial: g.Partial}
+}
+
+// Result returns the stage whose rows are the job's: those that queries read and sinks get. It is nil if g is.
+func (g *Generation) Result() *StageView {
+	if g == nil {
+		return nil
+	}
+	return g.Stage(len(g.stages))
+}
+
+// For returns the view of an outlet. A sink reads the last stage. It is nil if g is, or the job has no such outlet.
+//
+// A sink that waits for all sources sees no partial windows, and a global stage that holds some is not Fed for it.
+func (g *Generation) For(outlet string) *OutletView {
+	if g == nil {
+		return nil
+	}
+	box := g.outboxes.Find(outlet)
+	if box == nil {
+		return nil
+	}
+	view := g.Stage(g.readBy(box))
+	if box.Feeds == 0 && !g.SendsPartial() {
+		view.Partial = view.Watermark
+		view.withheld = view.HoldsPartial()
+	}
+	return &OutletView{view, *box}
+}
