@@ -71,7 +71,7 @@ func measureOneWay(j *job.Job, text []byte, values [][]byte, shards, replicas, e
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	w := &way{source: crdt.Source{Region: "a", Topic: j.First().Inputs[0].Topic}}
+	w := &way{source: crdt.Source{Region: "a", Topic: j.Sources()[0].Topic}}
 	if err := w.open(j, text, dir, shards, replicas); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func spent(who int) time.Duration {
 func (w *way) open(j *job.Job, text []byte, dir string, shards, replicas int) error {
 	fatal := func(err error) { panic(err) }
 	id, first := crdt.GenerationID{1}, crdt.FirstPoint(w.source, 0)
-	w.feed = processor.NewFeed(j.Plan().First(), id, "a", shards)
+	w.feed = processor.NewFeed(j.Plan(), id, "a", shards)
 	points := make([]crdt.Point, shards)
 	for s := range shards {
 		points[s] = first
@@ -126,7 +126,7 @@ func (w *way) open(j *job.Job, text []byte, dir string, shards, replicas int) er
 		w.replicas = append(w.replicas, all)
 	}
 	w.index = 3
-	_, err := w.feed.Add(w.source, processor.DeclaredLayout(&j.First().Inputs[0]), points)
+	_, err := w.feed.Add(w.source, processor.DeclaredLayout(&j.Sources()[0]), points)
 	return err
 }
 

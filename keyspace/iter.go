@@ -26,11 +26,14 @@ type Iter struct {
 	moved   bool   // the cursors stand past slot
 	to      int64  // the last time
 	end     []byte // the least tail of that time that is left out; nil for none
+	prefix  string // see Copy.Under
 }
 
 // Iter returns an iterator over the slots of a copy whose times are in [from, to].
 func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
-	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c}, to: to}
+	under := c.prefix
+	c = c.Under("")
+	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c}, to: to, prefix: under}
 	low, hidden := from, from > to
 	for _, t := range v.tables {
 		if hidden {
@@ -68,7 +71,7 @@ func (it *Iter) EndAfter(key []byte) {
 	if len(key) == 0 || key[0] == partsTag {
 		return
 	}
-	it.end = successor(key)
+	it.end = successor(append([]byte(it.prefix), key...))
 	if db := &it.db; db.iter != nil {
 		db.iter.SetBounds(db.lower, append(appendTime(bytes.Clone(db.prefix), it.to), it.end...))
 	}
@@ -96,7 +99,7 @@ func (it *Iter) SeekGE(s crdt.Slot) bool {
 // SkipTo makes the next call of Next move to the first slot at or after s.
 func (it *Iter) SkipTo(s crdt.Slot) {
 	it.moved = true
-	it.sought = appendTail(it.sought[:0], s)
+	it.sought = appendTail(append(it.sought[:0], it.prefix...), s)
 	for _, c := range it.cursors {
 		c.seek(s.Time, it.sought)
 	}
@@ -117,14 +120,10 @@ func (it *Iter) gather() bool {
 func (it *Iter) sumLeast() bool {
 	it.slot, it.cell = crdt.Slot{}, nil
 	it.db.passTaken()
-	it.err = cmp.Or(it.err, it.db.err, it.view.step())
-	for _, c := range it.cursors {
-		it.err = cmp.Or(it.err, c.err)
-	}
-	if it.err != nil {
+	if it.failed() {
 		return false
 	}
-	time, ok := it.least()
+	time, ok := it.leastUnder()
 	if !ok || it.end != nil && time == it.to && bytes.Compare(it.tail, it.end) >= 0 {
 		return false
 	}
@@ -142,9 +141,18 @@ func (it *Iter) sumLeast() bool {
 			return false
 		}
 	}
-	it.slot = slotOfTail(time, it.tail)
+	it.slot = slotOfTail(time, it.tail[len(it.prefix):])
 	it.cell, _, it.err = it.sum.result()
 	return it.err == nil
+}
+
+// failed counts a step, and reports whether the view or any layer has an error.
+func (it *Iter) failed() bool {
+	it.err = cmp.Or(it.err, it.db.err, it.view.step())
+	for _, c := range it.cursors {
+		it.err = cmp.Or(it.err, c.err)
+	}
+	return it.err != nil
 }
 
 // least puts the tail of the lowest slot that any layer is at into it.tail, and returns its time.

@@ -47,6 +47,7 @@ type Copy struct {
 	Generation crdt.GenerationID
 	Origin     crdt.RegionID
 	Number     uint32
+	prefix     string // see Under
 }
 
 // String returns generation/origin/number for messages.

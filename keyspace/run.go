@@ -127,8 +127,7 @@ func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
 	return operand{lo: sum.first.lo, hi: sum.hi, cell: sum.appendTo(nil), replaces: sum.first.replaces}, sum.parts > 0, nil
 }
 
-// adder sums the operands of a slot, oldest first, and is then reused for the next slot. All have the same schema. A lone
-// operand is not decoded.
+// adder sums the operands of a slot, oldest first, and is then reused for the next slot. A lone operand is not decoded.
 type adder struct {
 	parts int
 	first operand
@@ -147,11 +146,8 @@ func (a *adder) add(o operand) (err error) {
 	case a.parts == 1:
 		a.first = o
 		return nil
-	case a.cell == nil:
-		a.cell, err = crdt.DecodeCell(a.first.cell)
 	case a.parts == 2:
-		a.cell.Reset()
-		err = a.cell.MergeEncoded(a.first.cell)
+		a.cell, err = decodeReusing(a.cell, a.first.cell)
 	}
 	if err == nil {
 		err = a.cell.MergeEncoded(o.cell)
@@ -160,6 +156,17 @@ func (a *adder) add(o operand) (err error) {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return nil
+}
+
+// decodeReusing decodes a cell, into a used one if that has its schema. Neighbours mostly do, but several stages may share a copy.
+func decodeReusing(used *crdt.Cell, encoded []byte) (*crdt.Cell, error) {
+	if used != nil {
+		used.Reset()
+		if used.MergeEncoded(encoded) == nil {
+			return used, nil
+		}
+	}
+	return crdt.DecodeCell(encoded)
 }
 
 // appendTo appends the encoded sum.

@@ -147,6 +147,10 @@ func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err err
 
 // Slot returns the encoded cell of a slot, false if there is none. The cell must not be changed.
 func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
+	if c.prefix != "" {
+		s.Key = append([]byte(c.prefix), s.Key...)
+		c = c.Under("")
+	}
 	tail := appendTail(nil, s)
 	var sum layerSum
 	for _, t := range v.tables {
@@ -186,7 +190,7 @@ type layerSum struct {
 	parts []operand
 	whole bool // a part has replaced the older ones
 	buf   []byte
-	sum   *crdt.Cell // kept for the next slot, which has the same schema
+	sum   *crdt.Cell // kept for the next slot
 }
 
 func (s *layerSum) push(o operand) {
@@ -216,12 +220,7 @@ func (s *layerSum) result() (cell []byte, ok bool, err error) {
 				older.lo, older.hi, newer.lo, newer.hi)
 		}
 	}
-	if s.sum == nil {
-		s.sum, err = crdt.DecodeCell(s.parts[0].cell)
-	} else {
-		s.sum.Reset()
-		err = s.sum.MergeEncoded(s.parts[0].cell)
-	}
+	s.sum, err = decodeReusing(s.sum, s.parts[0].cell)
 	for _, o := range s.parts[1:] {
 		if err == nil {
 			err = s.sum.MergeEncoded(o.cell)

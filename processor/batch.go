@@ -19,6 +19,7 @@ import (
 // one in the table and one there, and the garbage collector looks at neither.
 type Batch struct {
 	schema  *crdt.Schema
+	prefix  string   // begins the keys that Drain returns
 	table   []uint64 // open addressing, a power of two: a slot's hash, and where its head is in words; 0 where free
 	shift   uint8    // a hash's bits above these are its place in the table
 	words   []uint64
@@ -274,13 +275,13 @@ func (b *Batch) grow() {
 func (b *Batch) Drain() []crdt.Delta {
 	order, keyBytes := b.inOrder()
 	deltas := make([]crdt.Delta, len(order))
-	keys, cells := make([]byte, 0, keyBytes), make([]byte, 0, max(20*len(order), b.kept))
+	keys, cells := make([]byte, 0, keyBytes+len(order)*len(b.prefix)), make([]byte, 0, max(20*len(order), b.kept))
 	for i, at := range order {
 		if i+ahead < len(order) {
 			prefetch.Bytes(unsafe.Pointer(&b.words[order[i+ahead].head-1]), 8*(b.keyAt+3))
 		}
 		d, start := &deltas[i], len(keys)
-		keys = append(keys, b.key(at.head)...)
+		keys = append(append(keys, b.prefix...), b.key(at.head)...)
 		d.Slot.Time, d.Slot.Class, d.Slot.Key = b.time(at.head), uint16(b.words[at.head]), keys[start:len(keys):len(keys)]
 		switch head := b.words[at.head]; {
 		case head>>cellShift == 0:

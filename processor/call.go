@@ -45,7 +45,7 @@ func newCaller(k *looker) *caller {
 	in := *k.input
 	in.Fields = in.Process.Fields
 	return &caller{takes: make([]crdt.Value, len(in.Process.Takes)),
-		looker: looker{input: &in, ops: k.ops, takes: k.takes, programs: k.programs, composed: k.composed, event: k.event, keeper: k.keeper,
+		looker: looker{input: &in, maxKey: k.maxKey, ops: k.ops, takes: k.takes, programs: k.programs, composed: k.composed, event: k.event, keeper: k.keeper,
 			row: decode.NewRow(len(in.Fields))}}
 }
 

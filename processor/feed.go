@@ -30,22 +30,23 @@ var (
 // For each source and shard it keeps two points. Everything below `from` was sent, and the next Advance begins there.
 // Everything below `taken`, or below the source's own point if that is higher, was sent or is in the shard's batch.
 type Feed struct {
-	stage      *plan.Stage
-	schema     *crdt.Schema
+	plan       *plan.Plan
 	generation crdt.GenerationID
 	origin     crdt.RegionID
-	batches    []*Batch // by shard
-	parked     []bool   // by shard: left behind, nothing is folded for it
-	expiries   []expiry // by shard
-	expired    Expired  // of the last record that was
-	sources    []*fed   // in CompareSources order
-	bytes      int      // of all batches, as of the last record
+	batches    []shardBatch // by shard
+	parked     []bool       // by shard: left behind, nothing is folded for it
+	expiries   []expiry     // by shard
+	expired    Expired      // of the last record that was
+	sources    []*fed       // in CompareSources order
+	bytes      int          // of all batches, as of the last record
 	waiting    waiting
 	lent       []*Looked // of records that wait
 }
 
 type fed struct {
 	source  crdt.Source
+	stage   *plan.Stage // that reads it
+	batch   int         // that stage's, in a shardBatch
 	layout  decode.Layout
 	op      *Operator
 	shards  []shardPoints // by shard
@@ -72,14 +73,17 @@ type Rewind struct {
 	To     crdt.Point
 }
 
-// NewFeed returns a feed without sources for a stage of a job's generation and origin. shards is the number of shards.
-func NewFeed(stage *plan.Stage, generation crdt.GenerationID, origin crdt.RegionID, shards int) *Feed {
-	f := &Feed{stage: stage, schema: stage.Cells().Schema, generation: generation, origin: origin}
-	cells := new(spare)
-	for range shards {
-		b := NewBatch(f.schema)
-		b.spare = cells
-		f.batches = append(f.batches, b)
+// NewFeed returns a feed without sources for a job's generation and origin. shards is the number of shards.
+func NewFeed(p *plan.Plan, generation crdt.GenerationID, origin crdt.RegionID, shards int) *Feed {
+	f := &Feed{plan: p, generation: generation, origin: origin, batches: make([]shardBatch, shards)}
+	for _, stage := range p.TopicStages() {
+		cells := new(spare)
+		for shard := range shards {
+			b := NewBatch(stage.Schema())
+			b.spare = cells
+			b.prefix = stage.Prefix
+			f.batches[shard] = append(f.batches[shard], b)
+		}
 	}
 	f.parked, f.expiries = make([]bool, shards), slices.Repeat([]expiry{{crdt.MinTime, crdt.MaxTime, crdt.MaxTime}}, shards)
 	return f
@@ -98,7 +102,11 @@ func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point
 	if found {
 		return crdt.Point{}, fmt.Errorf("source %s is fed already", source)
 	}
-	s := &fed{source: source, layout: layout, expired: make([]uint64, len(points))}
+	stage, input := f.plan.ReaderOf(int(source.Input))
+	if stage == nil {
+		return crdt.Point{}, fmt.Errorf("source %s of input %d: the job has %d", source, source.Input, len(f.plan.Sources()))
+	}
+	s := &fed{source: source, stage: stage, batch: slices.Index(f.plan.TopicStages(), stage), layout: layout, expired: make([]uint64, len(points))}
 	for _, p := range points {
 		s.shards = append(s.shards, shardPoints{p, p})
 	}
@@ -107,7 +115,8 @@ func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point
 		return crdt.Point{}, err
 	}
 	s.lookUpTo(f.parked)
-	s.op, err = NewOperator(f.stage, source, layout, least)
+	source.Input = uint16(input) // points number inputs through the job, and slots within their stage
+	s.op, err = NewOperator(stage, source, layout, least)
 	if err != nil {
 		return crdt.Point{}, err
 	}
@@ -157,8 +166,8 @@ func (f *Feed) Park(shard int) {
 // empty drops a shard's batch, with what waits for it.
 func (f *Feed) empty(shard int) {
 	f.foldWaiting()
-	f.bytes -= f.batches[shard].bytes
-	f.batches[shard].Reset()
+	f.bytes -= f.batches[shard].size()
+	f.batches[shard].reset()
 	f.expiries[shard].batch = crdt.MaxTime
 	for _, s := range f.sources {
 		s.expired[shard] = 0
@@ -246,7 +255,7 @@ func (r Reader) fold(offset int64, first bool) (expired bool) {
 		return false
 	}
 	c := f.waiting.next()
-	c.batch = f.batches[shard]
+	c.batch = f.batches[shard][s.batch]
 	s.op.contribute(c, hash)
 	f.bytes += f.waiting.push()
 	if f.expiries[shard].admits(s.op.slot.Time) {
@@ -300,10 +309,10 @@ func (f *Feed) FoldWaiting() {
 func (f *Feed) foldWaiting() { f.bytes += f.waiting.fold() }
 
 // BatchLen returns how many slots a shard's batch touches, and BatchSize about how many bytes it takes.
-func (f *Feed) BatchLen(shard int) int { return f.batches[shard].Len() }
+func (f *Feed) BatchLen(shard int) int { return f.batches[shard].len() }
 
 // BatchSize returns about how many bytes of memory a shard's batch takes.
-func (f *Feed) BatchSize(shard int) int { return f.batches[shard].Size() }
+func (f *Feed) BatchSize(shard int) int { return f.batches[shard].size() }
 
 // Moved reports whether a shard's next Advance would move any source.
 func (f *Feed) Moved(shard int) bool {
@@ -385,8 +394,8 @@ func (f *Feed) Flush(shard int) *crdt.Advance {
 		return nil
 	}
 	f.foldWaiting()
-	f.bytes -= f.batches[shard].bytes
-	a.Deltas, a.Expiry = f.batches[shard].Drain(), f.flushExpiry(shard, a.Ranges)
+	f.bytes -= f.batches[shard].size()
+	a.Deltas, a.Expiry = f.batches[shard].drain(), f.flushExpiry(shard, a.Ranges)
 	return a
 }
 
@@ -432,7 +441,7 @@ func (f *Feed) Remove(source crdt.Source) ([]Rewind, error) {
 	least := make(crdt.Frontier)
 	for shard := range f.batches {
 		moved := s.shards[shard].to(s.op.point).Offset > s.shards[shard].from.Offset
-		if f.parked[shard] || !moved || f.batches[shard].Len() == 0 {
+		if f.parked[shard] || !moved || f.batches[shard].len() == 0 {
 			continue
 		}
 		rewinds, _ := f.Reset(shard, nil) // back to points that were on this log when they were taken

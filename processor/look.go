@@ -43,6 +43,7 @@ type looker struct {
 	view     *view
 	time     clock
 	first    int64 // earlier events are filtered
+	maxKey   int   // bytes
 	millis   bool  // times are numbers of milliseconds
 	hasher   crdt.Hasher
 	unhashed bool // see Scout.SkipHashes
@@ -64,7 +65,8 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 		return k, fmt.Errorf("source %s of input %d: the job has %d", source, source.Input, len(stage.Inputs))
 	}
 	in := &stage.Inputs[source.Input]
-	k = looker{input: in, first: stage.FirstEvent(), millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
+	k = looker{input: in, first: stage.FirstEvent(), maxKey: keyspace.MaxUserKey - len(stage.Prefix),
+		millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
 	switch body := stage.Body.(type) {
 	case *plan.Windows:
 		for _, a := range body.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
@@ -332,9 +334,9 @@ func (k *looker) key(l *look) (reason string) {
 	if k.keeper != nil {
 		return k.identify(l)
 	}
-	if len(key) > keyspace.MaxUserKey {
+	if len(key) > k.maxKey {
 		k.oversized = true
-		return fmt.Sprintf("the key takes more than %d bytes", keyspace.MaxUserKey)
+		return fmt.Sprintf("the key takes more than %d bytes", k.maxKey)
 	}
 	return ""
 }

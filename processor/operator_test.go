@@ -243,21 +243,22 @@ func BenchmarkJudge(b *testing.B) {
 
 // What was sent is not counted any more, so a feed keeps few cells, however many shards it has, and nothing that they held.
 func TestAFeedKeepsFewEmptyCellsHoweverManyShardsItHas(t *testing.T) {
-	f := NewFeed(&plan.Stage{Body: &plan.Windows{Aggregates: []plan.Aggregate{{Op: crdt.OpDistinct}}}}, crdt.GenerationID{}, "a", 4)
-	for _, b := range f.batches {
+	stage := &plan.Stage{Body: &plan.Windows{Aggregates: []plan.Aggregate{{Op: crdt.OpDistinct}}}}
+	f := NewFeed(plan.New(plan.Plan{Stages: []*plan.Stage{stage}}), crdt.GenerationID{}, "a", 4)
+	for _, b := range slices.Concat(f.batches...) {
 		for i := range keepCells {
 			b.put(crdt.Slot{Key: fmt.Appendf(nil, "k%05d", i)}, crdt.Order{}, 0, []crdt.Value{crdt.Text("a user")})
 		}
 	}
-	for _, b := range f.batches {
+	for _, b := range slices.Concat(f.batches...) {
 		b.Drain()
 	}
-	kept, empty := 0, crdt.NewCell(f.schema).Size()
-	for _, b := range f.batches {
+	kept, empty := 0, crdt.NewCell(f.plan.First().Schema()).Size()
+	for _, b := range slices.Concat(f.batches...) {
 		for _, c := range *b.spare {
 			kept = max(kept, c.Size())
 		}
-		if len(*b.spare) != keepCells || b.spare != f.batches[0].spare || kept != empty {
+		if len(*b.spare) != keepCells || b.spare != f.batches[0][0].spare || kept != empty {
 			t.Fatalf("%d cells of up to %d bytes are kept, want %d of %d for all shards", len(*b.spare), kept, keepCells, empty)
 		}
 	}

@@ -236,9 +236,9 @@ func (r Reader) keep(offset int64, first bool) (expired bool) {
 	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
 		return false
 	}
-	f.bytes += kept.into(f.batches[shard])
+	f.bytes += kept.into(f.batches[shard][s.batch])
 	if s.op.override(&kept) {
-		f.bytes += kept.into(f.batches[shard])
+		f.bytes += kept.into(f.batches[shard][s.batch])
 	}
 	if f.expiries[shard].admits(kept.slot.Time) {
 		return false

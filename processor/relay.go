@@ -46,6 +46,8 @@ type Relay struct {
 	ordered  bool  // an aggregate goes by the order of rows
 	byItem   bool  // the items of the exploded list have events of their own
 	named    bool  // a selected row takes the name of the row that it is made of
+	meets    bool  // the rows meet those of other inputs, in a join or a union
+	joins    bool
 
 	sorter *sorter // nil unless the next stage Sorts
 
@@ -87,15 +89,20 @@ const (
 	eventOrder
 )
 
-// NewRelay returns the Relay from a stage on one of that many shards to the stage after it.
-func NewRelay(from, to *plan.Stage, fromShard keyspace.ShardID, shards int) *Relay {
-	k, err := newLooker(to, relayed, decode.Layout{})
+// NewRelay returns the Relay of an edge, on one of that many shards.
+func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int) *Relay {
+	from, to, source := p.Stages[e.From], p.Stages[e.To], relayed
+	source.Input = uint16(e.Input)
+	k, err := newLooker(to, source, decode.Layout{})
 	if err != nil {
 		panic(fmt.Sprintf("processor: a relay to a stage that reads no stage: %v", err))
 	}
 	cells := to.Cells()
 	r := &Relay{looker: k, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: keepsNames(from, k.input),
 		added: newBatches(cells.Schema, shards), withdrawn: newBatches(cells.Schema, shards), look: look{args: make([]crdt.Value, k.width())}}
+	r.meets = len(to.Inputs) > 1
+	r.joins = to.Needs().Pairs
+	r.given.column = k.input.FirstAggregate
 	if w := from.Cells().Window; w.Kind == keyspace.Session {
 		r.gap = w.Size
 	}
@@ -316,7 +323,7 @@ func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
 	if r.keeper != nil {
 		key = record.Close(record.AppendRank(r.appendName(record.Open(key), row), rank))
 	}
-	if shardKey == 0 {
+	if shardKey == 0 && !r.joins {
 		shardKey = len(key)
 	}
 	r.forms = r.forms[:0]
@@ -337,11 +344,25 @@ func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
 }
 
 func (r *Relay) appendName(key []byte, row *rows.Row) []byte {
-	if r.named {
+	switch {
+	case r.meets:
+		key = record.AppendHead(key, r.input.Index, r.timeOf(row))
+	case r.named:
 		_, name := record.Cut(row.Key)
 		return append(key, name...)
 	}
 	return record.AppendOfWindow(key, row.Start, row.End, row.Key)
+}
+
+// timeOf returns the time by which a join finds a row. One of a global stage has none, like a table's.
+func (r *Relay) timeOf(row *rows.Row) int64 {
+	switch {
+	case row.Global():
+		return 0
+	case r.input.ByStart:
+		return row.Start
+	}
+	return row.Time
 }
 
 // formOf returns what crdt.Cell.Subtract asks to be equal among the values of a sum.
@@ -366,6 +387,9 @@ func (r *Relay) order(row *rows.Row, rank int) {
 		r.identity = r.event.AppendTo(r.identity)
 	}
 	switch {
+	case r.joins && r.input.ByEvent: // it reads an event from a cell, as that of a record
+		r.given.at.Time = r.event[0]
+		r.given.at.Offset = r.event[1]
 	case r.keeper != nil:
 		r.given.at.Time = row.Time
 	case r.ordered:
@@ -392,8 +416,8 @@ func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
 	before := b.Size()
 	if k := r.keeper; k != nil {
 		k.values = crdt.AppendValues(k.values[:0], c.values...)
-		cell := record.Cell{Copies: 1, Values: k.values, Time: c.at.Time, Source: relayedEncoded}
-		if r.input.ByEvent {
+		cell := record.Cell{Copies: 1, Values: k.values, Time: c.at.Time, Offset: c.at.Offset, Source: relayedEncoded}
+		if r.input.ByEvent && !r.joins {
 			cell.Source = crdt.AppendSource(nil, *r.sources.make(identity))
 		}
 		k.cell = cell.AppendTo(k.cell[:0], k.schema)

@@ -30,7 +30,7 @@ func newChain(t failer, first, rest string) chain {
 }
 
 func (c chain) relay(from keyspace.ShardID, shards int) *Relay {
-	return NewRelay(c.First().Stage(), c.Stage(), from, shards)
+	return NewRelay(c.Plan(), c.Stage().Edges[0], from, shards)
 }
 
 // minuteRow returns a row of the first stage, in the window that ends after that many minutes.

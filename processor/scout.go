@@ -45,7 +45,7 @@ func (r Reader) Scout() (*Scout, error) {
 		layout.Dialect.Decimals = s.decimals
 	}
 	var err error
-	s.looker, err = newLooker(r.feed.stage, r.fed.source, layout)
+	s.looker, err = newLooker(r.fed.stage, r.fed.op.Source(), layout)
 	if err != nil {
 		return nil, err
 	}

@@ -64,7 +64,7 @@ func (v *versions) fold(region crdt.RegionID, records []log.Record, size int) (t
 	const shards = 3
 	stage := v.job.First().Stage()
 	in := &stage.Inputs[v.input]
-	feed, source := NewFeed(stage, crdt.GenerationID{}, region, shards), crdt.Source{Input: v.input, Region: region, Topic: in.Topic}
+	feed, source := NewFeed(stage.Plan, crdt.GenerationID{}, region, shards), crdt.Source{Input: v.input, Region: region, Topic: in.Topic}
 	layout := DeclaredLayout(in)
 	layout.Writers = v.schemas
 	_, err := feed.Add(source, layout, slices.Repeat([]crdt.Point{crdt.FirstPoint(source, 0)}, shards))
@@ -347,8 +347,8 @@ func TestTheKeyOfAnotherJobsRowsIsOfWhatARetractionHas(t *testing.T) {
 // BenchmarkVersions takes updates of 100,000 rows of a table.
 func BenchmarkVersions(b *testing.B) {
 	source := crdt.Source{Region: "a", Topic: "t"}
-	feed := NewFeed(tableOf(b, debeziumTable+"format: json").Stage(), crdt.GenerationID{}, "a", 1)
-	if _, err := feed.Add(source, DeclaredLayout(&feed.stage.Inputs[0]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
+	feed := NewFeed(tableOf(b, debeziumTable+"format: json").Plan(), crdt.GenerationID{}, "a", 1)
+	if _, err := feed.Add(source, DeclaredLayout(&feed.plan.First().Inputs[0]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 		b.Fatal(err)
 	}
 	reader, _ := feed.Reader(source)

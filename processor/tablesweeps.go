@@ -59,7 +59,7 @@ func boundIn(v crdt.Value) (ms int64, ok bool) {
 func (r Reader) broadcast(offset int64, sweep *keptRecord) {
 	for shard, batch := range r.feed.batches {
 		if offset >= r.fed.shards[shard].taken.Offset && !r.feed.parked[shard] {
-			r.feed.bytes += sweep.into(batch)
+			r.feed.bytes += sweep.into(batch[r.fed.batch])
 		}
 	}
 }

@@ -97,7 +97,7 @@ type handWorker struct {
 
 func newHandWorker(c *cluster, m *memoryLog) *handWorker {
 	w := &handWorker{feed: c.feed(c.apply(0, recountedJob).GetJob().GetGeneration(), 0), log: m}
-	w.cells = processor.NewFeed(m.job.First(), w.id, w.source.Region, 2)
+	w.cells = processor.NewFeed(m.job, w.id, w.source.Region, 2)
 	_, err := w.cells.Add(w.source, decode.Layout{}, []crdt.Point{w.next, w.next})
 	if err == nil {
 		w.reader, err = w.cells.Reader(w.source)

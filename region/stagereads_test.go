@@ -54,7 +54,7 @@ func byHand(t *testing.T, file string, regions ...string) (cs []*cluster, ws []*
 	id := cs[0].apply(0, file).GetJob().GetGeneration()
 	for i, c := range cs {
 		w := &handWorker{feed: c.feed(id, 0), log: logs[regions[i]]}
-		w.cells = processor.NewFeed(j.First(), w.id, w.source.Region, 2)
+		w.cells = processor.NewFeed(j, w.id, w.source.Region, 2)
 		if _, err = w.cells.Add(w.source, decode.Layout{}, []crdt.Point{w.next, w.next}); err == nil {
 			w.reader, err = w.cells.Reader(w.source)
 		}

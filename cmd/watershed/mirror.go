@@ -253,7 +253,7 @@ func (t *topicList) list(ctx context.Context) ([]string, error) {
 			err = errors.Join(err, parseErr)
 			continue
 		}
-		for _, in := range parsed.First().Inputs {
+		for _, in := range parsed.Sources() {
 			out = append(out, in.Topic)
 		}
 	}

@@ -270,7 +270,7 @@ func stageOf(j *job.Job, name string) (*job.Job, error) {
 
 // needsNoTime reports whether a job goes by the timestamps of records, which files lack, although its rows don't depend on them.
 func needsNoTime(j *job.Job) bool {
-	return !j.First().Needs().Order && !slices.ContainsFunc(j.First().Inputs, func(in job.Input) bool {
+	return !j.Plan().Needs().Order && !slices.ContainsFunc(j.Sources(), func(in job.Input) bool {
 		return in.Fields[in.Time.Field].Own != job.OwnTimestamp || in.Time.Shared
 	})
 }

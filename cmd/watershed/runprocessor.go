@@ -109,7 +109,7 @@ func startProcessors(ctx context.Context, names []string, j *job.Job, once bool,
 		if !once {
 			functions = remote.Twice{First: first, Second: second}
 		}
-		for _, in := range j.First().Inputs {
+		for _, in := range j.Sources() {
 			if in.Process != nil && in.Process.Processor == d.Name && p.bySignature[in.Process.Signature()] == nil {
 				if unfit[in.Process] = first.Check(ctx, in.Process); unfit[in.Process] == nil {
 					p.bySignature[in.Process.Signature()] = functions
@@ -117,7 +117,7 @@ func startProcessors(ctx context.Context, names []string, j *job.Job, once bool,
 			}
 		}
 	}
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		if in.Process != nil && p.bySignature[in.Process.Signature()] == nil {
 			return nil, cmp.Or(unfit[in.Process], fmt.Errorf("the job calls %s, and no --processor is named %s", in.Process.Call(), in.Process.Processor))
 		}

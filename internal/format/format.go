@@ -28,6 +28,7 @@ const (
 	CellParts   = 12 // a store may keep the sets of large cells in parts
 	Feeds       = 13 // one command carries the Feeds of several shards
 	SortedSlots = 13 // a later stage keeps what it can't subtract in sorted slots
+	Graphs      = 13 // any stage reads topics and any earlier stages
 	Repair      = 13 // sinks are repaired, sources are left out one by one, and switches keep history
 )
 

@@ -41,7 +41,7 @@ var limitConstants = [][2]string{
 	{"aggregates", "crdt/MaxColumns"},
 	{"derived values", "MaxDerived"},
 	{"values of a `select`", "maxSelected"},
-	{"entries of `stages`", "MaxStages"},
+	{"entries of `stages`", "processor/plan/MaxStages"},
 	{"sinks", "MaxSinks"},
 	{"fields that one source reads, or a pipe keeps", "MaxFields"},
 	{"the name of a field", "MaxFieldName"},

@@ -43,7 +43,7 @@ func record(k int, v string, n, ts int) string {
 // everywhere returns a run in which all topics have the same records.
 func everywhere(t *testing.T, j *job.Job, records string) Config {
 	var files []string
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		files = append(files, in.Topic, records)
 	}
 	return over(t, j, files...)

@@ -106,7 +106,7 @@ func (r *Run) progress() fold.Progress {
 	end := crdt.MinTime
 	for s, p := range r.mu.points {
 		if p.Watermark > crdt.MinTime {
-			end = max(end, p.Watermark+r.cfg.Job.First().Inputs[s.Input].Bound+1)
+			end = max(end, p.Watermark+r.sources[s.Input].Bound+1)
 		}
 	}
 	return fold.Start().To(r.mu.points, end)

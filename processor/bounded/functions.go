@@ -13,7 +13,7 @@ import (
 var ErrNoFunctions = errors.New("the job calls a function, and no processor is given")
 
 func checkFunctions(cfg *Config) error {
-	for _, in := range cfg.Job.First().Inputs {
+	for _, in := range cfg.Job.Sources() {
 		if in.Process != nil && cfg.Functions == nil {
 			return fmt.Errorf("%w: %s, for the records of %s", ErrNoFunctions, in.Process.Call(), in.Topic)
 		}
@@ -23,7 +23,7 @@ func checkFunctions(cfg *Config) error {
 
 // evaluate looks at the chunk's records for one reader, and asks the function of its source.
 func (l *chunk) evaluate(ctx context.Context, functions processor.Functions, t *partitionFolder, reader int, s *processor.Scout) error {
-	if err := t.lookUp(ctx, &t.run.cfg.Job.First().Inputs[t.part.sources[reader].Input], l.records); err != nil {
+	if err := t.lookUp(ctx, &t.run.sources[t.part.sources[reader].Input], l.records); err != nil {
 		return err
 	}
 	looked := &l.looked[reader]
@@ -32,7 +32,7 @@ func (l *chunk) evaluate(ctx context.Context, functions processor.Functions, t *
 	if asked == nil {
 		return nil
 	}
-	process := t.run.cfg.Job.First().Inputs[t.part.sources[reader].Input].Process
+	process := t.run.sources[t.part.sources[reader].Input].Process
 	answer, err := functions.Call(ctx, process, asked)
 	if err != nil {
 		if fault, ok := errors.AsType[*sheet.Fault](err); ok {

@@ -64,7 +64,8 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 		name   string
 	}
 	partitions := make(map[topic]int32)
-	fed := make([]bool, len(j.First().Inputs))
+	sources := j.Sources()
+	fed := make([]bool, len(sources))
 	stdin := false
 	parts := make([]part, 0, len(inputs))
 	for n, in := range inputs {
@@ -74,17 +75,17 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 		stdin = stdin || in.File == Stdin
 		t := topic{in.Region, in.Topic}
 		p := part{Input: in, number: n}
-		for i := range j.First().Inputs {
-			if j.First().Inputs[i].Topic != in.Topic && j.First().Inputs[i].CopyOf != in.Topic {
+		for i := range sources {
+			if sources[i].Topic != in.Topic && sources[i].CopyOf != in.Topic {
 				continue
 			}
-			if f := j.First().Inputs[i].Format; p.format != 0 && p.format != f {
+			if f := sources[i].Format; p.format != 0 && p.format != f {
 				return nil, fmt.Errorf("%w: topic %s is %s in one source and %s in another", ErrInputs, in.Topic, p.format, f)
 			}
-			if p.sources != nil && !j.First().Inputs[p.sources[0].Input].CSV.Equal(&j.First().Inputs[i].CSV) {
+			if p.sources != nil && !sources[p.sources[0].Input].CSV.Equal(&sources[i].CSV) {
 				return nil, fmt.Errorf("%w: topic %s has two sources with different csv options", ErrInputs, in.Topic)
 			}
-			p.format, fed[i] = j.First().Inputs[i].Format, true
+			p.format, fed[i] = sources[i].Format, true
 			p.sources = append(p.sources, crdt.Source{Input: uint16(i), Region: in.Region, Topic: in.Topic,
 				Partition: partitions[t]})
 		}
@@ -95,7 +96,7 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 		parts = append(parts, p)
 	}
 	if i := slices.Index(fed, false); i >= 0 {
-		return nil, fmt.Errorf("%w: the source over topic %q has no input", ErrInputs, cmp.Or(j.First().Inputs[i].CopyOf, j.First().Inputs[i].Topic))
+		return nil, fmt.Errorf("%w: the source over topic %q has no input", ErrInputs, cmp.Or(sources[i].CopyOf, sources[i].Topic))
 	}
 	return parts, nil
 }

@@ -129,6 +129,7 @@ type Stats struct {
 // Run is one run of a job. Its methods are safe for concurrent use.
 type Run struct {
 	cfg        Config
+	sources    []job.Input // of all stages
 	parts      []part
 	processors int
 	spare      chan struct{} // a token for each core that no file uses
@@ -157,7 +158,7 @@ func New(cfg Config) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{cfg: cfg, parts: parts, shard: cfg.Shard, budget: newBudget(&cfg)}
+	r := &Run{cfg: cfg, sources: cfg.Job.Sources(), parts: parts, shard: cfg.Shard, budget: newBudget(&cfg)}
 	r.processors = r.budget.processors(runtime.GOMAXPROCS(0))
 	r.mu.points = make(crdt.Frontier)
 	if r.shard == nil {
@@ -289,12 +290,9 @@ func (r *Run) RowsContext(ctx context.Context, emit func(*job.Row) error) error 
 	if r.cfg.Job.Needs().Processor {
 		return errors.New("a function makes this job's rows: call Fold instead of Rows")
 	}
-	stages, slots := r.cfg.Job.Stages(), r.shard.Slots()
-	for k := range r.cfg.Job.Stage().Number {
-		var err error
-		if slots, err = r.relay(ctx, stages[k], stages[k+1], slots); err != nil {
-			return r.explain(stages[k], err)
-		}
+	slots, err := r.fill(ctx)
+	if err != nil {
+		return err
 	}
 	return r.explain(r.cfg.Job, r.rowsOf(ctx, r.cfg.Job, slots, emit))
 }
@@ -304,7 +302,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	inputs := lists.Map(p.sources, func(s crdt.Source) *job.Input { return &r.cfg.Job.First().Inputs[s.Input] })
+	inputs := lists.Map(p.sources, func(s crdt.Source) *job.Input { return &r.sources[s.Input] })
 	f, err := r.cfg.Open(p.Input, inputs)
 	if err != nil {
 		return err
@@ -314,7 +312,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 			err = e
 		}
 	}()
-	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: processor.NewFeed(r.cfg.Job.Plan().First(), crdt.GenerationID{}, p.Region, 1)}
+	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: processor.NewFeed(r.cfg.Job.Plan(), crdt.GenerationID{}, p.Region, 1)}
 	shape := f.Shape()
 	for _, source := range p.sources {
 		if err := t.add(source, shape); err != nil {
@@ -349,7 +347,7 @@ type partitionFolder struct {
 }
 
 func (t *partitionFolder) add(source crdt.Source, shape *decode.Shape) error {
-	in := &t.run.cfg.Job.First().Inputs[source.Input]
+	in := &t.run.sources[source.Input]
 	layout := decode.Layout{Writer: t.writer, Writers: t.run.cfg.Catalogs.Of(source.Region)}
 	if shape != nil {
 		var err error

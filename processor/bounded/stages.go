@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -59,34 +57,6 @@ func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from j
 		return err
 	}
 	return rows.NewJoinReader(stage.Stage(), cursors).Rows(span, r.watch(ctx, nil).rows(emit))
-}
-
-// relay returns the slots that the rows of one stage give to the next.
-func (r *Run) relay(ctx context.Context, from, to *job.Job, slots job.Stream) (job.Stream, error) {
-	relay, next := processor.NewRelay(from.Stage(), to.Stage(), 0, 1), spill.New(r.budget.limits)
-	relay.MaxSession = from.MaxSession
-	relay.OnlyAdds()
-	relay.LeftOut = func(row *job.Row, why string) {
-		r.leaveOut(LeftOut{Outcome: crdt.Invalid.String(), Reason: why}, to, from, row.Key, row.End)
-	}
-	drain := func() error { return r.explain(to, next.Add(ctx, relay.Drain(0))) }
-	pending := 0
-	err := r.rowsOf(ctx, from, slots, func(row *job.Row) error {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		relay.Add(row)
-		pending++
-		if relay.Size() < r.cfg.FlushBytes && pending != r.cfg.FlushRecords {
-			return nil
-		}
-		pending = 0
-		return drain()
-	})
-	if err == nil {
-		err = drain()
-	}
-	return slotsOf(ctx, next), err
 }
 
 // leaveOut counts a row that one stage leaves out. The key and the window are those of the stage that it comes from.

@@ -10,12 +10,14 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// settleChain sets what a stage does for the sake of the others, as far as the job's versions have it. The chain must be whole.
+// settleChain sets what a stage does for the sake of the others, as far as the job's versions have it. The later stages are settled.
 func (j *Job) settleChain() {
-	if j.versions.has("event_order") && j.ordersByEvent() {
-		before := j.chain[j.number-1]
-		before.tellsEvents = before.hasEvents()
-		j.Inputs[0].ByEvent = true
+	j.byEvent = j.showsEventOrder()
+	if j.versions.has("event_order") && j.byEvent {
+		for _, e := range j.wiring.Edges {
+			j.chain[e.From].tellsEvents = j.chain[e.From].hasEvents
+			j.Inputs[e.Input].ByEvent = true
+		}
 	}
 	if j.versions.has("late_by_result") {
 		j.closedBy = j.countingWindow()
@@ -31,46 +33,59 @@ func (j *Job) picksRecords() bool {
 	})
 }
 
-// hasEvents reports whether the stage's rows stand for single events. Other rows have only the time of their window.
-func (j *Job) hasEvents() bool {
-	switch {
-	case j.selects == nil && !j.picksRecords():
+// givesEvents works out hasEvents.
+func (j *Job) givesEvents() bool {
+	if j.selects == nil && !j.picksRecords() {
 		return false
-	case j.number > 0:
-		return j.chain[j.number-1].hasEvents()
 	}
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Envelope != plan.JobRows })
+	return j.isFedEvents() || slices.ContainsFunc(j.Inputs, func(in Input) bool { return !in.Staged && in.Envelope != plan.JobRows })
 }
 
-// ordersByEvent reports whether the order of events shows in the rows of a later stage, or of one after it.
-func (j *Job) ordersByEvent() bool {
-	if j.number == 0 {
-		return false
-	}
-	if slices.Contains(j.Inputs[0].Fields, Field{Name: plan.Order}) {
+func (j *Job) isFedEvents() bool {
+	return slices.ContainsFunc(j.feeders(), func(s *Job) bool { return s.hasEvents })
+}
+
+func (j *Job) ordersByEvent() bool { return j.byEvent }
+
+// showsEventOrder works out byEvent.
+func (j *Job) showsEventOrder() bool {
+	if slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Staged && slices.Contains(in.Fields, Field{Name: plan.Order}) }) {
 		return true
 	}
 	ordered := slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord || a.Op == crdt.OpCollect })
-	passesOn := j.Last() != j && j.hasEvents() && j.chain[j.number+1].ordersByEvent()
-	return j.chain[j.number-1].hasEvents() && (ordered || passesOn)
+	passesOn := j.hasEvents && slices.ContainsFunc(j.readers(), (*Job).ordersByEvent)
+	return j.isFedEvents() && (ordered || passesOn)
 }
 
-// countingWindow returns the windows in which a later stage counts the records of a first one whose own windows are only slices of time.
-// For any other stage it returns nil.
-func (j *Job) countingWindow() *keyspace.Window {
-	if j.number > 0 || j.selects == nil || j.Window.Kind == keyspace.Global || (j.join() != nil && j.join().Kind == plan.InWindow) {
+// countingWindow returns the windows in which later stages count the records of one whose own windows are only slices of time. It returns
+// nil for any other stage, and if the ways from it lead into different windows.
+func (j *Job) countingWindow() (counting *keyspace.Window) {
+	passesOn := func(s *Job) bool { return s.selects != nil && s.onlySlices && s.Window.Kind != keyspace.Global }
+	if !j.readsEvents() || !passesOn(j) {
 		return nil
 	}
-	counts, ok := lists.Find(j.Stages(), func(s *Job) bool { return s.selects == nil })
-	neverLate := j.join() == nil && !plan.HasUnique(j.Inputs)
-	if !ok || counts.inherits || (neverLate && counts.Window.Kind == keyspace.Global) {
+	timeMatters := plan.HasUnique(j.Inputs)
+	reached := []*Job{j}
+	for _, s := range j.Stages() {
+		switch {
+		case !slices.Contains(reached, s):
+		case passesOn(s) && s.Last() != s:
+			timeMatters = timeMatters || s.join() != nil
+			reached = append(reached, s.readers()...)
+		case passesOn(s), s.inherits, counting != nil && !sameWindows(*counting, s.Window):
+			return nil
+		default:
+			counting = &s.Window
+		}
+	}
+	if !timeMatters && counting.Kind == keyspace.Global { // no record is late anyway
 		return nil
 	}
-	return &counts.Window
+	return counting
 }
 
 // totalsTable reports whether the stage makes one row of all current rows of a table, or of what is made of them.
 func (j *Job) totalsTable() bool {
-	first := j.First()
-	return readsTable(first) && first.Window.Kind == keyspace.Global && len(j.KeyNames) == 0 && !j.picksRecords()
+	current := func(s *Job) bool { return readsTable(s) && s.Window.Kind == keyspace.Global }
+	return slices.ContainsFunc(j.upstream(), current) && len(j.KeyNames) == 0 && !j.picksRecords()
 }

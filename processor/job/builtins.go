@@ -106,6 +106,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"function.weekday", 1, 8},
 	{"function.year", 1, 8},
 	{"function.yearday", 1, 8},
+	{"graph", 1, format.Graphs},
 	{"join", 1, 10},
 	{"max_past", 1, 3},
 	{"not_null", 1, 8},

@@ -5,10 +5,10 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// MaxStages bounds the entries of a file's stages.
-const MaxStages = 7
+// MaxStages bounds the entries of a file's stages before format 13.
+const MaxStages = plan.MaxChained
 
-// Stages returns the job's stages in order, each as a Job. The first reads the topics, every other one the rows of the stage before it,
+// Stages returns the job's stages in order, each as a Job. Each reads topics or earlier stages,
 // and the last is the one that Parse returns. All have the name, file, outputs, meaning and pins of the whole job.
 func (j *Job) Stages() []*Job {
 	if j.chain == nil {
@@ -19,7 +19,7 @@ func (j *Job) Stages() []*Job {
 	return stages
 }
 
-// First returns the stage that reads the job's topics.
+// First returns the first stage. In a chain it is the only one that reads topics.
 func (j *Job) First() *Job {
 	if j.number == 0 {
 		return j
@@ -55,7 +55,7 @@ func (j *Job) stage() *plan.Stage {
 	if body == nil {
 		body = j.windows()
 	}
-	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Inherits: j.inherits,
+	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Wiring: j.wiring, Inherits: j.inherits,
 		Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Total: j.total, TellsEvents: j.tellsEvents, ClosedBy: j.closedBy,
 		Sorts: j.versions.has("sorted_slots") && j.needsSorting()}
 }

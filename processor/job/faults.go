@@ -67,7 +67,7 @@ func computesNumbers(j *Job) bool {
 		return c.Type == RowNumber && !slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Name == c.Name })
 	}
 	ranked := func(n *expr.Node) bool { return isCall(n, "int") && n.Args[0].Op == expr.Index }
-	return slices.ContainsFunc(slices.Concat(j.KeyColumns(), j.ValueColumns()), untyped) || (j.number > 0 && j.hasPart(ranked))
+	return slices.ContainsFunc(slices.Concat(j.KeyColumns(), j.ValueColumns()), untyped) || (j.wiring.IsFed() && j.hasPart(ranked))
 }
 
 func cutsQuotient(j *Job) bool {
@@ -85,12 +85,12 @@ func readsTextAsFloat(n *expr.Node) bool { return isCall(n, "float") && isCall(n
 
 // cutsMicros reports whether the stage reads a time other than the event time, which may be finer than milliseconds.
 func cutsMicros(j *Job) bool {
-	return j.sqlNulls && j.number == 0 && j.hasPart(func(n *expr.Node) bool {
+	return j.sqlNulls && j.readsTopics() && j.hasPart(func(n *expr.Node) bool {
 		if !isCall(n, "timestamp") || n.Args[0].Op != expr.Field || (len(n.Args) > 1 && slices.Contains([]string{"s", "ms"}, n.Args[1].Value.Text())) {
 			return false
 		}
 		return !j.Needs().Time || !slices.ContainsFunc(j.Inputs, func(in Input) bool {
-			return in.Time.Field >= 0 && in.Fields[in.Time.Field].Name == strings.TrimPrefix(n.Args[0].Name, in.As+".")
+			return !in.Staged && in.Time.Field >= 0 && in.Fields[in.Time.Field].Name == strings.TrimPrefix(n.Args[0].Name, in.As+".")
 		})
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
@@ -31,7 +32,7 @@ const (
 type Job struct {
 	Name   string
 	File   []byte  // as it was parsed
-	Inputs []Input // the file's sources, in order; a crdt.Source's Input is an index into it
+	Inputs []Input // the stage's sources, in order; see Sources
 
 	Fold *Fold // nil without; with one, Window says where its events wait, and there are no Aggregates
 
@@ -52,12 +53,16 @@ type Job struct {
 	Pipe *Pipe // nil, unless the file is that of a pipe
 
 	// A Job is one stage. chain has all of them, and is nil if there is no other; number is this one's index.
-	chain     []*Job
-	number    int
-	stageName string
-	inherits  bool // as in plan.Stage
-	prompted  bool // Trigger is a default
+	chain      []*Job
+	number     int
+	stageName  string
+	wiring     plan.Wiring
+	hasEvents  bool // its rows stand for single events. Other rows have only the time of their window
+	onlySlices bool // its windows only cut time, and no file has named them
+	inherits   bool // as in plan.Stage
+	prompted   bool // Trigger is a default
 	// What settleChain finds.
+	byEvent     bool             // the order of events shows in the rows of this fed stage, or of one after it
 	tellsEvents bool             // as in plan.Stage
 	closedBy    *keyspace.Window // the same
 	total       bool             // as in rows.Maker
@@ -99,17 +104,19 @@ type Emit = plan.Emit
 // InAnyOrder returns the job with sources whose watermark does not move until they end.
 func (j *Job) InAnyOrder() *Job {
 	held := j.clone()
-	first := held.First()
-	first.Inputs = slices.Clone(first.Inputs)
-	for i := range first.Inputs {
-		first.Inputs[i].Bound = 1 << 60 // larger than any distance between event times
+	for _, s := range held.Stages() {
+		s.Inputs = slices.Clone(s.Inputs)
+		for i := range s.Inputs {
+			s.Inputs[i].Bound = 1 << 60 // larger than any distance between event times
+		}
 	}
 	return held
 }
 
 // Warnings lists what a job asks for and does not get, and what it gets without asking.
 func (j *Job) Warnings() []string {
-	return slices.Concat(j.Last().returning(), j.First().recordWarnings(), j.Last().triggerWarnings(), j.Last().nameWarnings(),
+	ofRecords := slices.Concat(lists.Map(j.Stages(), (*Job).recordWarnings)...)
+	return slices.Concat(j.Last().returning(), ofRecords, j.Last().triggerWarnings(), j.Last().nameWarnings(),
 		j.Last().zoneWarnings(), j.Last().CorrectionWarnings())
 }
 
@@ -125,11 +132,13 @@ func (j *Job) RequireTopics(filename string) error {
 		errs = append(errs, strict.Error{File: filename, Line: j.foldAt.line, Column: j.foldAt.column, What: "the fold's rows go nowhere: regions don't keep them for queries",
 			Expected: "emit: {sinks: [{kafka: {topic: out}}]}"})
 	}
-	for i, in := range j.Inputs {
-		if at := j.sourcesAt[i]; in.Format == CSV && in.Columns == nil {
-			errs = append(errs, strict.Error{File: filename, Line: at.line, Column: at.column,
-				What:     "the source " + in.Topic + " is csv from a topic, which has no header line",
-				Expected: `columns, such as columns: {"Date/Time": text, Lat: float}`})
+	for _, s := range j.Stages() {
+		for i, in := range s.Inputs {
+			if at := s.sourcesAt[i]; in.Format == CSV && in.Columns == nil {
+				errs = append(errs, strict.Error{File: filename, Line: at.line, Column: at.column,
+					What:     "the source " + in.Topic + " is csv from a topic, which has no header line",
+					Expected: `columns, such as columns: {"Date/Time": text, Lat: float}`})
+			}
 		}
 	}
 	if errs == nil {

@@ -57,13 +57,9 @@ func (p *parser) alias(n *yaml.Node, m map[string]strict.Pair, what string, in *
 func (p *parser) join(at strict.Pair, values *yaml.Node, b *plan.Select) {
 	what, inputs := p.stage.prefix+"join", p.job.Inputs
 	m := p.Fields(at.Value, what, "type", "between", "every", "lookup", "on")
-	switch {
-	case p.job.number > 0:
-		p.Fail(at.Key, "the join in the first stage, which can read the topics of other jobs with envelope: rows", "%s has a join, and reads a stage", p.stage.what)
-		return
-	case len(inputs) != 2:
+	if len(inputs) != 2 {
 		if len(inputs) > 0 {
-			p.Fail(at.Key, "two sources; for a third, "+chainJobs, "%s is of %d sources", what, len(inputs))
+			p.Fail(at.Key, "two sources; for a third, an entry of stages that joins two, and a join that reads that stage", "%s is of %d sources", what, len(inputs))
 		}
 		return
 	}
@@ -98,6 +94,10 @@ func (p *parser) lookup(m map[string]strict.Pair, what string, join *plan.Join) 
 	case !ok || table.As == "":
 	case name != table.As:
 		p.Fail(n, expected, "%s.lookup is %q, which is not the second source", what, strict.Shorten(name))
+	case table.Staged:
+		p.Fail(n, "a topic with table: true; or a join without lookup", "%s.lookup is %s, which is a stage, and so has no earlier versions of its rows", what, name)
+	case p.job.readsGlobal():
+		p.Fail(n, "a join without lookup", "%s.lookup needs events, and the first source is a global stage, whose rows have no time", what)
 	case !table.Table:
 		p.Fail(n, "table: true in that source", "%s.lookup is %s, which is no table", what, name)
 	case table.Envelope == plan.JobRows:
@@ -124,6 +124,9 @@ func (p *parser) interval(m map[string]strict.Pair, what string, join *plan.Join
 	}
 	if slices.ContainsFunc(p.job.Inputs, func(in Input) bool { return in.Table }) {
 		p.Fail(m["between"].Key, "lookup, which reads a table as of a record's time", "%s.between is for events, and a source is a table", what)
+	}
+	if p.job.readsGlobal() {
+		p.Fail(m["between"].Key, "a join without between, and with on", "%s.between is for events, and a source is a global stage, whose rows have no time", what)
 	}
 	reach := join.Reach()
 	every := max(ceilDiv(reach, intervalSlices*second), 1) * second

@@ -9,8 +9,8 @@ import (
 // returns "" if the job reads none, or if they would be invalid records.
 func (j *Job) Loop() string {
 	j = j.Last()
-	for i := range j.First().Inputs {
-		in := &j.First().Inputs[i]
+	for i := range j.Sources() {
+		in := &j.Sources()[i]
 		if slices.Contains(j.Emit.Topics(), in.Topic) && j.counts(in) {
 			return fmt.Sprintf("emit.sinks writes rows to topic %s, which is a source of the job: each row counts again and gives another; name another topic",
 				in.Topic)
@@ -34,7 +34,7 @@ func (j *Job) counts(in *Input) bool {
 
 // returning lists what comes back to a job by topics that it both reads and writes.
 func (j *Job) returning() (out []string) {
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		if slices.Contains(j.Emit.Topics(), in.Topic) && !j.counts(&in) {
 			out = append(out, fmt.Sprintf("emit.sinks writes rows to topic %s, which is a source of the job: it reads each of them as a record", in.Topic))
 		}

@@ -60,6 +60,7 @@ type parser struct {
 	strict.Reader
 	job   *Job // the stage that is being read; in the end the last
 	stage stageState
+	graph graphState
 	names map[string]taken // of key members, aggregates and derived values
 	wrong []string         // names of aggregates that could not be read
 	ids   []*yaml.Node     // names of the parameters that get a record's id
@@ -151,7 +152,7 @@ func (p *parser) claim(n *yaml.Node, what, name string, pattern *regexp.Regexp) 
 
 // rowScope returns the scope of the key's members and the aggregates.
 func (p *parser) rowScope() *scope {
-	s := &scope{what: "the row", types: make(map[string]expr.Type), slots: make(map[string]int), digits: p.job.First().readsDigits()}
+	s := &scope{what: "the row", types: make(map[string]expr.Type), slots: make(map[string]int), digits: p.job.readsDigits()}
 	for i, name := range p.job.KeyNames {
 		s.add(name, expr.Any, p.untypedKey(i))
 		s.know(p.keyNumbers(i))

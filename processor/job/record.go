@@ -74,13 +74,18 @@ func needsRowOrder(in *Input, aggregates []Aggregate) bool {
 
 // readsDigits reports whether the job has a source whose texts may be Debezium's decimals.
 func (j *Job) readsDigits() bool {
-	return j.versions.of("envelope") > 1 && slices.ContainsFunc(j.Inputs, func(in Input) bool { return plan.HasImages(in.Envelope) })
+	return j.versions.of("envelope") > 1 && slices.ContainsFunc(j.upstream(), func(s *Job) bool {
+		return slices.ContainsFunc(s.Inputs, func(in Input) bool { return plan.HasImages(in.Envelope) })
+	})
 }
 
 // recordWarnings lists what may surprise about how the job reads its records.
 func (j *Job) recordWarnings() (list []string) {
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
+		if in.Staged {
+			continue
+		}
 		if in.Encoding != nil && in.Encoding.Type == nil {
 			list = append(list, fmt.Sprintf("sources[%d] has no schema of its own, so a field that producers rename or remove becomes null, as in JSON: "+
 				"with schema: FILE and framing: confluent such records are invalid, and the job's fields are checked", in.Index))

@@ -35,6 +35,11 @@ func (p *parser) horizons(root *yaml.Node, m map[string]strict.Pair) {
 	}
 	j.MaxSession = min(j.Retention, longestSession)
 	longest, w := m["max_session"], j.First().Window
+	for _, s := range j.Stages() { // the sessions with the longest gap
+		if s.Window.Kind == keyspace.Session && (w.Kind != keyspace.Session || s.Window.Size > w.Size) {
+			w = s.Window
+		}
+	}
 	if !longest.Given() {
 		if ok && j.MaxSession == 0 && w.Kind == keyspace.Session && j.First() != j {
 			p.Fail(retention.Value, "max_session, or a longer retention", "a stage reads sessions, and retention 0 leaves them no length")
@@ -74,25 +79,26 @@ func (p *parser) retention(root *yaml.Node, m strict.Pair) (ok bool) {
 		j.Retention = selectRetention
 	default:
 		j.Retention = defaultRetention
-		if j.First().keepsRecords() {
+		if j.keepsRecords() {
 			unsaid("it keeps each record for as long as the rows that depend on it", "how long queries and corrections need rows, such as retention: 1h")
 		}
 	}
 	return true
 }
 
-// keepsRecords reports whether the first stage has a slot for each record of a topic that is no table.
+// keepsRecords reports whether a stage has a slot for each record of a topic that is no table.
 func (j *Job) keepsRecords() bool {
-	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Unique != nil || j.selects != nil && !in.Table })
+	return slices.ContainsFunc(j.Stages(), func(s *Job) bool { return plan.HasUnique(s.Inputs) || (s.selects != nil && s.readsEvents()) })
 }
 
 // growsForever says why nothing of the job can ever be dropped, although more and more is kept. It returns "" for other jobs.
 func (j *Job) growsForever() string {
-	switch first := j.First(); {
+	hasWindows := func(s *Job) bool { return s.Window.Kind != keyspace.Global && s.Window.Kind != 0 }
+	switch {
 	case j.Last().Window.Kind != keyspace.Global:
-	case first.keepsRecords():
+	case j.keepsRecords():
 		return "a global window over records keeps all of them"
-	case first.Window.Kind != keyspace.Global && first.Window.Kind != 0:
+	case slices.ContainsFunc(j.Stages(), hasWindows):
 		return "a global window over windows keeps all of them"
 	}
 	return ""

@@ -108,7 +108,7 @@ func (p *parser) schemaTexts(m strict.Pair) {
 
 // checkSchemasUsed refuses the member `schemas` in a job that pins no format with schemas: older builds would take such a job, and fail on it.
 func (p *parser) checkSchemasUsed(m strict.Pair) {
-	if m.Given() && len(p.Errs) == 0 && !slices.ContainsFunc(p.job.First().Inputs, func(in Input) bool { return in.Encoding != nil }) {
+	if m.Given() && len(p.Errs) == 0 && !slices.ContainsFunc(p.job.Sources(), func(in Input) bool { return in.Encoding != nil }) {
 		p.Fail(m.Key, "schemas with a source of avro or protobuf only", "no source reads schemas")
 	}
 }

@@ -18,12 +18,14 @@ const selectExpected = `names and expressions such as {id: order_id, net: "price
 func (p *parser) selection(n *yaml.Node, m map[string]strict.Pair) {
 	b := new(plan.Select)
 	p.job.selects, p.job.KeyNames = b, append(p.job.KeyNames, plan.RowMember)
+	if p.stage.unites {
+		p.union(m["select"], b)
+		return
+	}
 	values, ok := p.Need(n, m, p.stage.what, "select", selectExpected)
 	switch sources := p.stage.sources; {
 	case p.stage.joins:
 		p.join(m["join"], values, b)
-	case len(sources) > 1 && p.job.number == 0:
-		p.Fail(sources[1].node, "one source, or a join of two", "%s has select, and %d sources", p.stage.what, len(sources))
 	case ok && len(sources) == 1:
 		b.Kept = make([][]*Program, 1)
 		b.Kept[0], b.Gives = p.selected(values, sources[0].after)
@@ -64,9 +66,8 @@ func (p *parser) hiddenStage(at *yaml.Node) {
 	joined := p.job
 	p.nextStage()
 	p.stage.last, p.stage.selects = true, true
-	rows := p.stage.before
-	s := &scope{other: &rows}
-	rows.scope = s
+	s, _ := p.addEdge(joined.number, 0)
+	s.digits = false // it only copies
 	column := func(name string) *Program {
 		prog, _ := expr.Named([]string{name}, s.forExpressions())
 		return prog
@@ -75,7 +76,7 @@ func (p *parser) hiddenStage(at *yaml.Node) {
 	p.addInput(at, Input{Staged: true, MaxFuture: NoMaxFuture, MaxPast: NoMaxFuture, Key: lists.Map(keys, column), Keyless: len(keys) == 0}, s, s)
 	j := p.job
 	j.KeyNames, j.selects = joined.KeyNames, &plan.Select{Kept: [][]*Program{lists.Map(joined.valueNames(), column)}, Gives: joined.selects.Gives}
-	j.Window, _ = p.inheritedWindow()
+	j.Window = p.passedWindow(joined)
 	j.inherits, j.Trigger, j.prompted = true, joined.Trigger, joined.prompted
 	p.closeInputs()
 }

@@ -43,7 +43,7 @@ func (p *parser) writtenTopic(n *yaml.Node, m map[string]strict.Pair, what strin
 		p.unfit(at, "another topic", "%s.topic is %s, which only Kafka itself may write to", what, topic)
 	}
 	others := slices.Clone(p.written)
-	for _, in := range p.job.First().Inputs {
+	for _, in := range p.job.Sources() {
 		others = append(others, in.Topic)
 	}
 	plain := func(name string) string { return strings.ReplaceAll(name, ".", "_") }

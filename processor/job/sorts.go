@@ -13,7 +13,7 @@ import (
 // A window bounds that cost by itself. A distinct has it even if rows only grow, since its set is read whole.
 func (j *Job) needsSorting() bool {
 	takesBack := func(a Aggregate) bool { return a.Op.Spec().Subtracts || a.Op.Spec().Sorts }
-	if j.number == 0 || j.Window.Kind != keyspace.Global || !lists.All(j.Aggregates, takesBack) {
+	if !j.wiring.IsFed() || j.Window.Kind != keyspace.Global || !lists.All(j.Aggregates, takesBack) {
 		return false
 	}
 	grows := j.readsGrowingRows()
@@ -23,9 +23,7 @@ func (j *Job) needsSorting() bool {
 // readsGrowingRows reports whether the stage's input only gets more rows, but for mishaps such as repeats that differ. These cost
 // time, and make no row wrong.
 func (j *Job) readsGrowingRows() bool {
-	if j.number == 0 {
-		return !readsTable(j)
-	}
-	before := j.chain[j.number-1]
-	return before.selects != nil && (before.join() == nil || before.join().Type == plan.Inner || before.join().Type == plan.Semi) && before.readsGrowingRows()
+	return lists.All(j.upstream()[1:], func(s *Job) bool {
+		return s.selects != nil && (s.join() == nil || s.join().Type == plan.Inner || s.join().Type == plan.Semi) && !readsTable(s)
+	})
 }

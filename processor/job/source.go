@@ -22,12 +22,20 @@ func (p *parser) sources(n *yaml.Node) {
 			p.Fail(item, "", "more than %d sources", MaxSources)
 			return
 		}
-		if what := fmt.Sprintf("%ssources[%d]", p.stage.prefix, i); p.job.number > 0 || p.job.versions.has("stages") && memberOf(item, "stage") != nil {
+		if what := fmt.Sprintf("%ssources[%d]", p.stage.prefix, i); p.isStaged(item) {
 			p.stagedSource(item, what, i)
 		} else {
 			p.source(item, what, i)
 		}
 	}
+}
+
+// isStaged reports whether a source is meant to be a stage.
+func (p *parser) isStaged(source *yaml.Node) bool {
+	if memberOf(source, "stage") != nil {
+		return p.job.versions.has("stages")
+	}
+	return p.job.number > 0 && memberOf(source, "topic") == nil && memberOf(source, "format") == nil
 }
 
 // sourceMembers returns the members that a source may have if it is a topic.
@@ -55,6 +63,9 @@ func (p *parser) sourceMembers() []string {
 	}
 	if p.job.versions.has("join") {
 		known = append(known, "as")
+	}
+	if p.stage.unites {
+		known = append(known, "select")
 	}
 	return slices.Insert(known, slices.Index(known, "time"), p.job.versions.members()...)
 }

@@ -50,6 +50,9 @@ func (p *parser) columnsOf(j *Job) (c columnScope) {
 // valueBindings returns what the expressions of a stage tell of its values.
 func (p *parser) valueBindings(j *Job) []expr.Binding {
 	gives := func(p *Program) expr.Binding { return expr.Tree(p).Gives() }
+	if p.stage.unites {
+		return unionBindings(j.selects)
+	}
 	if j.selects != nil {
 		return lists.Map(j.selects.Values(), gives)
 	}

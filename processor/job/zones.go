@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -10,8 +11,13 @@ import (
 // zoneWarnings tells of each stage whose local windows end within the windows that it reads. A row can't be split between two of them.
 func (j *Job) zoneWarnings() []string {
 	var warnings []string
-	var inner keyspace.Window // of the latest stage that aggregates
+	passed := make([]keyspace.Window, len(j.Stages())) // by stage: of the latest on the way to it that aggregates
 	for _, s := range j.Stages() {
+		var inner keyspace.Window
+		for _, e := range s.wiring.Edges {
+			inner = cmp.Or(inner, passed[e.From])
+		}
+		passed[s.number] = inner
 		if s.selects != nil || s.inherits {
 			continue
 		}
@@ -19,7 +25,7 @@ func (j *Job) zoneWarnings() []string {
 			warnings = append(warnings, fmt.Sprintf("the windows in %s end within those of the stage before, so some events count in a "+
 				"neighbouring window: give that stage windows that end with them, such as of 15 minutes", s.Window.Zone))
 		}
-		inner = s.Window
+		passed[s.number] = s.Window
 	}
 	return warnings
 }

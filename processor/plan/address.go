@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 )
@@ -15,43 +16,69 @@ type Address struct {
 	Ranked bool
 }
 
-// Address returns that of the last stage's rows. The rows of records have none, nor those of a select that drops a part of one.
+// Address returns that of the last stage's rows. The rows of records have none, nor those of a union, or of a select that drops a part of one.
 // Sinks name rows by it, so it never changes for a plan.
 func (p *Plan) Address() (a Address, ok bool) {
-	joined := false // since the last aggregates
-	for i := range p.Stages {
-		s := p.Stages[i]
-		switch body := s.Body.(type) {
-		case *Windows:
-			a = Address{Columns: s.Key}
-			ok = body.Window.Kind != keyspace.Session || i == len(p.Stages)-1
-			joined = false
-		case *Select:
-			members := s.Key[:len(s.Key)-1]
-			if i == 0 {
-				a = Address{Columns: members}
-				ok = body.hasOneRowForEachKey(s.Inputs)
-				joined = body.Join != nil
-			} else if ok {
-				a, ok = body.passOn(a, members, &s.Inputs[0])
-			}
-			// A pair's RowMember changes with its partner. Without a key the row then moves to another shard, whose revisions differ.
-			if joined && len(members) == 0 {
-				ok = false
-			}
-		default:
-			ok = false
-		}
+	var all []addressed
+	for _, s := range p.Stages {
+		all = append(all, s.address(all))
 	}
-	return a, ok
+	last := all[len(all)-1]
+	return last.Address, last.ok
 }
 
-// hasOneRowForEachKey reports whether a first stage reads only tables by their primary keys.
-func (b *Select) hasOneRowForEachKey(inputs []Input) bool {
+// addressed is the Address of a stage's rows, if they have one.
+type addressed struct {
+	Address
+	ok     bool
+	joined bool // since the last aggregates
+}
+
+// address returns that of the stage's rows, given those of the earlier stages.
+func (s *Stage) address(earlier []addressed) (a addressed) {
+	switch body := s.Body.(type) {
+	case *Windows:
+		a.Columns = s.Key
+		a.ok = body.Window.Kind != keyspace.Session || s.IsLast()
+	case *Select:
+		members := s.Key[:len(s.Key)-1]
+		switch {
+		case body.Join != nil || !s.IsFed():
+			a.Columns = members
+			a.ok = s.hasOneRowForEachKey(body, earlier)
+			a.joined = body.Join != nil
+		case len(s.Edges) == 1 && earlier[s.Edges[0].From].ok:
+			a = earlier[s.Edges[0].From]
+			a.Address, a.ok = body.passOn(a.Address, members, &s.Inputs[0])
+		}
+		// A pair's RowMember changes with its partner. Without a key the row then moves to another shard, whose revisions differ.
+		if a.joined && len(members) == 0 {
+			a.ok = false
+		}
+	}
+	return a
+}
+
+// hasOneRowForEachKey reports whether a stage reads only tables by their primary keys, and stages by their addresses and windows.
+func (s *Stage) hasOneRowForEachKey(b *Select, earlier []addressed) bool {
 	if b.Join != nil && b.Join.Type == Full {
 		return false
 	}
-	return !slices.ContainsFunc(inputs, func(in Input) bool { return !in.Table || in.Envelope == JobRows })
+	for _, e := range s.Edges {
+		in, from := &s.Inputs[e.Input], earlier[e.From]
+		if !s.Inherits || !from.ok || from.Ranked || in.Explode != "" || !lists.All(from.Columns, in.keyHas) {
+			return false
+		}
+	}
+	return lists.All(s.Inputs, func(in Input) bool { return in.Staged || (in.Table && in.Envelope != JobRows) })
+}
+
+// keyHas reports whether a field is a member of the input's key.
+func (in *Input) keyHas(field string) bool {
+	return slices.ContainsFunc(in.Key, func(p *expr.Program) bool {
+		f, bare := p.Bare()
+		return bare && in.Fields[f].Name == field
+	})
 }
 
 // passOn returns the address of a later select's rows, given that of the rows which it reads.

@@ -44,13 +44,7 @@ func (s *Stage) KeyColumns() []RowColumn {
 			columns[i] = RowColumn{Name: name, Type: RowText}
 			break
 		}
-		members := lists.Map(s.Inputs, func(in Input) *expr.Program { return in.Key[i] })
-		t := rowTypeOf(members[0])
-		for _, p := range members[1:] {
-			t = t.or(rowTypeOf(p))
-		}
-		numbers, scale := KeyNumbers(members)
-		columns[i] = column(name, t, numbers, scale)
+		columns[i] = CommonColumn(name, lists.Map(s.Inputs, func(in Input) *expr.Program { return in.Key[i] }))
 	}
 	return columns
 }
@@ -111,4 +105,14 @@ func rowTypeOf(p *expr.Program) RowType {
 // ColumnOf describes the column that holds the values of an expression.
 func ColumnOf(name string, p *expr.Program) RowColumn {
 	return column(name, rowTypeOf(p), expr.Tree(p).Numbers, expr.Tree(p).Scale)
+}
+
+// CommonColumn describes the column that holds the values of all of some expressions.
+func CommonColumn(name string, all []*expr.Program) RowColumn {
+	t := rowTypeOf(all[0])
+	for _, p := range all[1:] {
+		t = t.or(rowTypeOf(p))
+	}
+	numbers, scale := KeyNumbers(all)
+	return column(name, t, numbers, scale)
 }

@@ -30,7 +30,7 @@ type Input struct {
 	CSV     CSVOptions
 	Decoder uint16 // the pinned version of the format
 
-	// Staged says that the input is no topic, but the rows of the stage before. It then has only Explode, Fields, Where, Key and aggregates.
+	// Staged says that the input is no topic, but the rows of an earlier stage. It then has only As, Explode, Fields, Where, Key and aggregates.
 	// A field is named after a member of the key or a column, or is WindowStart, WindowEnd, Rank or Order.
 	Staged bool
 	// ByEvent says that the rows of a Staged input are in the order of the events that they are made of, and not of their windows and keys.

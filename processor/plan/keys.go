@@ -16,13 +16,15 @@ type Keys struct {
 	Grouped bool
 	// Parts says that the stage is fed by shards.
 	Parts bool
+	// Mixed says that it is a join which reads a topic too. The slots of that have no part.
+	Mixed bool
 	// Sorted says that some of its parts are keyspace.Sorted.
 	Sorted bool
 }
 
 // Keys returns what the keys of the stage's slots consist of. Code that looks at many keys asks once.
 func (s *Stage) Keys() Keys {
-	k := Keys{Parts: s.Number > 0, Sorted: s.Sorts}
+	k := Keys{Parts: s.IsFed(), Mixed: s.IsFed() && s.ReadsTopics(), Sorted: s.Sorts}
 	switch body := s.Body.(type) {
 	case *Select:
 		k.Named, k.Grouped = true, body.Join != nil
@@ -43,12 +45,18 @@ func HasUnique(inputs []Input) bool {
 	return false
 }
 
+// WithoutPart returns a slot's key without its feeding shard.
+func (k Keys) WithoutPart(slotKey []byte) []byte {
+	if k.Parts && !(k.Mixed && record.IsClosed(slotKey)) {
+		slotKey, _, _ = keyspace.CutPart(slotKey)
+	}
+	return slotKey
+}
+
 // UserKey returns the beginning of a slot's key that dirty rows name, and by which one key's rows are read. That is Row.Key, so a
 // select's has its RowMember. Only in a join it is less: the key that both inputs have.
 func (k Keys) UserKey(slotKey []byte) []byte {
-	if k.Parts {
-		slotKey, _, _ = keyspace.CutPart(slotKey)
-	}
+	slotKey = k.WithoutPart(slotKey)
 	if k.Grouped {
 		slotKey, _ = record.Cut(slotKey)
 	}

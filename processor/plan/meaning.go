@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
@@ -47,7 +46,7 @@ func (p *Plan) describe() description {
 	p.Start.describe(&d)
 	if p.Last().Body.Needs().Shards {
 		d.inPlace("retention", "%d", p.Retention)
-		if len(p.Stages) > 1 && p.First().Cells().Window.Kind == keyspace.Session { // longer sessions feed nothing
+		if len(p.Stages) > 1 && p.SessionGap() > 0 { // longer sessions feed nothing
 			d.meaning("max_session", "%d", p.MaxSession)
 		} else {
 			d.inPlace("max_session", "%d", p.MaxSession)
@@ -66,6 +65,11 @@ func (d *description) stage(s *Stage) {
 	s.Body.describe(d, s)
 	if s.Number > 0 {
 		d.meaning("window.inherited", "%t", s.Inherits)
+	}
+	for _, e := range s.Edges {
+		if !s.Chained() {
+			d.meaning(fmt.Sprintf("sources[%d].stage's number", e.Input), "%d", e.From)
+		}
 	}
 	if s.Name == "" {
 		return
@@ -138,16 +142,19 @@ func KeepsCells(change string) bool {
 	return strings.HasPrefix(change, "derive.") || slices.Contains([]string{"the order of derive", "having", "show"}, change)
 }
 
-// SameCells reports whether two plans make the same cells of a log, if they pin the same versions: their first stages differ at most in
-// what they make of those.
+// SameCells reports whether two plans make the same cells of a log, if they pin the same versions: their stages over topics differ at
+// most in what they make of those.
 func (p *Plan) SameCells(other *Plan) bool {
 	describe := func(p *Plan) (d description) {
-		p.First().Body.describe(&d, p.First())
 		d.meaning("nulls", "%t", p.SQLNulls)
 		p.Start.describe(&d)
-		p.First().Start.describe(&d)
-		if w := p.First().ClosedBy; w != nil {
-			d.slots(nil, &Windows{Window: *w})
+		for _, s := range p.TopicStages() {
+			d.meaning("prefix", "%q", s.Prefix)
+			s.Body.describe(&d, s)
+			s.Start.describe(&d)
+			if s.ClosedBy != nil {
+				d.slots(nil, &Windows{Window: *s.ClosedBy})
+			}
 		}
 		return slices.DeleteFunc(d, func(it item) bool { return it.inPlace || KeepsCells(it.name) })
 	}

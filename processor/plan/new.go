@@ -16,6 +16,15 @@ func New(p Plan) *Plan {
 	}
 	p.Fold, _ = p.First().Body.(*Fold)
 	p.Pipe, _ = p.First().Body.(*Pipe)
+	p.topics = nil
+	p.needs = p.First().Needs()
+	for _, s := range p.TopicStages() {
+		p.topics = AppendTopics(p.topics, s.Inputs)
+		p.needs.Order = p.needs.Order || s.Needs().Order
+		p.needs.Prompt = p.needs.Prompt || s.Needs().Prompt
+		p.needs.Pairs = p.needs.Pairs || s.Needs().Pairs
+		p.needs.Versions = p.needs.Versions || s.Needs().Versions
+	}
 	p.Outputs = p.outputs()
 	return &p
 }
@@ -31,11 +40,8 @@ func (p *Plan) clone() *Plan {
 	return &c
 }
 
-// Needs returns what the job asks of a deployment. Order, Prompt, Pairs and Versions differ by stage, and are those of the first.
-func (p *Plan) Needs() Needs { return p.First().Needs() }
-
-// Sources returns the inputs that read topics. A crdt.Source's Input is an index into them.
-func (p *Plan) Sources() []Input { return p.First().Inputs }
+// Needs returns what the job asks of a deployment. Order, Prompt, Pairs and Versions hold if they do of any stage that reads topics.
+func (p *Plan) Needs() Needs { return p.needs }
 
 // Revises reports whether the job's rows can shrink and vanish. Their revisions then count no records, and sinks get sweeps.
 func (p *Plan) Revises() bool { return len(p.Stages) > 1 }

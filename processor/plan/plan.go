@@ -16,7 +16,7 @@ import (
 type Plan struct {
 	Name   string
 	File   []byte   // as it was parsed
-	Stages []*Stage // a chain: the first reads topics, and every other one the rows of the stage before it
+	Stages []*Stage // each after those that it reads
 
 	SQLNulls bool  // see expr.Checker
 	Start    Start // as the file says it
@@ -34,9 +34,11 @@ type Plan struct {
 	Outputs []Output
 	Fold    *Fold // the body of the only stage, or nil
 	Pipe    *Pipe // the same
+	topics  []Input
+	needs   Needs
 }
 
-// First returns the stage that reads the job's topics.
+// First returns the first stage. It reads only topics, and in a chain no other stage reads any.
 func (p *Plan) First() *Stage { return p.Stages[0] }
 
 // Last returns the stage whose results are the job's.
@@ -47,10 +49,11 @@ type Stage struct {
 	Plan   *Plan    // that it is a part of
 	Name   string   // "" for the file's own stage, and for the hidden one that follows a last join
 	Number int      // its index in Plan.Stages
-	Inputs []Input  // a crdt.Source's Input is an index into it
+	Inputs []Input  // topics and earlier stages
 	Key    []string // the names of the key's members, in declared order
 	Body   Body
-	Start  Start // the beginning of its first window, or Earliest. It does not hold for a table's versions.
+	Wiring
+	Start Start // the beginning of its first window, or Earliest. It does not hold for a table's versions.
 	// Inherits says that the stage has no window of its own. A row of the stage before then stays in its window: it is placed by that window's
 	// last millisecond, and not by its own time. Such a stage never has slices or sessions.
 	Inherits bool
@@ -58,7 +61,7 @@ type Stage struct {
 	TellsEvents bool
 	// Sorts says that the values of aggregates that can't subtract have slots of their own (keyspace.Sorted). The stage is global, and fed.
 	Sorts bool
-	// ClosedBy is nil, or the windows of a later stage that count the records of this first one. These then say which records are late.
+	// ClosedBy is nil, or the windows of a later stage that count the records of this one. These then say which records are late.
 	ClosedBy *keyspace.Window
 	// Total says that the stage is global and has no key, and that its row exists also without any slot.
 	Total bool

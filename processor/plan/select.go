@@ -1,6 +1,9 @@
 package plan
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -69,24 +72,11 @@ func (j *Join) Reach() int64 {
 	return max(j.High, 0) - min(j.Low, 0)
 }
 
-// Reach returns how far the time of a stage's row may lie before the window that has it, in ms. Selects keep the slices of an interval
-// join, and the times of its rows.
-func (p *Plan) Reach(stage int) (reach int64) {
-	for _, s := range p.Stages[:stage+1] {
-		body, selects := s.Body.(*Select)
-		if !selects {
-			return 0
-		}
-		reach += body.Join.Reach()
-	}
-	return reach
-}
-
 // Bundles reports whether small records of an input share slots (record.Bundle). They do in a join, unless repeats or versions have to meet
 // in a slot.
 func (s *Stage) Bundles(input int) bool {
 	in := &s.Inputs[input]
-	return s.Body.Needs().Pairs && in.Unique == nil && !in.Table
+	return s.Body.Needs().Pairs && in.Unique == nil && !in.Table && !in.Staged
 }
 
 // Columns implements Body.
@@ -105,7 +95,7 @@ func (b *Select) cells() Cells {
 	return Cells{b.Window, b.Lateness, record.Schema(false)}
 }
 
-// Values returns the expressions of the row's values, in the order of Gives.
+// Values returns the expressions of the row's values, in the order of Gives. In a union they are the first input's.
 func (b *Select) Values() []*expr.Program {
 	if b.Join != nil {
 		return b.Join.Values
@@ -119,6 +109,9 @@ func (b *Select) describe(d *description, s *Stage) {
 	for i, value := range b.Values() {
 		d.meaning("select."+b.Gives[i].Name, "%s", canon(value))
 	}
+	for input := 1; b.Join == nil && input < len(b.Kept); input++ {
+		d.meaning(fmt.Sprintf("sources[%d].select", input), "%q", lists.Map(b.Kept[input], canon))
+	}
 	d.meaning("the order of select", "%q", lists.Map(b.Gives, func(c RowColumn) string { return c.Name }))
 	if j := b.Join; j != nil {
 		d.meaning("join", "%d %d %d %d %d %q %q", j.Kind, j.Type, j.Low, j.High, j.Table, s.Inputs[0].As, s.Inputs[1].As)
@@ -130,6 +123,7 @@ func (b *Select) pin(p *pins, _ bool) {
 	p.use("select")
 	p.window(b.Window, b.Trigger)
 	p.functions(b.Values()...)
+	p.functions(slices.Concat(b.Kept...)...)
 	if b.Join != nil {
 		p.use("join")
 		p.useIf(b.Join.Type.Filters(), "semi_join")

@@ -1,7 +1,10 @@
 package plan
 
 import (
+	"slices"
+
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -91,7 +94,7 @@ func (p *Plan) From(start int64) *Plan {
 		return p
 	}
 	from := p.clone()
-	for _, s := range from.Stages {
+	for _, s := range slices.Backward(from.Stages) {
 		s.Start = Start{}
 		if start != crdt.MinTime {
 			s.Start = s.startFor(start)
@@ -100,13 +103,25 @@ func (p *Plan) From(start int64) *Plan {
 	return from
 }
 
-// startFor returns the stage's part in a job's start. An earlier stage begins early enough to fill the next one's first window.
+// startFor returns the stage's part in a job's start. The later stages have theirs already.
 func (s *Stage) startFor(t int64) Start {
 	if s.IsLast() {
 		return Start{Kind: StartAt, Time: FirstWindow(s.Window, t)}
 	}
-	next := s.Plan.Stages[s.Number+1]
-	start := next.startFor(t)
+	least := Start{Kind: StartAt, Time: crdt.MaxTime}
+	for _, e := range s.Plan.Readers(s.Number) {
+		start := s.startBefore(s.Plan.Stages[e.To])
+		if start.Kind != StartAt {
+			return start
+		}
+		least.Time = min(least.Time, start.Time)
+	}
+	return least
+}
+
+// startBefore returns the start with which the stage fills the first window of one that reads it.
+func (s *Stage) startBefore(next *Stage) Start {
+	start := next.Start
 	switch {
 	case start.Kind != StartAt:
 	case s.Join().Reach() == 0 && (next.Inherits || next.Window.Kind == keyspace.Global):
@@ -117,4 +132,9 @@ func (s *Stage) startFor(t int64) Start {
 		start.Time = s.Window.Start(s.Window.NextEnd(start.Time))
 	}
 	return start
+}
+
+// FirstHorizon returns the horizon at which the slots of the job's topics begin.
+func (p *Plan) FirstHorizon() int64 {
+	return slices.Min(lists.Map(p.TopicStages(), (*Stage).FirstHorizon))
 }

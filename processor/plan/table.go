@@ -48,4 +48,4 @@ func (in *Input) KeyEncoding() *Encoding {
 func HasOwnTimes(in *Input) bool { return in.TableRules > 1 && in.Envelope != JobRows }
 
 // TimedByLog reports whether the event time of an input is its log's timestamp.
-func TimedByLog(in *Input) bool { return in.Fields[in.Time.Field].Own == OwnTimestamp }
+func TimedByLog(in *Input) bool { return !in.Staged && in.Fields[in.Time.Field].Own == OwnTimestamp }

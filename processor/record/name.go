@@ -153,6 +153,9 @@ func Open(userKey []byte) []byte { return append(userKey, textStart) }
 // Close ends the name that was appended after Open.
 func Close(key []byte) []byte { return append(key, textEnd...) }
 
+// IsClosed reports whether a key ends as Close leaves it. That of a fed row does not: its part ends with 0.
+func IsClosed(key []byte) bool { return bytes.HasSuffix(key, []byte(textEnd)) }
+
 // AppendName appends a whole name to a user key. The result is the key of a slot, and of a select's row.
 func AppendName(userKey, name []byte) []byte { return Close(append(Open(userKey), name...)) }
 

@@ -76,6 +76,9 @@ type pass struct {
 // NewJoinReader returns a reader of the slots of a stage whose Join is not nil.
 func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	body := stage.Body.(*plan.Select)
+	if stage.IsFed() {
+		store = fedStore(store, stage.Keys())
+	}
 	if FollowsSweeps(stage.Inputs) {
 		store = sweptStore(store)
 	}
@@ -84,7 +87,7 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	r.row = Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(body.Join.Values)), Revision: 1}
 	r.leading, r.bundles = []int{0}, [2]bool{stage.Bundles(0), stage.Bundles(1)}
 	r.bounded = stage.Inputs[0].TableRules < 2 && stage.Inputs[1].TableRules < 2
-	r.tables = [2]bool{stage.Inputs[0].Table, stage.Inputs[1].Table}
+	r.tables = [2]bool{stage.LikeTable(0), stage.LikeTable(1)}
 	r.logTimed = plan.TimedByLog(&stage.Inputs[1])
 	if stage.TellsEvents {
 		r.row.Events = make([]Event, 1)

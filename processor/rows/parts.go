@@ -17,6 +17,11 @@ func (m *Maker) CountsInParts() bool {
 		slices.ContainsFunc(m.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpDistinct })
 }
 
+// CountsInParts reports whether any stage over topics does.
+func CountsInParts(p *plan.Plan) bool {
+	return slices.ContainsFunc(p.Stages, func(s *plan.Stage) bool { return !s.IsFed() && NewMaker(s).CountsInParts() })
+}
+
 // Parted is a Stream whose large sets may be read in parts. keyspace.Iter is one.
 type Parted interface {
 	// CellInParts returns what adds up to Cell, without putting it together. The parts are nil for most cells, and outlast Next.

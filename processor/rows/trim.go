@@ -7,13 +7,17 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// OldestLookup returns the earliest time as of which a stage can still read its table at a horizon. ok is false if the stage has no lookup,
-// or has dropped no window yet.
-func OldestLookup(s *plan.Stage, horizon int64) (time int64, ok bool) {
-	if !s.Body.Needs().Versions || horizon == crdt.MinTime {
-		return 0, false
+// OldestLookup returns the earliest time as of which a job can still read a table at a horizon. ok is false if it has no lookup, or has
+// dropped no window yet. A job with a global stage over topics never drops any, so all slots at VersionsTime are then those of lookups.
+func OldestLookup(p *plan.Plan, horizon int64) (time int64, ok bool) {
+	time = horizon
+	for _, s := range p.Stages {
+		if s.Needs().Versions && horizon != crdt.MinTime {
+			time = min(time, s.Window.LastEnd(horizon))
+			ok = true
+		}
 	}
-	return s.Cells().Window.LastEnd(horizon), true
+	return time, ok
 }
 
 // History is a Cursor over the slots of one origin of a lookup that knows which versions are obsolete: those that the origin has
@@ -80,10 +84,10 @@ func (h *History) Err() error {
 	return h.Cursor.Err()
 }
 
-// Trimmed returns a cursor over one origin of a stage as if all versions were deleted that are obsolete at a horizon. So two copies
+// Trimmed returns a cursor over one origin of a job as if all versions were deleted that are obsolete at a horizon. So two copies
 // with the same points look alike above both their horizons, however far each has trimmed.
-func Trimmed(s *plan.Stage, horizon int64, c Cursor) Cursor {
-	if oldest, ok := OldestLookup(s, horizon); ok {
+func Trimmed(p *plan.Plan, horizon int64, c Cursor) Cursor {
+	if oldest, ok := OldestLookup(p, horizon); ok {
 		return trimmed{NewHistory(c, oldest)}
 	}
 	return c

@@ -33,7 +33,7 @@ func TestOnlyVersionsThatNoLookupCanReadAreHiddenWhereverAWalkBegins(t *testing.
 				needed = append(needed, slotOf(v))
 			}
 		}
-		c := Trimmed(stage, horizon, NewSorted(stored))
+		c := Trimmed(stage.Plan, horizon, NewSorted(stored))
 		for _, from := range []crdt.Slot{slotOf(some.Draw(t, "from")), {}, slotOf(some.Draw(t, "again"))} {
 			var got []crdt.Slot
 			for ok := c.SeekGE(from); ok; ok = c.Next() {

@@ -88,7 +88,7 @@ func forSQLite(query string) string {
 // flatRows returns the rows of a job over the files in a folder, with the key's members among the values, and times as milliseconds.
 func flatRows(t *testing.T, j *job.Job, dir string) (rows []map[string]any) {
 	config := bounded.Config{Job: j, RecordTime: log.NoTimestamp}
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		config.Inputs = append(config.Inputs, bounded.Input{Region: bounded.DefaultRegion, Topic: in.Topic, File: filepath.Join(dir, in.Topic)})
 	}
 	r, err := bounded.New(config)

@@ -16,7 +16,7 @@ import (
 // begin asks the shards for their points and creates the feed.
 func (t *task) begin(ctx context.Context, list []Source) error {
 	shards := t.f.w.config.Shards
-	t.feed = processor.NewFeed(t.f.job.First(), t.f.id, t.f.origin, shards)
+	t.feed = processor.NewFeed(t.f.job, t.f.id, t.f.origin, shards)
 	t.targets = make([]*target, shards)
 	byShard, err := t.points(ctx)
 	if err != nil {
@@ -57,7 +57,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 			return err
 		}
 		p, _ := t.feed.Point(s.ID)
-		x := &source{Source: s, reader: r, watch: t.f.job.First().Window.LastEnd(p.Watermark)}
+		x := &source{Source: s, reader: r, watch: t.f.job.LastEnd(p.Watermark)}
 		if t.only < 0 {
 			x.sight = t.f.observe(s.ID, r)
 		}

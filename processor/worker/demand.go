@@ -122,7 +122,7 @@ func (t *task) readKeys(to *target, keys [][]byte, now time.Time) flush.Offsets 
 		}
 	}
 	if a := to.inFlight; a != nil && len(a.Deltas) <= maxSearched &&
-		slices.ContainsFunc(a.Deltas, func(d crdt.Delta) bool { return matches(d.Slot.Key) }) {
+		slices.ContainsFunc(t.f.job.First().Own(a.Deltas), func(d crdt.Delta) bool { return matches(d.Slot.Key) }) {
 		return flush.Offsets{a.Ranges[0].Source: a.Ranges[0].To.Offset}
 	}
 	return nil

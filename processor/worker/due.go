@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 )
 
@@ -103,7 +102,7 @@ func (t *task) batchOf(to *target, now time.Time) flush.Batch {
 // actsOnRecords reports whether the job itself waits for each record. Folds and triggers do, and any record may end a session whose
 // row is to be sent.
 func (f *feeder) actsOnRecords() bool {
-	return f.job.Needs().Prompt || f.job.First().Window.Kind == keyspace.Session && len(f.job.Emit.Sinks) > 0
+	return f.job.Needs().Prompt || (f.job.SessionGap() > 0 && len(f.job.Emit.Sinks) > 0)
 }
 
 // live reports whether a poll has reached the end of its log since the shard's last flush. That a log brings nothing for a moment means

@@ -380,7 +380,7 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 // moved notes that a source has delivered records.
 func (t *task) moved(s *source, now time.Time) {
 	p, _ := t.feed.Point(s.ID)
-	s.heard, s.state, s.watch = now, awake, t.f.job.First().Window.LastEnd(p.Watermark)
+	s.heard, s.state, s.watch = now, awake, t.f.job.LastEnd(p.Watermark)
 	s.take(p.Offset)
 	if s.sight != nil {
 		t.f.keepSight(s.ID, s.sight)

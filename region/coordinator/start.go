@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -29,7 +28,8 @@ func firstStamp(j *plan.Plan, g registry.Generation, in *job.Input) int64 {
 		return crdt.MinTime
 	}
 	p := j.From(g.Start)
-	stamp := p.First().FirstEvent()
+	stage, _ := p.ReaderOf(in.Index)
+	stamp := stage.FirstEvent()
 	switch {
 	case stamp == crdt.MinTime, p.Start.Kind == plan.Latest && g.Applied != 0:
 	case in.MaxFuture == job.NoMaxFuture:
@@ -132,8 +132,8 @@ func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, unti
 	if until == crdt.MinTime {
 		return nil
 	}
-	if w := g.Plan.First().Window; w.Kind == keyspace.Session { // a lost event would have been part of a session that begins within its gap
-		until = min(until, crdt.MaxTime-w.Size) + w.Size
+	if gap := g.Plan.SessionGap(); gap > 0 { // a lost event would have been part of a session that begins within its gap
+		until = min(until, crdt.MaxTime-gap) + gap
 	}
 	if from, _ := c.registry().WholeFrom(g.ID); until > from && !c.propose(ctx, 0, &shard.WholeFrom{Generation: g.ID, From: until}) {
 		return errUnrecorded

@@ -109,7 +109,7 @@ func (r *running) floor() int64 {
 		r.t.Fatal(err)
 	}
 	defer snap.Close()
-	floor, err := snap.Floor(snap.Generation(r.id).First())
+	floor, err := snap.Floor(snap.Generation(r.id))
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -94,9 +94,9 @@ func cut(snap *shard.Snapshot, g *shard.OutletView, plan *outbox.Plan, slots int
 	if from > to || !divisible(g, plan) || from == to && w.Kind == keyspace.Session { // plans are cut between slot times
 		return nil
 	}
-	for _, region := range g.Holders() {
+	for _, stored := range g.Holders() {
 		c := &cutter{window: w, suffixes: g.Spec.Keys(), most: slots, from: max(span.From, span.Horizon), to: plan.To}
-		if err := snap.Walk(g.StageView, region, from, to, func(it *keyspace.Iter) bool { return c.see(it.Slot()) }); err != nil {
+		if err := snap.Walk(stored, from, to, func(it *keyspace.Iter) bool { return c.see(it.Slot()) }); err != nil {
 			return err
 		}
 		plan.To = c.end()

@@ -122,7 +122,7 @@ func TestASessionWaitsForItsSink(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer snap.Close()
-	if floor, err := snap.Floor(snap.Generation(m.id).First()); err != nil || m.j.Window.HeadLost(100, floor) {
+	if floor, err := snap.Floor(snap.Generation(m.id)); err != nil || m.j.Window.HeadLost(100, floor) {
 		t.Errorf("the horizon may rise to %d: %v", floor, err)
 	}
 }

@@ -68,7 +68,7 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	}
 	defer snap.Close()
 	g = snap.Generation(id).For(outlet)
-	relay, feed := processor.NewRelay(g.Spec, before.Spec, 0, 1), snap.NewFeed(g)
+	relay, feed := processor.NewRelay(g.Plan, g.Edge(1), 0, 1), snap.NewFeed(g)
 	if err := snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: plan.To}, func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
 		m.t.Fatal(err)
 	}

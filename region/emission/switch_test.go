@@ -78,7 +78,7 @@ func (r *replayed) floor(v *simVersion) int64 {
 		r.t.Fatal(err)
 	}
 	defer snap.Close()
-	floor, err := snap.Floor(snap.Generation(v.id).First())
+	floor, err := snap.Floor(snap.Generation(v.id))
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -368,7 +368,7 @@ func TestTheHorizonWaitsForTheFold(t *testing.T) {
 		snap, err := r.Snapshot()
 		r.check(err)
 		defer snap.Close()
-		floor, err := snap.Floor(snap.Generation(r.id).First())
+		floor, err := snap.Floor(snap.Generation(r.id))
 		r.check(err)
 		return floor
 	}

@@ -53,7 +53,7 @@ type chunker struct {
 
 // all sends all cells of an origin.
 func (c *chunker) all(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID) error {
-	err := snap.Walk(g.First(), region, crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
+	err := snap.Walk(g.Current(region), crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
 		cell, parts := it.CellInParts()
 		return c.add(it.Slot(), cell) && (parts == nil || c.addParts(it.Slot(), parts))
 	})

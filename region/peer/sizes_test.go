@@ -53,7 +53,7 @@ func cellsOf(t *testing.T, r *peertest.Region, j *peertest.Job) (all []byte) {
 		t.Fatal(err)
 	}
 	defer snap.Close()
-	err = snap.Slots(snap.Generation(j.ID).First(), "a", crdt.MinTime, crdt.MaxTime, func(_ crdt.Slot, cell []byte) bool {
+	err = snap.Slots(snap.Generation(j.ID), "a", crdt.MinTime, crdt.MaxTime, func(_ crdt.Slot, cell []byte) bool {
 		all = append(all, cell...)
 		return true
 	})

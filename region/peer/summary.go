@@ -285,7 +285,7 @@ func (t *summarizer) takeFloors(now time.Time, st *shard.State) (err error) {
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	floors := map[crdt.GenerationID]int64{}
 	for _, g := range snap.Generations() {
-		floors[g.ID], err = snap.Floor(g.First())
+		floors[g.ID], err = snap.Floor(g)
 		if err != nil {
 			return fmt.Errorf("floor of %s: %w", g.Name, err)
 		}

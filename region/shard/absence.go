@@ -143,7 +143,7 @@ func (g *StageView) Closed() int64 {
 
 // HoldsPartial reports whether rows of partial windows have gone into a global stage. It can't tell them from the others.
 func (g *StageView) HoldsPartial() bool {
-	return g.Spec.Number > 0 && g.Spec.Window.Kind == keyspace.Global && g.stages[g.Spec.Number-1].sum.incomplete
+	return g.Spec.Window.Kind == keyspace.Global && g.fedTo(g.Number()).incomplete
 }
 
 // FeedsPartial reports whether a Feed of the stage's windows up to to has rows that sources were left out of.

@@ -134,14 +134,16 @@ func (a *applier) add(g *Generation, c *Advance) {
 	if len(keep) == 0 {
 		return
 	}
-	a.touch(g, 0, keep)
+	for _, stage := range g.Plan.TopicStages() {
+		a.touch(g, stage.Number, stage.Own(keep))
+	}
 	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep, a.inParts(g)})
 	a.change.Added = keep
 }
 
-// inParts reports whether the store may keep the large sets of a generation's first stage in parts.
+// inParts reports whether the store may keep the large sets of a generation's origins in parts.
 func (a *applier) inParts(g *Generation) bool {
-	return a.st.Format >= format.CellParts && rows.NewMaker(g.Plan.First()).CountsInParts()
+	return a.st.Format >= format.CellParts && rows.CountsInParts(g.Plan)
 }
 
 // touch marks the rows of a stage that deltas change.

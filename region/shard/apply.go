@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -57,13 +58,24 @@ func (c *Config) Check() error {
 // Change says what a command changed, for watchers. It is derived, never stored.
 type Change struct {
 	Generation crdt.GenerationID
-	Stage      int           // whose slots
+	Stage      int           // that was fed; 0 for the slots that topics give. See Of
 	Added      []crdt.Delta  // to slots, or in place of them in a later stage; valid during the call only
 	Whole      bool          // anything may have changed: the horizon moved, or a copy was installed
 	Restored   bool          // the whole state was replaced by another replica's, without applying the commands here
 	Out        PeerEntryKind // the command's kind of peer entry; 0 if other regions don't need it
 	Actor      table.Actor   // PeerTable: whose entry the command is
 	Tip        table.Tip     // and the actor's tip after it
+}
+
+// Of returns those of the slots that are a stage's, and whether the change can concern that stage at all.
+func (c *Change) Of(stage *plan.Stage) (added []crdt.Delta, concerns bool) {
+	switch {
+	case c.Stage == 0 && stage.ReadsTopics():
+		return stage.Own(c.Added), true
+	case c.Stage == stage.Number:
+		return c.Added, true
+	}
+	return nil, false
 }
 
 // storeReader gives commands the store's small values as the previous command left them. A command must remember its own writes. A

@@ -67,13 +67,13 @@ func (l link) fed(c Caveats) Caveats {
 	return c
 }
 
-// Inherited returns the caveats that the stage has from all stages before it.
-func (g *StageView) Inherited() (c Caveats) {
-	for i := range g.Spec.Number {
-		s := &g.stages[i]
-		c = s.link.fed(c.With(s.caveats))
+// Inherited returns the caveats that the stage has from all stages that its rows are made of.
+func (g *StageView) Inherited() Caveats {
+	of := make([]Caveats, g.Stages())
+	for _, e := range g.edges {
+		of[e.To] = of[e.To].With(e.link.fed(of[e.From].With(e.caveats)))
 	}
-	return c
+	return of[g.Number()]
 }
 
 // foundCaveats has those of the rows that a snapshot, or a replica since it started, has made.
@@ -108,6 +108,9 @@ func (s *Snapshot) NoteCaveat(g *StageView, kind rows.Caveat, end int64) {
 // shardSpan returns a span as the shard sees it: with its horizon, and with what notes the rows' flaws.
 func (s *Snapshot) shardSpan(g *StageView, span job.Span) job.Span {
 	span.Horizon = g.Horizon
+	if g.Spec.Prefix != "" { // it shares its horizon with stages that may start earlier
+		span.Horizon = max(span.Horizon, s.Started(g.Generation).Stages[g.Number()].FirstHorizon())
+	}
 	span.Overflowed = s.noteOverflow(g)
 	span.Derived = s.noteFailures(g)
 	span.Caveat = func(kind rows.Caveat, end int64) { s.NoteCaveat(g, kind, end) }

@@ -19,11 +19,11 @@ import (
 const maxEndings = 1 << 15
 
 // endings knows whose sessions may end next. Slots are sorted by key, so without it each move of the watermark would cost a walk over all
-// open sessions. It is no part of the state: a replica has a calendar for each generation whose sessions it was asked for.
+// open sessions. It is no part of the state: a replica has a calendar for each stage whose sessions it was asked for.
 type endings struct {
 	mu      sync.Mutex
 	applied uint64
-	of      map[crdt.GenerationID]*calendar
+	of      map[stageID]*calendar
 	walked  int // slots, to make calendars
 }
 
@@ -43,7 +43,7 @@ type ending struct {
 }
 
 func newEndings(st *State) *endings {
-	return &endings{applied: st.Index, of: map[crdt.GenerationID]*calendar{}}
+	return &endings{applied: st.Index, of: map[stageID]*calendar{}}
 }
 
 // note takes a command's change, before any snapshot has it.
@@ -51,30 +51,33 @@ func (e *endings) note(before *State, index uint64, change *Change) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.applied = index
-	maps.DeleteFunc(e.of, func(id crdt.GenerationID, _ *calendar) bool { return before.Generation(id) == nil })
-	c := e.of[change.Generation]
-	if c == nil || change.Stage > 0 {
-		return
-	}
-	g := before.Generation(change.Generation)
-	for _, d := range change.Added {
+	maps.DeleteFunc(e.of, func(id stageID, c *calendar) bool {
+		g := before.Generation(id.generation)
+		return g == nil || (g.ID == change.Generation && !c.follow(g.Stage(id.number), index, change))
+	})
+}
+
+// follow notes the late cells of a change, and reports whether the calendar still holds.
+func (c *calendar) follow(g *StageView, index uint64, change *Change) bool {
+	added, _ := change.Of(g.Spec)
+	for _, d := range added {
 		if _, _, last, err := crdt.CellHead(d.Cell); err != nil || len(c.late) == maxEndings {
-			delete(e.of, g.ID)
-			return
+			return false
 		} else if last < g.Partial {
-			c.late = append(c.late, ending{last + g.Plan.First().Window.Size, bytes.Clone(g.Plan.First().Keys().UserKey(d.Slot.Key)), index})
+			c.late = append(c.late, ending{last + g.Spec.Window.Size, bytes.Clone(g.Spec.Keys().UserKey(d.Slot.Key)), index})
 		}
 	}
+	return true
 }
 
 // endingKeys returns sorted keys, among which are all whose sessions end in a span. It returns false if a walk over all keys is as cheap, or
 // has to find them.
 func (s *Snapshot) endingKeys(g *StageView, span job.Span) (keys [][]byte, ok bool, err error) {
-	if g.Spec.Number > 0 || span.To > g.Partial || g.Partial == crdt.MaxTime || span.From >= span.To || span.From <= span.To-g.Spec.Window.Size {
+	if span.To > g.Partial || g.Partial == crdt.MaxTime || span.From >= span.To || span.From <= span.To-g.Spec.Window.Size {
 		return nil, false, nil
 	}
 	e := s.endings
-	c, usable := e.calendarOf(s, g.Generation)
+	c, usable := e.calendarOf(s, g)
 	if !usable {
 		return nil, false, nil
 	}
@@ -91,14 +94,14 @@ func (s *Snapshot) endingKeys(g *StageView, span job.Span) (keys [][]byte, ok bo
 	return keys, ok, nil
 }
 
-// calendarOf returns a generation's calendar, and whether it has followed all commands after a snapshot.
-func (e *endings) calendarOf(s *Snapshot, g *Generation) (*calendar, bool) {
+// calendarOf returns a stage's calendar, and whether it has followed all commands after a snapshot.
+func (e *endings) calendarOf(s *Snapshot, g *StageView) (*calendar, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	c := e.of[g.ID]
+	c := e.of[stageID{g.ID, g.Number()}]
 	if c == nil {
 		c = &calendar{since: e.applied}
-		e.of[g.ID] = c
+		e.of[stageID{g.ID, g.Number()}] = c
 	}
 	return c, s.Index >= c.since
 }
@@ -139,13 +142,13 @@ func (e *endings) renew(c *calendar, next calendar, walked int) {
 func (c *calendar) fill(s *Snapshot, g *StageView) (walked int, err error) {
 	from, to := rows.EndTimes(g.Spec.Window, job.Span{From: c.from, To: c.to, Horizon: g.Horizon})
 	suffixes := g.Spec.Keys()
-	for _, origin := range g.Origins() {
+	for _, stored := range g.copies() {
 		var bad error
-		err := s.Slots(g, origin, from, to, func(slot crdt.Slot, cell []byte) bool {
+		err := s.Walk(stored, from, to, func(it *keyspace.Iter) bool {
 			var last int64
-			_, _, last, bad = crdt.CellHead(cell)
+			_, _, last, bad = crdt.CellHead(it.Cell())
 			if end := last + g.Spec.Window.Size; end > c.from && end <= c.to {
-				c.stored = append(c.stored, ending{end: end, key: bytes.Clone(suffixes.UserKey(slot.Key))})
+				c.stored = append(c.stored, ending{end: end, key: bytes.Clone(suffixes.UserKey(it.Slot().Key))})
 			}
 			if walked++; len(c.stored) == 2*maxEndings {
 				c.trim()

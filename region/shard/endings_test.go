@@ -158,7 +158,7 @@ func TestEndingSessionsWalksOverTheOpenOnesOnce(t *testing.T) {
 	for i := range int64(50) {
 		s.end10(from + 10*i)
 	}
-	if c := s.endings.of[s.id]; s.endings.walked != open || len(c.stored) != maxEndings || c.to != from+maxEndings {
+	if c := s.endings.of[stageID{generation: s.id}]; s.endings.walked != open || len(c.stored) != maxEndings || c.to != from+maxEndings {
 		t.Errorf("it has walked over %d slots, and lists %d up to %d", s.endings.walked, len(c.stored), c.to-from)
 	}
 }

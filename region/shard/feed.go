@@ -33,7 +33,7 @@ type FeedCursor = outbox.Cursor
 // without it, and a shard may lose what it was fed.
 type Feed struct {
 	Generation    crdt.GenerationID
-	Stage         int // that is fed
+	Stage         int // the number of the edge
 	From          keyspace.ShardID
 	After, Cursor FeedCursor
 	// More says that this is a chunk, and another one follows. That one's After is the Cursor of this one's Result.
@@ -72,7 +72,7 @@ const (
 // dirty rows that the view had. If that plan is not open, it only records the floor.
 type FeedDone struct {
 	Generation crdt.GenerationID
-	Stage      int // that was fed
+	Stage      int // the number of the edge
 	N          uint64
 	Cursor     FeedCursor
 	Floor      int64
@@ -92,8 +92,8 @@ func (g *OutletView) SettledUpTo(to int64) int64 {
 	switch {
 	case g.Spec.Window.Kind == keyspace.Global:
 		return crdt.MinTime
-	case g.Spec.Number > 0:
-		return g.stages[g.Spec.Number-1].sum.settled
+	case !g.Spec.ReadsTopics():
+		return g.fedTo(g.Number()).settled
 	}
 	return g.Settled(to, g.Points())
 }
@@ -117,11 +117,11 @@ func (a *applier) feed(c *Feed) {
 		a.unknown()
 		return
 	}
-	if c.Stage > len(g.stages) || int(c.From) >= a.cfg.Shards {
+	if c.Stage > len(g.edges) || int(c.From) >= a.cfg.Shards {
 		a.end(Malformed, "there is no stage %d, or no shard %d", c.Stage, c.From)
 		return
 	}
-	p, next := g.stages[c.Stage-1].parts[c.From], c.Cursor
+	p, next := g.edges[c.Stage-1].parts[c.From], c.Cursor
 	if c.More {
 		next.Chunk = xxh3.Hash(a.raw)&^narrowChunk | uint64(anyChunk|wire.Flag(c.Narrow, narrowChunk))
 	}
@@ -136,19 +136,19 @@ func (a *applier) feed(c *Feed) {
 		g = a.edit(g.ID)
 		a.takeFeed(g, c, next)
 	}
-	a.res.Cursor, a.res.Floor = g.stages[c.Stage-1].parts[c.From].cursor, a.st.laterFloor(a.cfg, g.Stage(c.Stage))
+	a.res.Cursor, a.res.Floor = g.edges[c.Stage-1].parts[c.From].cursor, a.st.laterFloor(a.cfg, g.Stage(g.Edge(c.Stage).To))
 }
 
 // takeFeed applies a Feed that fits, to an edited generation.
 func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
-	before := g.stages[c.Stage-1]
+	before := g.edges[c.Stage-1]
 	p, l := before.parts[c.From], before.link
 	p.cursor, p.horizon = next, max(p.horizon, a.st.horizonAfter(g, c.Stage, c.Horizon))
-	horizon := max(before.sum.horizon, p.horizon)
-	replaced, added, err := a.editSlots(g.Stage(c.Stage), c, horizon)
-	if fed := g.Stage(c.Stage); err == nil && fed.Spec.Sorts {
+	horizon := max(g.fedTo(before.To).horizon, p.horizon)
+	replaced, added, err := a.editSlots(g.Stage(before.To), c, horizon)
+	if fed := g.Stage(before.To); err == nil && fed.Spec.Sorts {
 		var counters []crdt.Delta
-		counters, err = a.recount(fed.copies()[0], fed.Spec.Schema(), replaced, added)
+		counters, err = a.recount(g.FedBy(c.Stage), fed.Spec.Schema(), replaced, added)
 		replaced = append(replaced, counters...)
 	}
 	switch a.end(Applied, ""); {
@@ -178,33 +178,37 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 	if len(replaced) > 0 {
 		a.change.Added = slices.Concat(replaced, added)
 	}
-	a.touch(g, c.Stage, a.change.Added)
+	a.touch(g, before.To, a.change.Added)
 }
 
-// horizonAfter returns the horizon of a later stage once the stage before has one. Each stage has a start of its own, which hides nothing
+// horizonAfter returns the horizon that an edge brings once the feeding stage has one. Each stage has a start of its own, which hides nothing
 // that the next one needs.
 func (s *State) horizonAfter(g *Generation, number int, before int64) int64 {
-	started := s.Started(g).Stages
-	first := started[number].FirstHorizon()
-	if before <= started[number-1].FirstHorizon() {
+	started, e := s.Started(g).Stages, &g.edges[number-1]
+	first := started[e.To].FirstHorizon()
+	if before <= started[e.From].FirstHorizon() {
 		return first
 	}
-	return max(first, g.stages[number-1].link.down(before))
+	return max(first, e.link.down(before))
 }
 
-// setPart stores a part of a stage of an edited generation, and removes what the stage's horizon passes then.
+// setPart stores a part of an edge of an edited generation, and removes what the stage's horizon passes then.
 func (a *applier) setPart(g *Generation, number int, from keyspace.ShardID, p part) {
-	g.stages = slices.Clone(g.stages)
-	s := &g.stages[number-1]
-	before := s.sum
+	g.edges = slices.Clone(g.edges)
+	s := &g.edges[number-1]
+	before := g.fedTo(s.To)
 	s.parts = slices.Clone(s.parts)
 	s.parts[from] = p
 	s.addUp()
 	a.Set(partKey(g.ID, number, from), p.append(make([]byte, 0, 80)))
-	a.change.Stage, a.change.Whole = number, s.sum.fed != before.fed || s.sum.horizon > before.horizon
-	if s.sum.horizon > before.horizon {
-		a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(number), UpTo: s.sum.horizon})
-		for box := range a.outboxesOf(g, number) {
+	now := g.fedTo(s.To)
+	a.change.Stage = s.To
+	a.change.Whole = now.fed != before.fed || now.horizon > before.horizon
+	if now.horizon > before.horizon {
+		for _, e := range g.Plan.Stages[s.To].Edges {
+			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(e.Number), UpTo: now.horizon})
+		}
+		for box := range a.outboxesOf(g, s.To) {
 			box.Forget()
 		}
 	}

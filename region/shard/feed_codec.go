@@ -11,16 +11,13 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // MaxSlotRanges bounds the ranges that one Feed replaces.
 const MaxSlotRanges = 1 << 16
-
-// maxStage is the greatest number of a stage: the file's own follows those that it lists, and a hidden one may follow that.
-const maxStage = job.MaxStages + 1
 
 // deltasOrigin stands for the origin where deltas are encoded or checked as those of an Advance.
 const deltasOrigin = "s"
@@ -71,7 +68,7 @@ func unpack(r *registry.Reader) {
 }
 
 func readStage(r *registry.Reader) int {
-	stage := int(r.UvarintTo(maxStage))
+	stage := int(r.UvarintTo(plan.MaxEdges))
 	if stage == 0 {
 		r.Fail("the first stage is not fed")
 	}
@@ -181,10 +178,11 @@ func (x SlotRange) endsAfter(s crdt.Slot) bool {
 
 // validateFeed is Validate for a Feed.
 func (c *Config) validateFeed(s *State, f *Feed) error {
-	g := s.generations[f.Generation].Stage(f.Stage)
-	if g == nil {
+	whole := s.generations[f.Generation]
+	if whole == nil || f.Stage < 1 || f.Stage > len(whole.edges) {
 		return nil // applying it says so
 	}
+	g := whole.Stage(whole.Edge(f.Stage).To)
 	keys := g.Spec.Keys()
 	for _, deltas := range [...][]crdt.Delta{f.Deltas, f.Subtract} {
 		ofRows := make([]crdt.Delta, len(deltas))

@@ -57,7 +57,7 @@ func TestFeedsDecodeToThemselvesAndMalformedOnesDoNot(t *testing.T) {
 	}
 	for name, c := range map[string]Feed{
 		"the first stage":     {},
-		"a stage too many":    {Stage: maxStage + 1},
+		"a stage too many":    {Stage: plan.MaxEdges + 1},
 		"a chunk's cursor":    {Stage: 1, Cursor: FeedCursor{Chunk: 1}},
 		"an infinite horizon": {Stage: 1, Horizon: crdt.MaxTime},
 		"an empty range":      {Stage: 1, Replace: []SlotRange{{From: 2, To: 1}}},
@@ -441,3 +441,6 @@ func BenchmarkFeed(b *testing.B) {
 		})
 	}
 }
+
+// linkTo returns the link into a stage of a chain.
+func linkTo(to *plan.Stage) link { return linkOf(to.Plan, to.Edges[0]) }

@@ -12,7 +12,20 @@ import (
 // Floor returns the highest horizon that this region allows for a generation; its peers are told of it. A horizon is proposed
 // no higher than the least floor of all regions, so that none loses rows that it has not sent. A floor may lie below the
 // present horizon.
-func (s *Snapshot) Floor(g *StageView) (int64, error) {
+func (s *Snapshot) Floor(g *Generation) (int64, error) {
+	least := int64(crdt.MaxTime)
+	for _, stage := range g.Plan.TopicStages() {
+		floor, err := s.stageFloor(g.Stage(stage.Number))
+		if err != nil {
+			return 0, err
+		}
+		least = min(least, floor)
+	}
+	return least, nil
+}
+
+// stageFloor is Floor for one of the stages that read topics.
+func (s *Snapshot) stageFloor(g *StageView) (int64, error) {
 	base := floorBase(s.Members(s.cfg), g, s.Unreachable, s.unsent(g))
 	if base == crdt.MaxTime || g.Plan.Retention == plan.Forever {
 		return g.Horizon, nil // an infinite watermark fires windows and never moves the horizon
@@ -39,20 +52,24 @@ func (s *Snapshot) Floor(g *StageView) (int64, error) {
 	return min(h, max(open, saturatingSub(now, g.Plan.MaxSession))), nil
 }
 
-// laterFloor is Floor for a later stage. Feeds take it up the chain.
+// laterFloor is Floor for what a stage is fed. The answers to Feeds take it up the edges.
 func (s *State) laterFloor(cfg *Config, g *StageView) int64 {
 	base := floorBase(s.Members(cfg), g, s.Unreachable, s.unsent(g))
 	if base == crdt.MaxTime || g.Plan.Retention == plan.Forever || g.Spec.Window.Kind == keyspace.Global {
 		return g.Horizon
 	}
-	return min(g.Spec.Window.HorizonAt(min(base, s.neededByOthers(g)), g.Plan.Retention), g.neededByNext())
+	return s.spareSeams(g, min(g.Spec.Window.HorizonAt(min(base, s.neededByOthers(g)), g.Plan.Retention), g.neededByNext()))
 }
 
 // unsent returns the window end up to which no outlet of a stage needs its rows any more.
 func (s *State) unsent(g *StageView) int64 {
 	switch {
-	case g.Spec.Number < len(g.stages):
-		return g.feeder().Sent()
+	case !g.Spec.IsLast():
+		sent := int64(crdt.MaxTime)
+		for _, box := range g.readers() {
+			sent = min(sent, box.Sent())
+		}
+		return sent
 	case s.Emits(g.Generation):
 		return g.released()
 	case g.Spec.Number > 0 && g.Sends(): // where another region sends a later stage, the cursors follow it
@@ -61,12 +78,13 @@ func (s *State) unsent(g *StageView) int64 {
 	return crdt.MaxTime
 }
 
-// neededByNext returns the highest horizon of a stage that the next one allows.
+// neededByNext returns the highest horizon of a stage that all its readers allow.
 func (g *StageView) neededByNext() int64 {
-	if g.Spec.Number == len(g.stages) {
-		return crdt.MaxTime
+	needed := int64(crdt.MaxTime)
+	for e, box := range g.readers() {
+		needed = min(needed, e.link.up(box.Floor))
 	}
-	return g.stages[g.Spec.Number].link.up(g.feeder().Floor)
+	return needed
 }
 
 // floorBase returns the event time up to which this region needs nothing any more, before subtracting retention.
@@ -98,8 +116,8 @@ func (s *Snapshot) oldestOpen(g *StageView, base, h int64) (oldest int64, err er
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	for _, region := range g.Origins() {
-		it, err := s.view.Iter(g.current(region), crdt.MinTime, crdt.MaxTime)
+	for _, stored := range g.copies() {
+		it, err := s.view.Iter(stored, crdt.MinTime, crdt.MaxTime)
 		if err != nil {
 			return 0, err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -35,7 +36,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 		Watermark: crdt.MinTime, Partial: crdt.MinTime, origins: map[crdt.RegionID]*originState{},
 		outboxes: outbox.NewSet()}
 	g.setPlan(j, a.cfg.Shards)
-	g.Horizon = a.st.Started(g).First().FirstHorizon()
+	g.Horizon = a.st.Started(g).FirstHorizon()
 	a.fitOutlets(g)
 	a.enterGeneration(g)
 	a.followTimelines()
@@ -99,7 +100,7 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	if a.st.Format >= format.Repair {
 		a.Set(absenceKey(c.ID), nil)
 	}
-	if len(g.stages) > 0 {
+	if len(g.edges) > 0 {
 		a.Clear(keyspace.PrefixRange(name(namePart, c.ID[:])))
 	}
 	a.change = Change{Generation: c.ID, Whole: true}
@@ -169,16 +170,33 @@ func (c *Config) validateDeltas(s *State, x *crdt.Advance) error {
 	if g == nil {
 		return nil
 	}
-	if err := x.Validate(g.Plan.First().Schema()); err != nil {
+	named := 0
+	for _, stage := range g.Plan.TopicStages() {
+		own := *x
+		own.Deltas = stage.Own(x.Deltas)
+		named += len(own.Deltas)
+		if err := c.validateSlots(stage, &own); err != nil {
+			return err
+		}
+	}
+	if named < len(x.Deltas) {
+		return fmt.Errorf("%w: %d deltas are of no stage", ErrInvalid, len(x.Deltas)-named)
+	}
+	return nil
+}
+
+// validateSlots checks an Advance that has only the slots of one stage.
+func (c *Config) validateSlots(stage *plan.Stage, x *crdt.Advance) error {
+	if err := x.Validate(stage.Schema()); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	keys := g.Plan.First().Keys()
+	keys := stage.Keys()
 	for i, d := range x.Deltas {
-		belongs := g.isSweep(d.Slot) || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) == c.Shard
-		if len(d.Slot.Key) > keyspace.MaxUserKey || !belongs {
+		belongs := isSweep(stage, d.Slot) || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) == c.Shard
+		if len(stage.Prefix)+len(d.Slot.Key) > keyspace.MaxUserKey || !belongs {
 			return fmt.Errorf("%w: delta %d: its key is not of shard %d", ErrInvalid, i, c.Shard)
 		}
-		if first, last := g.Plan.First().Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
+		if first, last := stage.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
 			return fmt.Errorf("%w: delta %d: class %d serves no window", ErrInvalid, i, d.Slot.Class)
 		}
 	}

@@ -184,7 +184,7 @@ func dumpOrigin(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation, r
 		}
 		b.WriteByte('\n')
 	}
-	err := s.Slots(g.First(), region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+	err := s.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 		fmt.Fprintf(b, "    slot %s/%s", timeText(slot.Time), keyName(slot.Key))
 		if slot.Class > 0 {
 			fmt.Fprintf(b, "/%d", slot.Class)
@@ -199,7 +199,7 @@ func dumpOrigin(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation, r
 
 func dumpStage(tb testing.TB, b *strings.Builder, s *Snapshot, g *StageView) {
 	tb.Helper()
-	fmt.Fprintf(b, "  stage %d fed %t %+v\n", g.Spec.Number, g.Fed(), g.stages[g.Spec.Number-1].parts)
+	fmt.Fprintf(b, "  stage %d fed %t %+v\n", g.Spec.Number, g.Fed(), g.edges[g.Spec.Number-1].parts)
 	if err := s.Cells(g, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) (bool, error) {
 		fmt.Fprintf(b, "    slot %s/%x/%d = %x\n", timeText(slot.Time), slot.Key, slot.Class, cell)
 		return true, nil

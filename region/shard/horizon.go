@@ -35,8 +35,10 @@ func (a *applier) raiseHorizon(g *Generation, h int64) {
 			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: region, Copy: origin.staged.copy, UpTo: h})
 		}
 	}
-	for box := range a.outboxesOf(g, 0) {
-		box.Forget()
+	for _, stage := range g.Plan.TopicStages() {
+		for box := range a.outboxesOf(g, stage.Number) {
+			box.Forget()
+		}
 	}
 	a.change.Whole = true
 }

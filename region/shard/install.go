@@ -156,7 +156,7 @@ func (a *applier) install(c *Install) {
 	for _, sp := range sortedPoints(c.To) {
 		a.move(g, sp.Source, sp.Point)
 	}
-	a.rewind(g, 0) // any row may have changed
+	a.rewindTopics(g) // any row may have changed
 	a.tick(g)
 	a.change.Whole = true
 	a.end(Applied, "")

@@ -67,7 +67,7 @@ func newJoinRig(tb testing.TB, m *Machine, members string) *joinRig {
 	for i := range r.feeds {
 		s := joinSource(i)
 		sources = append(sources, crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)})
-		r.feeds[i] = processor.NewFeed(j.First(), r.id, s.Region, 1)
+		r.feeds[i] = processor.NewFeed(j, r.id, s.Region, 1)
 		_, err := r.feeds[i].Add(s, decode.Layout{}, []crdt.Point{sources[i].Point})
 		r.must(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -20,8 +21,8 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 	}
 	var open []*keyspace.Iter
 	err := rows.ReadJoin(g.Spec, s.seams(g), func() (cursors []rows.Cursor, err error) {
-		for _, region := range g.Origins() {
-			it, err := s.Iter(g, region, g.Horizon+1, crdt.MaxTime)
+		for _, c := range g.copies() {
+			it, err := s.Iter(c, g.firstTimeIn(c), crdt.MaxTime)
 			if err != nil {
 				return nil, err
 			}
@@ -38,23 +39,39 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 	return err
 }
 
+// firstTimeIn returns a time before which a join has no slot in one of its copies. Before those of tables lie only other stages' slots.
+func (g *StageView) firstTimeIn(c keyspace.Copy) int64 {
+	if c.Origin != fedOrigin && lists.All(g.Spec.Inputs, func(in plan.Input) bool { return in.Staged || in.Table }) {
+		return rows.SweepsTime
+	}
+	return g.Horizon + 1
+}
+
 // seams lists where a stage's join has taken over from one with another interval.
 func (s *State) seams(g *StageView) []plan.Seam {
 	if !g.Spec.Needs().Pairs {
 		return nil
 	}
-	return s.Lineage(g.Generation).SeamsOf(g.ID)
+	seams := s.Lineage(g.Generation).SeamsOf(g.ID)
+	if len(seams) == 0 || !slices.Contains(g.Plan.SlicedJoins(), g.Spec) {
+		return nil
+	}
+	return seams
 }
 
 // followSeams has a join's rows fed again if a seam has come or gone among those that were fed.
 func (a *applier) followSeams(before *State) {
 	for _, g := range a.st.Generations() {
-		was, now := before.seams(g.First()), a.st.seams(g.First())
-		changes := func(s plan.Seam) bool {
-			return slices.Contains(was, s) != slices.Contains(now, s) && s.At < max(g.First().feeder().Planned(), g.First().feeder().Shown)
-		}
-		if slices.ContainsFunc(slices.Concat(was, now), changes) {
-			a.rewind(a.edit(g.ID), 0)
+		for _, join := range g.Plan.SlicedJoins() {
+			view, fed := g.Stage(join.Number), int64(crdt.MinTime)
+			for _, box := range view.readers() {
+				fed = max(fed, box.Planned(), box.Shown)
+			}
+			was, now := before.seams(view), a.st.seams(view)
+			changes := func(s plan.Seam) bool { return slices.Contains(was, s) != slices.Contains(now, s) && s.At < fed }
+			if slices.ContainsFunc(slices.Concat(was, now), changes) {
+				a.rewind(a.edit(g.ID), join.Number)
+			}
 		}
 	}
 }

@@ -54,7 +54,7 @@ func (s *oneJob) visitors(keys ...[]byte) (list []string, parted int) {
 	}
 	for _, origin := range g.Origins() {
 		if err == nil {
-			err = snap.Walk(g.First(), origin, crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
+			err = snap.Walk(g.Current(origin), crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
 				if _, parts := it.CellInParts(); parts != nil {
 					parted++
 				}

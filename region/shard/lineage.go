@@ -53,6 +53,7 @@ func (g *Generation) Keeps(at *SourceState) bool {
 	case g.Plan.Sources()[at.Source.Input].Table || needs.Owner || g.Horizon == crdt.MinTime:
 		return true
 	default:
-		return until > g.Plan.First().Window.Start(g.Horizon)
+		stage, _ := g.Plan.ReaderOf(int(at.Source.Input))
+		return until > stage.Window.Start(g.Horizon)
 	}
 }

@@ -13,12 +13,12 @@ type link struct {
 	session  int64 // how far a session that the horizon has cut may end after it
 }
 
-// linkTo returns the link from the stage before.
-func linkTo(to *plan.Stage) link {
-	from := to.Plan.Stages[to.Number-1]
+// linkOf returns the link of an edge.
+func linkOf(p *plan.Plan, e plan.Edge) link {
+	from, to := p.Stages[e.From], p.Stages[e.To]
 	l := link{from: from.Window, to: to.Window}
 	if !to.Inherits {
-		l.lag = to.Plan.Reach(to.Number - 1)
+		l.lag = e.Lag
 	}
 	if l.from.Kind == keyspace.Session {
 		l.session = from.Plan.MaxSession + l.from.Size

@@ -105,7 +105,7 @@ func twinOf(tb rapid.TB, m *Machine, id crdt.GenerationID) *twin {
 	w, g := newTwin(), s.Generation(id)
 	w.points, w.horizon = g.Points(), g.Horizon
 	for _, region := range g.Origins() {
-		err := s.Slots(g.First(), region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+		err := s.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 			w.slots[modelSlot{region, slot.Time, string(slot.Key)}] = records(cell)
 			return true
 		})

@@ -46,8 +46,9 @@ func tracksDirtyRows(box *outbox.Step) bool {
 // Settled returns the window end up to which rows are final, given a shard at the points at that has sent everything up to
 // sent. Every source had passed those windows by more than the job's allowed lateness, so none of their rows is sent again.
 func (g *StageView) Settled(sent int64, at crdt.Frontier) int64 {
-	if g.Spec.Number > 0 { // its own sources tell nothing. Its feeders do
-		return min(sent, g.stages[g.Spec.Number-1].sum.settled)
+	sent = min(sent, g.fedTo(g.Number()).settled)
+	if !g.Spec.ReadsTopics() { // the shard's own sources tell nothing
+		return sent
 	}
 	final := g.Spec.Window.FinalAt(0, g.Spec.Lateness) // so long after its end
 	stage := g.Spec
@@ -69,7 +70,7 @@ func (g *StageView) Settled(sent int64, at crdt.Frontier) int64 {
 
 // Settled is that of the stage. The feeders of a later one tell it as of now, so what has changed since must be sent too.
 func (g *OutletView) Settled(sent int64, at crdt.Frontier) int64 {
-	if g.Spec.Number > 0 {
+	if g.Spec.IsFed() {
 		sent = min(sent, g.Outbox.Sent())
 	}
 	return g.StageView.Settled(sent, at)

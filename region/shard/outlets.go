@@ -95,6 +95,13 @@ func (a *applier) rewind(g *Generation, stage int) {
 	}
 }
 
+// rewindTopics is rewind for all stages that read topics.
+func (a *applier) rewindTopics(g *Generation) {
+	for _, stage := range g.Plan.TopicStages() {
+		a.rewind(g, stage.Number)
+	}
+}
+
 // fitOutlets gives an edited generation an outbox for each outlet of its job, and drops those of others.
 func (a *applier) fitOutlets(g *Generation) {
 	g.outboxes = g.outboxes.Fit(a, g.ID, g.outlets(), a.index)
@@ -104,7 +111,7 @@ func (a *applier) fitOutlets(g *Generation) {
 func (a *applier) onOutlet(name string, c outbox.Command) {
 	a.onOutbox(c.Of(), name, func(g *Generation, s *outbox.Step) {
 		k := g.readBy(s.State)
-		if _, plans := c.(*outbox.Plan); plans && k > 0 && !g.stages[k-1].sum.fed {
+		if _, plans := c.(*outbox.Plan); plans && !g.fedTo(k).fed {
 			s.Refuse("not all shards have fed stage %d", k)
 			return
 		}

@@ -104,7 +104,7 @@ func (a *applier) resume(change func()) {
 	for _, g := range silent {
 		if a.st.Emits(g) {
 			g = a.edit(g.ID)
-			a.rewind(g, len(g.stages))
+			a.rewind(g, g.Stages()-1)
 		}
 	}
 }

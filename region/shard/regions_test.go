@@ -67,7 +67,7 @@ func (w *regionWorld) floor() int64 {
 		w.t.Fatal(err)
 	}
 	defer snap.Close()
-	h, err := snap.Floor(snap.Generation(w.id).First())
+	h, err := snap.Floor(snap.Generation(w.id))
 	if err != nil {
 		w.t.Fatal(err)
 	}

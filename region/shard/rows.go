@@ -181,18 +181,5 @@ func (a *applier) lookup(g *StageView) keyspace.Lookup {
 	}
 }
 
-// current names the copy that holds an origin's slots.
-func (g *StageView) current(region crdt.RegionID) keyspace.Copy {
-	if region == fedOrigin {
-		return g.copies()[0]
-	}
-	return keyspace.Copy{Generation: g.ID, Origin: region, Number: g.Copy(region)}
-}
-
-// Holders lists the origins under which Snapshot.Slots finds the stage's slots. A later stage has one of its own.
-func (g *StageView) Holders() []crdt.RegionID {
-	if g.Spec.Number > 0 {
-		return []crdt.RegionID{fedOrigin}
-	}
-	return g.Origins()
-}
+// Holders lists the copies in which Snapshot.Walk finds the stage's slots.
+func (g *StageView) Holders() []keyspace.Copy { return g.copies() }

@@ -277,7 +277,7 @@ func (sc *scenario) read(verb string, a *args) (text string) {
 		return account(s, a)
 	case "floor":
 		var h int64
-		h, err = s.Floor(s.Generation(a.generation()).First())
+		h, err = s.Floor(s.Generation(a.generation()))
 		return fmt.Sprintf("floor %s\n", timeText(h))
 	case "rows":
 		g := s.Generation(a.generation())

@@ -51,7 +51,7 @@ func (a *applier) discardOrigin(g *Generation, region crdt.RegionID) {
 	origin.copy, origin.declared = origin.next, false
 	origin.next++
 	a.forgetPoints(g, region)
-	a.rewind(g, 0)
+	a.rewindTopics(g)
 	a.change.Whole = true
 }
 

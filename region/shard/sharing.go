@@ -62,7 +62,7 @@ func (s *State) neededByOthers(g *StageView) int64 {
 	if s.Held(g.Generation) { // the horizons that the switch was told must stand
 		return crdt.MinTime
 	}
-	if g.Spec.Number < len(g.stages) { // switches are about the last stage, whose floor comes up the chain
+	if !g.Spec.IsLast() { // switches are about the last stage, whose floor comes up the edges
 		return needed
 	}
 	if serving := s.generations[l.Serving().ID].Result(); serving != nil && serving.ID != g.ID {

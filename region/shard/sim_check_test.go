@@ -149,7 +149,7 @@ func (w *world) naiveSlots(kept []keptRec, horizon int64) map[string][]byte {
 func (sh *simShard) slots(s *Snapshot) map[string][]byte {
 	out, g := map[string][]byte{}, s.Generation(sh.w.gen)
 	for _, origin := range g.Origins() {
-		err := s.Slots(g.First(), origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+		err := s.Slots(g, origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 			out[fmt.Sprintf("%s %d/%d %x", origin, slot.Time, slot.Class, slot.Key)] = slices.Clone(cell)
 			return true
 		})

@@ -18,7 +18,7 @@ func (sh *simShard) snapshot() *Snapshot {
 func (sh *simShard) floor() int64 {
 	s := sh.snapshot()
 	defer s.Close()
-	h, err := s.Floor(s.Generation(sh.w.gen).First())
+	h, err := s.Floor(s.Generation(sh.w.gen))
 	sh.w.need(err == nil, "floor: %v", err)
 	return h
 }
@@ -69,7 +69,7 @@ func (sh *simShard) stateJoin(y *simShard, origin crdt.RegionID, now bool) bool 
 		}
 	}
 	var all []crdt.Delta
-	err := theirs.Slots(g.First(), origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+	err := theirs.Slots(g, origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 		slot.Key = slices.Clone(slot.Key)
 		all = append(all, crdt.Delta{Slot: slot, Cell: slices.Clone(cell)})
 		return true

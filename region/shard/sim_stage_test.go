@@ -314,7 +314,7 @@ func (w *chainWorld) install(x *chainShard, origin, to int) {
 func (w *chainWorld) raiseHorizon(r int, x *chainShard) {
 	w.read(x, func(s *Snapshot) {
 		var err error
-		x.told, err = s.Floor(s.Generation(w.id).First())
+		x.told, err = s.Floor(s.Generation(w.id))
 		if err != nil {
 			w.t.Fatal(err)
 		}

@@ -48,13 +48,13 @@ func (s *Snapshot) Tables() tables.View { return s.State.tables.At(s.view) }
 
 // Slots calls each with the slots of an origin whose times are in [from, to], in the order of time, key, class, until it
 // returns false. Its arguments are valid during the call.
-func (s *Snapshot) Slots(g *StageView, origin crdt.RegionID, from, to int64, each func(slot crdt.Slot, cell []byte) bool) error {
-	return s.Walk(g, origin, from, to, func(it *keyspace.Iter) bool { return each(it.Slot(), it.Cell()) })
+func (s *Snapshot) Slots(g *Generation, origin crdt.RegionID, from, to int64, each func(slot crdt.Slot, cell []byte) bool) error {
+	return s.Walk(g.Current(origin), from, to, func(it *keyspace.Iter) bool { return each(it.Slot(), it.Cell()) })
 }
 
-// Walk is Slots for callers that need no whole cells. each must not move the iterator.
-func (s *Snapshot) Walk(g *StageView, origin crdt.RegionID, from, to int64, each func(*keyspace.Iter) bool) (err error) {
-	it, err := s.Iter(g, origin, from, to)
+// Walk is Slots for any copy, and for callers that need no whole cells. each must not move the iterator.
+func (s *Snapshot) Walk(c keyspace.Copy, from, to int64, each func(*keyspace.Iter) bool) (err error) {
+	it, err := s.Iter(c, from, to)
 	if err != nil {
 		return fmt.Errorf("scan slots: %w", err)
 	}
@@ -67,13 +67,9 @@ func (s *Snapshot) Walk(g *StageView, origin crdt.RegionID, from, to int64, each
 	return nil
 }
 
-// Iter returns an iterator over the slots of an origin whose times are in [from, to]. Close it before the snapshot. A later stage has no
-// origins, and gives all its slots.
-func (s *Snapshot) Iter(g *StageView, origin crdt.RegionID, from, to int64) (*keyspace.Iter, error) {
-	if g.Spec.Number > 0 {
-		return s.view.Iter(g.copies()[0], from, to)
-	}
-	return s.view.Iter(g.current(origin), from, to)
+// Iter returns an iterator over the slots of a copy whose times are in [from, to]. Close it before the snapshot.
+func (s *Snapshot) Iter(c keyspace.Copy, from, to int64) (*keyspace.Iter, error) {
+	return s.view.Iter(c, from, to)
 }
 
 // DirtyRows lists the dirty rows of a generation's Outbox in order of window end and key, at most limit.

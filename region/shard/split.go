@@ -120,10 +120,14 @@ func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err er
 	if c.Origin == fedOrigin {
 		return 0, false, nil
 	}
-	if g.isSweep(slot) {
+	stage, key := g.Plan.CutPrefix(slot.Key)
+	if stage == nil {
+		return 0, false, fmt.Errorf("%w: key %.40x is of no stage", registry.ErrState, slot.Key)
+	}
+	if isSweep(stage, slot) {
 		return keyspace.AllParts, true, nil
 	}
-	part, err = s.partOfKey(g.Plan.First().Keys().ShardKey(slot.Key))
+	part, err = s.partOfKey(stage.Keys().ShardKey(key))
 	return part, true, err
 }
 

@@ -84,7 +84,7 @@ func byKeys(t *testing.T, s *Snapshot) (lines []string) {
 	var errs []error
 	for _, g := range s.Generations() {
 		for _, origin := range g.Origins() {
-			errs = append(errs, s.Slots(g.First(), origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+			errs = append(errs, s.Slots(g, origin, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 				add(keyspace.ShardOf(slot.Key, s.cfg.Shards), g.ID, origin, slot, cell)
 				return true
 			}))

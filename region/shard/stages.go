@@ -6,17 +6,19 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// fedOrigin is the origin of the copies that hold later stages, each under its number. No region can have that name.
+// fedOrigin is the origin of the copies that hold what stages are fed, each under the number of its edge. No region can have that name.
 const fedOrigin crdt.RegionID = "_"
 
-// stage is a later stage of a generation. It is replaced, never changed.
-type stage struct {
+// edge is what a stage knows of one input that it is fed. It is replaced, never changed.
+type edge struct {
+	plan.Edge
 	link    link
 	parts   []part   // by feeding shard
 	sum     progress // the least of the parts
@@ -49,8 +51,8 @@ func (p progress) least(o progress) progress {
 	}
 }
 
-// addUp sets the stage's sum.
-func (s *stage) addUp() {
+// addUp sets the edge's sum.
+func (s *edge) addUp() {
 	s.sum = s.parts[0].progress
 	s.caveats = s.parts[0].caveats
 	for _, p := range s.parts[1:] {
@@ -62,62 +64,95 @@ func (s *stage) addUp() {
 // setPlan gives a generation a plan. Later stages keep what they were fed.
 func (g *Generation) setPlan(j *plan.Plan, shards int) {
 	g.Plan = j
-	g.stages = slices.Clone(g.stages)
-	for i, later := range j.Stages[1:] {
-		if i == len(g.stages) {
-			g.stages = append(g.stages, stage{parts: slices.Repeat([]part{{progress: unfed}}, shards), sum: unfed})
+	g.edges = slices.Clone(g.edges)
+	for i, e := range j.Edges() {
+		if i == len(g.edges) {
+			g.edges = append(g.edges, edge{Edge: e, parts: slices.Repeat([]part{{progress: unfed}}, shards), sum: unfed})
 		}
-		g.stages[i].link = linkTo(later)
+		g.edges[i].link = linkOf(j, e)
 	}
 }
 
 // Stages returns how many stages the job has.
-func (g *Generation) Stages() int { return len(g.stages) + 1 }
+func (g *Generation) Stages() int { return len(g.Plan.Stages) }
 
 // Number returns the number of the stage that g shows.
 func (g *StageView) Number() int { return g.Spec.Number }
 
-// Fed reports whether all shards have fed the stage. Until then it lacks rows, so it must not be read or sent. The first stage always is.
-func (g *StageView) Fed() bool {
-	return g.Spec.Number == 0 || (g.stages[g.Spec.Number-1].sum.fed && !g.stages[g.Spec.Number-1].stale && !g.withheld)
+// Edge returns one of the job's edges by its number.
+func (g *Generation) Edge(number int) plan.Edge { return g.edges[number-1].Edge }
+
+// edgesInto returns those by which a stage is fed.
+func (g *Generation) edgesInto(stage int) []edge {
+	into := g.Plan.Stages[stage].Edges
+	if len(into) == 0 {
+		return nil
+	}
+	return g.edges[into[0].Number-1:][:len(into)]
 }
 
-// SlowestFeeder returns the shard that a later stage waits for: one that has not fed it, or else the one with the least watermark.
-func (g *StageView) SlowestFeeder() (from keyspace.ShardID, fed bool) {
-	if g.Spec.Number == 0 {
-		return 0, true
+// fedTo returns how far all edges have fed a stage. Nothing holds back one without any.
+func (g *Generation) fedTo(stage int) progress {
+	sum := progress{fed: true, watermark: crdt.MaxTime, partial: crdt.MaxTime, settled: crdt.MaxTime, horizon: crdt.MinTime}
+	into := g.edgesInto(stage)
+	for i := range into {
+		sum = sum.least(into[i].sum)
 	}
-	parts := g.stages[g.Spec.Number-1].parts
-	for i, p := range parts {
-		if !p.fed {
-			return keyspace.ShardID(i), false
-		}
-		if p.watermark < parts[from].watermark {
-			from = keyspace.ShardID(i)
+	return sum
+}
+
+// Fed reports whether all shards have fed the stage, by all its edges. Until then it lacks rows, so it must not be read or sent.
+func (g *StageView) Fed() bool {
+	return !g.withheld && lists.All(g.edgesInto(g.Number()), func(e edge) bool { return e.sum.fed && !e.stale })
+}
+
+// SlowestFeeder returns the shard that a fed stage waits for: one that has not fed it, or else the one with the least watermark.
+func (g *StageView) SlowestFeeder() (from keyspace.ShardID, fed bool) {
+	least := int64(crdt.MaxTime)
+	for _, e := range g.edgesInto(g.Number()) {
+		for i, p := range e.parts {
+			if !p.fed {
+				return keyspace.ShardID(i), false
+			}
+			if p.watermark < least {
+				from = keyspace.ShardID(i)
+				least = p.watermark
+			}
 		}
 	}
 	return from, true
 }
 
-// HorizonOf returns the horizon that a stage gets once the first stage's has come down the chain. g is no view.
+// HorizonOf returns the horizon that a stage gets once the generation's has come down all edges.
 func (s *State) HorizonOf(g *Generation, number int) int64 {
-	horizon := g.Horizon
-	for i := range number {
-		horizon = s.horizonAfter(g, i+1, horizon)
+	of := g.atTopics(g.Horizon, crdt.MinTime)
+	for _, e := range g.edges {
+		of[e.To] = max(of[e.To], s.horizonAfter(g, e.Number, of[e.From]))
 	}
-	return horizon
+	return of[number]
 }
 
-// WatermarkOf returns the watermark that a stage gets in the end, if the first stage has one on all shards.
-func (g *Generation) WatermarkOf(number int, first int64) int64 {
-	for i := range number {
-		first = g.stages[i].link.watermark(first)
+// WatermarkOf returns the watermark that a stage gets in the end, if the job's sources have one on all shards.
+func (g *Generation) WatermarkOf(number int, sources int64) int64 {
+	of := g.atTopics(sources, crdt.MaxTime)
+	for _, e := range g.edges {
+		of[e.To] = min(of[e.To], e.link.watermark(of[e.From]))
 	}
-	return first
+	return of[number]
 }
 
-// FeederOutlet returns the name of the outlet that feeds a stage, which is not the first.
-func FeederOutlet(stage int) string { return outbox.FeederOutlet(stage) }
+// atTopics returns a time for each stage: t if it reads topics.
+func (g *Generation) atTopics(t, otherwise int64) []int64 {
+	return lists.Map(g.Plan.Stages, func(s *plan.Stage) int64 {
+		if s.ReadsTopics() {
+			return t
+		}
+		return otherwise
+	})
+}
+
+// FeederOutlet returns the name of the outlet that feeds along an edge.
+func FeederOutlet(edge int) string { return outbox.FeederOutlet(edge) }
 
 // Feeders yields the outlets that feed later stages, in order, each with its outbox. Outboxes leaves them out.
 func (g *Generation) Feeders() iter.Seq2[string, *outbox.State] {
@@ -130,15 +165,21 @@ func (g *Generation) Feeders() iter.Seq2[string, *outbox.State] {
 	}
 }
 
-// feeder returns the outbox of a stage that is not the last.
-func (g *StageView) feeder() *outbox.State {
-	return &g.outboxes[len(g.outboxes)-len(g.stages)+g.Spec.Number]
+// readers yields the edges from the stage, each with the outbox of its feeder.
+func (g *StageView) readers() iter.Seq2[*edge, *outbox.State] {
+	return func(yield func(*edge, *outbox.State) bool) {
+		for _, box := range g.Feeders() {
+			if e := &g.edges[box.Feeds-1]; e.From == g.Number() && !yield(e, box) {
+				return
+			}
+		}
+	}
 }
 
 // outlets returns the names of the sinks' outlets, and then those of the feeders.
 func (g *Generation) outlets() []string {
 	names := g.Plan.Emit.Outlets()
-	for i := range g.stages {
+	for i := range g.edges {
 		names = append(names, FeederOutlet(i+1))
 	}
 	return names
@@ -147,35 +188,47 @@ func (g *Generation) outlets() []string {
 // readBy returns the number of the stage whose rows an outbox sends.
 func (g *Generation) readBy(box *outbox.State) int {
 	if box.Feeds > 0 {
-		return box.Feeds - 1
+		return g.Edge(box.Feeds).From
 	}
-	return len(g.stages)
+	return g.Stages() - 1
 }
 
-// copies names the copies that hold the stage's slots.
+// copies names the copies that hold the stage's slots: one for each origin if it reads topics, and one for each edge.
 func (g *StageView) copies() []keyspace.Copy {
-	if g.Spec.Number > 0 {
-		return []keyspace.Copy{{Generation: g.ID, Origin: fedOrigin, Number: uint32(g.Spec.Number)}}
+	list := make([]keyspace.Copy, 0, len(g.origins)+len(g.Spec.Edges))
+	if g.Spec.ReadsTopics() {
+		for _, region := range g.Origins() {
+			list = append(list, g.Current(region).Under(g.Spec.Prefix))
+		}
 	}
-	list := make([]keyspace.Copy, 0, len(g.origins))
-	for _, region := range g.Origins() {
-		list = append(list, g.current(region))
+	for _, e := range g.Spec.Edges {
+		list = append(list, g.FedBy(e.Number))
 	}
 	return list
+}
+
+// Current names the copy that holds an origin's slots, for all stages that read topics.
+func (g *Generation) Current(region crdt.RegionID) keyspace.Copy {
+	return keyspace.Copy{Generation: g.ID, Origin: region, Number: g.Copy(region)}
+}
+
+// FedBy names the copy that holds what an edge has brought.
+func (g *Generation) FedBy(edge int) keyspace.Copy {
+	return keyspace.Copy{Generation: g.ID, Origin: fedOrigin, Number: uint32(edge)}
 }
 
 // dropFed drops what the later stages of all generations were fed. The checkpoints of a restored region differ in age, so a stage may
 // hold rows that its input no longer has.
 func (a *applier) dropFed() {
 	for _, g := range a.st.Generations() {
-		if len(g.stages) == 0 {
+		if len(g.edges) == 0 {
 			continue
 		}
 		g = a.edit(g.ID)
-		g.stages = nil
+		g.edges = nil
 		g.setPlan(g.Plan, a.cfg.Shards)
 		a.Clear(keyspace.PrefixRange(name(namePart, g.ID[:])))
-		for i := range g.stages {
+		for i := range g.edges {
 			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(i + 1), UpTo: crdt.MaxTime})
 		}
 		for box := range a.outboxes(g) {
@@ -189,8 +242,8 @@ func (a *applier) dropFed() {
 	}
 }
 
-func partKey(id crdt.GenerationID, stage int, from keyspace.ShardID) []byte {
-	return appendUvarint(name(namePart, id[:], []byte{byte(stage)}), uint64(from))
+func partKey(id crdt.GenerationID, edge int, from keyspace.ShardID) []byte {
+	return appendUvarint(name(namePart, id[:], []byte{byte(edge)}), uint64(from))
 }
 
 func (p *part) append(b []byte) []byte {
@@ -207,12 +260,12 @@ func (p *part) append(b []byte) []byte {
 
 func (l *loader) part(name, value *registry.Reader) {
 	g, number, from := l.of(name), int(name.Byte()), name.Uvarint()
-	if number < 1 || number > len(g.stages) || from >= uint64(l.shards) {
+	if number < 1 || number > len(g.edges) || from >= uint64(l.shards) {
 		name.Fail("of no stage or shard")
 		return
 	}
 	value.RecordVersion()
-	s := &g.stages[number-1]
+	s := &g.edges[number-1]
 	s.parts[from] = part{cursor: outbox.ReadCursor(value), progress: progress{
 		fed: value.Bool(), watermark: value.Varint(), partial: value.Varint(), settled: value.Varint(), horizon: value.Varint(),
 	}}

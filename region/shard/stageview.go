@@ -23,30 +23,25 @@ type OutletView struct {
 
 // Stage returns the view of a stage. It is nil if g is, or the job has no such stage.
 func (g *Generation) Stage(number int) *StageView {
-	switch {
-	case g == nil || number < 0 || number > len(g.stages):
+	if g == nil || number < 0 || number >= g.Stages() {
 		return nil
-	case number == 0:
-		return g.First()
 	}
-	sum := &g.stages[number-1].sum
-	return &StageView{Generation: g, Spec: g.Plan.Stages[number], Horizon: sum.horizon, Watermark: sum.watermark, Partial: sum.partial}
+	spec, sum := g.Plan.Stages[number], g.fedTo(number)
+	if spec.ReadsTopics() {
+		sum = sum.least(progress{watermark: g.Watermark, partial: g.Partial, horizon: g.Horizon})
+	}
+	return &StageView{Generation: g, Spec: spec, Horizon: sum.horizon, Watermark: sum.watermark, Partial: sum.partial}
 }
 
 // First returns the view of the first stage. It is nil if g is.
-func (g *Generation) First() *StageView {
-	if g == nil {
-		return nil
-	}
-	return &StageView{Generation: g, Spec: g.Plan.First(), Horizon: g.Horizon, Watermark: g.Watermark, Partial: g.Partial}
-}
+func (g *Generation) First() *StageView { return g.Stage(0) }
 
 // Result returns the stage whose rows are the job's: those that queries read and sinks get. It is nil if g is.
 func (g *Generation) Result() *StageView {
 	if g == nil {
 		return nil
 	}
-	return g.Stage(len(g.stages))
+	return g.Stage(g.Stages() - 1)
 }
 
 // For returns the view of an outlet. A sink reads the last stage. It is nil if g is, or the job has no such outlet.

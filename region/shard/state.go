@@ -62,7 +62,7 @@ type Generation struct {
 
 	origins map[crdt.RegionID]*originState
 
-	stages []stage // the later ones; replaced, never changed
+	edges []edge // by number; replaced, never changed
 }
 
 // originState is what a generation holds of one origin: of all sources whose logs are in one region.

@@ -8,12 +8,13 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // isSweep reports whether a slot keeps a sweep of another job, and so belongs to every shard.
-func (g *Generation) isSweep(slot crdt.Slot) bool {
-	return slot.Time == rows.SweepsTime && rows.FollowsSweeps(g.Plan.Sources())
+func isSweep(stage *plan.Stage, slot crdt.Slot) bool {
+	return slot.Time == rows.SweepsTime && rows.FollowsSweeps(stage.Inputs)
 }
 
 // openSweeps returns an iterator over the sweeps of each origin. The caller closes them, also after an error.

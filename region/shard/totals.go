@@ -90,8 +90,8 @@ func (m *Machine) noteTotals(before, after *State, stored storeReader, w *Writes
 		switch {
 		case was == nil || g == nil || !slices.Equal(was.copies(), g.copies()) || w.takeFrom(g.copies()):
 			m.totals.Forget(name)
-		case change.Generation == g.ID && change.Stage == g.Spec.Number:
-			if m.noteGains(g, stored, change.Added) != nil { // a reader will meet that error
+		case change.Generation == g.ID:
+			if added, _ := change.Of(g.Spec); m.noteGains(g, stored, added) != nil { // a reader will meet that error
 				m.totals.Forget(name)
 			}
 		}
@@ -100,6 +100,7 @@ func (m *Machine) noteTotals(before, after *State, stored storeReader, w *Writes
 
 // takeFrom reports whether the writes delete or replace slots of the global window in any of some copies.
 func (w *Writes) takeFrom(copies []keyspace.Copy) bool {
+	copies = lists.Map(copies, func(c keyspace.Copy) keyspace.Copy { return c.Under("") })
 	return slices.ContainsFunc(w.Drops, func(d Drop) bool {
 		return d.All || (d.UpTo == crdt.MaxTime && slices.Contains(copies, keyspace.Copy{Generation: d.Generation, Origin: d.Origin, Number: d.Copy}))
 	}) || slices.ContainsFunc(w.Replaces, func(r Replace) bool {

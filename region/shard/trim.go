@@ -47,11 +47,11 @@ func (a *applier) trim(c *Trim) {
 		return
 	}
 	a.end(Duplicate, "")
-	oldest, ok := rows.OldestLookup(g.Plan.First(), g.Horizon)
+	oldest, ok := rows.OldestLookup(g.Plan, g.Horizon)
 	if !ok {
 		return
 	}
-	obsolete, err := a.obsoleteVersions(g.First().current(c.Origin), c.Keys, oldest)
+	obsolete, err := a.obsoleteVersions(g.Current(c.Origin), c.Keys, oldest)
 	if err != nil {
 		a.Fail(fmt.Errorf("find the versions to trim: %w", err))
 	} else if len(obsolete) > 0 {
@@ -84,11 +84,11 @@ func (a *applier) obsoleteVersions(of keyspace.Copy, keys [][]byte, oldest int64
 // NextTrim reads at most TrimSlots of an origin's versions, from the slot with the key from on. It returns the Trim for them, nil if none is
 // obsolete, and the key to go on from, nil at the end.
 func (s *Snapshot) NextTrim(g *Generation, origin crdt.RegionID, from []byte) (c *Trim, next []byte, err error) {
-	oldest, ok := rows.OldestLookup(g.Plan.First(), g.Horizon)
+	oldest, ok := rows.OldestLookup(g.Plan, g.Horizon)
 	if !ok {
 		return nil, nil, nil
 	}
-	it, err := s.Iter(g.First(), origin, rows.VersionsTime, rows.VersionsTime)
+	it, err := s.Iter(g.Current(origin), rows.VersionsTime, rows.VersionsTime)
 	if err != nil {
 		return nil, nil, err
 	}

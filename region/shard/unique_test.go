@@ -42,7 +42,7 @@ func newWorkedShard(t *testing.T, file string) *workedShard {
 	w.apply(&Raise{Format: format.Repair})
 	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	for _, region := range cfg.Regions {
-		w.feeds[region] = processor.NewFeed(j.First(), w.id, region, cfg.Shards)
+		w.feeds[region] = processor.NewFeed(j, w.id, region, cfg.Shards)
 		add := &AddSources{Generation: w.id, Origin: region}
 		for input := range j.Sources() {
 			s := topicSource(region, input)
@@ -105,7 +105,7 @@ func (w *workedShard) shows(keys []string) (lines []string, dirty []outbox.Dirty
 			w.must(snap.RowsOf(g.First(), v.AppendKey(nil), span, add))
 		}
 	}
-	floor, err := snap.Floor(g.First())
+	floor, err := snap.Floor(g)
 	w.must(err)
 	for outlet := range g.Outboxes() {
 		dirty, err = snap.DirtyRows(g.For(outlet), 1000)

@@ -74,7 +74,7 @@ func versionsOf(t *testing.T, r *peertest.Region, id crdt.GenerationID) (list []
 		t.Fatal(err)
 	}
 	defer snap.Close()
-	if err := snap.Slots(snap.Generation(id).First(), r.Name, rows.VersionsTime, rows.VersionsTime, func(slot crdt.Slot, _ []byte) bool {
+	if err := snap.Slots(snap.Generation(id), r.Name, rows.VersionsTime, rows.VersionsTime, func(slot crdt.Slot, _ []byte) bool {
 		key, time, _ := rows.CutVersionKey(slot.Key)
 		v, _, _ := crdt.CutKey(key)
 		list = append(list, fmt.Sprintf("%d@%d", v.Int(), time))

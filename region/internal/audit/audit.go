@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -48,12 +49,12 @@ func New(o Options, region *workflow.Runner, r *router.Router, registerer promet
 		recounting: make(chan struct{}, 1)}
 }
 
-// subject is one stage of a generation that is audited.
+// subject is what is audited of a generation.
 type subject struct {
 	id      crdt.GenerationID
 	name    string
 	spec    *plan.Stage
-	stage   int // its number
+	edge    int // whose slots it has; 0 for those that topics give, to any stage
 	cells   plan.Cells
 	origins []crdt.RegionID
 	asked   digest.Range
@@ -111,17 +112,27 @@ func (a *Auditor) subjects(ctx context.Context, in *watershedv1.AuditRequest) (o
 
 // narrow keeps the slots of the windows that a request asks for.
 func (s *subject) narrow(in *watershedv1.AuditRequest) {
-	if in.FromMs != nil && in.GetFromMs() > crdt.MinTime && s.cells.Window.Kind != keyspace.Global {
-		s.asked.Above = s.slotOf(in.GetFromMs() - 1)
+	stages := []*plan.Stage{s.spec}
+	if s.edge == 0 {
+		stages = s.spec.Plan.TopicStages()
 	}
-	if in.ToMs != nil && s.cells.Window.Kind != keyspace.Global {
-		s.asked.Through = s.slotOf(max(in.GetToMs(), crdt.MinTime+1) - 1)
+	if slices.ContainsFunc(stages, func(stage *plan.Stage) bool { return stage.Window.Kind == keyspace.Global }) {
+		return
+	}
+	slots := func(t int64) []int64 {
+		return lists.Map(stages, func(stage *plan.Stage) int64 { return slotOf(stage, t) })
+	}
+	if in.FromMs != nil && in.GetFromMs() > crdt.MinTime {
+		s.asked.Above = slices.Min(slots(in.GetFromMs() - 1))
+	}
+	if in.ToMs != nil {
+		s.asked.Through = slices.Max(slots(max(in.GetToMs(), crdt.MinTime+1) - 1))
 	}
 }
 
 // slotOf returns the time of the slot that counts an event time. No earlier event is in a later slot.
-func (s *subject) slotOf(eventTime int64) int64 {
-	time, _, _ := s.cells.Window.Original().Place(eventTime, crdt.MinTime, 0)
+func slotOf(stage *plan.Stage, eventTime int64) int64 {
+	time, _, _ := stage.Window.Original().Place(eventTime, crdt.MinTime, 0)
 	return time
 }
 

@@ -44,7 +44,7 @@ type partCopy struct {
 
 // openHere opens the copy that a replica of this node holds.
 func (a *Auditor) openHere(ctx context.Context, r *replica.Replica, p part) (*partCopy, error) {
-	s, err := a.snapshotOf(r, p.id, p.stage, p.origin)
+	s, err := a.snapshotOf(r, p.id, p.edge, p.origin)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (a *Auditor) open(ctx context.Context, s source, region crdt.RegionID, p pa
 	hello := workflow.HelloOf(a.region.Config, a.region.Region)
 	hello.Shard = uint32(p.shard)
 	c := &partCopy{source: s, region: region}
-	if err := c.askHead(ctx, &peerv1.DigestRequest{Hello: hello, Generation: p.id[:], Origin: string(p.origin), Stage: uint32(p.stage)}); err != nil {
+	if err := c.askHead(ctx, &peerv1.DigestRequest{Hello: hello, Generation: p.id[:], Origin: string(p.origin), Stage: uint32(p.edge)}); err != nil {
 		s.close()
 		return nil, err
 	}

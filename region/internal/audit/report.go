@@ -139,10 +139,14 @@ func (p part) gap(against, reason string) *watershedv1.AuditGap {
 func (p part) difference(d digest.Difference, holders ...string) *watershedv1.AuditDifference {
 	out := &watershedv1.AuditDifference{Generation: p.name, Shard: uint32(p.shard), Origin: string(p.origin),
 		Key: fmt.Sprintf(`{"$bytes":"%x"}`, d.Slot.Key)}
-	if key, err := p.spec.DecodeKey(d.Slot.Key); err == nil { // the key itself may be what was damaged
-		out.Key = strings.ToValidUTF8(string(rows.NewJSON(p.spec).AppendKey(nil, key)), "?")
+	stage, own := stageOf(p.spec.Plan, p.edge, d.Slot.Key)
+	if p.edge == 0 && stage.Prefix != "" {
+		out.Generation += ", stage " + stage.Label()
 	}
-	switch w := p.cells.Window; w.Kind {
+	if key, err := stage.DecodeKey(own); err == nil { // the key itself may be what was damaged
+		out.Key = strings.ToValidUTF8(string(rows.NewJSON(stage).AppendKey(nil, key)), "?")
+	}
+	switch w := stage.Window; w.Kind {
 	case keyspace.Global:
 	case keyspace.Session:
 		out.WindowStartMs, out.WindowEndMs = new(w.SlotStart(d.Slot.Time)), new(d.Slot.Time-w.Size)
@@ -156,16 +160,16 @@ func (p part) difference(d digest.Difference, holders ...string) *watershedv1.Au
 	return out
 }
 
-// describer returns what describes a job's cells for people. The hash tells cells apart whose results are equal, or cut.
-func describer(stage *plan.Stage) func(encoded []byte) string {
-	named := stage.Keys().Named
+// describer returns what describes a stream's current cell for people. The hash tells cells apart whose results are equal, or cut.
+func describer(p *plan.Plan, edge int, at rows.Stream) func(encoded []byte) string {
 	return func(encoded []byte) string {
 		hash := xxh3.Hash(encoded) >> 32
 		cell, err := crdt.DecodeCell(encoded)
 		if err != nil {
 			return fmt.Sprintf("(not a cell, hash %08x)", hash)
 		}
-		if named && cell.Columns() > 0 { // it keeps the values of one record or row
+		stage, _ := stageOf(p, edge, at.Slot().Key)
+		if stage.Keys().Named && cell.Columns() > 0 { // it keeps the values of one record or row
 			return fmt.Sprintf("%s (records %d, hash %08x)", short(string(cell.Result(0).AppendJSON(nil))), cell.Records, hash)
 		}
 		var text strings.Builder

@@ -137,7 +137,8 @@ func after(t, d int64) int64 { return min(t, crdt.MaxTime-d) + d }
 
 // lacks notes that records up to an event time can't be read, and reports that if a window which is still held needs them.
 func (c *recount) lacks(in *plan.Input, eventTime int64, why string) {
-	slot := c.slotOf(eventTime)
+	stage, _ := c.spec.Plan.ReaderOf(in.Index)
+	slot := slotOf(stage, eventTime)
 	if in.Table { // every later window may read its rows
 		slot = rows.VersionsTime
 	}
@@ -201,7 +202,8 @@ func (c *recount) keep(source crdt.Source, at crdt.Point, deltas []crdt.Delta) e
 	if err := c.o.Room(); err != nil {
 		return err
 	}
-	byShard, keys := map[keyspace.ShardID][]crdt.Delta{}, c.spec.Plan.First().Keys()
+	stage, _ := c.spec.Plan.ReaderOf(int(source.Input))
+	byShard, keys := map[keyspace.ShardID][]crdt.Delta{}, stage.Keys()
 	give := func(id keyspace.ShardID, d crdt.Delta) {
 		x := c.copies[id]
 		if x == nil || at.Offset > x.head.Points[source].Offset {
@@ -213,7 +215,7 @@ func (c *recount) keep(source crdt.Source, at crdt.Point, deltas []crdt.Delta) e
 	}
 	for _, d := range deltas {
 		if d.Slot.Time != rows.SweepsTime {
-			give(keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.router.Shards()), d)
+			give(keyspace.ShardOf(keys.ShardKey(d.Slot.Key[len(stage.Prefix):]), c.router.Shards()), d)
 			continue
 		}
 		for id := range c.copies {
@@ -255,7 +257,7 @@ func (c *recount) compare(ctx context.Context) (err error) {
 			if err != nil {
 				return digest.Page{}, err
 			}
-			p, err := digest.Read(rows.Trimmed(c.spec.Plan.First(), r.Above, cells), r, limit, x.inParts, describer(c.spec))
+			p, err := digest.Read(rows.Trimmed(c.spec.Plan, r.Above, cells), r, limit, x.inParts, describer(c.spec.Plan, 0, cells))
 			return p, errors.Join(err, cells.Close())
 		}, c.rangeOf(x), whole)
 		if c.out.add(c.part(id), found, x.holder, theLog); err != nil {

@@ -35,7 +35,7 @@ type snapshot struct {
 	node    string
 	replica *replica.Replica
 	id      crdt.GenerationID
-	stage   int
+	edge    int
 	origin  crdt.RegionID
 	trail   *trail
 	unwatch func()
@@ -70,10 +70,10 @@ func (a *Auditor) Serve(r *replica.Replica, first *peerv1.DigestRequest,
 	return err
 }
 
-func (a *Auditor) snapshotOf(r *replica.Replica, id crdt.GenerationID, stage int, origin crdt.RegionID) (*snapshot, error) {
-	s := &snapshot{node: a.region.Node, replica: r, id: id, stage: stage, origin: origin, trail: newTrail(r, id, origin)}
+func (a *Auditor) snapshotOf(r *replica.Replica, id crdt.GenerationID, edge int, origin crdt.RegionID) (*snapshot, error) {
+	s := &snapshot{node: a.region.Node, replica: r, id: id, edge: edge, origin: origin, trail: newTrail(r, id, origin)}
 	held, err := r.Snapshot()
-	if err == nil && held.Generation(id).Stage(stage) == nil {
+	if err == nil && (held.Generation(id) == nil || edge > len(held.Generation(id).Plan.Edges())) {
 		err = errors.Join(status.Error(codes.NotFound, "the shard does not hold the job"), held.Close())
 	}
 	if err != nil {
@@ -128,7 +128,7 @@ func (s *snapshot) ask(ctx context.Context, in *peerv1.DigestRequest) (*peerv1.D
 		return nil, errEnded
 	case in.Page != nil:
 		return s.page(in.Page)
-	case s.stage > 0:
+	case s.edge > 0:
 		return s.stageHead(), nil
 	}
 	return s.head(theirs)
@@ -176,20 +176,25 @@ func (s *snapshot) head(theirs crdt.Frontier) (*peerv1.DigestResponse, error) {
 	maps.DeleteFunc(passed, func(source crdt.Source, p crdt.Point) bool {
 		return near[source].Before == nil || *near[source].Before != p.Mark()
 	})
-	return &peerv1.DigestResponse{Node: s.node, Meaning: g.Meaning[:], Horizon: g.Horizon, InParts: rows.NewMaker(g.Plan.First()).CountsInParts(),
+	return &peerv1.DigestResponse{Node: s.node, Meaning: g.Meaning[:], Horizon: g.Horizon, InParts: rows.CountsInParts(g.Plan),
 		Points: crdt.AppendFrontier(nil, own), Passed: crdt.AppendFrontier(nil, passed)}, nil
 }
 
 func (s *snapshot) page(in *peerv1.DigestPage) (*peerv1.DigestResponse, error) {
-	g, r := s.held.Generation(s.id).Stage(s.stage), digest.Range{Above: in.GetAbove(), Through: in.GetThrough()}
+	g, r := s.held.Generation(s.id), digest.Range{Above: in.GetAbove(), Through: in.GetThrough()}
 	if in.After != nil {
 		r.After = new(fromSlot(in.After))
 	}
-	cells, err := s.held.Iter(g, s.origin, r.Above, r.Through)
+	stored := g.Current(s.origin)
+	if s.edge > 0 {
+		stored = g.FedBy(s.edge)
+	}
+	cells, err := s.held.Iter(stored, r.Above, r.Through)
 	if err != nil {
 		return nil, err
 	}
-	p, err := digest.Read(rows.Trimmed(g.Spec, r.Above, cells), r, int(min(in.GetCells(), digest.PageCells)), in.GetInParts(), describer(g.Spec))
+	p, err := digest.Read(rows.Trimmed(g.Plan, r.Above, cells), r, int(min(in.GetCells(), digest.PageCells)), in.GetInParts(),
+		describer(g.Plan, s.edge, cells))
 	return &peerv1.DigestResponse{Sum: p.Sum[:], Cells: uint32(p.Cells), Bytes: uint64(p.Bytes), More: p.More, Last: toSlot(p.Last), Value: p.Value},
 		errors.Join(err, cells.Close())
 }

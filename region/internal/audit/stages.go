@@ -2,10 +2,12 @@ package audit
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/digest"
@@ -13,9 +15,13 @@ import (
 
 // comparableStages returns those of a generation's later stages that regions can compare, and reports the others as gaps.
 func (s *subject) comparableStages(in *watershedv1.AuditRequest, out *report) (list []*subject) {
-	for _, stage := range s.spec.Plan.Stages[1:] {
-		later := &subject{id: s.id, name: s.name + ", stage " + stage.Label(), spec: stage, stage: stage.Number,
+	for _, e := range s.spec.Plan.Edges() {
+		stage := s.spec.Plan.Stages[e.To]
+		later := &subject{id: s.id, name: s.name + ", stage " + stage.Label(), spec: stage, edge: e.Number,
 			cells: stage.Cells(), asked: digest.Everything()}
+		if len(stage.Inputs) > 1 {
+			later.name += fmt.Sprintf(", source %d", e.Input+1)
+		}
 		switch {
 		case in.GetOrigin() != "": // a later stage has none
 		case later.cells.Window.Kind == keyspace.Global:
@@ -30,10 +36,11 @@ func (s *subject) comparableStages(in *watershedv1.AuditRequest, out *report) (l
 
 // stageHead says which slots of a later stage are final. Its points are those of all origins: they only show which sources the shard knows.
 func (s *snapshot) stageHead() *peerv1.DigestResponse {
-	g := s.held.Generation(s.id).Stage(s.stage)
+	whole := s.held.Generation(s.id)
+	g := whole.Stage(whole.Edge(s.edge).To)
 	settled := int64(crdt.MinTime)
 	if g.Fed() {
-		settled = g.Settled(g.Watermark, nil)
+		settled = g.Settled(g.Watermark, g.Points())
 	}
 	return &peerv1.DigestResponse{Node: s.node, Meaning: g.Meaning[:], Horizon: g.Horizon, Settled: settled,
 		Points: crdt.AppendFrontier(nil, g.Points()), Passed: crdt.AppendFrontier(nil, nil)}
@@ -77,4 +84,15 @@ func finalInBoth(a, b *partCopy) (digest.Range, error) {
 		return digest.Range{}, digest.ErrSources
 	}
 	return digest.Range{Above: max(a.head.Horizon, b.head.Horizon), Through: min(a.settled, b.settled)}, nil
+}
+
+// stageOf returns the stage of a slot that an edge has brought, or with 0 a topic, and its key there.
+func stageOf(p *plan.Plan, edge int, stored []byte) (*plan.Stage, []byte) {
+	if edge > 0 {
+		return p.Stages[p.Edges()[edge-1].To], stored
+	}
+	if stage, key := p.CutPrefix(stored); stage != nil {
+		return stage, key
+	}
+	return p.First(), stored // the key is damaged
 }

@@ -119,7 +119,7 @@ func newOutline(name string, file []byte) outline {
 }
 
 func outlineOf(j *job.Job) (o outline) {
-	for _, in := range j.First().Inputs {
+	for _, in := range j.Sources() {
 		o.Topics = append(o.Topics, cmp.Or(in.CopyOf, in.Topic))
 	}
 	for _, s := range j.Stages() {

@@ -15,14 +15,16 @@ import (
 func (e *Feeding) Due() (list []stall.Sight) {
 	for _, whole := range e.c.Replica.State().Generations() {
 		for outlet, box := range whole.Feeders() {
-			g, fed := whole.For(outlet), whole.Stage(box.Feeds)
+			edge := whole.Edge(box.Feeds)
+			g, fed := whole.For(outlet), whole.Stage(edge.To)
 			work := stall.Work{Generation: g.ID, Kind: stall.Stage, Subject: stageName(fed)}
+			part := stall.Part{Work: work, Number: uint64(edge.Input) << 32} // a stage may have several feeders
 			if from, has := fed.SlowestFeeder(); !has && g.Fed() {
-				list = append(list, stall.Sight{Part: stall.Part{Work: work, Number: 1 + uint64(from)}, Due: 1, Pace: firstFeed,
+				list = append(list, stall.Sight{Part: stall.Part{Work: work, Number: part.Number + 1 + uint64(from)}, Due: 1, Pace: firstFeed,
 					What: "the stage can't be read until every shard has fed it", Cause: fmt.Sprintf("it waits for shard %d", from)})
 			}
 			if ready(g) && hasRows(g) {
-				list = append(list, e.sight(feederID{g.ID, outlet}, g, work))
+				list = append(list, e.sight(feederID{g.ID, outlet}, g, part))
 			}
 		}
 	}
@@ -33,9 +35,9 @@ func (e *Feeding) Due() (list []stall.Sight) {
 const firstFeed = time.Minute
 
 // sight describes the work of a feeder that has rows. Opening a plan is progress, and so is closing it.
-func (e *Feeding) sight(id feederID, g *shard.OutletView, work stall.Work) stall.Sight {
+func (e *Feeding) sight(id feederID, g *shard.OutletView, part stall.Part) stall.Sight {
 	o := &g.Outbox
-	s := stall.Sight{Part: stall.Part{Work: work}, Done: 2 * int64(o.Last), Due: stall.Endless,
+	s := stall.Sight{Part: part, Done: 2 * int64(o.Last), Due: stall.Endless,
 		What: fmt.Sprintf("rows that have changed (%d)", o.Pending)}
 	switch to := goal(g); {
 	case to == crdt.MinTime, disowned(g):

@@ -78,8 +78,9 @@ func (v *lastView) set(snap *shard.Snapshot, now time.Time) (err error) {
 
 func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 	shards, stage := e.c.Replica.Config().Shards, g.Outbox.Feeds
-	return &feeder{Feeding: e, feederID: id, stage: stage, logger: e.c.Logger.With("job", g.Plan.Name, "stage", stageName(g.Stage(stage))),
-		series: e.c.Metrics.begin(g.Plan.Name, stageName(g.Stage(stage))), schedule: newSchedule(shards), targets: make([]target, shards)}
+	name := stageName(g.Stage(g.Edge(stage).To))
+	return &feeder{Feeding: e, feederID: id, stage: stage, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
+		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards), targets: make([]target, shards)}
 }
 
 // run feeds until ctx ends or the generation is gone.

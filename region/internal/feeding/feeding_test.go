@@ -71,7 +71,7 @@ func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
 
 // playAtRandom writes records, some of them late, while Feeds and their answers are lost and leaders change.
 func playAtRandom(r *region, seed uint64) {
-	random, inputs, time0 := rand.New(rand.NewPCG(seed, 1)), r.job.First().Inputs, int64(100_000)
+	random, inputs, time0 := rand.New(rand.NewPCG(seed, 1)), r.job.Sources(), int64(100_000)
 	lossy := func(to keyspace.ShardID, f *shard.Feed, apply func()) error {
 		fate := xxh3.HashSeed(shard.Encode(f), seed+uint64(to)+uint64(r.clock.UnixMilli())) % 40
 		if fate != 0 {

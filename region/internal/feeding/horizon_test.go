@@ -20,7 +20,7 @@ import (
 func (r *region) expire(id keyspace.ShardID) {
 	floor := int64(crdt.MinTime)
 	r.view(id, 0, func(snap *shard.Snapshot, g *shard.StageView) (err error) {
-		floor, err = snap.Floor(g)
+		floor, err = snap.Floor(g.Generation)
 		return err
 	})
 	if floor > r.generation(id).Horizon {
@@ -72,7 +72,7 @@ func expireAtRandom(r, whole *region, seed uint64) {
 	}
 	for range 40 {
 		for range random.IntN(12) {
-			input, at, k := random.IntN(len(r.job.First().Inputs)), time0-random.Int64N(1+5000*random.Int64N(2)), random.IntN(6)
+			input, at, k := random.IntN(len(r.job.Sources())), time0-random.Int64N(1+5000*random.Int64N(2)), random.IntN(6)
 			g, v := random.IntN(4), []any{1, 2, 7, 0.1, "null"}[random.IntN(5)]
 			r.put(input, at, k, g, v)
 			whole.put(input, at, k, g, v)

@@ -20,15 +20,13 @@ type link struct {
 	prefix func(key []byte) []byte
 }
 
-func newLink(from, to *plan.Stage) link {
+func newLink(p *plan.Plan, e plan.Edge) link {
+	from, to := p.Stages[e.From], p.Stages[e.To]
 	l, reads, next := link{from: from.Window, to: to.Window}, from, to
 	if reads.Keys().Named && !next.Inherits { // a row may have the time of its record
-		l.lag = from.Window.Period()
-		if first := from.Plan.First(); first.Needs().Pairs {
-			l.lag += first.Window.Size // it covers the join's reach
-		}
+		l.lag = from.Window.Period() + e.Lag
 	}
-	in, members := &next.Inputs[0], len(reads.Inputs[0].Key)
+	in, members := &next.Inputs[e.Input], len(reads.Inputs[0].Key)
 	l.byStart = in.ByStart
 	same := 0 // of the first members of both keys
 	for ; same < min(len(in.Key), members); same++ {
@@ -38,7 +36,7 @@ func newLink(from, to *plan.Stage) link {
 		}
 	}
 	l.stays = same > 0 && same == members && same == len(in.Key)
-	if !next.Inherits || l.from.Kind == keyspace.Session {
+	if (!next.Inherits && l.from.Kind != keyspace.Global) || l.from.Kind == keyspace.Session {
 		return l
 	}
 	l.sorted = same
@@ -46,7 +44,7 @@ func newLink(from, to *plan.Stage) link {
 	case l.from.Kind != keyspace.Global || keys.Named && !keys.Grouped: // a dirty row of a select is not all rows of its key
 	case l.sorted == len(reads.Inputs[0].Key) && l.sorted > 0:
 		l.prefix = func(key []byte) []byte { return key }
-	case len(in.Key) == 0 && next.Keys().Named && !from.Needs().Pairs:
+	case len(in.Key) == 0 && len(next.Inputs) == 1 && next.Keys().Named && !from.Needs().Pairs:
 		l.prefix = func(key []byte) []byte {
 			return record.AppendOfWindow(record.Open(nil), crdt.MinTime, crdt.MaxTime, key)
 		}

@@ -52,6 +52,7 @@ type region struct {
 	feeders  [][]*feeder // by shard, and by the stage that they read
 	limits   limits
 	worker   *processor.Feed
+	logs     map[string][]log.Record // by topic
 	offsets  map[crdt.Source]int64
 	clock    time.Time
 	tick     time.Duration // by which each look at the clock moves it
@@ -69,12 +70,13 @@ type traffic struct{ asks, feeds, added, subtracted, replaced int }
 func newRegion(t testing.TB, shards int, file string, l limits, lacks ...string) *region {
 	t.Helper()
 	r := &region{t: t, id: registry.GenerationOf(1, 1), limits: l, offsets: map[crdt.Source]int64{}, clock: time.Unix(1e9, 0)}
+	r.logs = map[string][]log.Record{}
 	var err error
 	r.job, err = job.ParsePinned("job.yaml", []byte(file), slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(lacks, p.Name) }))
 	r.must(err)
-	r.worker, r.feeders = processor.NewFeed(r.job.First().Stage(), r.id, "a", shards), make([][]*feeder, shards)
+	r.worker, r.feeders = processor.NewFeed(r.job.Plan(), r.id, "a", shards), make([][]*feeder, shards)
 	var sources []crdt.SourcePoint
-	for input := range r.job.First().Inputs {
+	for input := range r.job.Sources() {
 		s := r.source(input)
 		sources = append(sources, crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)})
 		points := make([]crdt.Point, shards)
@@ -116,7 +118,7 @@ func (r *region) must(err error) {
 }
 
 func (r *region) source(input int) crdt.Source {
-	return crdt.Source{Input: uint16(input), Region: "a", Topic: r.job.First().Inputs[input].Topic}
+	return crdt.Source{Input: uint16(input), Region: "a", Topic: r.job.Sources()[input].Topic}
 }
 
 func (r *region) apply(id keyspace.ShardID, c shard.Command) {
@@ -183,6 +185,7 @@ func (r *region) write(input int, time int64, key, value string) {
 	if value != "" {
 		record.Value = []byte(value)
 	}
+	r.logs[s.Topic] = append(r.logs[s.Topic], record)
 	d, err := reader.Read(&record)
 	if r.must(err); d.Outcome == crdt.Invalid {
 		r.t.Fatalf("%s is invalid: %s", value, d.Reason)
@@ -265,28 +268,30 @@ func (r *region) view(id keyspace.ShardID, stage int, read func(*shard.Snapshot,
 	r.must(read(snap, snap.Generation(r.id).Stage(stage)))
 }
 
-// held returns the slots that a later stage has.
-func (r *region) held(stage int) slots {
+// held returns the slots that an edge has brought.
+func (r *region) held(edge int) slots {
 	all := slots{}
 	for _, id := range keyspace.Shards(len(r.machines)) {
-		r.view(id, stage, func(snap *shard.Snapshot, g *shard.StageView) error {
-			return snap.Cells(g, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) (bool, error) {
+		r.view(id, 0, func(snap *shard.Snapshot, g *shard.StageView) error {
+			return snap.Walk(g.FedBy(edge), crdt.MinTime, crdt.MaxTime, func(it *keyspace.Iter) bool {
+				slot, cell := it.Slot(), it.Cell()
 				if _, from, _ := keyspace.CutPart(slot.Key); from != keyspace.Counter { // checkSorted reads those
 					all.put(id, slot, cell)
 				}
-				return true, nil
+				return true
 			})
 		})
 	}
 	return all
 }
 
-// due returns the slots that all closed windows of the stage before give to a later stage.
-func (r *region) due(stage int) slots {
+// due returns the slots that all closed windows of its stage give to an edge.
+func (r *region) due(edge int) slots {
+	whole := r.generation(0)
 	all, shards := slots{}, keyspace.Shards(len(r.machines))
 	for _, from := range shards {
-		relay := processor.NewRelay(r.job.Stages()[stage-1].Stage(), r.job.Stages()[stage].Stage(), from, len(shards))
-		r.view(from, stage-1, func(snap *shard.Snapshot, g *shard.StageView) error {
+		relay := processor.NewRelay(whole.Plan, whole.Edge(edge), from, len(shards))
+		r.view(from, whole.Edge(edge).From, func(snap *shard.Snapshot, g *shard.StageView) error {
 			span := job.Everything()
 			if g.Spec.Window.Kind != keyspace.Global {
 				span.To = g.Partial
@@ -309,7 +314,7 @@ func (r *region) due(stage int) slots {
 // check demands that every later stage has exactly the bytes that its input gives, and returns how many slots the last one has.
 func (r *region) check() (n int) {
 	r.t.Helper()
-	for stage := 1; stage < len(r.job.Stages()); stage++ {
+	for stage := 1; stage <= len(r.job.Plan().Edges()); stage++ {
 		got, want := r.held(stage), r.due(stage)
 		if n = len(got); !maps.Equal(got, want) {
 			for name, cell := range maps.Clone(got) {

@@ -119,6 +119,7 @@ type feed struct {
 	generation crdt.GenerationID
 	stage      int
 	window     keyspace.Window
+	spec       *plan.Stage
 	slots      plan.Keys
 	wake       chan struct{} // holds one value
 	stop       func()        // ends the goroutine, and waits for it
@@ -199,7 +200,7 @@ func (t *changes) message(omitPoints bool) (encoded, error) {
 
 func newFeed(s *Server, w *watch) *feed {
 	f := &feed{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
-		slots: w.segment.spec.Keys(), pace: &s.feeds.pace, index: w.since, stage: w.segment.stage}
+		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.feeds.pace, index: w.since, stage: w.segment.stage}
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
@@ -260,14 +261,18 @@ func (f *feed) run(ctx context.Context) {
 
 // observe records what a command changed. The goroutine that applies commands calls it.
 func (f *feed) observe(c shard.Change) {
-	if (c.Generation != f.generation || c.Stage != f.stage) && !c.Restored {
+	if c.Generation != f.generation && !c.Restored {
+		return
+	}
+	added, concerns := c.Of(f.spec)
+	if !concerns && !c.Restored {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mu.look, f.mu.all, f.mu.restored = f.mu.look || c.Whole, f.mu.all || c.Restored, f.mu.restored || c.Restored
-	for i := range c.Added {
-		slot, deleted := c.Added[i].Slot, c.Added[i].Cell == nil
+	for i := range added {
+		slot, deleted := added[i].Slot, added[i].Cell == nil
 		f.mu.all = f.mu.all || slot.Time == rows.SweepsTime // it may void any row
 		if f.mu.all && !deleted {
 			continue
@@ -472,7 +477,7 @@ func (f *feed) each(do func(*watch)) {
 }
 
 func copiesOf(g *shard.StageView) map[crdt.RegionID]uint32 {
-	if g.Number() > 0 { // Feeds bring what an installed copy changes
+	if g.Spec.IsFed() { // Feeds bring what an installed copy changes
 		return nil
 	}
 	out := map[crdt.RegionID]uint32{}

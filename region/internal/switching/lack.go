@@ -3,6 +3,7 @@ package switching
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
@@ -122,15 +123,17 @@ func UnreadUntil(st *shard.State, g *shard.Generation) int64 {
 
 // ThroughStages returns a time after every row that the last stage reads, and that may depend on events before a time.
 func ThroughStages(j *plan.Plan, until int64) int64 {
-	stages := j.Stages
-	for i, next := range stages[1:] {
-		switch w := stages[i].Window; {
+	reads := slices.Repeat([]int64{until}, len(j.Stages))
+	for _, e := range j.Edges() {
+		until, next := reads[e.From], j.Stages[e.To]
+		switch w := j.Stages[e.From].Window; {
 		case until == crdt.MinTime || until >= registry.NeverWhole || w.Kind == keyspace.Global:
 		case w.Kind == keyspace.Session:
 			until += w.Size + j.MaxSession
 		case next.Window.Original() != w.Original(): // else it has the same windows, which are whole as soon
 			until = w.Original().EndOfLast(until - 1)
 		}
+		reads[e.To] = max(reads[e.To], until)
 	}
-	return until
+	return reads[len(reads)-1]
 }

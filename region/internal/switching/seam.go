@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -16,15 +15,20 @@ import (
 // A switch divides rows by their windows. A row of an interval join is in the slice of its later record or of its last chance, so
 // another interval moves it, maybe across the boundary. A plan.Seam makes up for that.
 
-// sliced returns a generation's interval join if the job's rows are in its slices, and otherwise nil. A stage with windows of its own
-// goes by the times of the records.
+// sliced returns a generation's interval join if the job's rows are in its slices, and otherwise nil. Of several it returns the last.
 func (g *Generation) sliced() *plan.Select {
-	body := g.Job.First().Selection()
-	inherits := func(stage *plan.Stage) bool { return stage.Inherits }
-	if body == nil || body.Join == nil || body.Join.Kind != plan.Interval || !lists.All(g.Job.Stages[1:], inherits) {
-		return nil
+	if joins := g.Job.SlicedJoins(); joins != nil {
+		return joins[0].Selection()
 	}
-	return body
+	return nil
+}
+
+// changesSeveralIntervals reports whether the rows of two generations are in the slices of joins that no one seam could sew.
+func changesSeveralIntervals(old, to *Generation) bool {
+	a, b := old.Job.SlicedJoins(), to.Job.SlicedJoins()
+	return max(len(a), len(b)) > 1 && !slices.EqualFunc(a, b, func(x, y *plan.Stage) bool {
+		return x.Join().Low == y.Join().Low && x.Join().High == y.Join().High
+	})
 }
 
 // outer reports whether both generations have outer joins in slices.
@@ -85,6 +89,8 @@ func (v View) sew(l *registry.Lineage, to *Generation, h registry.Hold, after in
 	switch seam, needed := seamOf(old, to, after); {
 	case (old.sliced() == nil) != (to.sliced() == nil) && only.Join.Wait(0) > 0:
 		return fmt.Sprintf("only one of %s and %s has its rows in the slices of an interval join", old.Label(), to.Label())
+	case changesSeveralIntervals(old, to):
+		return "the rows are in the slices of several interval joins, and these have changed"
 	case v.pastSeams(to, after) > after:
 		return "the last change of the join's interval lasts until " + timeText(v.pastSeams(to, after))
 	case !needed:
@@ -101,5 +107,5 @@ func (v View) sew(l *registry.Lineage, to *Generation, h registry.Hold, after in
 // pairsUnlike reports whether two outer joins may disagree on whether a record has had a partner before the boundary, for another reason
 // than their intervals.
 func pairsUnlike(old, to *Generation) bool {
-	return outer(old, to) && !old.Job.First().PairsLike(to.Job.First())
+	return outer(old, to) && !old.Job.SlicedJoins()[0].PairsLike(to.Job.SlicedJoins()[0])
 }

@@ -62,8 +62,7 @@ func (g *Generation) global() bool { return !g.folds() && g.Job.Last().Window.Ki
 // placesLateRecordsUnlike reports whether two generations select records of topics, and may put a late one into different slices.
 func (g *Generation) placesLateRecordsUnlike(o *Generation) bool {
 	selects := func(j *plan.Plan) bool {
-		keys := j.First().Keys()
-		return keys.Named && !keys.Grouped
+		return slices.ContainsFunc(j.TopicStages(), func(s *plan.Stage) bool { return s.Keys().Named && !s.Keys().Grouped })
 	}
 	return selects(g.Job) && selects(o.Job) &&
 		!slices.EqualFunc(g.Job.Sources(), o.Job.Sources(), func(a, b job.Input) bool { return a.Bound == b.Bound })

@@ -109,7 +109,7 @@ func (r *Region) Dump(j *Job) string {
 		for _, st := range g.SourceStates(region) {
 			fmt.Fprintf(&b, "  %d: %d %x %d\n", st.Source.Partition, st.Point.Offset, st.Point.Chain[:4], st.Point.Watermark)
 		}
-		err := snap.Slots(g.First(), region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
+		err := snap.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
 			c, err := crdt.DecodeCell(cell)
 			if err != nil {
 				t.Fatal(err)
@@ -171,7 +171,7 @@ func (r *Region) Records(j *Job) (n int64) {
 	defer snap.Close()
 	g := snap.Generation(j.ID)
 	for _, region := range g.Origins() {
-		err := snap.Slots(g.First(), region, crdt.MinTime, crdt.MaxTime, func(_ crdt.Slot, cell []byte) bool {
+		err := snap.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(_ crdt.Slot, cell []byte) bool {
 			c, err := crdt.DecodeCell(cell)
 			if err != nil {
 				t.Fatal(err)

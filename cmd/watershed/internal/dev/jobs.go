@@ -68,7 +68,7 @@ func readJob(name string, pipe bool) (_ jobFile, text []byte, err error) {
 func topics(jobs []jobFile) []string {
 	var out []string
 	for _, f := range jobs {
-		for _, in := range f.job.First().Inputs {
+		for _, in := range f.job.Sources() {
 			out = append(out, cmp.Or(in.CopyOf, in.Topic)) // the region makes a copy
 		}
 		out = append(out, f.job.Plan().Topics()...)

@@ -30,7 +30,7 @@ func (d *Deployment) serveTableTopics(w http.ResponseWriter, r *http.Request) {
 		if err != nil { // it is another build's file
 			continue
 		}
-		for _, in := range j.First().Inputs {
+		for _, in := range j.Sources() {
 			if in.Table {
 				fmt.Fprintln(w, in.Topic, in.CopyOf)
 			}

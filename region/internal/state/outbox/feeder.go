@@ -15,12 +15,12 @@ import (
 // feederPrefix begins the name of a feeder's outlet. No kind of sink has that name.
 const feederPrefix = "stage "
 
-// FeederOutlet returns the name of the outlet that feeds a stage.
-func FeederOutlet(stage int) string { return feederPrefix + strconv.Itoa(stage) }
+// FeederOutlet returns the name of the outlet that feeds along an edge.
+func FeederOutlet(edge int) string { return feederPrefix + strconv.Itoa(edge) }
 
 // Feeder is what only the outbox of a feeder has. It is zero in a sink's.
 type Feeder struct {
-	// Feeds is the number of the stage that it feeds. It reads the stage before that.
+	// Feeds is the number of its plan.Edge.
 	Feeds int
 	// Fed is the cursor that all shards had when the last plan was done. It is zero before that, and after a Rewind.
 	Fed Cursor

@@ -12,6 +12,7 @@ import (
 func (s *Step) touchJoin(deltas []crdt.Delta) {
 	w := &s.Stage.Window
 	var marked window // the first window that was marked for the last key; so were all later ones that its slots change
+	keys := s.Stage.Keys()
 	markedAt := crdt.MinTime
 	for i := range deltas {
 		slot := deltas[i].Slot
@@ -28,7 +29,7 @@ func (s *Step) touchJoin(deltas []crdt.Delta) {
 			continue
 		}
 		last = s.acrossSeams(last)
-		key, _ := record.Cut(slot.Key)
+		key, _ := record.Cut(keys.WithoutPart(slot.Key))
 		if slot.Time == markedAt && string(key) == marked.key {
 			last = min(last, marked.end-1)
 		}

@@ -1,0 +1,33 @@
+package keyspace
+
+import "github.com/watershed-db/watershed/crdt"
+
+// Under returns the copy for a reader who sees only the slots whose keys begin with a prefix, and sees them without it. The result is for
+// View.Iter and View.Slot, and never for a write.
+func (c Copy) Under(prefix string) Copy {
+	c.prefix = prefix
+	return c
+}
+
+// leastUnder is least for the slots under the iterator's prefix. It jumps over the others, with two seeks for each time at most.
+func (it *Iter) leastUnder() (time int64, ok bool) {
+	for {
+		time, ok = it.least()
+		if !ok || it.prefix == "" {
+			return time, ok
+		}
+		switch head := it.tail[:min(len(it.prefix), len(it.tail))]; {
+		case string(head) == it.prefix:
+			return time, true
+		case string(head) < it.prefix:
+			it.SkipTo(crdt.Slot{Time: time})
+		case time < it.to:
+			it.SkipTo(crdt.Slot{Time: time + 1})
+		default:
+			return 0, false
+		}
+		if it.failed() {
+			return 0, false
+		}
+	}
+}
