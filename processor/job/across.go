@@ -22,8 +22,14 @@ func (j *Job) settleChain() {
 	if j.versions.has("late_by_result") {
 		j.closedBy = j.countingWindow()
 	}
+	if j.joinsGlobally() {
+		j.join().Lopsided = j.versions.has("busy_key")
+	}
 	j.total = j.versions.has("empty_total") && j.totalsTable()
 }
+
+// joinsGlobally reports whether the stage is a join whose pairs no window bounds.
+func (j *Job) joinsGlobally() bool { return j.join() != nil && j.Window.Kind == keyspace.Global }
 
 // picksRecords reports whether the stage's aggregates only choose among records, and all in one way, as those of a ranking do.
 func (j *Job) picksRecords() bool {

@@ -33,6 +33,8 @@ type Join struct {
 	// Low and High bound the second input's time minus the first's in an Interval join. Both are included.
 	Low, High int64
 	Table     int // the input that a Lookup reads
+	// Lopsided says that a key may have any number of pairs, as long as one input has few records of it.
+	Lopsided bool
 
 	// On and Values are over what is kept of the first input, followed by what is kept of the second. A missing side is all null.
 	On     *expr.Program // nil without
@@ -78,6 +80,9 @@ func (s *Stage) Bundles(input int) bool {
 	in := &s.Inputs[input]
 	return s.Body.Needs().Pairs && in.Unique == nil && !in.Table && !in.Staged
 }
+
+// OnlyGrows reports whether a join's records of an input never change or go, and have their offsets in their names.
+func (s *Stage) OnlyGrows(input int) bool { return s.Bundles(input) }
 
 // Columns implements Body.
 func (b *Select) Columns() []RowColumn { return b.Gives }

@@ -57,13 +57,9 @@ type Bundle struct {
 // Reset begins a walk over the Members of a cell. It keeps the memory of the last walk, and shares the bytes of its arguments.
 func (b *Bundle) Reset(name, members []byte) {
 	b.input, b.start = Head(name)
-	_, place := cutNumber(name)
-	_, place = cutDigits(place, timeDigits)
-	_, rest, _ := bytes.Cut(place, []byte{'.'})
-	_, rest = cutNumber(rest) // the partition
-	_, rest = cutNumber(rest) // the incarnation
+	log, rest := cutLog(name)
 	first, rank := cutNumber(rest)
-	b.log, b.first, b.rank = place[:len(place)-len(rest)], int64(first), bytes.TrimSuffix(rank, []byte{bundleMark})
+	b.log, b.first, b.rank = log, int64(first), bytes.TrimSuffix(rank, []byte{bundleMark})
 	b.set, b.member = wire.Reader{B: members}, b.member[:0]
 	b.left = b.set.Size()
 }

@@ -103,6 +103,21 @@ func AppendPlace(name []byte, s *crdt.Source, offset int64) []byte {
 	return appendNumber(appendNumber(appendNumber(name, uint64(s.Partition)), uint64(s.Incarnation)), uint64(offset))
 }
 
+// Log returns what AppendPlace has written into a name before the offset.
+func Log(name []byte) []byte {
+	log, _ := cutLog(name)
+	return log
+}
+
+func cutLog(name []byte) (log, rest []byte) {
+	_, place := cutNumber(name)
+	_, place = cutDigits(place, timeDigits)
+	_, rest, _ = bytes.Cut(place, []byte{'.'})
+	_, rest = cutNumber(rest) // the partition
+	_, rest = cutNumber(rest) // the incarnation
+	return place[:len(place)-len(rest)], rest
+}
+
 // AppendRank appends which of its input's rows a row is, from 0. These sort by rank.
 func AppendRank(name []byte, rank int) []byte {
 	if rank == 0 {

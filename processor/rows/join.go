@@ -15,6 +15,9 @@ import (
 // has no such bound: a primary key gives each record one partner.
 const MaxPairs = 1_000_000
 
+// root is that of MaxPairs. A key with more records in both inputs is known from its first pages.
+const root = 1000
+
 // ErrCrowded is why such a key's rows are left out.
 var ErrCrowded = errors.New("the key has more than a million pairs in the window")
 
@@ -27,17 +30,20 @@ const far = 1 << 60
 // JoinReader makes the rows of a stage with a join. It keeps its cursors and its memory between calls, so reading keys in ascending order
 // costs little. It is not safe for concurrent use, and useless after an error.
 type JoinReader struct {
+	stage    *plan.Stage
 	body     *plan.Select
 	columns  []plan.RowColumn // of the key
 	passes   []pass
 	leading  []int   // the lanes whose keys can have rows in the window
 	bundles  [2]bool // by input
 	tables   [2]bool // the same
+	grows    [2]bool // the same
 	logTimed bool    // the second input has the times of its log
 	store    Store
 	seam     *plan.Seam // nil, unless the reader is for the windows after one
 	back     int64      // its Back
 	bounded  bool       // by MaxPairs
+	upTo     *Prefix    // nil, or all that it sees of the inputs that only grow
 
 	span Span
 	emit func(*Row) error
@@ -49,7 +55,8 @@ type JoinReader struct {
 	visit      uint64 // changes with the window or the key
 	null       bool   // the key has a null, and so matches nothing
 
-	seekers       [maxSeekers]*seeker
+	seekers       [allSeekers]*seeker
+	sieve         sieve
 	versions      *seeker
 	version       Version
 	within        within
@@ -61,6 +68,8 @@ type JoinReader struct {
 	pair  []crdt.Value // what is kept of the first input, then of the second
 	row   Row
 	texts textBlocks
+
+	comparison
 }
 
 // pass is one walk over the records of one input, in which each meets its partners in the other.
@@ -82,12 +91,13 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	if FollowsSweeps(stage.Inputs) {
 		store = sweptStore(store)
 	}
-	r := &JoinReader{body: body, columns: stage.KeyColumns(), passes: passesOf(body.Join), store: store, lanes: make([]lane, 1)}
+	r := &JoinReader{stage: stage, body: body, columns: stage.KeyColumns(), passes: passesOf(body.Join), store: store, lanes: make([]lane, 1)}
 	r.pair = make([]crdt.Value, len(body.Kept[0])+len(body.Kept[1]))
 	r.row = Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(body.Join.Values)), Revision: 1}
 	r.leading, r.bundles = []int{0}, [2]bool{stage.Bundles(0), stage.Bundles(1)}
 	r.bounded = stage.Inputs[0].TableRules < 2 && stage.Inputs[1].TableRules < 2
 	r.tables = [2]bool{stage.LikeTable(0), stage.LikeTable(1)}
+	r.grows = [2]bool{stage.OnlyGrows(0), stage.OnlyGrows(1)}
 	r.logTimed = plan.TimedByLog(&stage.Inputs[1])
 	if stage.TellsEvents {
 		r.row.Events = make([]Event, 1)
@@ -102,6 +112,9 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	}
 	return r
 }
+
+// UpTo hides the records beyond a prefix, in the inputs that only grow. nil hides none.
+func (r *JoinReader) UpTo(p *Prefix) { r.upTo = p }
 
 // passesOf returns the passes of a join. Those that look for partners in the first input come first, as its slots do.
 func passesOf(j *plan.Join) (passes []pass) {
@@ -180,14 +193,17 @@ func (r *JoinReader) nextWindow(key []byte) bool {
 	if !found || r.end > r.span.To {
 		return false
 	}
-	r.start = w.Start(r.end)
-	if w.Sliced() {
-		r.start = r.end - w.Every
-	}
-	for i := range r.lanes {
-		r.lanes[i].time, r.lanes[i].start = r.end+int64(i)*w.Every-r.back, max(r.start, -far)-int64(len(r.lanes)-1-i)*w.Every
-	}
+	r.enter(r.end)
 	return true
+}
+
+// enter makes the window with an end the present one.
+func (r *JoinReader) enter(end int64) {
+	w := &r.body.Window
+	r.start, r.end = w.Start(end), end
+	if w.Sliced() {
+		r.start = end - w.Every
+	}
 }
 
 // join makes the rows of the present key in the present window.
@@ -197,7 +213,7 @@ func (r *JoinReader) join() {
 	switch {
 	case r.body.Join.Kind == plan.Lookup:
 		r.lookUp()
-	case r.bounded && r.crowded():
+	case r.bounded && !r.lopsided() && r.crowded():
 		r.leaveOut(ErrCrowded)
 		r.span.note(PairsCut, r.end)
 	case r.partnerless():
@@ -221,9 +237,14 @@ func (r *JoinReader) readKey() {
 	plan.Fit(members, r.columns)
 }
 
+// ownTimes returns the least and the greatest time of the records that a pass takes.
+func (r *JoinReader) ownTimes(p *pass) (from, to int64) {
+	return r.firstOwn(p), min(r.end, far) - 1 - p.ago
+}
+
 // own returns the records that a pass takes.
 func (r *JoinReader) own(p *pass) scan {
-	from, to := r.firstOwn(p), min(r.end, far)-1-p.ago
+	from, to := r.ownTimes(p)
 	if p.input == 1 { // their partners of the same times lie before them, and a cursor is slow to go back
 		partners := r.scan(0, from+max(p.low, 0), to+min(p.high, 0))
 		partners.next()
@@ -270,19 +291,27 @@ func (r *JoinReader) pairUp(p *pass, run []kept) {
 	r.meet(p, run, func(i int, partners []kept) bool {
 		copy(r.side(p.input), run[i].values)
 		for j := range partners {
-			first, second := &run[i], &partners[j]
-			copy(r.side(1-p.input), second.values)
-			if p.input == 1 {
-				first, second = second, first
-			}
-			if !r.parted(p, &run[i], &partners[j]) && r.meets() {
+			if r.pairWith(p, &run[i], &partners[j]) {
 				r.matched[i] = true
-				r.row.Key = record.AppendOfPair(r.openKey(), first.name, second.name)
-				r.give(first, second)
 			}
 		}
 		return r.err == nil
 	})
+}
+
+// pairWith makes the row of a record, whose values the pair has, with a partner. It reports whether they meet.
+func (r *JoinReader) pairWith(p *pass, own, partner *kept) bool {
+	copy(r.side(1-p.input), partner.values)
+	if r.parted(p, own, partner) || !r.meets() {
+		return false
+	}
+	first, second := own, partner
+	if p.input == 1 {
+		first, second = partner, own
+	}
+	r.row.Key = record.AppendOfPair(r.openKey(), first.name, second.name)
+	r.give(first, second)
+	return true
 }
 
 // search notes which records of a run have any partner, and returns how many `on` has rejected. It gives up after more than limit.
@@ -309,6 +338,16 @@ func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 	return rejected
 }
 
+// lopsided reports whether the present key is exempt from MaxPairs. It looks first at an input that has to be read anyway.
+func (r *JoinReader) lopsided() bool {
+	few := func(input int) bool { return r.scan(input, -far, far).count(root) <= root }
+	first := 0
+	if r.marked[0].some() && !r.marked[1].some() {
+		first = 1
+	}
+	return r.body.Join.Lopsided && (few(first) || few(1-first))
+}
+
 // crowded reports whether the present key has more than MaxPairs in the present window. An interval join also counts the pairs that `on`
 // rejects while a record looks back over its reach for any partner: no single window bounds those. A semi or anti join counts no others.
 func (r *JoinReader) crowded() bool {
@@ -316,7 +355,6 @@ func (r *JoinReader) crowded() bool {
 	case r.null:
 		return false
 	case r.body.Join.Kind == plan.InWindow && !r.body.Join.Type.Filters():
-		const root = 1000 // of MaxPairs: a key with many records in both inputs is known from its first pages
 		firsts, seconds := r.scan(0, -far, far), r.scan(1, -far, far)
 		n := firsts.count(root)
 		if n == 0 {
@@ -411,6 +449,12 @@ func (r *JoinReader) give(first, second *kept) {
 		row.Values[i] = r.texts.own(v)
 	}
 	plan.Fit(row.Values, r.body.Gives)
+	r.handOn(first, second)
+}
+
+// handOn is give for a row that has its values.
+func (r *JoinReader) handOn(first, second *kept) {
+	row := &r.row
 	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.texts.keep(row.Key[len(r.key)+1:]))
 	row.Key, row.Start, row.End, row.Time = record.Close(row.Key), r.start, r.end, first.time
 	r.tellEvent(first, second)
@@ -422,7 +466,7 @@ func (r *JoinReader) give(first, second *kept) {
 
 // leaveOut tells of rows that can't be made.
 func (r *JoinReader) leaveOut(why error) {
-	if r.span.LeftOut != nil && r.err == nil {
+	if r.span.LeftOut != nil && r.err == nil && !r.withdraws {
 		r.span.LeftOut(r.key, r.end, why)
 	}
 }

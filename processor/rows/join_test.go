@@ -54,7 +54,7 @@ func deltasOf(stage *plan.Stage, arrivals []arrival) [][]crdt.Delta {
 	origins, window := make([][]crdt.Delta, len(joinSources)), stage.Cells().Window
 	for offset, a := range arrivals {
 		slot := crdt.Slot{Key: a.key.AppendKey(nil)}
-		cell := record.Cell{Copies: 1, Values: crdt.AppendValues(nil, crdt.Int(a.v)), Time: a.time, Offset: int64(offset),
+		cell := record.Cell{Copies: 1, Values: crdt.AppendValues(nil, crdt.Int(a.v)), Time: a.time, Offset: 3 * int64(offset),
 			Source: crdt.AppendSource(nil, joinSources[a.origin])}
 		if len(stage.Body.(*plan.Select).Kept[a.input]) == 0 {
 			cell.Values = crdt.AppendValues(nil)

@@ -18,19 +18,36 @@ const pageRecords, pageBytes = 1024, 1 << 20
 // maxSeekers bounds the cursors that a join keeps open on each origin. Further lanes share them.
 const maxSeekers = 32
 
+// The seekers that follow those of the lanes.
+const (
+	markedSeeker = maxSeekers + iota
+	filterSeeker
+	allSeekers
+)
+
 // kept is a record that a join keeps.
 type kept struct {
-	time   int64 // of its name: 0 for a row of a table
-	stamp  stamp
-	name   []byte
-	values []crdt.Value
+	time    int64 // of its name: 0 for a row of a table
+	stamp   stamp
+	name    []byte
+	values  []crdt.Value
+	encoded []byte // the same
+
+	only moment // at which it exists like this
+	was  *kept  // nil, or what it has replaced
 }
 
 // lane is one of the slot times that a window reads. An interval join has one for each slice of its reach, and other joins have one.
-type lane struct {
-	time  int64 // of its slots
-	start int64 // none of its records is earlier
-	pages [2]page
+type lane struct{ pages [2]page }
+
+// laneTime returns the time of a lane's slots.
+func (r *JoinReader) laneTime(lane int) int64 {
+	return r.end + int64(lane)*r.body.Window.Every - r.back
+}
+
+// laneStart returns a time that none of a lane's records is before.
+func (r *JoinReader) laneStart(lane int) int64 {
+	return max(r.start, -far) - int64(len(r.lanes)-1-lane)*r.body.Window.Every
 }
 
 // page has the records of consecutive slots of one lane, key and input, in the order of time. Most keys have no more than a page, and so are read once.
@@ -67,7 +84,7 @@ type scan struct {
 
 func (r *JoinReader) scan(input int, from, to int64) scan {
 	s := scan{r: r, input: input, from: from, to: to}
-	if first := r.lanes[0].start; len(r.lanes) > 1 && from > first {
+	if first := r.laneStart(0); len(r.lanes) > 1 && from > first {
 		s.lane = int((from - first) / r.body.Window.Every)
 	}
 	return s
@@ -76,8 +93,12 @@ func (r *JoinReader) scan(input int, from, to int64) scan {
 // next returns some more records in the order of time, or none at the end and after an error. They are valid until the next call, whose
 // records may be earlier by less than a bundle's times.
 func (s *scan) next() []kept {
-	for r := s.r; s.lane < len(r.lanes) && r.lanes[s.lane].start <= s.to && s.from <= s.to && r.err == nil; {
-		p, from := &r.lanes[s.lane].pages[s.input], max(s.from, r.lanes[s.lane].start)
+	for r := s.r; s.from <= s.to && r.err == nil; {
+		s.lane = r.nextLane(s.lane, s.input, s.to)
+		if s.lane >= len(r.lanes) || r.laneStart(s.lane) > s.to {
+			break
+		}
+		p, from := &r.lanes[s.lane].pages[s.input], max(s.from, r.laneStart(s.lane))
 		grain := int64(1) // a slot's records are later than its name's time by less than this
 		if r.bundles[s.input] {
 			from, grain = record.BundleTime(from), record.BundleTimes
@@ -94,7 +115,12 @@ func (s *scan) next() []kept {
 		if !s.more {
 			s.lane++
 		}
-		if run := between(p.records, s.from, s.to); len(run) > 0 {
+		run := between(p.records, s.from, s.to)
+		if r.moment != always {
+			run = appendAt(r.shown[s.input][:0], run, r.moment)
+			r.shown[s.input] = run
+		}
+		if len(run) > 0 {
 			return run
 		}
 	}
@@ -115,30 +141,69 @@ func (s scan) count(limit int) (n int) {
 
 // fill reads a page, from the key r.sought on.
 func (r *JoinReader) fill(lane, input int, from int64) {
-	time, p := r.lanes[lane].time, &r.lanes[lane].pages[input]
-	*p = page{visit: r.visit, from: from, last: true, final: p.final, records: p.records[:0], values: p.values[:0], bytes: borrowed.Release(p.bytes)}
-	s := r.seek(lane, time, r.sought)
-	r.within = within{seeker: s, time: time, prefix: r.sought[:len(r.key)+record.InputSize]}
-	if s == nil || !r.within.more() {
-		return
-	}
-	r.records.Reset(&r.within)
-	for len(p.records) < pageRecords && len(p.bytes) < pageBytes && r.records.Next() {
-		if Deletes(&r.records.Cell) {
-			continue
+	p := &r.lanes[lane].pages[input]
+	p.reset()
+	p.visit, p.from = r.visit, from
+	r.read(p, input, lane%maxSeekers, crdt.Slot{Time: r.laneTime(lane), Key: r.sought}, len(r.key)+record.InputSize)
+	p.sort()
+}
+
+// read adds slots to a page until it is full: those from one on that share its time, and that many bytes of its key.
+func (r *JoinReader) read(p *page, input, seeker int, from crdt.Slot, shared int) {
+	present := r.open(seeker, from, shared)
+	past := r.comparesStores(input) && r.past.open(seeker, from, shared)
+	last := r // the reader of the last slot
+	for (present || past) && !p.full() {
+		order := 0
+		if present && past {
+			order = bytes.Compare(r.within.Slot().Key, r.past.within.Slot().Key)
 		}
-		if err := r.take(p, len(r.body.Kept[input])); err != nil {
-			r.fail(err)
-			return
+		first := len(p.records)
+		if present && order <= 0 {
+			present = r.takeNext(p, input)
+			last = r
 		}
+		firstPast := len(p.records)
+		if past && order >= 0 {
+			past = r.past.takeNext(p, input)
+			last = r.past
+		}
+		r.date(p, input, first, firstPast)
 	}
-	s.passed(r.records.Slot.Key)
-	r.fail(r.records.Err())
-	p.last = r.err != nil || !r.within.more()
-	if !p.last {
-		p.final = append(p.final[:0], r.name()...)
+	if r.past != nil {
+		r.fail(r.past.err)
+	}
+	if p.last = !present && !past; !p.last {
+		p.final = append(p.final[:0], last.name()...)
 		_, p.until = record.Head(p.final)
 	}
+}
+
+// open begins the walk of read in the reader's own store, and reports whether it has a slot.
+func (r *JoinReader) open(seeker int, from crdt.Slot, shared int) bool {
+	s := r.move(&r.seekers[seeker], from.Time, from.Key)
+	r.within = within{seeker: s, time: from.Time, prefix: from.Key[:shared]}
+	r.records.Reset(&r.within)
+	return s != nil && r.within.more()
+}
+
+// takeNext adds the next slot of that walk to a page, and reports whether another one follows.
+func (r *JoinReader) takeNext(p *page, input int) bool {
+	if r.records.Next() && !Deletes(&r.records.Cell) {
+		r.fail(r.take(p, len(r.body.Kept[input])))
+	}
+	r.within.passed(r.records.Slot.Key)
+	r.fail(r.records.Err())
+	return r.err == nil && r.within.more()
+}
+
+func (p *page) reset() {
+	*p = page{final: p.final, records: p.records[:0], values: p.values[:0], bytes: borrowed.Release(p.bytes)}
+}
+
+func (p *page) full() bool { return len(p.records) >= pageRecords || len(p.bytes) >= pageBytes }
+
+func (p *page) sort() {
 	if !slices.IsSortedFunc(p.records, byTime) {
 		slices.SortStableFunc(p.records, byTime)
 	}
@@ -146,9 +211,11 @@ func (r *JoinReader) fill(lane, input int, from int64) {
 
 func byTime(a, b kept) int { return cmp.Compare(a.time, b.time) }
 
+func byName(a, b kept) int { return bytes.Compare(a.name, b.name) }
+
 // name returns that of the slot that was read last.
 func (r *JoinReader) name() []byte {
-	_, name := record.Cut(r.records.Slot.Key[len(r.key):])
+	_, name := record.Cut(r.records.Slot.Key)
 	return name
 }
 
@@ -178,7 +245,7 @@ func (p *page) add(time int64, at stamp, start, end, values int) (err error) {
 	if err != nil {
 		return err
 	}
-	p.records = append(p.records, kept{time, at, p.bytes[start:end], p.values[first:]})
+	p.records = append(p.records, kept{time: time, stamp: at, name: p.bytes[start:end], values: p.values[first:], encoded: p.bytes[end:]})
 	return checkKept(len(p.values)-first, values)
 }
 
@@ -215,7 +282,7 @@ func (r *JoinReader) move(s **seeker, time int64, key []byte) *seeker {
 // nextKey sets the present key to the least one at or after r.after that may have a row in the present window, and reports whether there is one.
 func (r *JoinReader) nextKey() (found bool) {
 	for _, lane := range r.leading {
-		time := r.lanes[lane].time
+		time := r.laneTime(lane)
 		s := r.seek(lane, time, r.after)
 		if s == nil || s.least.at.Time != time {
 			continue

@@ -21,15 +21,21 @@ func (r *JoinReader) lookUp() {
 			if run[i].time < since {
 				since = r.versionAsOf(run[i].time)
 			}
-			copy(r.side(1-table), run[i].values)
-			switch met, typ := r.meetsVersion(), r.body.Join.Type; {
-			case met && typ != plan.Anti:
-				r.row.Key = append(r.openKey(), run[i].name...) // a correction then replaces the row
-				r.give(&run[i], nil)
-			case !met && (typ == plan.Left || typ == plan.Anti):
-				r.alone(1-table, &run[i])
-			}
+			r.giveLookup(&run[i], r.version.Cell())
 		}
+	}
+}
+
+// giveLookup makes the row of a record with a version, which may be nil.
+func (r *JoinReader) giveLookup(k *kept, version *record.Cell) {
+	input := 1 - r.body.Join.Table
+	copy(r.side(input), k.values)
+	switch met, typ := r.meetsVersion(version), r.body.Join.Type; {
+	case met && typ != plan.Anti:
+		r.row.Key = append(r.openKey(), k.name...) // a correction then replaces the row
+		r.give(k, nil)
+	case !met && (typ == plan.Left || typ == plan.Anti):
+		r.alone(input, k)
 	}
 }
 
@@ -72,8 +78,7 @@ func (r *JoinReader) seekVersion(time int64) *seeker {
 }
 
 // meetsVersion puts the version into the pair, and reports whether the row exists and `on` is true of the pair.
-func (r *JoinReader) meetsVersion() bool {
-	version := r.version.Cell()
+func (r *JoinReader) meetsVersion(version *record.Cell) bool {
 	if version == nil || Deletes(version) {
 		return false
 	}

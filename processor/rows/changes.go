@@ -1,0 +1,94 @@
+package rows
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// Mark names a key whose rows may have changed.
+type Mark struct {
+	// End and Last are the ends of the first and the last window that may have such rows. They differ only in a join.
+	End, Last int64
+	Key       []byte
+	// Slots has the key's record slots that have changed, by name. Any takes its place if they are many, or not known.
+	Slots []crdt.Slot
+	Any   bool
+	// Versions says that a lookup's table has changed.
+	Versions bool
+}
+
+// Changes takes the difference between the rows of two states. Its functions must not keep a row, and their errors end the walk.
+type Changes struct {
+	// Withdraw takes a row as it was, and then Add takes it as it is. Both may be equal. A withdrawn row that is Hidden has only its key:
+	// nobody knows its values, or whether it existed.
+	Withdraw, Add func(*Row) error
+	// Settle is called whenever no withdrawn row is yet to be added.
+	Settle func() error
+}
+
+// Past is an earlier state of a join's slots.
+type Past struct {
+	// Prefix tells the records of the inputs that only grow.
+	Prefix *Prefix
+	// Store has those of the other inputs. It may be nil if they have not changed. A lookup's table is then unknown where it is marked.
+	Store Store
+}
+
+// Prefix tells which records a join had at some points, since a record's name has its source and offset.
+type Prefix struct {
+	next [2]map[string]int64 // by input and log: the first offset that it lacked
+}
+
+// Add notes the point of a source of one of the join's inputs.
+func (p *Prefix) Add(input int, s crdt.Source, offset int64) {
+	if p.next[input] == nil {
+		p.next[input] = map[string]int64{}
+	}
+	log := record.Log(record.AppendPlace(record.AppendHead(nil, input, 0), &s, 0))
+	p.next[input][string(log)] = offset
+}
+
+// end returns the first offset that the prefix lacks of the log of a record.
+func (p *Prefix) end(input int, of *kept) int64 {
+	return p.next[input][string(record.Log(of.name))]
+}
+
+// moment is one of the two states that are compared.
+type moment uint8
+
+const (
+	always moment = iota // both
+	before
+	after
+)
+
+// at returns a record as it is at a moment, or nil if it does not exist then.
+func (k *kept) at(m moment) *kept {
+	switch {
+	case k.only == always || k.only == m:
+		return k
+	case m == before:
+		return k.was
+	}
+	return nil
+}
+
+// appendAt appends the records that exist at a moment.
+func appendAt(list, run []kept, m moment) []kept {
+	for i := range run {
+		if k := run[i].at(m); k != nil {
+			list = append(list, *k)
+		}
+	}
+	return list
+}
+
+// appendChanged appends the records that differ between both moments.
+func appendChanged(list, run []kept) []kept {
+	for i := range run {
+		if run[i].only != always {
+			list = append(list, run[i])
+		}
+	}
+	return list
+}

@@ -1,0 +1,210 @@
+package rows
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+const (
+	// filterWords bounds the filters of one reach together, at 4 MiB.
+	filterWords = 1 << 19
+	// A filter has a word for so many keys while there is room. With more than fullWord it would pass nearly all.
+	keysInWord, fullWord = 2, 32
+)
+
+// filter is a Bloom filter of the keys of a slice. Without words it passes every key. It is safe for concurrent use.
+type filter struct{ words []atomic.Uint64 }
+
+// place returns the word of a key's hash, and its bits there.
+func (f *filter) place(hash uint64) (*atomic.Uint64, uint64) {
+	return &f.words[(hash>>32)*uint64(len(f.words))>>32], 1<<(hash&63) | 1<<(hash>>6&63) | 1<<(hash>>12&63) | 1<<(hash>>18&63)
+}
+
+func (f *filter) passes(hash uint64) bool {
+	if len(f.words) == 0 {
+		return true
+	}
+	word, bits := f.place(hash)
+	return word.Load()&bits == bits
+}
+
+func (f *filter) add(hash uint64) {
+	word, bits := f.place(hash)
+	word.Or(bits)
+}
+
+// hashOfKey has a seed, since the keys of a shard share the first bits of their usual hash.
+func hashOfKey(key []byte) uint64 { return xxh3.HashSeed(key, 1) }
+
+// Filters knows which keys the recent slices of an interval join may have, so that a key is not sought in each slice of a long reach.
+// Readers fill it. It is no part of the state, and safe for concurrent use.
+type Filters struct {
+	keys plan.Keys
+	most int // slices
+
+	mu     sync.Mutex
+	slices map[int64]sliceKeys // by slot time
+	floor  uint64              // no other slice has changed after this index
+	latest uint64              // of any change
+}
+
+type sliceKeys struct {
+	filter *filter // nil until a reader has made it
+	since  uint64  // it holds for views from this index on; without a filter, that of the last change
+	room   int     // for keys that come late
+}
+
+// NeedsFilters reports whether a stage is a join with more slices in its reach than a reader has cursors.
+func NeedsFilters(s *plan.Stage) bool {
+	body, ok := s.Body.(*plan.Select)
+	return ok && body.Join != nil && body.Join.Kind == plan.Interval && body.Window.Size/body.Window.Every > maxSeekers
+}
+
+// NewFilters returns the Filters of a stage that needs them. Note must get all that changes after an applied index.
+func NewFilters(s *plan.Stage, index uint64) *Filters {
+	w := s.Cells().Window
+	return &Filters{keys: s.Keys(), most: 2 * int(w.Size/w.Every), slices: map[int64]sliceKeys{}, floor: index, latest: index}
+}
+
+// Note takes the slots that the command at an index changes, before any view has them.
+func (f *Filters) Note(index uint64, deltas []crdt.Delta) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.latest = index
+	for i := range deltas {
+		slot := &deltas[i].Slot
+		s := f.slices[slot.Time]
+		if s.filter == nil || s.room == 0 {
+			f.set(slot.Time, sliceKeys{since: index})
+		} else if hash := hashOfKey(f.keys.UserKey(slot.Key)); !s.filter.passes(hash) {
+			s.filter.add(hash)
+			s.room--
+			f.set(slot.Time, s)
+		}
+	}
+}
+
+// set forgets the earliest slices if there are too many.
+func (f *Filters) set(time int64, s sliceKeys) {
+	if f.slices[time] = s; len(f.slices) <= f.most {
+		return
+	}
+	for _, time := range slices.Sorted(maps.Keys(f.slices))[:f.most/4] {
+		delete(f.slices, time)
+	}
+	f.floor = f.latest
+}
+
+// get returns the filter of a slice for the view at an index, or nil.
+func (f *Filters) get(time int64, index uint64) *filter {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if s := f.slices[time]; s.since <= index {
+		return s.filter
+	}
+	return nil
+}
+
+// put keeps a filter that was made from the view at an index, unless its slice may have changed since.
+func (f *Filters) put(time int64, index uint64, made *filter) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s, known := f.slices[time]
+	if !known {
+		s.since = f.floor
+	}
+	if s.filter == nil && s.since <= index {
+		f.set(time, sliceKeys{made, s.since, 1 + keysInWord*len(made.words)})
+	}
+}
+
+// sieve has the filters of a reader's lanes.
+type sieve struct {
+	shared *Filters // may be nil
+	index  uint64   // of the reader's view
+	ring   []laneFilter
+	hashes []uint64
+}
+
+type laneFilter struct {
+	time int64
+	*filter
+}
+
+// Share lets the reader keep its filters for others. Its Store is the view at an applied index.
+func (r *JoinReader) Share(f *Filters, index uint64) { r.sieve.shared, r.sieve.index = f, index }
+
+// nextLane returns the first lane from one on that may have records of the present key, or one that begins after a time.
+func (r *JoinReader) nextLane(lane, input int, to int64) int {
+	n := len(r.lanes)
+	if n <= maxSeekers || r.comparesStores(input) {
+		return lane
+	}
+	if r.sieve.ring == nil {
+		r.sieve.ring = make([]laneFilter, n)
+	}
+	every, hash := r.body.Window.Every, hashOfKey(r.key)
+	time := r.laneTime(lane)
+	at := (int(time/every%int64(n)) + n) % n
+	for start := r.laneStart(lane); lane < n && start <= to; lane++ {
+		held := &r.sieve.ring[at]
+		if held.filter == nil || held.time != time {
+			*held = laneFilter{time, r.filterOf(time)}
+		}
+		if held.passes(hash) {
+			break
+		}
+		time += every
+		start += every
+		if at++; at == n {
+			at = 0
+		}
+	}
+	return lane
+}
+
+func (r *JoinReader) filterOf(time int64) *filter {
+	shared := r.sieve.shared
+	if shared == nil {
+		return r.makeFilter(time)
+	}
+	f := shared.get(time, r.sieve.index)
+	if f == nil {
+		if f = r.makeFilter(time); r.err == nil {
+			shared.put(time, r.sieve.index, f)
+		}
+	}
+	return f
+}
+
+// makeFilter walks over the keys of a slice.
+func (r *JoinReader) makeFilter(time int64) *filter {
+	most := max(filterWords/len(r.lanes), 1)
+	hashes := r.sieve.hashes[:0]
+	for r.sought = r.sought[:0]; ; {
+		s := r.move(&r.seekers[filterSeeker], time, r.sought)
+		if s == nil || s.least.at.Time != time {
+			break
+		}
+		if len(hashes) == most*fullWord {
+			return new(filter)
+		}
+		key, _ := record.Cut(s.least.at.Key)
+		hashes = append(hashes, hashOfKey(key))
+		r.sought = record.AppendEnd(append(r.sought[:0], key...))
+	}
+	r.sieve.hashes = hashes
+	f := &filter{make([]atomic.Uint64, min(1+len(hashes)/keysInWord, most))}
+	for _, hash := range hashes {
+		f.add(hash)
+	}
+	return f
+}
