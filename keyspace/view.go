@@ -76,6 +76,30 @@ func (s *Store) View() (*View, error) {
 	return v, nil
 }
 
+// Affords returns how many of the first views may stay open for long: together they keep no more memtables alive than the store may
+// hold itself, and one more.
+func (s *Store) Affords(views []*View) int {
+	counted := map[*memtable]bool{}
+	s.mu.Lock()
+	for _, t := range s.mu.frozen {
+		counted[t] = true
+	}
+	s.mu.Unlock()
+	room := (Tables + 1) * s.opts.TableBytes
+	for i, v := range views {
+		for _, t := range v.tables {
+			if !counted[t] {
+				counted[t] = true
+				room -= t.bytes
+			}
+		}
+		if room < 0 {
+			return i
+		}
+	}
+	return len(views)
+}
+
 // Close releases the View. Call it once.
 func (v *View) Close() error {
 	defer v.closed()

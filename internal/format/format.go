@@ -29,6 +29,7 @@ const (
 	Feeds       = 13 // one command carries the Feeds of several shards
 	SortedSlots = 13 // a later stage keeps what it can't subtract in sorted slots
 	Graphs      = 13 // any stage reads topics and any earlier stages
+	Marks       = 13 // the outboxes of a job with stages have marks in place of dirty rows
 	Repair      = 13 // sinks are repaired, sources are left out one by one, and switches keep history
 )
 

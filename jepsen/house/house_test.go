@@ -81,7 +81,7 @@ var may = map[string][]string{
 	"region/internal/state/foldlog": {"processor/plan", "crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold", "processor/job"},
 	"region/folding":                {"processor/plan", "region/internal/supervisor", "internal/sinks", "region/internal/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/internal/state/foldlog", "region/internal/state/registry", "region/shard"},
 	"region/internal/sharing":       {"processor/plan", "internal/sinks", "crdt", "keyspace", "processor/job", "region/internal/state/registry", "region/shard"},
-	"region/internal/feeding":       {"processor/rows", "region/internal/supervisor", "processor/plan", "processor/record", "crdt", "keyspace", "processor", "processor/job", "region/internal/backlog", "region/internal/stall", "region/internal/state/outbox", "region/shard"},
+	"region/internal/feeding":       {"processor/rows", "region/internal/supervisor", "processor/plan", "crdt", "keyspace", "processor", "processor/job", "region/internal/backlog", "region/internal/stall", "region/internal/state/outbox", "region/shard"},
 	"region/internal/supervisor":    {},
 	"region/internal/repair":        {"crdt", "crdt/wire", "internal/sinks", "keyspace", "processor/emit", "processor/job"},
 	"region/internal/backlog":       {},

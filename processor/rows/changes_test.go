@@ -65,7 +65,8 @@ func marksOf(stage *plan.Stage, states ...[][]crdt.Delta) (marks []rows.Mark) {
 		}
 		m := &marks[places[id]]
 		first, last := body.Window.Windows(slot.Time, 0)
-		if m.Versions = body.Join.Kind == plan.Lookup && slot.Time == rows.VersionsTime; m.Versions {
+		m.Versions = body.Join.Kind == plan.Lookup && slot.Time == rows.VersionsTime
+		if m.Versions {
 			_, time, _ := rows.CutVersionKey(slot.Key)
 			first = body.Window.NextEnd(time)
 		} else {

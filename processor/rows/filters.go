@@ -64,8 +64,8 @@ type sliceKeys struct {
 
 // NeedsFilters reports whether a stage is a join with more slices in its reach than a reader has cursors.
 func NeedsFilters(s *plan.Stage) bool {
-	body, ok := s.Body.(*plan.Select)
-	return ok && body.Join != nil && body.Join.Kind == plan.Interval && body.Window.Size/body.Window.Every > maxSeekers
+	join := s.Join()
+	return join != nil && join.Kind == plan.Interval && s.Window.Size/s.Window.Every > maxSeekers
 }
 
 // NewFilters returns the Filters of a stage that needs them. Note must get all that changes after an applied index.
@@ -94,7 +94,8 @@ func (f *Filters) Note(index uint64, deltas []crdt.Delta) {
 
 // set forgets the earliest slices if there are too many.
 func (f *Filters) set(time int64, s sliceKeys) {
-	if f.slices[time] = s; len(f.slices) <= f.most {
+	f.slices[time] = s
+	if len(f.slices) <= f.most {
 		return
 	}
 	for _, time := range slices.Sorted(maps.Keys(f.slices))[:f.most/4] {

@@ -120,7 +120,8 @@ func (r *JoinReader) changed(input int, from, to int64) iter.Seq[[]kept] {
 		case x.any:
 			all := r.scan(input, from, to)
 			for run := all.next(); len(run) > 0; run = all.next() {
-				if x.page.records = appendChanged(x.page.records[:0], run); !give() {
+				x.page.records = appendChanged(x.page.records[:0], run)
+				if !give() {
 					return
 				}
 			}
@@ -280,7 +281,8 @@ func (r *JoinReader) keepsPartners(p *pass) bool {
 // touchedOf returns the unchanged records of a run that a changed partner fits, or did fit.
 func (r *JoinReader) touchedOf(p *pass, run []kept) []kept {
 	run = appendAt(r.touched[:0], run, always)
-	if r.touched = run; len(run) == 0 {
+	r.touched = run
+	if len(run) == 0 {
 		return nil
 	}
 	fits := func(partner *kept) bool {
@@ -332,7 +334,8 @@ func (r *JoinReader) changeSingles(p *pass, run []kept) {
 
 // singlesAt appends for each record of a run whether it is a row by itself at a moment.
 func (r *JoinReader) singlesAt(m moment, p *pass, run []kept, list []bool) []bool {
-	if r.sample = appendAt(r.sample[:0], run, m); len(r.sample) > 0 {
+	r.sample = appendAt(r.sample[:0], run, m)
+	if len(r.sample) > 0 {
 		r.tell(m)
 		r.moment = m
 		r.search(p, r.sample, math.MaxInt)

@@ -173,7 +173,8 @@ func (r *JoinReader) read(p *page, input, seeker int, from crdt.Slot, shared int
 	if r.past != nil {
 		r.fail(r.past.err)
 	}
-	if p.last = !present && !past; !p.last {
+	p.last = !present && !past
+	if !p.last {
 		p.final = append(p.final[:0], last.name()...)
 		_, p.until = record.Head(p.final)
 	}

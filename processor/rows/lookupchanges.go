@@ -30,7 +30,8 @@ func (r *JoinReader) changeVersions(marks []Mark) {
 	r.marked[input].any = true
 	for r.end = max(first-1, r.span.From, r.span.Horizon); r.nextWindow(marks[0].Key) && r.end <= last; {
 		for left := marks; len(left) > 0; {
-			if r.after = append(r.after[:0], left[0].Key...); !r.nextKey() {
+			r.after = append(r.after[:0], left[0].Key...)
+			if !r.nextKey() {
 				break
 			}
 			i, found := slices.BinarySearchFunc(left, r.key, func(m Mark, key []byte) int { return bytes.Compare(m.Key, key) })

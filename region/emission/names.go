@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -45,17 +46,18 @@ func (s *nameSet) has(n *repair.Name) bool {
 
 // addDirty adds the rows that a batch is about to send.
 func (s *nameSet) addDirty(snap *shard.Snapshot, g *shard.OutletView) error {
-	dirty, err := snap.DirtyRows(g, outbox.MaxDirty)
-	for _, m := range dirty {
-		n := repair.Name{End: m.End, Key: m.Key}
-		if g.Spec.Window.Kind == keyspace.Session {
-			n.Key, n.Start, _ = m.Session()
-		} else {
-			n.Start = g.Spec.Window.Start(m.End)
+	return snap.Marks(g, outbox.GlobalEnd, func(marks []rows.Mark) error {
+		for _, m := range marks {
+			n := repair.Name{End: m.End, Key: m.Key}
+			if g.Spec.Window.Kind == keyspace.Session {
+				n.Key, n.Start, _ = outbox.DirtyRow{Key: m.Key}.Session()
+			} else {
+				n.Start = g.Spec.Window.Start(m.End)
+			}
+			s.add(n)
 		}
-		s.add(n)
-	}
-	return err
+		return nil
+	})
 }
 
 // watchers are the nameSets of an outlet's surveys. It is safe for concurrent use.

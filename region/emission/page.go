@@ -101,7 +101,7 @@ func (w *writer) restate(snap *shard.Snapshot, names []repair.Name, full int64) 
 // restateWindow is restate for sorted keys of one window, which may be none of this generation's.
 func (w *writer) restateWindow(snap *shard.Snapshot, names []repair.Name, full int64) error {
 	start, end := names[0].Start, names[0].End
-	span := spanOf(end-1, min(end, outbox.GlobalEnd))
+	span := outbox.SpanOf(end-1, min(end, outbox.GlobalEnd))
 	span.Hidden = true
 	retractBefore := func(row *job.Row) (err error) {
 		for ; len(names) > 0 && (row == nil || bytes.Compare(names[0].Key, row.Key) < 0) && err == nil; names = names[1:] {
@@ -179,7 +179,7 @@ func (w *writer) sweepPage(p *pass) error {
 		if after >= upTo {
 			continue
 		}
-		span := spanOf(after, upTo)
+		span := outbox.SpanOf(after, upTo)
 		if err := w.gather(emit.NewSweep(w.g.Spec, span.From, span.To, revision)); err != nil {
 			return err
 		}

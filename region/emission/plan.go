@@ -49,7 +49,7 @@ func (s *situation) pace(plan *outbox.Plan) time.Duration {
 	g := s.g
 	stage, from := g.Spec, begin(g, plan.Partial)
 	switch {
-	case s.cursor.Bounded || g.Outbox.Pending >= outbox.MaxDirty/2 || s.othersSentMore: // dirty rows are left over, or run out of room
+	case s.cursor.Bounded || g.Outbox.Dirty() >= outbox.MaxDirty/2 || s.othersSentMore: // dirty rows are left over, or run out of room
 		return 0
 	case stage.Trigger.Set() && skipsOnly(g, plan):
 		return 0

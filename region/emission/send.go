@@ -183,8 +183,11 @@ func sizeOf(m outbox.DirtyRow) int { return len(m.Key) + 2*8 }
 
 // firstDirty lists the first dirty rows of a view, at most as many as one command clears. all says that there are no others.
 func firstDirty(snap *shard.Snapshot, g *shard.OutletView) (dirty []outbox.DirtyRow, all bool, err error) {
+	if outbox.Sweeps(g.Spec) { // its batch reads them all, page by page
+		return nil, true, nil
+	}
 	most := dirtyBatch
-	if g.Spec.Trigger.Set() || outbox.Sweeps(g.Spec) { // the same keys change all the time: the first ones must not keep the others waiting
+	if g.Spec.Trigger.Set() { // the same keys change all the time: the first ones must not keep the others waiting
 		most = outbox.MaxDirty + 1
 	}
 	dirty, err = snap.DirtyRows(g, most)
@@ -252,7 +255,7 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	}
 	switch {
 	case w.cursor.Staged:
-		err = w.staged(snap, dirty, full)
+		err = w.staged(snap, full)
 	case w.g.Spec.Trigger.Set():
 		err = w.global(snap, dirty, from)
 	case w.g.Spec.Window.Kind == keyspace.Session:

@@ -5,16 +5,18 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 // staged is windows for a later stage, global or not. Its counts can fall and its rows can vanish, so all versions of a batch have one
 // revision, which rises with the shard's log. It is the plan's index, which every try of the batch shares: a webhook skips what it has.
-func (w *writer) staged(snap *shard.Snapshot, dirty []outbox.DirtyRow, full int64) error {
+func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 	o := &w.g.Outbox
 	w.cursor.Shown = max(w.cursor.Shown, o.MayHaveShown())
 	if w.exposed { // an earlier try may have had other values: what changed since stays dirty
@@ -23,7 +25,7 @@ func (w *writer) staged(snap *shard.Snapshot, dirty []outbox.DirtyRow, full int6
 	from := begin(w.g, o.Open.Partial)
 	if from < o.Open.To {
 		end := from
-		err := snap.Rows(w.g.StageView, spanOf(from, o.Open.To), func(row *job.Row) error {
+		err := snap.Rows(w.g.StageView, outbox.SpanOf(from, o.Open.To), func(row *job.Row) error {
 			w.lastWindow++
 			if row.End != end {
 				end, w.lastWindow = row.End, 1
@@ -34,24 +36,21 @@ func (w *writer) staged(snap *shard.Snapshot, dirty []outbox.DirtyRow, full int6
 			return fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
 		}
 	}
-	for end, keys := range byWindow(dirty) {
+	err := snap.Marks(w.g, o.Planned(), func(marks []rows.Mark) error {
+		end, keys := marks[0].End, lists.Map(marks, func(m rows.Mark) []byte { return m.Key })
 		scanned := end > from && end <= o.Open.To
 		if scanned && end > o.Partial {
-			continue // the scan has just sent the window, and nobody has seen it before
+			return nil // the scan has just sent the window, and nobody has seen it before
 		}
 		if err := w.correct(snap, end, keys, scanned, full); err != nil {
 			return fmt.Errorf("send what changed of the window that ends at %d: %w", end, err)
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	return w.sweep()
-}
-
-// spanOf returns the rows of the windows that end in (from, to], as an outbox names ends.
-func spanOf(from, to int64) job.Span {
-	if to == outbox.GlobalEnd {
-		return job.Everything()
-	}
-	return job.Span{From: from, To: to}
 }
 
 // correct sends the rows of some keys of a window as they are now, and retracts those that are gone. keys are sorted. If a scan has just sent
@@ -72,7 +71,7 @@ func (w *writer) correct(snap *shard.Snapshot, end int64, keys [][]byte, scanned
 		}
 		return err
 	}
-	err := snap.RowsOfKeys(w.g.StageView, keys, spanOf(end-1, end), func(row *job.Row) error {
+	err := snap.RowsOfKeys(w.g.StageView, keys, outbox.SpanOf(end-1, end), func(row *job.Row) error {
 		if err := retractBefore(row); err != nil {
 			return err
 		}
@@ -104,7 +103,7 @@ func (w *writer) putStaged(row job.Row) error {
 // sweep ends a batch with the sweeps that are due.
 func (w *writer) sweep() error {
 	for after, upTo := range w.g.Outbox.Swept(w.g.ID, w.g.Horizon) {
-		span := spanOf(after, upTo)
+		span := outbox.SpanOf(after, upTo)
 		if err := w.write(); err != nil {
 			return err
 		}

@@ -198,7 +198,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 				return err
 			}
 		}
-		return s.addOwn(ctx, snap, g, spanOf(s.after, upTo), &c.Rules, entries, target)
+		return s.addOwn(ctx, snap, g, outbox.SpanOf(s.after, upTo), &c.Rules, entries, target)
 	})
 	if err != nil {
 		return err

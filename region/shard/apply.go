@@ -65,6 +65,8 @@ type Change struct {
 	Out        PeerEntryKind // the command's kind of peer entry; 0 if other regions don't need it
 	Actor      table.Actor   // PeerTable: whose entry the command is
 	Tip        table.Tip     // and the actor's tip after it
+
+	touched []touched
 }
 
 // Of returns those of the slots that are a stage's, and whether the change can concern that stage at all.

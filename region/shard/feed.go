@@ -51,8 +51,7 @@ type Feed struct {
 	// Deltas and Subtract are in slot order, and their keys end with From (keyspace.AppendPart).
 	Deltas, Subtract []crdt.Delta
 
-	// Narrow says of a chunk that the stage is global, and that the round has changed only slots of dirty rows, from a cursor that the outbox
-	// accounts for. Then it accounts for the chunk's cursor too.
+	// Narrow is set only by earlier builds, in a chunk of a round that changes only the slots of dirty rows.
 	Narrow bool
 	// Torn says of a chunk that it ends among the sorted slots of one row. If it changes any, the stage is not Fed until the round ends.
 	Torn bool
@@ -76,6 +75,7 @@ type FeedDone struct {
 	N          uint64
 	Cursor     FeedCursor
 	Floor      int64
+	Behind     []outbox.Behind // none before format.Marks
 }
 
 func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
@@ -111,6 +111,22 @@ func (s *Snapshot) Accounts(g *OutletView, c FeedCursor) bool {
 	return c.Index >= g.Outbox.Base && c.Index <= s.Index && known && headOf(chain) == c.Chain
 }
 
+// Behind lists the shards that a feeder's last round has skipped.
+func (s *Snapshot) Behind(g *OutletView) ([]outbox.Behind, error) {
+	return g.Outbox.Behind(s.view, g.ID)
+}
+
+// Next returns the cursor that the Feed leaves a stage at.
+func (c *Feed) Next() FeedCursor { return c.next(Encode(c)) }
+
+func (c *Feed) next(encoded []byte) FeedCursor {
+	next := c.Cursor
+	if c.More {
+		next.Chunk = xxh3.Hash(encoded)&^narrowChunk | uint64(anyChunk|wire.Flag(c.Narrow, narrowChunk))
+	}
+	return next
+}
+
 func (a *applier) feed(c *Feed) {
 	g := a.st.generations[c.Generation]
 	if g == nil {
@@ -121,10 +137,7 @@ func (a *applier) feed(c *Feed) {
 		a.end(Malformed, "there is no stage %d, or no shard %d", c.Stage, c.From)
 		return
 	}
-	p, next := g.edges[c.Stage-1].parts[c.From], c.Cursor
-	if c.More {
-		next.Chunk = xxh3.Hash(a.raw)&^narrowChunk | uint64(anyChunk|wire.Flag(c.Narrow, narrowChunk))
-	}
+	p, next := g.edges[c.Stage-1].parts[c.From], c.next(a.raw)
 	switch {
 	case c.Cursor == FeedCursor{} || p.cursor == c.Cursor || p.cursor == next:
 		a.end(Duplicate, "")
@@ -215,5 +228,9 @@ func (a *applier) setPart(g *Generation, number int, from keyspace.ShardID, p pa
 }
 
 func (a *applier) feedDone(c *FeedDone) {
-	a.onOutbox(c.Generation, FeederOutlet(c.Stage), func(_ *Generation, s *outbox.Step) { s.FeedDone(c.N, c.Cursor, c.Floor) })
+	if slices.ContainsFunc(c.Behind, func(b outbox.Behind) bool { return int(b.Shard) >= a.cfg.Shards }) {
+		a.end(Malformed, "it names a shard that does not exist")
+		return
+	}
+	a.onOutbox(c.Generation, FeederOutlet(c.Stage), func(_ *Generation, s *outbox.Step) { s.FeedDone(c.N, c.Cursor, c.Behind, c.Floor) })
 }

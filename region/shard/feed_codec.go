@@ -126,11 +126,12 @@ func (c *Feed) ReadBody(r *registry.Reader) {
 
 func (c *FeedDone) AppendBody(b []byte) []byte {
 	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Stage)), c.N)
-	return appendVarint(c.Cursor.AppendTo(b), c.Floor)
+	return outbox.AppendBehind(appendVarint(c.Cursor.AppendTo(b), c.Floor), c.Behind)
 }
 
 func (c *FeedDone) ReadBody(r *registry.Reader) {
 	c.Generation, c.Stage, c.N, c.Cursor, c.Floor = r.Take16(), readStage(r), r.Uvarint(), outbox.ReadCursor(r), r.Varint()
+	c.Behind = outbox.ReadBehind(r)
 }
 
 // AppendFed appends what only the Result of a Feed has. For another Result it appends nothing.

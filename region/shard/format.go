@@ -29,6 +29,9 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(*Feed); ok && (x.Partial || x.Torn || x.Caveats != Caveats{}) {
 		return format.Repair
 	}
+	if x, ok := c.(*FeedDone); ok && len(x.Behind) > 0 {
+		return format.Marks
+	}
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
 		return format.Expiry
 	}

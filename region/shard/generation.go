@@ -91,7 +91,7 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	}
 	a.st.setGeneration(c.ID, nil)
 	a.Drops = append(a.Drops, Drop{Generation: c.ID, All: true})
-	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID)...) {
+	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID, a.st.Format)...) {
 		a.Clear(keyspace.PrefixRange(prefix))
 	}
 	if a.st.Format >= format.Eras {

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -238,11 +239,24 @@ func dumpOutbox(tb testing.TB, b *strings.Builder, s *Snapshot, g *OutletView) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if len(marks) != o.Pending || o.Pending > 0 && marks[0].End != o.Oldest {
+	if len(marks) != o.Dirty() || o.Dirty() > 0 && marks[0].End != o.Oldest {
 		tb.Errorf("stored marks %v, in memory %d from %d", marks, o.Pending, o.Oldest)
 	}
 	for _, m := range marks {
 		fmt.Fprintf(b, "    dirty %s/%s at %d\n", timeText(m.End), keyName(m.Key), m.Index)
+	}
+	if o.Pending == o.Dirty() {
+		return
+	}
+	err = s.Marks(g, outbox.GlobalEnd, func(page []rows.Mark) error {
+		if len(page) > o.Pending || page[0].Last < o.Oldest {
+			tb.Errorf("stored marks %v, counted %d from %d", page, o.Pending, o.Oldest)
+		}
+		fmt.Fprintf(b, "    marks %v\n", page)
+		return nil
+	})
+	if err != nil {
+		tb.Fatal(err)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -114,11 +115,15 @@ func (r *joinRig) write(i int, records ...joinRecord) {
 	}
 }
 
+func textOf(row *job.Row) (joinWindow, string) {
+	return joinWindow{row.End, string(row.KeyValues[0].AppendKey(nil))}, fmt.Sprintf("%s %s", crdt.ListOf(row.Values...).AppendJSON(nil), row.KeyValues[1].Text())
+}
+
 // into returns what notes rows by their window and the key of their records.
 func into(rows map[joinWindow][]string) func(*job.Row) error {
 	return func(row *job.Row) error {
-		at := joinWindow{row.End, string(row.KeyValues[0].AppendKey(nil))}
-		rows[at] = append(rows[at], fmt.Sprintf("%s %s", crdt.ListOf(row.Values...).AppendJSON(nil), row.KeyValues[1].Text()))
+		at, text := textOf(row)
+		rows[at] = append(rows[at], text)
 		slices.Sort(rows[at])
 		return nil
 	}
@@ -141,17 +146,23 @@ func (r *joinRig) feed() (dirty int) {
 		maps.DeleteFunc(r.fed, func(at joinWindow, _ []string) bool { return at.end > span.From })
 		r.must(snap.Rows(g.StageView, span, into(r.fed)))
 	}
-	marks, err := snap.DirtyRows(g, outbox.MaxDirty)
+	past, err := snap.Sent(g)
 	r.must(err)
-	for _, m := range marks {
-		if global {
-			m.End = crdt.MaxTime
+	defer func() { r.must(past.Close()) }()
+	withdraw := func(row *job.Row) error {
+		at, text := textOf(row)
+		r.fed[at] = slices.DeleteFunc(r.fed[at], func(s string) bool { return s == text })
+		if len(r.fed[at]) == 0 {
+			delete(r.fed, at)
 		}
-		delete(r.fed, joinWindow{m.End, string(m.Key)})
-		r.must(snap.RowsOf(g.StageView, m.Key, job.Span{From: m.End - 1, To: m.End}, into(r.fed)))
+		return nil
 	}
+	r.must(snap.Marks(g, span.From, func(marks []rows.Mark) error {
+		dirty += len(marks)
+		return snap.Changes(past, g.StageView, marks, rows.Changes{Withdraw: withdraw, Add: into(r.fed), Settle: func() error { return nil }})
+	}))
 	r.apply(&FeedDone{Generation: r.id, Stage: 1, N: next.N, Cursor: snap.NewFeed(g).Cursor, Floor: crdt.MinTime})
-	return len(marks)
+	return dirty
 }
 
 // closeAll moves every log to a time, and feeds. The records that do so have keys of their own.
@@ -340,7 +351,7 @@ func TestALateSnapshotCorrectsTheEventsFromItsTimeOn(t *testing.T) {
 		t.Fatalf("before the snapshot: %q", got)
 	}
 	r.write(1, joinRecord{key: 1, time: 5000, v: 7})
-	if dirty := r.feed(); dirty != 6 {
+	if dirty := r.feed(); dirty != 1 {
 		t.Errorf("%d dirty rows", dirty)
 	}
 	if got, want := r.values(0), []string{"10000 1 [9000,7]", "5000 1 [4999,null]", "6000 1 [5000,7]"}; !slices.Equal(got, want) {
@@ -348,11 +359,11 @@ func TestALateSnapshotCorrectsTheEventsFromItsTimeOn(t *testing.T) {
 	}
 }
 
-func TestAVersionFromLongAgoTakesTheCursorBackAndMarksNothing(t *testing.T) {
+func TestAVersionFromLongAgoIsOneMark(t *testing.T) {
 	const later = 1000 * (outbox.MaxDirty + 10)
 	r := idleTable(t, 1000, 5000, later)
 	r.write(1, joinRecord{key: 1, time: 2500, v: 7}, joinRecord{key: 2, time: 2500})
-	if box := r.m.State().Generation(r.id).For(FeederOutlet(1)).Outbox; box.Pending > 0 || box.Partial != 2999 {
+	if box := r.m.State().Generation(r.id).For(FeederOutlet(1)).Outbox; box.Pending != 2 || box.Sent() != 2999 {
 		t.Errorf("%d dirty rows, and the cursor at %d", box.Pending, box.Partial)
 	}
 	r.feed()

@@ -20,23 +20,31 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 		span.LeftOut = func(key []byte, end int64, why error) { s.NoteLeftOut(g, key, end, why) }
 	}
 	var open []*keyspace.Iter
-	err := rows.ReadJoin(g.Spec, s.seams(g), func() (cursors []rows.Cursor, err error) {
+	err := rows.ReadJoin(g.Spec, s.seams(g), s.joinStore(g, keys, &open), span, func(r *rows.JoinReader, span rows.Span) error {
+		r.UpTo(g.upTo)
+		r.Share(s.filters.get(g), s.Index)
+		return read(r, span)
+	})
+	if failed := closeAll(open); failed != nil {
+		return errors.Join(err, failed)
+	}
+	return err
+}
+
+// joinStore returns the slots of a join, up to the last of some keys if there are any. The caller closes what it has opened.
+func (s *Snapshot) joinStore(g *StageView, keys [][]byte, open *[]*keyspace.Iter) rows.Store {
+	return func() (cursors []rows.Cursor, err error) {
 		for _, c := range g.copies() {
 			it, err := s.Iter(c, g.firstTimeIn(c), crdt.MaxTime)
 			if err != nil {
 				return nil, err
 			}
 			g.endAfter(it, keys)
-			open, cursors = append(open, it), append(cursors, it)
+			*open = append(*open, it)
+			cursors = append(cursors, it)
 		}
 		return cursors, nil
-	}, span, read)
-	for _, it := range open {
-		if e := it.Close(); e != nil {
-			err = errors.Join(err, e)
-		}
 	}
-	return err
 }
 
 // firstTimeIn returns a time before which a join has no slot in one of its copies. Before those of tables lie only other stages' slots.

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/totals"
 )
 
@@ -28,6 +30,8 @@ type Options struct {
 	Observe func(Change)
 	// Memory, if set, bounds what reads hold.
 	Memory Memory
+	// ViewLife replaces viewLife in tests.
+	ViewLife int64
 	// TotalsMemory, if set, bounds the totals that are kept between reads.
 	TotalsMemory Memory
 }
@@ -47,6 +51,8 @@ type Machine struct {
 	everFound foundCaveats
 	leftOut   leftOut
 	endings   *endings      // replaced under mu, with a state that commands have not led to
+	views     *batchViews   // the same
+	filters   *joinFilters  // the same
 	totals    *totals.Cache // likewise
 
 	mu struct { // held while store and state change together
@@ -64,7 +70,7 @@ func Open(o Options) (*Machine, error) {
 	if o.Store == nil || o.Fatal == nil {
 		return nil, errors.New("shard options: Store and Fatal are needed")
 	}
-	m := &Machine{o: o}
+	m := &Machine{o: o, views: new(batchViews)}
 	m.mu.changed = make(chan struct{})
 	if err := m.reload(); err != nil {
 		return nil, fmt.Errorf("open shard %d: %w", o.Shard, err)
@@ -78,7 +84,7 @@ func (m *Machine) reload() error {
 		return err
 	}
 	st, err := load(&m.o.Config, v)
-	if err = errors.Join(err, v.Close()); err != nil {
+	if err = errors.Join(err, v.Close(), m.views.close()); err != nil {
 		return err
 	}
 	m.chains, m.endings = chains{}, newEndings(st)
@@ -86,6 +92,8 @@ func (m *Machine) reload() error {
 		m.totals.Close()
 	}
 	m.totals = totals.New(m.o.TotalsMemory, st.Index)
+	m.views = new(batchViews)
+	m.filters = &joinFilters{applied: st.Index, of: map[stageID]*rows.Filters{}}
 	m.peerLog.reset(st.Index)
 	m.publish(st)
 	return nil
@@ -146,14 +154,19 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if err := m.takeViews(wantedViews(st, next, false)); err != nil {
+		return Result{}, Change{}, err
+	}
 	if err := m.o.Store.Apply(&batch); err != nil {
 		return Result{}, Change{}, err
 	}
 	m.chains.put(index, next.Chain)
 	m.peerLog.put(PeerEntry{index, change.Out, change.Actor, change.Tip})
 	m.endings.note(st, index, &change)
+	m.filters.note(next, &change)
 	m.publish(next)
-	return res, change, nil
+	err = m.views.follow(next, len(raw), cmp.Or(m.o.ViewLife, viewLife))
+	return res, change, errors.Join(err, m.takeViews(wantedViews(st, next, true)))
 }
 
 // storedRows reads the store and keeps the first failure.
@@ -217,6 +230,11 @@ var ErrClosed = errors.New("the replica was closed")
 func (m *Machine) Snapshot() (*Snapshot, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return m.snapshot()
+}
+
+// snapshot is Snapshot while m.mu is held.
+func (m *Machine) snapshot() (*Snapshot, error) {
 	if m.mu.closed {
 		return nil, fmt.Errorf("snapshot of shard %d: %w", m.o.Shard, ErrClosed)
 	}
@@ -231,7 +249,8 @@ func (m *Machine) Snapshot() (*Snapshot, error) {
 		m.reading.Done()
 	})
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, leftOut: &m.leftOut, chainAt: m.ChainAt,
-		everFound: &m.everFound, endings: m.endings, memory: m.o.Memory, totals: m.totals, closed: closed}, nil
+		everFound: &m.everFound, endings: m.endings, views: m.views, filters: m.filters,
+		memory: m.o.Memory, totals: m.totals, closed: closed}, nil
 }
 
 // ChainAt returns the hash chain at an index, if it was applied recently.
@@ -309,9 +328,10 @@ func (m *Machine) Close() error {
 	m.mu.Lock()
 	m.mu.closed = true
 	m.mu.Unlock()
+	err := m.views.close()
 	m.reading.Wait()
 	m.totals.Close()
-	return m.o.Store.Close()
+	return errors.Join(err, m.o.Store.Close())
 }
 
 // keptChains is how many indexes back a replica can be compared with another.

@@ -24,7 +24,7 @@ import (
 //	'h' generation source count (8)          a mark the source stood at, before format.Eras
 //	'H' generation region era (8) [count (8)] marks that sources stood at
 //	'F' generation stage shard                what a later stage was fed by a shard
-//	'd' ..., 'D' ...                          of region/internal/state/outbox
+//	'd' ..., 'D' ..., 'M' ...                 of region/internal/state/outbox
 //	'r' position (8)                          registry entry
 //	'c' generation source                     first point, decided here, and the topic's id
 //	't' generation source                     why the source was stopped

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -103,7 +104,7 @@ func (f *chainFeeder) step() {
 		}
 	}
 	if !f.deposed {
-		w.must(f.from, &FeedDone{w.id, f.stage, f.view.g.Outbox.Last, f.view.head.Cursor, floor})
+		w.must(f.from, &FeedDone{w.id, f.stage, f.view.g.Outbox.Last, f.view.head.Cursor, floor, nil})
 		f.old, f.view = f.view, nil
 	}
 }
@@ -124,17 +125,19 @@ func (f *chainFeeder) begin() {
 }
 
 func (w *chainWorld) dirty(s *Snapshot, g *OutletView) map[chainRow]bool {
-	list, err := s.DirtyRows(g, outbox.MaxDirty)
+	dirty := map[chainRow]bool{}
+	err := s.Marks(g, outbox.GlobalEnd, func(list []rows.Mark) error {
+		for _, m := range list {
+			key, _, _ := crdt.CutKey(m.Key)
+			if m.End == outbox.GlobalEnd {
+				m.End = crdt.MaxTime
+			}
+			dirty[chainRow{m.End, key.Int()}] = true
+		}
+		return nil
+	})
 	if err != nil {
 		w.t.Fatal(err)
-	}
-	dirty := map[chainRow]bool{}
-	for _, m := range list {
-		key, _, _ := crdt.CutKey(m.Key)
-		if m.End == outbox.GlobalEnd {
-			m.End = crdt.MaxTime
-		}
-		dirty[chainRow{m.End, key.Int()}] = true
 	}
 	return dirty
 }
@@ -279,7 +282,7 @@ func (w *chainWorld) emit(x *chainShard) {
 		maps.DeleteFunc(rows, func(r chainRow, _ [2]int64) bool { return !sent(r) })
 		maps.Copy(x.sink, rows)
 		done.Index = s.Index
-		done.Dirty, _ = s.DirtyRows(g, outbox.MaxDirty)
+		done.All = true
 	})
 	w.must(x, done)
 }

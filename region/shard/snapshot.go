@@ -3,6 +3,7 @@ package shard
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
@@ -19,13 +20,16 @@ type Snapshot struct {
 	*State
 	cfg    *Config
 	view   *keyspace.View
-	closed func() // tells the machine
+	shares atomic.Int32 // users beside the first
+	closed func()       // tells the machine
 
 	overflows *overflows
 	found     foundCaveats
 	everFound *foundCaveats // the machine's
 	leftOut   *leftOut
 	endings   *endings
+	views     *batchViews
+	filters   *joinFilters
 	totals    *totals.Cache
 	memory    Memory // may be nil
 	chainAt   func(index uint64) (crdt.Hash, bool)
@@ -34,8 +38,17 @@ type Snapshot struct {
 // ErrUnknownGeneration marks a read of a generation that the shard does not hold.
 var ErrUnknownGeneration = errors.New("the shard does not hold this generation")
 
+// share returns the snapshot for one more user, who closes it too.
+func (s *Snapshot) share() *Snapshot {
+	s.shares.Add(1)
+	return s
+}
+
 // Close releases the snapshot.
 func (s *Snapshot) Close() error {
+	if s.shares.Add(-1) >= 0 {
+		return nil
+	}
 	defer s.closed()
 	return s.view.Close()
 }

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -12,7 +13,8 @@ type StageView struct {
 	// These hide those of the Generation, and mean the same for the stage.
 	Horizon, Watermark, Partial int64
 
-	withheld bool // see For
+	withheld bool         // see For
+	upTo     *rows.Prefix // nil, or all that a join shows; see at
 }
 
 // OutletView is a stage as a sink or a feeder sees it.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
-
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -28,18 +28,15 @@ func TestShardsInTheMiddleOfAFeedAreReplacedInOnePass(t *testing.T) {
 		t.Fatal("no answer is lost")
 	}
 	r.carry = nil
-	rowsRead := func() int {
-		var m dto.Metric
-		r.must(f.series.rows.Write(&m))
-		return int(m.GetCounter().GetValue())
-	}
-	before, dirty := rowsRead(), f.in(f.c.Replica.State()).Outbox.Pending
+	r.restart(0)
+	f = r.feeders[0][0]
+	before, dirty := r.rowsFed(), f.in(f.c.Replica.State()).Outbox.Pending
 	for f.in(f.c.Replica.State()).Outbox.Pending > 0 {
 		r.clock = r.clock.Add(time.Second)
 		_, err := r.step(f)
 		r.must(err)
 	}
-	if read := rowsRead() - before; read != dirty {
+	if read := r.rowsFed() - before; read != dirty {
 		t.Errorf("it reads %d rows, and has %d", read, dirty)
 	}
 	r.pass(time.Minute)
@@ -53,7 +50,7 @@ func TestOnlyTheOwnShardIsReplacedWhereTheNextKeyIsTheSame(t *testing.T) {
 			r.put(0, 2000, k, 3, k)
 		}
 		r.flush()
-		r.elect(0)
+		r.restart(0)
 		replaced := map[keyspace.ShardID]bool{}
 		r.carry = func(to keyspace.ShardID, f *shard.Feed, apply func()) error {
 			if apply(); len(f.Replace) > 0 {
@@ -91,4 +88,96 @@ func TestACostlyRoundOfAGlobalStageWaitsForTheEndOfABacklog(t *testing.T) {
 		t.Errorf("after the backlog it sends %+v", got)
 	}
 	r.check()
+}
+
+func TestOneMoreRecordOfABusyKeyIsOneRowForAnyLeader(t *testing.T) {
+	for _, join := range []string{joinOf(events, upserts, "join: {}"), joinOf(events, events, "join: {type: full}, window: {global: true}")} {
+		r := newRegion(t, 3, fileOf(join, sums), usualLimits)
+		r.put(1, 1000, 7, 0, 1)
+		for i := range int64(2000) {
+			r.put(0, 1000*i, 7, 0, 0)
+		}
+		r.pass(time.Minute)
+		for i, fault := range []func(keyspace.ShardID){func(keyspace.ShardID) {}, r.elect, r.restart} {
+			before := r.rowsFed()
+			r.put(0, 5000, 7, 0, 0)
+			r.flush()
+			for _, id := range keyspace.Shards(3) {
+				fault(id)
+			}
+			if got := r.pass(time.Second); got.replaced != 0 || r.rowsFed()-before != 1 {
+				t.Errorf("%s: after fault %d it reads %d rows, and sends %+v", join, i, r.rowsFed()-before, got)
+			}
+		}
+		r.check()
+	}
+}
+
+func TestAnUpdateOfADimensionStreamsAndANewLeaderSendsOnlyTheRest(t *testing.T) {
+	const rows = 600
+	r := newRegion(t, 3, fileOf(joinOf(events, upserts, "join: {}"), `sources: [{stage: in}], select: {v: v}`),
+		limits{flush: 4000, chunk: 4000, held: 8000, keys: 8, spans: 3})
+	r.put(1, 1000, 7, 0, 1)
+	for i := range int64(rows) {
+		r.put(0, 1000*i, 7, 0, 0)
+	}
+	r.pass(time.Minute)
+	r.put(1, 2000, 7, 0, 2)
+	r.flush()
+	r.sent = traffic{}
+	r.carry = func(_ keyspace.ShardID, _ *shard.Feed, apply func()) error {
+		if apply(); r.sent.added > rows/2 {
+			return errLost
+		}
+		return nil
+	}
+	from := keyspace.ShardOf(crdt.Int(7).AppendKey(nil), 3)
+	if _, err := r.step(r.feeders[from][0]); err == nil || r.sent.added >= rows {
+		t.Fatalf("the round does not break off: %+v", r.sent)
+	}
+	first := r.sent
+	r.carry = nil
+	r.elect(from)
+	if rest := r.pass(time.Minute); first.added+rest.added != rows || first.replaced+rest.replaced != 0 {
+		t.Errorf("it sends %+v, and then %+v", first, rest)
+	}
+	r.check()
+}
+
+func TestLateVersionsCostTheRowsThatTheyChange(t *testing.T) {
+	r := newRegion(t, 1, fileOf(joinOf(events, upserts, "join: {type: left, lookup: b}"), byKey), usualLimits)
+	for i := range 1001 {
+		r.put(0, 1000*int64(i), i%100, 0, 0)
+	}
+	r.put(1, 1000_000, -1, 0, 0)
+	r.pass(time.Minute)
+	before := r.rowsFed()
+	for k := range 400 {
+		r.put(1, 700_000, 99+k, 0, 1)
+	}
+	if got := r.pass(time.Second); got.replaced != 0 || r.rowsFed()-before != 3 {
+		t.Errorf("it reads %d rows, and sends %+v", r.rowsFed()-before, got)
+	}
+	r.check()
+}
+
+func TestDirtyRowsFromBeforeTheRaiseAreFedWithTheMarks(t *testing.T) {
+	for seed, first := range []string{table, joinOf(events, events, "join: {type: full, between: [-2s, 3s]}"),
+		joinOf(events, upserts, "join: {type: left, lookup: b}"), joinOf(events, upserts, "join: {type: full}")} {
+		r := newRegionAt(t, format.Marks-1, 2, fileOf(first, byKey), usualLimits)
+		playAtRandom(r, uint64(seed))
+		late := func(v int) {
+			for k := range 48 {
+				r.put(k/24%len(r.offsets), 110_000+int64(v), k%24, 0, v)
+			}
+			r.flush()
+		}
+		late(1)
+		for _, id := range keyspace.Shards(2) {
+			r.apply(id, &shard.Raise{Format: format.Marks})
+		}
+		late(2)
+		r.pass(time.Minute)
+		r.check()
+	}
 }

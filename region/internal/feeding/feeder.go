@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -29,8 +30,8 @@ const (
 	hastyPoll = 2
 	// warnAfter is how long tries fail before that is logged, and how long it takes until it is logged again.
 	warnAfter = time.Minute
-	// An open view keeps old data in memory and on disk. The last one is exchanged for an equal one after renewView, and closed after dropView.
-	renewView, dropView = 5 * time.Second, 5 * time.Minute
+	// maxIdle bounds how long a feeder waits for a change.
+	maxIdle = 5 * time.Minute
 )
 
 // feeder feeds one stage from this shard.
@@ -45,7 +46,6 @@ type feeder struct {
 	targets  []target // by shard
 	known    bool     // the targets' cursors are
 	skipped  bool     // the last round has told some shards nothing
-	last     lastView
 
 	// What Due reads.
 	steps stall.Steps
@@ -56,24 +56,8 @@ type feeder struct {
 // target is what a feeder knows of the stage on one shard.
 type target struct {
 	at    shard.FeedCursor // as the shard has it
-	holds shard.FeedCursor // at, or a later one whose Feed was empty and not sent
 	floor int64
 	told  shard.Caveats // by this feeder
-}
-
-// lastView has the rows that the last round's cursor stands for.
-type lastView struct {
-	cursor shard.FeedCursor
-	snap   *shard.Snapshot // nil if it is not kept
-	taken  time.Time
-}
-
-func (v *lastView) set(snap *shard.Snapshot, now time.Time) (err error) {
-	if v.snap != nil {
-		err = v.snap.Close()
-	}
-	v.snap, v.taken = snap, now
-	return err
 }
 
 func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
@@ -87,9 +71,6 @@ func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 func (f *feeder) run(ctx context.Context) {
 	defer func() {
 		f.c.Metrics.end(f.series, f.in(f.c.Replica.State()) == nil)
-		if err := f.last.set(nil, time.Time{}); err != nil {
-			f.logger.Warn("closing a view failed", "error", err)
-		}
 	}()
 	backoff, worked := clock.Backoff{First: firstPause, Last: maxPause}, time.Now()
 	for ctx.Err() == nil {
@@ -136,8 +117,8 @@ func idle(ctx context.Context, changed <-chan struct{}, most time.Duration) {
 
 // step does the work that is due, or else returns how long there is none if the shard does not change.
 func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.Time) (wait time.Duration, err error) {
-	if err := f.tendView(g, now()); err != nil || !ready(g) {
-		return dropView, err
+	if !ready(g) {
+		return maxIdle, nil
 	}
 	untold := f.skipped || progressOf(g) != f.schedule.told
 	if untold && !f.c.Replica.State().Serves(g.Generation) { // a switch waits until every shard has heard
@@ -145,7 +126,7 @@ func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.
 	}
 	at, rows := f.schedule.next(g)
 	if wait = at.Sub(now()); wait > 0 {
-		return min(wait, dropView), nil
+		return min(wait, maxIdle), nil
 	}
 	if wait = f.schedule.held(g, now()); rows && wait > 0 {
 		return wait, nil
@@ -162,27 +143,6 @@ func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.
 	return 0, err
 }
 
-// tendView keeps the last view young. While no row is dirty, a new view has the same rows.
-func (f *feeder) tendView(g *shard.OutletView, now time.Time) error {
-	same := func(g *shard.OutletView) bool {
-		return g != nil && g.Outbox.Fed == f.last.cursor && g.Outbox.Pending == 0
-	}
-	switch age := now.Sub(f.last.taken); {
-	case age >= renewView && same(g) && !disowned(g):
-		snap, err := f.c.Replica.Snapshot()
-		if err != nil {
-			return fmt.Errorf("read the shard: %w", err)
-		}
-		if !same(f.in(snap.State)) {
-			return snap.Close()
-		}
-		return f.last.set(snap, now)
-	case age >= dropView:
-		return f.last.set(nil, now)
-	}
-	return nil
-}
-
 // poll asks every shard for its cursor and its floor.
 func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.Time) error {
 	var asks sync.WaitGroup
@@ -192,9 +152,7 @@ func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.
 			t := &f.targets[i]
 			before := t.at
 			errs[i] = f.send(ctx, keyspace.ShardID(i), &shard.Feed{Generation: f.generation, Stage: f.stage, From: f.c.Replica.Config().Shard})
-			if lost[i] = t.at != before; lost[i] {
-				t.holds = t.at
-			}
+			lost[i] = t.at != before
 		})
 	}
 	asks.Wait()
@@ -232,20 +190,21 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now f
 			return fmt.Errorf("plan %d: %w", plan.N, err)
 		}
 	}
-	snap, err := f.c.Replica.Snapshot()
+	snap, err := f.plannedView()
+	if snap == nil {
+		return err // without one, the next step sees why
+	}
 	if err != nil {
-		return fmt.Errorf("read the shard: %w", err)
+		return errors.Join(err, snap.Close())
 	}
-	if g = f.in(snap.State); g == nil || g.Outbox.Open == nil || !g.Fed() {
-		return snap.Close() // the next step sees why
-	}
+	g = f.in(snap.State)
 	taken := now()
 	r := f.newRound(ctx, snap, g, now)
 	// A global stage has no use for watermarks at once, so shards that get no slots hear of them with the polls. But its sinks
 	// may wait to hear that no row is partial any more.
 	told := progressOf(g)
 	r.skipsEmpty = r.link.to.Kind == keyspace.Global && rows && taken.Before(f.schedule.pollAt()) &&
-		told.partial == f.schedule.told.partial
+		told.partial == f.schedule.told.partial && snap.Format >= format.Marks
 	if err := r.run(); err != nil {
 		return errors.Join(err, snap.Close())
 	}
@@ -261,11 +220,32 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now f
 		f.schedule.told = told
 		f.schedule.heard(now(), rows && r.link.to.Kind != keyspace.Global || f.floor() != g.Outbox.Floor)
 	}
-	f.last.cursor = r.feed.Cursor
-	if err := f.last.set(snap, taken); err != nil {
+	if err := errors.Join(snap.KeepPlanned(g), snap.Close()); err != nil {
 		return err
 	}
-	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Stage: f.stage, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor()})
+	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Stage: f.stage, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(),
+		Behind: r.behind()})
+}
+
+// plannedView returns the view that the open plan is fed from, or nil if there is nothing to feed. That is the one which all replicas took
+// with the plan, unless this one lacks it, or a shard has got a later one.
+func (f *feeder) plannedView() (*shard.Snapshot, error) {
+	snap, err := f.c.Replica.Snapshot()
+	if err != nil {
+		return nil, fmt.Errorf("read the shard: %w", err)
+	}
+	g := f.in(snap.State)
+	if g == nil || g.Outbox.Open == nil || !g.Fed() {
+		return nil, snap.Close()
+	}
+	planned := snap.Planned(g)
+	if planned != nil && !slices.ContainsFunc(f.targets, func(t target) bool { return t.at.Index > planned.Index }) {
+		return planned, snap.Close()
+	}
+	if planned != nil {
+		err = planned.Close()
+	}
+	return snap, errors.Join(err, snap.KeepPlanned(g))
 }
 
 // tooWide says that a Feed replaces more than one command may read, and has to be cut at a place.

@@ -31,6 +31,12 @@ const (
 	byKey    = `sources: [{stage: in, key: [k]}], select: {g: g, v: v}`
 )
 
+const upserts = events + `, table: true, envelope: upsert`
+
+func joinOf(a, b, how string) string {
+	return fmt.Sprintf("{sources: [{as: a, topic: a, %s}, {as: b, topic: b, %s}], select: {g: a.g, v: b.v}, %s}", a, b, how)
+}
+
 func fileOf(first, rest string) string {
 	return fmt.Sprintf("{name: a, retention: forever, allowed_lateness: 1h, stages: {in: %s}, %s}", first, rest)
 }
@@ -60,6 +66,11 @@ func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
 		fileOf(table+", mid: {"+byKey+"}", `sources: [{stage: mid, key: [g], aggregates: {v: last(v)}}]`),
 		fileOf(table+`, mid: {sources: [{stage: in, where: "k == 1", aggregates: {n: count()}}]}`, `sources: [{stage: mid}], select: {n: n}`),
 		fileOf(tumbling, `sources: [{stage: in, time: window_start, key: [g], aggregates: {v: max(v)}}], window: {tumbling: 4s, offset: 1s}`),
+		fileOf(joinOf(events, upserts, "join: {type: full}"), sums),
+		fileOf(joinOf(upserts, upserts, `join: {type: full, on: "a.g != b.g"}`), byKey),
+		fileOf(joinOf(events, upserts, "join: {type: left, lookup: b}"), sums+", window: {tumbling: 2s}"),
+		fileOf(joinOf(events+", unique: g", events, "join: {type: full}, window: {tumbling: 4s}"), top),
+		fileOf(joinOf(events, events, "join: {type: left, between: [-2s, 3s], every: 100ms}"), byKey),
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			for seed, l := range []limits{tiny, usualLimits} {
@@ -102,6 +113,9 @@ func playAtRandom(r *region, seed uint64) {
 				r.clock = r.clock.Add(time.Duration(random.IntN(900)) * time.Millisecond)
 				if random.IntN(30) == 0 {
 					r.elect(keyspace.ShardID(id))
+				}
+				if random.IntN(100) == 0 {
+					r.restart(keyspace.ShardID(id))
 				}
 				if _, err := r.step(r.feeders[id][random.IntN(len(r.feeders[id]))]); err != nil && !errors.Is(err, errLost) {
 					r.t.Fatal(err)
@@ -173,7 +187,7 @@ func TestNoReaderSeesAPartOfASlotThatIsReplaced(t *testing.T) {
 			return nil
 		}
 		for _, id := range keyspace.Shards(3) {
-			r.elect(id)
+			r.restart(id)
 		}
 		if got := r.pass(time.Minute); got.replaced <= 9 {
 			t.Errorf("%s: it is replaced in one piece: %+v", rest, got)
@@ -254,10 +268,15 @@ func TestReplacingTakesAFifthOfTheTime(t *testing.T) {
 	}
 }
 
-func TestTheLastViewIsRenewedOnlyWhileNoRowIsDirty(t *testing.T) {
+func TestTheLastViewIsThatBeforeTheFirstChange(t *testing.T) {
 	r := filled(t, fileOf("{"+summed+"{global: true, every: 1m}}", sums), usualLimits)
-	r.pass(2 * dropView)
-	for range 2 { // the second one waits for longer than renewView
+	for _, id := range keyspace.Shards(3) {
+		r.restart(id)
+	}
+	r.pass(time.Minute)
+	for range 2 {
+		r.put(0, 2000, 0, 0, 1)
+		r.flush()
 		r.put(0, 2000, 0, 0, 1)
 		if got := r.pass(30 * time.Second); got.replaced != 0 {
 			t.Errorf("it sends %+v", got)
@@ -274,12 +293,19 @@ func TestAViewIsNotKeptWhileAShardIsDown(t *testing.T) {
 		r.put(0, 2000, k, 0, -1)
 	}
 	r.flush()
-	r.clock = r.clock.Add(dropView)
-	if _, err := r.step(r.feeders[0][0]); err == nil || !strings.Contains(err.Error(), "shard 0") || r.feeders[0][0].last.snap != nil {
-		t.Errorf("it says %v, and has the view %v", err, r.feeders[0][0].last)
+	r.clock = r.clock.Add(time.Minute)
+	if _, err := r.step(r.feeders[0][0]); err == nil || !strings.Contains(err.Error(), "does not take its Feed") {
+		t.Errorf("it says %v", err)
+	}
+	const size = 32 << 10
+	for i := range viewLife / size {
+		r.put(0, 3000+int64(i), 0, 0, `"`+strings.Repeat("v", size)+`"`)
+		r.flush()
 	}
 	r.carry = nil
-	r.pass(time.Minute)
+	if got := r.pass(time.Minute); got.replaced == 0 {
+		t.Errorf("it still has the view, and sends %+v", got)
+	}
 	r.check()
 }
 

@@ -5,7 +5,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/record"
 )
 
 // link says which slots of the next stage the rows of a window can feed.
@@ -15,9 +14,6 @@ type link struct {
 	byStart  bool  // a row is placed at its window's start
 	sorted   int   // how many of the first members of a row's key begin the next key too, if a window's rows feed one slot time
 	stays    bool  // both keys are the same, so a shard's rows feed no other shard
-	// prefix is set if each dirty row of a global window feeds slots that no other does, and its key tells which. It returns what their keys
-	// begin with.
-	prefix func(key []byte) []byte
 }
 
 func newLink(p *plan.Plan, e plan.Edge) link {
@@ -40,15 +36,6 @@ func newLink(p *plan.Plan, e plan.Edge) link {
 		return l
 	}
 	l.sorted = same
-	switch keys := reads.Keys(); {
-	case l.from.Kind != keyspace.Global || keys.Named && !keys.Grouped: // a dirty row of a select is not all rows of its key
-	case l.sorted == len(reads.Inputs[0].Key) && l.sorted > 0:
-		l.prefix = func(key []byte) []byte { return key }
-	case len(in.Key) == 0 && len(next.Inputs) == 1 && next.Keys().Named && !from.Needs().Pairs:
-		l.prefix = func(key []byte) []byte {
-			return record.AppendOfWindow(record.Open(nil), crdt.MinTime, crdt.MaxTime, key)
-		}
-	}
 	return l
 }
 
@@ -66,8 +53,10 @@ func (l link) firstFed(end int64) int64 {
 	return l.slotTime(end - 1 - l.lag)
 }
 
-// fedBy returns the parts that the window which ends at end can feed.
-func (l link) fedBy(end int64) span { return spanOfTimes(l.firstFed(end), l.slotTime(end-1)) }
+// fedBy returns the parts that the windows from one end to another can feed.
+func (l link) fedBy(first, last int64) span {
+	return spanOfTimes(l.firstFed(first), l.slotTime(last-1))
+}
 
 // before returns a window end at and below which no row feeds a slot time, or any later one.
 func (l link) before(slotTime int64) int64 {

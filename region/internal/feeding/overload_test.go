@@ -37,14 +37,14 @@ func TestAFeedThatWouldReadTooMuchIsCut(t *testing.T) {
 		from++
 	}
 	r.limits = usualLimits
-	r.elect(r.machines[from].Config().Shard)
+	r.restart(r.machines[from].Config().Shard)
 	if got := r.pass(time.Second); got.feeds <= len(r.machines) {
 		t.Errorf("a new leader replaces all with %+v", got)
 	}
 	r.check()
 }
 
-func TestANewLeaderReplacesOnlyTheSlotsOfDirtyRowsEvenInTheMiddleOfAFeed(t *testing.T) {
+func TestANewLeaderSendsOnlyDifferencesEvenInTheMiddleOfAFeed(t *testing.T) {
 	l := usualLimits
 	l.chunk = tiny.chunk
 	r := newRegion(t, 1, fileOf(ranked, exploded), l)
@@ -65,7 +65,7 @@ func TestANewLeaderReplacesOnlyTheSlotsOfDirtyRowsEvenInTheMiddleOfAFeed(t *test
 	}
 	r.carry = nil
 	r.elect(0)
-	if got := r.pass(time.Second); got.added != 20 {
+	if got := r.pass(time.Second); got.added >= 20 || got.replaced != 0 {
 		t.Errorf("for 10 rows of 2 items it sends %+v", got)
 	}
 	r.check()

@@ -51,6 +51,8 @@ type region struct {
 	machines []*machine
 	feeders  [][]*feeder // by shard, and by the stage that they read
 	limits   limits
+	metrics  *Metrics
+	restarts int
 	worker   *processor.Feed
 	logs     map[string][]log.Record // by topic
 	offsets  map[crdt.Source]int64
@@ -69,10 +71,20 @@ type traffic struct{ asks, feeds, added, subtracted, replaced int }
 // newRegion returns a region whose job has the newest pins, but for some that it lacks.
 func newRegion(t testing.TB, shards int, file string, l limits, lacks ...string) *region {
 	t.Helper()
-	r := &region{t: t, id: registry.GenerationOf(1, 1), limits: l, offsets: map[crdt.Source]int64{}, clock: time.Unix(1e9, 0)}
+	return newRegionAt(t, format.Newest, shards, file, l, lacks...)
+}
+
+// viewLife is that of the machines' views, in bytes of commands.
+const viewLife = 16 << 20
+
+func newRegionAt(t testing.TB, inForce uint32, shards int, file string, l limits, lacks ...string) *region {
+	t.Helper()
+	r := &region{t: t, metrics: NewMetrics(nil), id: registry.GenerationOf(1, 1), limits: l, offsets: map[crdt.Source]int64{}, clock: time.Unix(1e9, 0)}
 	r.logs = map[string][]log.Record{}
 	var err error
-	r.job, err = job.ParsePinned("job.yaml", []byte(file), slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(lacks, p.Name) }))
+	r.job, err = job.ParsePinned("job.yaml", []byte(file), slices.DeleteFunc(job.BuiltinsAt(inForce), func(p job.Pinned) bool {
+		return slices.Contains(lacks, p.Name)
+	}))
 	r.must(err)
 	r.worker, r.feeders = processor.NewFeed(r.job.Plan(), r.id, "a", shards), make([][]*feeder, shards)
 	var sources []crdt.SourcePoint
@@ -88,11 +100,10 @@ func newRegion(t testing.TB, shards int, file string, l limits, lacks ...string)
 	}
 	for _, id := range keyspace.Shards(shards) {
 		r.machines = append(r.machines, r.newMachine(id, shards))
-		r.apply(id, &shard.Raise{Format: format.Repair})
+		r.apply(id, &shard.Raise{Format: inForce})
 		r.apply(id, &shard.AddGeneration{ID: r.id, Name: "a", File: []byte(file), Meaning: r.job.Meaning(), Pinned: r.job.Builtins()})
 		r.apply(id, &shard.AddSources{Generation: r.id, Origin: "a", Sources: sources})
 		r.elect(id)
-		t.Cleanup(func() { r.depose(id) })
 	}
 	return r
 }
@@ -103,7 +114,7 @@ func (r *region) newMachine(id keyspace.ShardID, shards int) *machine {
 	r.t.Cleanup(cache.Release)
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Cache: cache, Fatal: fatal})
 	r.must(err)
-	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal,
+	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal, ViewLife: viewLife,
 		Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shard: id, Shards: shards, Owner: true, Replaced: r.limits.held}})
 	r.must(err)
 	r.t.Cleanup(func() { r.must(m.Close()) })
@@ -154,8 +165,7 @@ func (r *region) Propose(ctx context.Context, to keyspace.ShardID, c shard.Comma
 
 // elect gives a shard a new leader, which remembers nothing.
 func (r *region) elect(id keyspace.ShardID) {
-	r.depose(id)
-	e, g := New(Config{Replica: r.machines[id], Shards: r}), r.generation(id)
+	e, g := New(Config{Replica: r.machines[id], Shards: r, Metrics: r.metrics}), r.generation(id)
 	e.limits, r.feeders[id] = r.limits, nil
 	for outlet := range g.Feeders() {
 		f := e.newFeeder(feederID{r.id, outlet}, g.For(outlet))
@@ -164,10 +174,14 @@ func (r *region) elect(id keyspace.ShardID) {
 	}
 }
 
-func (r *region) depose(id keyspace.ShardID) {
-	for _, f := range r.feeders[id] {
-		r.must(f.last.set(nil, time.Time{}))
-	}
+// restart is elect for a shard whose replicas have all lost their views.
+func (r *region) restart(id keyspace.ShardID) {
+	r.restarts++
+	dir := fmt.Sprint("checkpoint", r.restarts)
+	_, err := r.machines[id].Checkpoint(dir)
+	r.must(err)
+	r.must(r.machines[id].Restore(dir))
+	r.elect(id)
 }
 
 func (r *region) generation(id keyspace.ShardID) *shard.Generation {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -23,7 +24,7 @@ type limits struct {
 	flush int // bytes of slots that are gathered before they are sent
 	chunk int // bytes of a Feed, unless it has a single key
 	held  int // bytes of slots that can't be sent yet
-	keys  int // dirty rows that are compared at once
+	keys  int // withdrawn rows that wait for an equal one
 	spans int // that are replaced key by key on one shard
 }
 
@@ -43,7 +44,9 @@ type round struct {
 	feed       shard.Feed // without After and slots
 	skipsEmpty bool       // a shard that is at the last view gets no empty Feed
 	cost       cost
-	rows       int // that were read
+	rows       int                 // that were added
+	read       int                 // these, and those that were withdrawn
+	retraced   []*shard.FeedCursor // by shard: nil, or how far an earlier try was followed; see findHeld
 
 	// Of the shards that are being brought there: those that need the same rows.
 	group []keyspace.ShardID
@@ -56,25 +59,39 @@ type round struct {
 
 func (f *feeder) newRound(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, now func() time.Time) *round {
 	return &round{feeder: f, ctx: ctx, now: now, snap: snap, g: g, link: newLink(g.Plan, g.Edge(f.stage)), feed: snap.NewFeed(g),
-		errs: make([]error, len(f.targets))}
+		retraced: make([]*shard.FeedCursor, len(f.targets)), errs: make([]error, len(f.targets))}
 }
 
 // run makes the round. Shards nearly always hold the same cursor. After a failure, each cursor has the rows read for it.
 func (r *round) run() error {
 	r.steps.Begin(r.g.Outbox.Last)
 	defer func() { r.series.rows.Add(float64(r.rows)) }()
-	for left := keyspace.Shards(len(r.targets)); len(left) > 0; {
-		held := r.targets[left[0]].holds
-		r.group = nil
-		left = slices.DeleteFunc(left, func(id keyspace.ShardID) bool {
-			alike := r.targets[id].holds == held || r.unknown(held) && r.unknown(r.targets[id].holds) ||
-				r.unseen(held) && r.unseen(r.targets[id].holds)
-			if alike {
-				r.group = append(r.group, id)
-			}
-			return alike
-		})
-		err := r.bring(held)
+	held, err := r.findHeld()
+	if err != nil {
+		return err
+	}
+	if err := r.bringAll(held); err != nil {
+		return err
+	}
+	for id := range held {
+		held[id] = r.feed.Cursor
+		if r.retraced[id] != nil { // the earlier try has sent it other Feeds
+			held[id] = r.targets[id].at
+		}
+	}
+	clear(r.retraced)
+	return r.bringAll(held)
+}
+
+// bringAll takes each shard from a cursor to the round's.
+func (r *round) bringAll(held []shard.FeedCursor) error {
+	left := slices.DeleteFunc(keyspace.Shards(len(held)), func(id keyspace.ShardID) bool { return held[id] == r.feed.Cursor })
+	for len(left) > 0 {
+		first := held[left[0]]
+		alike := func(id keyspace.ShardID) bool { return held[id] == first || (r.unknown(first) && r.unknown(held[id])) }
+		r.group = lists.Filter(left, alike)
+		left = slices.DeleteFunc(left, alike)
+		err := r.bring(first)
 		if err = cmp.Or(r.await(), err); err != nil {
 			return err
 		}
@@ -84,27 +101,16 @@ func (r *round) run() error {
 
 // unknown reports whether nothing is known of what a shard with that cursor has. All such shards need the same, whatever their cursors.
 func (r *round) unknown(held shard.FeedCursor) bool {
-	return held != shard.FeedCursor{} && !r.grewFrom(held) && (!r.snap.Accounts(r.g, held) || held.To > r.feed.Cursor.To)
-}
-
-// unseen reports whether a shard with that cursor needs the dirty rows of a global window, which the last view can't be compared for. All
-// such shards need the same too.
-func (r *round) unseen(held shard.FeedCursor) bool {
-	return r.link.from.Kind == keyspace.Global && held != r.last.cursor && r.snap.Accounts(r.g, held)
-}
-
-// grewFrom reports whether a cursor is that of the last view, and the slots tell what has changed since.
-func (r *round) grewFrom(held shard.FeedCursor) bool {
-	return r.last.snap != nil && held == r.last.cursor && r.g.GrewFrom(r.in(r.last.snap.State).StageView)
+	return held != shard.FeedCursor{} && (!r.snap.Accounts(r.g, held) || held.To > r.feed.Cursor.To)
 }
 
 // bring takes the group from a cursor to the round's.
 func (r *round) bring(held shard.FeedCursor) (err error) {
-	r.relay, r.stale, r.feed.Narrow = r.newRelay(), make([][]span, len(r.targets)), false
+	r.relay, r.stale = r.newRelay(), make([][]span, len(r.targets))
 	if len(r.group) < len(r.targets) {
 		r.relay.Wants = func(id keyspace.ShardID, _ crdt.Slot) bool { return slices.Contains(r.group, id) }
 	}
-	from, to, accounted := held.To, r.feed.Cursor.To, false
+	from, to, compared := held.To, r.feed.Cursor.To, false
 	switch {
 	case held == shard.FeedCursor{}:
 		from = crdt.MinTime
@@ -112,7 +118,7 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 		from = to
 		r.markStale(everything)
 	default:
-		accounted, err = true, r.correct(held)
+		compared, err = r.correct(held)
 	}
 	if err == nil {
 		err = r.addWindows(from, to)
@@ -125,16 +131,15 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 		if err := cmp.Or(r.send(changes), r.await()); err != nil {
 			return err
 		}
-		r.feed.Narrow = false // any slot may be emptied, to be filled piece by piece
 		began := r.now()
 		if changes, err = r.replace(); err != nil {
 			return err
 		}
 		took := r.now().Sub(began)
-		r.cost.time, r.cost.corrects = r.cost.time+took, r.cost.corrects || accounted && held == r.last.cursor && r.last.snap != nil
+		r.cost.time, r.cost.corrects = r.cost.time+took, r.cost.corrects || compared
 		r.series.replacing.Add(took.Seconds())
 	}
-	return r.finish(changes, r.skipsEmpty && accounted && held == r.last.cursor)
+	return r.finish(changes, r.skipsEmpty && compared)
 }
 
 func (r *round) newRelay() *processor.Relay {
@@ -163,7 +168,7 @@ func (r *round) addWindows(from, to int64) error {
 		return nil
 	}
 	began := r.now()
-	err := r.snap.Rows(r.g.StageView, spanOf(from, to), func(row *job.Row) error {
+	err := r.snap.Rows(r.g.StageView, outbox.SpanOf(from, to), func(row *job.Row) error {
 		if err := r.add(row); err != nil {
 			return err
 		}
@@ -175,19 +180,17 @@ func (r *round) addWindows(from, to int64) error {
 	return err
 }
 
-// spanOf returns the rows of the windows that end in (from, to], as an outbox names ends.
-func spanOf(from, to int64) job.Span {
-	if to == outbox.GlobalEnd {
-		return job.Everything()
-	}
-	return job.Span{From: from, To: to}
-}
-
 // add gives a row of the round's view to the relay.
 func (r *round) add(row *job.Row) error {
 	r.relay.Add(row)
 	r.rows++
-	if r.rows%rowsPerStep != 0 {
+	return r.progress()
+}
+
+// progress counts a row that was read.
+func (r *round) progress() error {
+	r.read++
+	if r.read%rowsPerStep != 0 {
 		return nil
 	}
 	r.steps.Step()
@@ -240,11 +243,8 @@ func (r *round) finish(changes []change, skipsEmpty bool) error {
 	return r.start(func(id keyspace.ShardID) error {
 		t := &r.targets[id]
 		if !skipsEmpty || !changes[id].empty() || t.at.Chunk != 0 || t.told.With(r.feed.Caveats) != t.told {
-			if err := r.deliver(id, changes[id], true); err != nil {
-				return err
-			}
+			return r.deliver(id, changes[id], true)
 		}
-		t.holds = r.feed.Cursor
 		return nil
 	})
 }
@@ -276,6 +276,10 @@ func (r *round) deliver(id keyspace.ShardID, c change, last bool) error {
 		feed.After, feed.Back, feed.More = t.at, t.at.Index > feed.Cursor.Index, !last || len(chunks) > 1
 		feed.Replace, feed.Deltas, feed.Subtract = chunk.ranges(), chunk.deltas, chunk.subtract
 		feed.Torn = chunk.torn
+		if r.retrace(id, feed) {
+			chunks = chunks[1:]
+			continue
+		}
 		var wide *tooWide
 		switch err := r.feeder.send(r.ctx, id, &feed); {
 		case errors.As(err, &wide):
@@ -284,7 +288,7 @@ func (r *round) deliver(id keyspace.ShardID, c change, last bool) error {
 		case err != nil:
 			return err
 		default:
-			t.holds, chunks = t.at, chunks[1:]
+			chunks = chunks[1:]
 		}
 	}
 	return nil

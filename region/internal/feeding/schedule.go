@@ -103,7 +103,7 @@ func (s *schedule) next(g *shard.OutletView) (at time.Time, rows bool) {
 		return s.pollAt(), false
 	}
 	switch {
-	case o.Pending >= manyDirty:
+	case o.Dirty() >= manyDirty:
 	case global && !s.owed && !disowned(g):
 		at = s.begun.Add(max(s.pace, time.Duration(g.Spec.Trigger.Every)*time.Millisecond))
 	default:
@@ -118,7 +118,7 @@ func (s *schedule) next(g *shard.OutletView) (at time.Time, rows bool) {
 
 // held returns how long a round that is due waits for the end of a backlog.
 func (s *schedule) held(g *shard.OutletView, now time.Time) time.Duration {
-	if g.Spec.Window.Kind != keyspace.Global || s.owed || g.Outbox.Open != nil || g.Outbox.Pending >= manyDirty {
+	if g.Spec.Window.Kind != keyspace.Global || s.owed || g.Outbox.Open != nil || g.Outbox.Dirty() >= manyDirty {
 		return 0
 	}
 	return s.rest.Left(now, g.Stage(0).Watermark)

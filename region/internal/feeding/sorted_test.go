@@ -123,9 +123,9 @@ func TestValuesOfAllKindsAndLengthsAreSorted(t *testing.T) {
 	}
 }
 
-// rowsFed returns how many rows the present leaders have read.
+// rowsFed returns how many rows all leaders have read.
 func (r *region) rowsFed() (n int) {
-	for _, f := range slices.Concat(r.feeders...) {
+	for _, f := range r.feeders[0] { // shards share their metrics
 		var m dto.Metric
 		r.must(f.series.rows.Write(&m))
 		n += int(m.GetCounter().GetValue())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -48,13 +49,16 @@ func (s Set) Index(encoded string) int {
 const (
 	unnamedPrefix = 'd'
 	namedPrefix   = 'D'
+	marksPrefix   = 'M' // see State.records
 )
 
 // prefix returns what the names of a generation's dirty rows begin with; those of all generations if none is given.
 func prefix(first byte, id ...byte) []byte { return keyspace.MetaKey([]byte{first}, id) }
 
-// IsDirtyRow reports whether the first byte of a small value's name is that of a dirty row.
-func IsDirtyRow(kind byte) bool { return kind == unnamedPrefix || kind == namedPrefix }
+// IsDirtyRow reports whether the first byte of a small value's name is that of a dirty row, or of what belongs to marks.
+func IsDirtyRow(kind byte) bool {
+	return kind == unnamedPrefix || kind == namedPrefix || kind == marksPrefix
+}
 
 // hash stands for the outlet in the names of its dirty rows.
 func (o *State) hash() [16]byte {
@@ -72,10 +76,13 @@ func (o *State) key(id crdt.GenerationID) []byte {
 }
 
 // Prefixes returns what the names of the set's dirty rows begin with.
-func (s Set) Prefixes(id crdt.GenerationID) [][]byte {
+func (s Set) Prefixes(id crdt.GenerationID, inForce uint32) [][]byte {
 	list := [][]byte{prefix(unnamedPrefix, id[:]...)}
 	if len(s) > 1 { // without named outlets, a command writes what builds before format 5 do
 		list = append(list, prefix(namedPrefix, id[:]...))
+	}
+	if inForce >= format.Marks {
+		list = append(list, prefix(marksPrefix, id[:]...))
 	}
 	return list
 }
@@ -98,7 +105,8 @@ func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)
 
 // Append appends the set without its dirty rows. It must be the end of its record.
 func (s Set) Append(b []byte) []byte {
-	repaired := slices.ContainsFunc(s, func(o State) bool { return o.Repairs != Repairs{} })
+	marked := slices.ContainsFunc(s, func(o State) bool { return o.marks != Marks{} })
+	repaired := marked || slices.ContainsFunc(s, func(o State) bool { return o.Repairs != Repairs{} })
 	corrected := repaired || slices.ContainsFunc(s, func(o State) bool { return o.Corrections != Corrections{} || o.Void || o.Rescan > 0 })
 	if b = s[0].Append(b); len(s) == 1 && !corrected {
 		return b
@@ -109,6 +117,9 @@ func (s Set) Append(b []byte) []byte {
 	}
 	for i := 0; i < len(s) && repaired; i++ { // since format.Repair
 		b = s[i].Repairs.append(b)
+	}
+	for i := 0; i < len(s) && marked; i++ { // since format.Marks
+		b = s[i].marks.append(b)
 	}
 	return b
 }
@@ -132,6 +143,11 @@ func ReadSet(r *registry.Reader) Set {
 	if r.Err == nil && len(r.B) > 0 {
 		for i := range s {
 			s[i].Repairs = readRepairs(r)
+		}
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		for i := range s {
+			s[i].marks = readMarks(r)
 		}
 	}
 	return s

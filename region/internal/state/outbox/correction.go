@@ -115,7 +115,11 @@ func (s *Step) Follow(share *Share, e Edit) {
 // rewindAbove is like Rewind, but keeps the dirty rows that the cursors still cover.
 func (s *Step) rewindAbove(t int64) {
 	s.retreat(t)
-	if s.Pending == 0 {
+	if s.Oldest > s.Partial { // else readers leave out the marks beyond the cursors
+		s.wipeMarks(true)
+		s.Note()
+	}
+	if s.Dirty() == 0 {
 		return
 	}
 	_, end := keyspace.PrefixRange(s.key(s.Generation))

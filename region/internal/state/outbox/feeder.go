@@ -61,6 +61,36 @@ func ReadCursor(r *registry.Reader) Cursor {
 	return Cursor{r.Uvarint(), r.Fixed64(), r.Varint(), r.Uvarint()}
 }
 
+// Behind is a shard that holds as much as the cursor Fed says, under an earlier cursor: the Feeds since then would have been empty.
+type Behind struct {
+	Shard  keyspace.ShardID
+	Cursor Cursor
+}
+
+// AppendBehind ends a record or a command with a list, which takes no bytes if it is empty.
+func AppendBehind(b []byte, list []Behind) []byte {
+	for _, x := range list {
+		b = x.Cursor.AppendTo(binary.AppendUvarint(b, uint64(x.Shard)))
+	}
+	return b
+}
+
+// ReadBehind decodes what AppendBehind wrote.
+func ReadBehind(r *registry.Reader) (list []Behind) {
+	for r.Err == nil && len(r.B) > 0 {
+		list = append(list, Behind{keyspace.ShardID(r.Uint32()), ReadCursor(r)})
+	}
+	return list
+}
+
+// Behind lists the shards that a feeder's last round has skipped, in a view of the store.
+func (o *State) Behind(view *keyspace.View, id crdt.GenerationID) (list []Behind, err error) {
+	if o.Fed != (Cursor{}) {
+		err = readRecord(view, o.records(id, behindRecord), func(r *registry.Reader) { list = ReadBehind(r) })
+	}
+	return list, err
+}
+
 func (f *Feeder) append(b []byte) []byte {
 	if f.Feeds == 0 {
 		return b
@@ -102,12 +132,13 @@ func (s *Step) planFeed(command Command) {
 		s.Refuse("it must end in [%d, %d]", least, limit)
 	default:
 		s.Changed, s.Last, s.Open = true, c.N, &OpenPlan{To: c.To, Index: s.Index}
+		s.sealMarks()
 	}
 }
 
 // FeedDone closes plan n of a feeder, since all shards have a cursor, and records their least floor. If that plan is not open, it only
 // records the floor.
-func (s *Step) FeedDone(n uint64, at Cursor, floor int64) {
+func (s *Step) FeedDone(n uint64, at Cursor, behind []Behind, floor int64) {
 	closes := s.Open != nil && n == s.Last
 	switch {
 	case closes && (at.Index < s.Open.Index || at.Index >= s.Index || at.To != s.Open.To || at.Chunk != 0):
@@ -121,6 +152,10 @@ func (s *Step) FeedDone(n uint64, at Cursor, floor int64) {
 	if closes {
 		s.Full, s.Partial, s.Shown, s.Open = at.To, at.To, at.To, nil
 		s.Fed, s.Base = at, at.Index
+		if s.marking() {
+			s.Set(s.records(s.Generation, behindRecord), AppendBehind(nil, behind))
+		}
+		s.clearMarks(at.Index, at.Index)
 		s.cleanUpTo(at.Index)
 	}
 }

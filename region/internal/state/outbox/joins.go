@@ -3,33 +3,89 @@ package outbox
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// touchJoin is Touch for the slots of a join. A dirty row stands for all rows that a key has in a window. A record can change those of
-// every window that reads its slot, and a version of a lookup's table those of all windows from its time on.
+// marksSlots reports whether the marks of a stage name its slots, and not only their keys.
+func marksSlots(stage *plan.Stage) bool { return stage.Needs().Pairs }
+
+// markSlots is Touch for such a stage.
+func (s *Step) markSlots(deltas []crdt.Delta) {
+	stage := s.Stage
+	for i := range deltas {
+		slot := deltas[i].Slot
+		first, last := windowsOf(stage, s.Seams, slot)
+		if first <= s.Horizon {
+			first = stage.Window.NextEnd(s.Horizon)
+		}
+		if last = min(last, s.Planned()); first > last || s.Share.Skip(first-1) >= last {
+			continue
+		}
+		slot.Key = stage.Keys().WithoutPart(slot.Key)
+		_, name := record.Cut(slot.Key)
+		if input, _ := record.Head(name); isVersion(stage, slot) || input >= len(stage.Inputs) || !stage.OnlyGrows(input) {
+			s.marks.altered = s.Index
+		}
+		s.mark(slotMark(stage, slot), first)
+	}
+}
+
+// timeSize is the size of a slot's time at the end of its mark.
+const timeSize = 8
+
+// slotMark returns the name of a slot's mark. The slots of a key that make rows together are neighbours, so those of an interval join
+// don't sort by their times.
+func slotMark(stage *plan.Stage, slot crdt.Slot) window {
+	var time [timeSize]byte
+	k := window{min(slot.Time, GlobalEnd), string(slot.Key) + string(appendTime(time[:0], slot.Time))}
+	if stage.Window.Sliced() {
+		k.end = GlobalEnd
+	}
+	return k
+}
+
+// markedSlot is the reverse of slotMark.
+func markedSlot(key []byte) crdt.Slot {
+	n := len(key) - timeSize
+	return crdt.Slot{Time: readTime(key[n:]), Key: key[:n]}
+}
+
+func isVersion(stage *plan.Stage, slot crdt.Slot) bool {
+	return slot.Time == rows.VersionsTime && stage.Needs().Versions
+}
+
+// windowsOf returns the ends of the first and the last window that read a slot of a join. A version is read from its time on.
+func windowsOf(stage *plan.Stage, seams []plan.Seam, slot crdt.Slot) (first, last int64) {
+	w := &stage.Window
+	switch {
+	case w.Kind == keyspace.Global:
+		return GlobalEnd, GlobalEnd
+	case slot.Time == rows.VersionsTime:
+		_, time, _ := rows.CutVersionKey(slot.Key)
+		return w.NextEnd(time), GlobalEnd
+	}
+	first, last = w.Windows(slot.Time, slot.Class)
+	for _, seam := range seams {
+		if further := last + seam.Back(stage.Selection()); last < seam.Until(stage.Selection()) && further > seam.At {
+			last = further
+		}
+	}
+	return first, last
+}
+
+// touchJoin is Touch for the slots of a join before format.Marks. A dirty row stands for all rows that a key has in a window.
 func (s *Step) touchJoin(deltas []crdt.Delta) {
-	w := &s.Stage.Window
 	var marked window // the first window that was marked for the last key; so were all later ones that its slots change
-	keys := s.Stage.Keys()
 	markedAt := crdt.MinTime
 	for i := range deltas {
 		slot := deltas[i].Slot
-		first, last := GlobalEnd, GlobalEnd
-		switch {
-		case w.Kind == keyspace.Global:
-		case slot.Time == rows.VersionsTime:
-			_, time, _ := rows.CutVersionKey(slot.Key)
-			first = w.NextEnd(time)
-		default:
-			first, last = w.Windows(slot.Time, slot.Class)
-		}
+		first, last := windowsOf(s.Stage, s.Seams, slot)
 		if first > s.Planned() {
 			continue
 		}
-		last = s.acrossSeams(last)
-		key, _ := record.Cut(keys.WithoutPart(slot.Key))
+		key, _ := record.Cut(slot.Key)
 		if slot.Time == markedAt && string(key) == marked.key {
 			last = min(last, marked.end-1)
 		}
@@ -57,17 +113,4 @@ func (s *Step) markFrom(k window, last int64) {
 	for ; k.end <= min(last, s.Planned()); k.end = w.NextEnd(k.end) {
 		s.markDirty(k)
 	}
-}
-
-// acrossSeams returns the last window that reads a slot, given the one that would without seams.
-func (s *Step) acrossSeams(last int64) int64 {
-	for _, seam := range s.Seams {
-		if last >= seam.Until(s.Stage.Selection()) {
-			continue
-		}
-		if further := last + seam.Back(s.Stage.Selection()); further > seam.At {
-			last = further
-		}
-	}
-	return last
 }

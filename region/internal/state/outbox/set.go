@@ -30,6 +30,9 @@ func (s Set) Fit(shard Shard, id crdt.GenerationID, outlets []string, index uint
 	for _, box := range s[1:] {
 		if !slices.Contains(outlets, box.Outlet) {
 			shard.Clear(keyspace.PrefixRange(box.key(id)))
+			if box.marks != (Marks{}) {
+				shard.Clear(keyspace.PrefixRange(box.records(id)))
+			}
 		}
 	}
 	fitted := Set{s[0]}

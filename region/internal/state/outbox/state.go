@@ -5,8 +5,6 @@ package outbox
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -55,8 +53,9 @@ type State struct {
 	Repairs
 	Feeder
 
+	marks Marks
 	dirty *dirtySet // shared by all versions of the generation: only the applying goroutine may look inside
-	// Pending is the number of dirty rows, Oldest the lowest window end among them.
+	// Pending is at least the number of dirty rows and marks, and Oldest at most the lowest window end among them.
 	Pending int
 	Oldest  int64
 }
@@ -143,6 +142,8 @@ func (o *State) Note() {
 	if o.Pending > 0 {
 		o.Oldest = slices.Min(slices.Collect(maps.Keys(o.dirty.ends)))
 	}
+	all := tally{o.Pending, o.Oldest}.with(o.marks.sealed).with(o.marks.open)
+	o.Pending, o.Oldest = all.count, all.oldest
 }
 
 func (o *State) dirtyKey(id crdt.GenerationID, end int64, key string) []byte {
@@ -154,8 +155,12 @@ const endSize = 8
 
 // appendTo appends what follows the outbox's key in the name of a dirty row.
 func (k window) appendTo(b []byte) []byte {
-	return append(binary.BigEndian.AppendUint64(b, uint64(k.end)^1<<63), k.key...)
+	return append(appendTime(b, k.end), k.key...)
 }
+
+func appendTime(b []byte, t int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(t)^1<<63) }
+
+func readTime(b []byte) int64 { return int64(binary.BigEndian.Uint64(b) ^ 1<<63) }
 
 // load loads a stored dirty row, given the part of its name after the outbox's key.
 func (o *State) load(name, value *registry.Reader) {
@@ -165,22 +170,15 @@ func (o *State) load(name, value *registry.Reader) {
 
 // DirtyRows lists the dirty rows in a view of the store, in order of window end and key, at most limit.
 func (o *State) DirtyRows(view *keyspace.View, id crdt.GenerationID, limit int) ([]DirtyRow, error) {
-	list := slices.Grow([]DirtyRow(nil), min(limit, o.Pending))
-	var bad error
-	from, to := keyspace.PrefixRange(o.key(id))
-	err := view.Scan(from, to, func(key, value []byte) bool {
-		index, n := binary.Uvarint(value)
-		if rest := key[len(from):]; n > 0 && len(rest) >= endSize && len(list) < limit {
-			end := int64(binary.BigEndian.Uint64(rest) ^ 1<<63)
-			list = append(list, DirtyRow{end, append([]byte{}, rest[endSize:]...), index})
-			return true
+	list := slices.Grow([]DirtyRow(nil), min(limit, o.Dirty()))
+	var failed error
+	for m := range scanStored(view, o.key(id), 0, false, &failed) {
+		if len(list) == limit {
+			break
 		}
-		if n <= 0 {
-			bad = fmt.Errorf("%w: dirty row %x", registry.ErrState, key)
-		}
-		return false
-	})
-	return list, errors.Join(err, bad)
+		list = append(list, DirtyRow{m.end, append([]byte{}, m.key...), m.index})
+	}
+	return list, failed
 }
 
 // Append appends all but the dirty rows.

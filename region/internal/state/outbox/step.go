@@ -29,6 +29,8 @@ type Sources interface {
 	Reached(at crdt.Frontier) bool
 	// Latest returns the greatest time that a source is known to have reached, crdt.MinTime for none.
 	Latest() int64
+	// SourcePoints returns the points of all sources, in order.
+	SourcePoints() []crdt.SourcePoint
 }
 
 // Step applies one command to the outbox of a generation.
@@ -49,7 +51,7 @@ type Step struct {
 	Epoch                       election.Epoch // that the region has promised
 	Format                      uint32         // in force
 
-	prefix, free []byte // for store: what the outbox's keys begin with, and memory for more
+	prefix, markPrefix, free []byte // for store: what the outbox's keys begin with, and memory for more
 }
 
 // store stores the index of a row's last change; 0 says that it is not dirty. A command may store many, so they share memory.
@@ -57,11 +59,15 @@ func (s *Step) store(k window, changed uint64) {
 	if s.prefix == nil {
 		s.prefix = s.key(s.Generation)
 	}
-	if size := len(s.prefix) + endSize + len(k.key) + binary.MaxVarintLen64; size > cap(s.free)-len(s.free) {
+	s.storeUnder(s.prefix, k, changed)
+}
+
+func (s *Step) storeUnder(prefix []byte, k window, changed uint64) {
+	if size := len(prefix) + endSize + len(k.key) + binary.MaxVarintLen64; size > cap(s.free)-len(s.free) {
 		s.free = make([]byte, 0, max(size, min(2*cap(s.free), 64<<10)))
 	}
 	start := len(s.free)
-	s.free = k.appendTo(append(s.free, s.prefix...))
+	s.free = k.appendTo(append(s.free, prefix...))
 	key, value := slices.Clip(s.free[start:]), []byte(nil)
 	if changed > 0 {
 		s.free = binary.AppendUvarint(s.free, changed)
@@ -72,6 +78,10 @@ func (s *Step) store(k window, changed uint64) {
 
 func (s *Step) markDirty(k window) {
 	if !s.Share.Serves(k.end) {
+		return
+	}
+	if s.marking() {
+		s.mark(k, k.end)
 		return
 	}
 	if len(s.dirty.index) >= MaxDirty && s.dirty.index[k] == 0 {
@@ -88,9 +98,10 @@ func (s *Step) markDirty(k window) {
 
 // Rewind takes the cursors back to t, forgets all dirty rows, and cancels the open plan: whatever ends above t is sent again.
 func (s *Step) Rewind(t int64) {
-	if s.Pending > 0 {
+	if s.Dirty() > 0 {
 		s.wipe()
 	}
+	s.wipeMarks(true)
 	s.retreat(t)
 	s.disown()
 	clear(s.dirty.index)
@@ -134,7 +145,7 @@ func (s *Step) retreat(t int64) {
 
 // Forget removes the dirty rows of windows that end at or below the horizon.
 func (s *Step) Forget() {
-	if s.Pending == 0 || s.Oldest > s.Horizon {
+	if s.Dirty() == 0 || s.Oldest > s.Horizon {
 		return
 	}
 	s.Clear(s.dirtyKey(s.Generation, crdt.MinTime, ""), s.dirtyKey(s.Generation, s.Horizon+1, ""))
@@ -177,6 +188,7 @@ func (s *Step) Plan(c *Plan) {
 		s.Refuse("nothing is left to send")
 	default:
 		s.Changed, s.Last, s.Open = true, c.N, &OpenPlan{c.Partial, c.To, s.Index}
+		s.sealMarks()
 	}
 }
 
@@ -209,6 +221,7 @@ func (s *Step) Done(c *Done) {
 		s.Written = c.N
 	}
 	if c.All {
+		s.clearMarks(c.Index, c.Index)
 		s.cleanUpTo(c.Index)
 	}
 	for _, m := range c.Dirty {

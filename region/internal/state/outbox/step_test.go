@@ -75,6 +75,8 @@ func done(n, index uint64, marks ...DirtyRow) func(s *Step) {
 }
 
 // TestARowThatChangesWhileItIsSentIsSentAgain: its mark is of a later index than the view that the batch was made from.
+func (*generation) SourcePoints() []crdt.SourcePoint { return nil }
+
 func TestARowThatChangesWhileItIsSentIsSentAgain(t *testing.T) {
 	g := newGeneration(t)
 	g.do("", change(10))

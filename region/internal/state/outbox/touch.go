@@ -27,6 +27,14 @@ func LastEnd(stage *plan.Stage, watermark int64) int64 {
 	return stage.Window.LastEnd(watermark)
 }
 
+// SpanOf returns the rows of the windows that end in (from, to], as an outbox names ends.
+func SpanOf(from, to int64) rows.Span {
+	if to == GlobalEnd {
+		return rows.Everything()
+	}
+	return rows.Span{From: from, To: to}
+}
+
 // startSize is the size of a session's start in the key of its dirty row.
 const startSize = 8
 
@@ -58,10 +66,12 @@ func (m DirtyRow) Session() (key []byte, start int64, ok bool) {
 // Touch marks the rows that deltas change and that were planned or sent already. stored finds the cells before the change; only
 // sessions and global windows ask it, and its errors are the only ones.
 func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
-	if len(deltas) > 0 && deltas[0].Slot.Time == rows.SweepsTime { // any row of the table may be void now
-		if s.Planned() >= GlobalEnd {
-			s.Rewind(below(GlobalEnd))
-		}
+	if len(deltas) > 0 && deltas[0].Slot.Time == rows.SweepsTime {
+		s.touchSweep()
+		return nil
+	}
+	if marksSlots(s.Stage) && s.marking() {
+		s.markSlots(deltas)
 		return nil
 	}
 	if s.Stage.Needs().Pairs {

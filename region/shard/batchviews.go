@@ -1,0 +1,177 @@
+package shard
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+)
+
+// viewLife is after how many bytes of commands a view is given up. It keeps all that they have replaced on disk.
+const viewLife = 1 << 30
+
+// batchViews has the two views that an outlet compares: that of its last batch while anything has changed since, and that of its open
+// plan. Every replica takes them, so a new leader goes on where the last one was. They are no part of the state, and may be missing.
+type batchViews struct {
+	mu      sync.Mutex
+	held    map[viewID]heldView
+	applied int64 // bytes of commands
+	closed  bool
+}
+
+type viewID struct {
+	generation crdt.GenerationID
+	outlet     string
+	planned    bool
+}
+
+type heldView struct {
+	snap  *Snapshot
+	batch uint64 // the outbox's LastView, or the index of its plan
+	taken int64  // batchViews.applied at that time
+}
+
+// comparesViews reports whether an outlet finds its rows by comparing views.
+func (g *Generation) comparesViews(box *outbox.State) bool { return box.Feeds > 0 }
+
+// wantedViews lists the views that a command calls for: of the state before it where it is the first to mark a row, or of the
+// state after it where it is a plan.
+func wantedViews(before, after *State, planned bool) (wanted map[viewID]uint64) {
+	for id, g := range after.generations {
+		was := before.generations[id]
+		for i := 0; was != nil && was != g && i < len(g.outboxes); i++ {
+			box := &g.outboxes[i]
+			batch, due := box.LastView(), box.Pending > 0
+			if planned {
+				batch, due = after.Index, box.Open != nil && box.Open.Index == after.Index
+			}
+			if !due || !g.comparesViews(box) {
+				continue
+			}
+			if old := was.outboxes.Find(box.Outlet); planned || (old != nil && old.Pending == 0) {
+				if wanted == nil {
+					wanted = map[viewID]uint64{}
+				}
+				wanted[viewID{id, box.Outlet, planned}] = batch
+			}
+		}
+	}
+	return wanted
+}
+
+// takeViews keeps the present state as some views. m.mu is held.
+func (m *Machine) takeViews(wanted map[viewID]uint64) error {
+	if len(wanted) == 0 {
+		return nil
+	}
+	snap, err := m.snapshot()
+	if err != nil {
+		return err
+	}
+	for id, batch := range wanted {
+		err = errors.Join(err, m.views.put(id, batch, snap))
+	}
+	return errors.Join(err, snap.Close(), m.views.fit(m.o.Store))
+}
+
+func (v *batchViews) put(id viewID, batch uint64, snap *Snapshot) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.closed {
+		return nil
+	}
+	if v.held == nil {
+		v.held = map[viewID]heldView{}
+	}
+	err := v.drop(id)
+	v.held[id] = heldView{snap.share(), batch, v.applied}
+	return err
+}
+
+func (v *batchViews) drop(id viewID) error {
+	h, ok := v.held[id]
+	if !ok {
+		return nil
+	}
+	delete(v.held, id)
+	return h.snap.Close()
+}
+
+// fit gives up the oldest views while they keep too much in memory.
+func (v *batchViews) fit(store *keyspace.Store) (err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	ids := slices.SortedFunc(maps.Keys(v.held), func(a, b viewID) int { return cmp.Compare(v.held[b].snap.Index, v.held[a].snap.Index) })
+	for _, id := range ids[store.Affords(lists.Map(ids, func(id viewID) *keyspace.View { return v.held[id].snap.view })):] {
+		err = errors.Join(err, v.drop(id))
+	}
+	return err
+}
+
+// follow takes the state after a command of that size. The view of a plan that is done becomes that of the last batch.
+func (v *batchViews) follow(st *State, size int, life int64) (err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.applied += int64(size)
+	for id, h := range v.held {
+		var box *outbox.State
+		if g := st.generations[id.generation]; g != nil && v.applied-h.taken <= life {
+			box = g.outboxes.Find(id.outlet)
+		}
+		switch {
+		case box == nil:
+			err = errors.Join(err, v.drop(id))
+		case id.planned && box.Open != nil && box.Open.Index == h.batch:
+		case !id.planned && box.Pending > 0 && box.LastView() == h.batch:
+		case id.planned && box.Pending > 0 && box.LastView() == h.snap.Index:
+			delete(v.held, id)
+			id.planned = false
+			err = errors.Join(err, v.drop(id))
+			v.held[id] = heldView{h.snap, h.snap.Index, h.taken}
+		default:
+			err = errors.Join(err, v.drop(id))
+		}
+	}
+	return err
+}
+
+// close gives up all views, and takes no more.
+func (v *batchViews) close() (err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.closed = true
+	for id := range v.held {
+		err = errors.Join(err, v.drop(id))
+	}
+	return err
+}
+
+// get returns a view of a batch that is no later than an index, or nil. It must be closed.
+func (v *batchViews) get(id viewID, batch, index uint64) *Snapshot {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if h, ok := v.held[id]; ok && h.batch == batch && h.snap.Index <= index {
+		return h.snap.share()
+	}
+	return nil
+}
+
+func (v *batchViews) sent(g *OutletView, index uint64) *Snapshot {
+	return v.get(viewID{g.ID, g.Outbox.Outlet, false}, g.Outbox.LastView(), index)
+}
+
+// Planned returns the view of an outlet's open plan, or nil if the replica lacks it. It must be closed.
+func (s *Snapshot) Planned(g *OutletView) *Snapshot {
+	return s.views.get(viewID{g.ID, g.Outbox.Outlet, true}, g.Outbox.Open.Index, s.Index)
+}
+
+// KeepPlanned makes the snapshot the view of an outlet's open plan, on this replica.
+func (s *Snapshot) KeepPlanned(g *OutletView) error {
+	return s.views.put(viewID{g.ID, g.Outbox.Outlet, true}, g.Outbox.Open.Index, s)
+}

@@ -1,0 +1,136 @@
+package shard
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+)
+
+// comparedKeys is how many keys are read from one view, before they are read from the other.
+const comparedKeys = 256
+
+// errEnough ends a walk whose reader wants no more.
+var errEnough = errors.New("no more is wanted")
+
+// Marks calls each with pages of what has changed since an outlet's last batch, in the windows up to an end; see outbox.Pages.
+func (s *Snapshot) Marks(g *OutletView, upTo int64, each func([]rows.Mark) error) error {
+	var swept iter.Seq[[]byte]
+	var failed error
+	if index, ok := g.Outbox.SweptAfter(); ok {
+		swept = func(yield func([]byte) bool) {
+			failed = s.ChangedKeys(g.StageView, index, comparedKeys, func(keys [][]byte) error {
+				if !lists.All(keys, yield) {
+					return errEnough
+				}
+				return nil
+			})
+		}
+	}
+	pages := outbox.Pages{Stage: g.Spec, Seams: s.seams(g.StageView), Windows: outbox.Stretch{After: g.Horizon, UpTo: upTo}, Each: each}
+	err := pages.Read(s.view, g.ID, &g.Outbox, swept)
+	return cmp.Or(err, failed)
+}
+
+// Past is a stage as it was. It must be closed.
+type Past struct {
+	*Snapshot
+	Stage *StageView
+	// Exact is false if the replica has lost that view, and the points don't tell it.
+	Exact bool
+}
+
+// Sent returns the stage that an outlet reads, as its last batch has left the windows behind the cursor.
+func (s *Snapshot) Sent(g *OutletView) (Past, error) {
+	o := &g.Outbox
+	if o.Pending == 0 {
+		return Past{s.share(), g.StageView, true}, nil
+	}
+	if view := s.views.sent(g, s.Index); view != nil {
+		// Dirty rows from before the raise name a join's windows one by one. Beside marks, some changes would be told twice.
+		mixed := g.Spec.Needs().Pairs && g.Spec.Window.Kind != keyspace.Global && o.Dirty() > 0 && o.Dirty() < o.Pending
+		return Past{view, view.Generation(g.ID).Stage(g.Spec.Number), !mixed}, nil
+	}
+	points, known, err := o.SentPoints(s.view, g.ID)
+	if err != nil {
+		return Past{}, err
+	}
+	return Past{s.share(), g.at(points), known && o.OnlyGrown()}, nil
+}
+
+// SourcePoints returns the points of all sources, in order.
+func (g *Generation) SourcePoints() []crdt.SourcePoint { return sortedPoints(g.Points()) }
+
+// at returns the stage without the records of its join that lie beyond some points.
+func (g *StageView) at(points []crdt.SourcePoint) *StageView {
+	earlier := *g
+	earlier.upTo = new(rows.Prefix)
+	for _, p := range points {
+		if stage, input := g.Plan.ReaderOf(int(p.Source.Input)); stage == g.Spec {
+			earlier.upTo.Add(input, p.Source, p.Point.Offset)
+		}
+	}
+	return &earlier
+}
+
+// Changes tells how the rows of a page of marks differ from those of the past.
+func (s *Snapshot) Changes(past Past, g *StageView, marks []rows.Mark, to rows.Changes) error {
+	if g.Spec.Needs().Pairs {
+		return s.joinChanges(past, g, marks, to)
+	}
+	for some := range slices.Chunk(marks, comparedKeys) {
+		if err := past.markedRows(past.Stage, some, to.Withdraw); err != nil {
+			return err
+		}
+		if err := s.markedRows(g, some, to.Add); err != nil {
+			return err
+		}
+		if err := to.Settle(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.Mark, to rows.Changes) (err error) {
+	last := [][]byte{marks[len(marks)-1].Key}
+	from := rows.Past{Prefix: past.Stage.upTo}
+	if from.Prefix == nil {
+		var open []*keyspace.Iter
+		defer func() { err = errors.Join(err, closeAll(open)) }()
+		from = rows.Past{Prefix: g.at(past.Stage.SourcePoints()).upTo, Store: past.joinStore(past.Stage, last, &open)}
+	}
+	to.Withdraw, to.Add = g.markComplete(to.Withdraw), g.markComplete(to.Add)
+	return s.joined(g, last, rows.Everything(), func(r *rows.JoinReader, span rows.Span) error { return r.Changes(from, marks, span, to) })
+}
+
+// markedRows calls each with the rows that marks of one window end name.
+func (s *Snapshot) markedRows(g *StageView, marks []rows.Mark, each func(*rows.Row) error) error {
+	end := marks[0].End
+	if g.Spec.Window.Kind != keyspace.Session {
+		return s.RowsOfKeys(g, lists.Map(marks, func(m rows.Mark) []byte { return m.Key }), outbox.SpanOf(end-1, end), each)
+	}
+	for _, m := range marks {
+		key, start, ok := outbox.DirtyRow{Key: m.Key}.Session()
+		if !ok {
+			return fmt.Errorf("%w: the mark %x names no session", ErrInvalid, m.Key)
+		}
+		err := s.SessionOver(g, key, end, rows.Span{}, func(row *rows.Row) error {
+			if row.Start != start || row.End != end { // its present bounds have a mark of their own
+				return nil
+			}
+			return each(row)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
