@@ -54,7 +54,7 @@ func (k *looker) ask() (reason string) {
 	for i, t := range k.input.Process.Takes {
 		v, err := t.Program.Eval(k.row.Values)
 		if err != nil {
-			return err.Error()
+			return k.because(err)
 		}
 		k.call.takes[i] = v
 	}
@@ -151,6 +151,7 @@ func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
 		copy(s.call.row.Values[gives:], to.asked.values[i*kept:(i+1)*kept])
 		copy(s.call.row.States[gives:], to.asked.states[i*kept:(i+1)*kept])
 		l.decision.Outcome, l.decision.Reason = s.answer(to, l.made, answer, i)
+		l.cause, s.cause = s.cause, nil
 	}
 	to.lists, s.call.lists = s.call.lists, nil
 	s.spare, to.asked = to.asked, asked{}

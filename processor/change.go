@@ -97,7 +97,8 @@ func (k *looker) doubtTexts() string {
 		case len(s) >= len(unavailable) && slices.Contains(unavailableForms[:], s):
 			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
 		case f.Number && f.Type == plan.Untyped && k.input.Format == recordformat.JSON && likeDecimalBytes(s):
-			return f.Name + " is compared as a text, and looks like a decimal in base64: declare it as decimal(s) under columns, with decimals: base64"
+			return f.Name + " is compared as a text, and looks like a decimal in base64: declare it as " +
+				k.input.SourceMap.Either("decimal(s) under columns, with decimals: base64", "DECIMAL(p,s), with decimals = 'base64'")
 		}
 	}
 	return ""

@@ -12,15 +12,17 @@ import (
 	"github.com/watershed-db/watershed/processor/decimal"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
 // conversion turns what a decoder has read of a field into what the job declares. What does not fit becomes unusable, so the record is
 // invalid where the job uses the field.
 type conversion struct {
-	slot   int
-	column plan.Column // Untyped for a field that is Exact, or shares the digits of one
-	exact  bool
-	texts  plan.DecimalTexts
+	sourceMap *sourcemap.Map
+	slot      int
+	column    plan.Column // Untyped for a field that is Exact, or shares the digits of one
+	exact     bool
+	texts     plan.DecimalTexts
 	// ambiguous says that a text may be a decimal in base64, and the job does not say.
 	ambiguous bool
 	limit     int64 // the units of a decimal column are nearer to zero
@@ -36,7 +38,7 @@ func newConversions(in *plan.Input) (ofRecord, ofItem conversions) {
 		if !typed && !f.Exact && !sharesDigits(in, f) {
 			continue
 		}
-		c := conversion{slot: i, column: plan.Column{Type: f.Type, Precision: f.Precision, Scale: f.Scale}, exact: f.Exact, texts: in.Decimals,
+		c := conversion{sourceMap: in.SourceMap, slot: i, column: plan.Column{Type: f.Type, Precision: f.Precision, Scale: f.Scale}, exact: f.Exact, texts: in.Decimals,
 			ambiguous: in.Decimals == "" && in.Envelope != plan.NoEnvelope && in.Format == recordformat.JSON, limit: 1}
 		for range f.Precision {
 			c.limit *= 10
@@ -178,7 +180,8 @@ func (c *conversion) spelled(v crdt.Value) crdt.Value {
 	case s == unavailable:
 		return crdt.Unusable("Debezium's placeholder (the table needs REPLICA IDENTITY FULL)")
 	case c.ambiguous && isBase64(s):
-		return crdt.Unusable(fmt.Sprintf("%.24q, maybe a decimal in base64 (say decimals: base64, or decimals: text)", s))
+		return crdt.Unusable(fmt.Sprintf("%.24q, maybe a decimal in base64 (say %s)", s,
+			c.sourceMap.Either("decimals: base64, or decimals: text", "decimals = 'base64', or decimals = 'text'")))
 	}
 	if d, ok := v.AsDecimal(); ok {
 		return d

@@ -26,7 +26,7 @@ func (k *looker) compose(l *look) (reason string) {
 		a := &k.composed[i]
 		v, err := k.argument(a)
 		if err != nil {
-			return err.Error()
+			return k.because(err)
 		}
 		l.args[a.arg] = v
 	}
@@ -45,10 +45,16 @@ func (k *looker) argument(a *composed) (v crdt.Value, err error) {
 	if v, err = k.eval(a.Arg); err != nil {
 		return v, err
 	}
-	if v, err = crdt.Check(a.Op, v); err != nil {
-		return v, fmt.Errorf("%.*s: %w", expr.MaxBytes, a.Arg, err)
+	return checked(a.Op, a.Arg, v)
+}
+
+// checked returns a program's value as an aggregate takes it.
+func checked(op crdt.Op, p *expr.Program, v crdt.Value) (crdt.Value, error) {
+	taken, err := crdt.Check(op, v)
+	if err != nil {
+		return taken, expr.Refuse(p, v, err)
 	}
-	return v, nil
+	return taken, nil
 }
 
 // entry returns the list that an aggregate which ranks takes, or null.
@@ -60,7 +66,7 @@ func (k *looker) entry(a *composed) (crdt.Value, error) {
 		}
 		v, err := k.eval(p)
 		if v.Kind() == crdt.KindBig { // an untyped text spelled it, and no list can hold it
-			return crdt.Null(), fmt.Errorf("%.*s: %w: %s of an integer beyond 64 bits", expr.MaxBytes, p, crdt.ErrArgument, a.Op)
+			return crdt.Null(), expr.Refuse(p, v, fmt.Errorf("%w: %s of an integer beyond 64 bits", crdt.ErrArgument, a.Op))
 		}
 		if items = append(items, expr.Item(v)); err != nil || items[0].IsNull() {
 			return crdt.Null(), err

@@ -70,7 +70,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 func (k *looker) element(l *look) (passes bool, reason string) {
 	switch passes, err := k.where(); {
 	case err != nil:
-		return false, err.Error()
+		return false, k.because(err)
 	case !passes:
 		return false, ""
 	}

@@ -27,6 +27,7 @@ type look struct {
 	written  crdt.Hash    // of the schema that it was read with
 	made     *made        // by the input's function or of an array's elements; nil without, then key and args are the record's
 	remark   *decode.Remark
+	cause    error   // of an invalid record, if there is more to it than its reason
 	version  version // of a table
 }
 
@@ -53,6 +54,7 @@ type looker struct {
 	// composed has the aggregates whose argument is more than a value of one expression. Their programs are nil.
 	composed  []composed
 	lists     []byte // of the lists among the arguments; who owns the looker empties it
+	cause     error  // see because
 	rowNumber int    // which of its record's rows is evaluated
 	oversized bool   // a key or the kept values have passed their limit; who asks sets it back
 
@@ -138,6 +140,29 @@ func (k *looker) look(r *log.Record, l *look) {
 	if k.row.Remark != nil || l.remark != nil {
 		l.remark, k.row.Remark = k.row.Remark, nil
 	}
+	if k.cause != nil || l.cause != nil {
+		l.cause, k.cause = k.cause, nil
+	}
+}
+
+// because returns the reason for an error, and keeps the error for the look.
+func (k *looker) because(err error) (reason string) {
+	k.cause = err
+	return k.input.SourceMap.Explain(err)
+}
+
+// TimeError says that the field of the event time is null, or holds no time.
+type TimeError struct {
+	Field string
+	Value crdt.Value
+	Want  string
+}
+
+func (e *TimeError) Error() string {
+	if e.Value.IsNull() {
+		return fmt.Sprintf("the time field %s is null", e.Field)
+	}
+	return fmt.Sprintf("%s %s is no time: want %s, in the years 1 to 9999", e.Field, e.Value.AppendJSON(nil), e.Want)
 }
 
 // judgeAsMeant is judge, by the notes that a record may have.
@@ -163,12 +188,12 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		err = k.decoder.Decode(r.Value, k.row)
 	}
 	if err != nil {
-		return undecoded(err)
+		return k.undecoded(err)
 	}
 	l.states = k.row.States
 	et, err := k.eventTime()
 	if err != nil {
-		v.Reason = err.Error()
+		v.Reason = k.because(err)
 		return v
 	}
 	v.Time = et
@@ -193,7 +218,7 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	if k.input.Where != nil || k.input.NotNull != nil {
 		switch passes, err := k.where(); {
 		case err != nil:
-			v.Reason = err.Error()
+			v.Reason = k.because(err)
 			return v
 		case !passes:
 			v.Outcome = crdt.Filtered
@@ -286,10 +311,8 @@ func (k *looker) eventTime() (int64, error) {
 	case err == nil:
 	case k.row.States[f] == decode.Unusable:
 		err = fmt.Errorf("the time field %s holds %s", k.input.Fields[f].Name, k.row.Values[f].Text())
-	case v.IsNull():
-		err = fmt.Errorf("the time field %s is null", k.input.Fields[f].Name)
 	default:
-		err = fmt.Errorf("%s %s is no time: want %s, in the years 1 to 9999", k.input.Fields[f].Name, v.AppendJSON(nil), k.input.Time.Form())
+		err = &TimeError{k.input.Fields[f].Name, v.Clone(), k.input.Time.Form()}
 	}
 	return ms, err
 }
@@ -323,7 +346,7 @@ func (k *looker) key(l *look) (reason string) {
 		}
 		v, err := p.Eval(k.row.Values)
 		if err != nil {
-			return err.Error()
+			return k.because(err)
 		}
 		if v.Kind() == crdt.KindBig { // an earlier stage's sum, which has far fewer digits than a decimal may
 			v, _ = crdt.ParseDecimal(v.Text())
@@ -354,7 +377,7 @@ func (k *looker) aggregated(l *look) (reason string) {
 	if k.event != nil {
 		v, err := k.event.Pack(k.row.Values)
 		if err != nil {
-			return err.Error()
+			return k.because(err)
 		}
 		l.args[0], l.taken = v, 1
 		return ""
@@ -376,12 +399,10 @@ func (k *looker) aggregated(l *look) (reason string) {
 		}
 		v, err := p.Eval(k.row.Values)
 		if err == nil {
-			if v, err = crdt.Check(k.ops[i], v); err != nil {
-				err = fmt.Errorf("%.*s: %w", expr.MaxBytes, p, err)
-			}
+			v, err = checked(k.ops[i], p, v)
 		}
 		if err != nil {
-			return err.Error()
+			return k.because(err)
 		}
 		if v.Kind() == crdt.KindText && k.textExtremes != nil && k.textExtremes[i] != nil && expr.SpellsDecimal(v.Text()) {
 			k.row.Remark = k.textExtremes[i]

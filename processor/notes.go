@@ -81,7 +81,7 @@ func (k *looker) judgeNoted(r *log.Record, l *look) Decision {
 	l.noted = differs
 	if written.err != nil {
 		l.written = crdt.Hash{}
-		return undecoded(written.err)
+		return k.undecoded(written.err)
 	}
 	if t := k.table; t != nil && t.keys != nil {
 		keys := cmp.Or(t.framedKeys, t.keys).view

@@ -35,6 +35,8 @@ type Decision struct {
 	Expired bool
 	// Nulled marks a counted version of a table in which an expression has failed, and counts as null. Reason tells of it.
 	Nulled bool
+	// unasked marks a record whose schema has not been looked up, so that nothing can be decided.
+	unasked bool
 	// Reason says why the record is late, implausible or invalid. Of another record it is empty, or a doubt: why it may not count as
 	// the job means it to. At most 200 bytes.
 	Reason string

@@ -85,7 +85,7 @@ func (k *looker) identify(l *look) (reason string) {
 	id, err := k.value(k.input.Unique)
 	switch {
 	case err != nil:
-		return err.Error()
+		return k.because(err)
 	case id.IsNull() && expr.Tree(k.input.Unique).Op == expr.Row:
 		return fmt.Sprintf("a part of its id for unique, %.*s, is null or absent; coalesce gives it a value", expr.MaxBytes, k.input.Unique)
 	case id.IsNull():
@@ -119,7 +119,7 @@ func (k *looker) keep(l *look) (reason string) {
 		v, err := k.value(p)
 		if err != nil {
 			if !k.nulls(p, err, l) {
-				return err.Error()
+				return k.because(err)
 			}
 			v = crdt.Null()
 		}

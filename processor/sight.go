@@ -20,6 +20,7 @@ type Sight struct {
 
 	Records uint64 // that it has seen
 	Whole   bool   // they are all of their source so far
+	Cause   error  // why the last invalid one was invalid; nil if its reason says all
 
 	input         *plan.Input
 	timed, in1970 uint64 // records with an event time, and those with one that a coarser unit would make plausible
@@ -57,6 +58,9 @@ const from1990, to2100 = 631_152_000, 4_102_444_800
 // take notes what a record has shown.
 func (s *Sight) take(l *look, takes []aggregate.Argument) {
 	s.Records++
+	if l.decision.Outcome == crdt.Invalid {
+		s.Cause = l.cause
+	}
 	if t := l.decision.Time; t != crdt.MinTime {
 		s.timed++
 		if t >= from1990 && t < to2100 {

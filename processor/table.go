@@ -96,7 +96,7 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 	l.version.sweeping = sweeping{}
 	deletes, err := k.seeVersion(r, l)
 	if err != nil {
-		return undecoded(err)
+		return k.undecoded(err)
 	}
 	if l.version.sweeps {
 		return Decision{Outcome: crdt.Counted, Time: crdt.MinTime}
@@ -120,7 +120,7 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 	if v.Reason != "" {
 		v.Outcome = crdt.Invalid
 		if k.input.Envelope == plan.Debezium && documentAsText.Match(r.Value) {
-			v.Reason = mongoReason
+			v.Reason = mongoReason + k.input.SourceMap.Say("envelope: upsert")
 		}
 	}
 	v.Nulled = l.version.nulled && v.Reason == ""
@@ -130,7 +130,7 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 // documentAsText matches a change whose row is a text.
 var documentAsText = regexp.MustCompile(`"after"\s*:\s*"`)
 
-const mongoReason = "after is a text, as Debezium writes it for MongoDB: flatten it with ExtractNewDocumentState, and read that with envelope: upsert"
+const mongoReason = "after is a text, as Debezium writes it for MongoDB: flatten it with ExtractNewDocumentState, and read that with "
 
 // rejects reports whether where is false of the looker's row. Such an update is a delete, which needs nothing but its key.
 func (k *looker) rejects() bool {
@@ -205,7 +205,7 @@ func (k *looker) versionTime(r *log.Record, deletes bool) Decision {
 	case deletes && (err != nil || why != ""):
 		return timeless
 	case err != nil:
-		return Decision{Outcome: crdt.Invalid, Time: crdt.MinTime, Reason: err.Error()}
+		return Decision{Outcome: crdt.Invalid, Time: crdt.MinTime, Reason: k.because(err)}
 	case why != "":
 		return Decision{Outcome: crdt.Implausible, Time: et, Reason: why}
 	}
@@ -217,11 +217,11 @@ func (k *looker) versionTime(r *log.Record, deletes bool) Decision {
 func (k *looker) evaluateVersion(l *look, deletes bool) (reason string) {
 	if !deletes {
 		if err := k.checkNotNull(); err != nil {
-			return err.Error()
+			return k.because(err)
 		}
 		passes, err := k.holds(k.input.Where)
 		if err != nil && !k.nulls(k.input.Where, err, l) {
-			return err.Error()
+			return k.because(err)
 		}
 		deletes = !passes
 	}

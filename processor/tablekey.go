@@ -113,7 +113,7 @@ func (kr *keyReader) read(key []byte, to *decode.Row, l *look) error {
 	return nil
 }
 
-// keyError says that it is the key that can't be read. An unknown schema stays as it is, since the operator knows it by its text.
+// keyError says that it is the key that can't be read. An unknown schema is no fault of the key.
 func keyError(err error) error {
 	if errors.Is(err, decode.ErrNotLookedUp) {
 		return err

@@ -68,17 +68,17 @@ var (
 )
 
 // undecoded returns the outcome of a record that produces no row.
-func undecoded(err error) Decision {
+func (k *looker) undecoded(err error) Decision {
 	if errors.Is(err, errNoRow) {
 		return Decision{Outcome: crdt.Filtered, Time: crdt.MinTime}
 	}
-	return Decision{Outcome: crdt.Invalid, Time: crdt.MinTime, Reason: err.Error()}
+	return Decision{Outcome: crdt.Invalid, Time: crdt.MinTime, Reason: k.because(err), unasked: errors.Is(err, decode.ErrNotLookedUp)}
 }
 
 // settleSchema records in the point which schema a record was read with, so that comparing points detects a node whose
 // registry differs. It fails, deciding nothing, for a record whose schema is unknown.
 func (o *Operator) settleSchema(offset int64, l *look) error {
-	if l.decision.Reason == decode.ErrNotLookedUp.Error() {
+	if l.decision.unasked {
 		return fmt.Errorf("%w: %s: offset %d", decode.ErrNotLookedUp, o.source, offset)
 	}
 	o.point.Answered(l.written)

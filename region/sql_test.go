@@ -7,6 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/watershed-db/watershed/processor/sqljob"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
 )
 
@@ -34,5 +37,32 @@ func TestSQLWithoutTLSTakesAnyUserAndCountsAsCalls(t *testing.T) {
 	o.Config.Data, o.Config.Listen.SQL, o.Listeners = t.TempDir(), address, listeners(t)
 	if _, err := Open(o); !errors.Is(err, service.ErrPortInUse) || !strings.Contains(err.Error(), "sql port "+address) {
 		t.Errorf("a port that is taken: %v", err)
+	}
+}
+
+func TestANodeSpeaksOfAJobInTheSQLThatItWasWrittenIn(t *testing.T) {
+	t.Parallel()
+	c := newClustersWith(t, 1, 1, func(o *Options) { o.Config.Listen.SQL = "127.0.0.1:0" }, "a")[0]
+	open := func(text string) *sqljob.File {
+		f, err := sqljob.Open("v.sql", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return f
+	}
+	const text = "CREATE SOURCE s (n INT) WITH (format = 'json');\nCREATE MATERIALIZED VIEW v AS SELECT sum(n) AS total FROM s WHERE n > 0"
+	f := open(text)
+	c.apply(0, string(f.Translation())) // as an older build sends it
+	if c.apply(0, string(f.Text)).GetChanged() {
+		t.Error("the SQL alone has changed the job")
+	}
+	jobs := watershedv1.NewJobServiceClient(c.conn(0))
+	shown, err := jobs.Show(t.Context(), &watershedv1.ShowJobRequest{Name: "v"})
+	if j := shown.GetJob(); j.GetSql() != text || string(j.GetFile()) != string(f.Translation()) {
+		t.Errorf("it shows %v, %v", j, err)
+	}
+	_, err = jobs.Apply(t.Context(), &watershedv1.ApplyJobRequest{File: open(text + "1").Text})
+	if router.Detail(err).GetReason() != "another meaning" || !strings.Contains(err.Error(), "WHERE (v.sql:2:69) changed") {
+		t.Errorf("another condition: %v", err)
 	}
 }

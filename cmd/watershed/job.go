@@ -146,12 +146,12 @@ func (k registered) validateHere(files []string, texts [][]byte) []validation {
 		}
 		j, err := k.parse(name, f.Text)
 		if err != nil {
-			out[i] = invalid(name, f.RewordError(err))
+			out[i] = invalid(name, err)
 			continue
 		}
-		out[i] = validation{File: name, Valid: true, Problems: []string{}, Warnings: reworded(f, j.Warnings()), Stages: plannedStages(j)}
+		out[i] = validation{File: name, Valid: true, Problems: []string{}, Warnings: orEmpty(j.Warnings()), Stages: plannedStages(j)}
 		if err := errors.Join(j.RequireTopics(name), j.RequireNames(name)); err != nil {
-			out[i] = invalid(name, f.RewordError(err))
+			out[i] = invalid(name, err)
 		}
 		out[i].named = k.named(j.Name)
 	}
@@ -163,10 +163,8 @@ func invalid(name string, err error) validation {
 	return validation{File: name, Problems: strings.Split(err.Error(), "\n"), Warnings: []string{}}
 }
 
-// reworded returns messages about a file in the words of its language. It never returns nil.
-func reworded(f *sqljob.File, messages []string) []string {
-	return append([]string{}, lists.Map(messages, f.Reword)...)
-}
+// orEmpty returns a copy of some messages that is a list in JSON, also if there are none.
+func orEmpty(messages []string) []string { return append([]string{}, messages...) }
 
 func (k registered) validateThere(ctx context.Context, c *client.Client, files []string, texts [][]byte) ([]validation, error) {
 	out := make([]validation, len(files))
@@ -184,7 +182,10 @@ func (k registered) validateThere(ctx context.Context, c *client.Client, files [
 		}
 		out[i] = validation{
 			File: name, named: k.named(answer.GetName()), Valid: len(answer.GetProblems()) == 0,
-			Problems: reworded(f, answer.GetProblems()), Warnings: append(reworded(f, answer.GetWarnings()), f.Warnings...),
+			Problems: orEmpty(answer.GetProblems()), Warnings: append(orEmpty(answer.GetWarnings()), f.Warnings...),
+		}
+		if answer.GetFindings() == nil {
+			out[i].Problems = orEmpty(lists.Map(out[i].Problems, f.FromOlderNode))
 		}
 		if j, err := k.parse(name, f.Text); err == nil && out[i].Valid { // the node's build may know more
 			out[i].Stages = plannedStages(j)
@@ -335,12 +336,12 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 func (k registered) applyOne(ctx context.Context, c *client.Client, file *sqljob.File) (applyResult, error) {
 	answer, err := k.apply(c, ctx, file.Name, file.Text)
 	if err != nil {
-		return applyResult{}, fmt.Errorf("apply %s: %w", file.Name, file.RewordError(err))
+		return applyResult{}, fmt.Errorf("apply %s: %w", file.Name, err)
 	}
 	return applyResult{
 		named: k.named(answer.GetJob().GetName()), Generation: jobview.ID(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
 		Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
-		Warnings: append(reworded(file, answer.GetWarnings()), file.Warnings...),
+		Warnings: append(orEmpty(answer.GetWarnings()), file.Warnings...),
 	}, nil
 }
 

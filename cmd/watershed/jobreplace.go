@@ -124,9 +124,9 @@ func (o *replaceOptions) ask(ctx context.Context, c *client.Client, file *sqljob
 	case codes.OK, codes.NotFound:
 		return answer, nil
 	case codes.InvalidArgument: // it names the file
-		return nil, file.RewordError(err)
+		return nil, err
 	}
-	return nil, fmt.Errorf("replay %s: %w", file.Name, file.RewordError(err))
+	return nil, fmt.Errorf("replay %s: %w", file.Name, err)
 }
 
 // foresee returns what applying a file would do, or why it would be refused.
@@ -140,7 +140,7 @@ func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, name str
 		return x, err
 	}
 	r := newReplayJSON(answer, x.file)
-	x.File, x.Job, x.Changes, x.Updates, x.Warnings = name, r.Job, r.Changes, reworded(x.file, answer.GetUpdates()), r.Warnings
+	x.File, x.Job, x.Changes, x.Updates, x.Warnings = name, r.Job, r.Changes, orEmpty(answer.GetUpdates()), r.Warnings
 	switch {
 	case r.Replay != "":
 		x.Action, x.Replay, x.Running, x.From, x.Copies, x.Records = "replace", r.Replay, !r.Begun, r.From, r.Copies, answer.Records

@@ -64,8 +64,8 @@ type replayJSON struct {
 func newReplayJSON(answer *watershedv1.ReplayResponse, file *sqljob.File) replayJSON {
 	out := replayJSON{
 		Job: answer.GetLineage().GetJob(), Replay: answer.GetGeneration(), Begun: answer.GetBegun(), Copies: answer.GetCopies(),
-		Changes: reworded(file, answer.GetChanges()),
-		Missing: append([]string{}, answer.GetMissing()...), Warnings: reworded(file, answer.GetWarnings()),
+		Changes: orEmpty(answer.GetChanges()),
+		Missing: append([]string{}, answer.GetMissing()...), Warnings: orEmpty(answer.GetWarnings()),
 	}
 	if g := replays.Of(answer); g != nil && g.StartMs != nil {
 		out.From = output.TimeOrNull(g.GetStartMs())
@@ -123,7 +123,7 @@ func newJobReplay() *cobra.Command {
 		in.Name, in.FileName, in.File = args[0], name, file.Text
 		answer, err := c.ReplayJob(ctx, in)
 		if err != nil {
-			return fmt.Errorf("replay %s: %w", args[0], file.RewordError(err))
+			return fmt.Errorf("replay %s: %w", args[0], err)
 		}
 		r := newReplayJSON(answer, file)
 		r.Warnings = append(r.Warnings, file.Warnings...)

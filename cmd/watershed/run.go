@@ -123,12 +123,12 @@ func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 		return fmt.Errorf("%w; start it with --processor FILE.py", err)
 	}
 	if err != nil {
-		return err
+		return inLanguageOf(cfg.Job, err)
 	}
 	defer r.Close()
 	stats, err := readAll(ctx, r, stderr)
 	if err != nil {
-		return withRegistryAdvice(err)
+		return inLanguageOf(cfg.Job, withRegistryAdvice(err))
 	}
 	res, err := resultOf(ctx, r, cfg.Job, started, &stats)
 	if err != nil {
@@ -142,15 +142,21 @@ func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 	return o.report(r, res, stats, rows, time.Since(start), stderr)
 }
 
+// inLanguageOf returns an error that advises settings as a job's author writes them.
+func inLanguageOf(j *job.Job, err error) error {
+	if text := j.Plan().SourceMap().Explain(err); text != err.Error() {
+		return errors.New(text)
+	}
+	return err
+}
+
 // report tells what is missing from the rows that were printed, and fails if --strict forbids that.
 func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, rows uint64, took time.Duration, stderr io.Writer) error {
 	left := append(r.LeftOut(), res.left...)
 	for _, w := range append(r.Warnings(), res.warnings...) {
-		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(o.file.Reword(w)))
+		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
 	}
 	for i := range left {
-		left[i].Reason = o.file.Locate(left[i].Reason)
-		left[i].Advice = o.file.Reword(left[i].Advice)
 		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(describeLeftOut(&left[i], stats.Events)))
 	}
 	if err := o.writeStats(stats, left, rows, took); err != nil {

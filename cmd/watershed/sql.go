@@ -63,7 +63,7 @@ func explainSQL(name string, stdout io.Writer) error {
 		_, err = f.ParseEither()
 	}
 	if err == nil {
-		_, err = stdout.Write(f.Text)
+		_, err = stdout.Write(f.Translation())
 	}
 	return err
 }

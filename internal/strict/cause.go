@@ -10,7 +10,7 @@ import (
 // the mistake is and what to write. The parser's own message names its rule, not the mistake.
 func (r *Reader) cause(line int, message string) (Error, bool) {
 	at := func(line, column int, expected, format string, args ...any) (Error, bool) {
-		return Error{r.File, line, column, fmt.Sprintf(format, args...), expected}, true
+		return r.errorAt(line, column, expected, format, args...), true
 	}
 	for i, l := range r.Lines {
 		if text := string(l); strings.HasPrefix(strings.TrimSpace(text), "```") {
@@ -24,7 +24,9 @@ func (r *Reader) cause(line int, message string) (Error, bool) {
 	}
 	for i := max(0, line-2); i < min(line+1, len(r.Lines)); i++ {
 		if column := odd(r.Lines[i]); column > 0 {
-			return at(i+1, column, "a space", "a no-break space, which only looks like a space")
+			e := r.errorAt(i+1, column, "a space", "a no-break space, which only looks like a space")
+			e.Code = NoBreakSpace
+			return e, true
 		}
 	}
 	if e, ok := r.misindented(line); ok {
@@ -96,7 +98,7 @@ func (r *Reader) misindented(last int) (Error, bool) {
 				why = "deeper than the one above it, which has its value already"
 			}
 			if why != "" {
-				return Error{r.File, i + 1, spaces + 1, fmt.Sprintf("the line is indented by %d spaces, %s", spaces, why), want}, true
+				return r.errorAt(i+1, spaces+1, want, "the line is indented by %d spaces, %s", spaces, why), true
 			}
 		}
 		if n := len(open); n == 0 || open[n-1].spaces < spaces {
@@ -121,7 +123,7 @@ func (r *Reader) misindented(last int) (Error, bool) {
 func (r *Reader) NoteSpaces() {
 	for i := range r.Errs {
 		e := &r.Errs[i]
-		if e.Line > len(r.Lines) || strings.Contains(e.What, "no-break space") {
+		if e.Line > len(r.Lines) || e.Code == NoBreakSpace {
 			continue
 		}
 		if column := odd(r.Lines[e.Line-1]); column > 0 {

@@ -20,7 +20,25 @@ type Error struct {
 	What   string
 	// Expected says what would be right, empty where What says it.
 	Expected string
+
+	Code Code
+	// Path leads to what is wrong, as sources[0].time does, and Value is what stands there. Of a field that is unknown or missing,
+	// they are its mapping and its name.
+	Path, Value string
+	Character   int    // of a Value that is an expression, from 1; 0 for all of it
+	Known       string // the fields that the mapping of an UnknownField may have, with spaces between them
 }
+
+// Code tells kinds of mistakes apart.
+type Code uint8
+
+// The codes.
+const (
+	Invalid Code = iota
+	UnknownField
+	MissingField
+	NoBreakSpace
+)
 
 // Error returns file:line:column: what; expected ...
 func (e Error) Error() string {
@@ -44,7 +62,7 @@ func (l ErrorList) Sorted() ErrorList {
 	slices.SortStableFunc(l, func(a, b Error) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
-	l = slices.Compact(l)
+	l = slices.CompactFunc(l, func(a, b Error) bool { return a.Error() == b.Error() })
 	if more := len(l) - MaxErrors; more > 0 {
 		l = l[:MaxErrors]
 		l[MaxErrors-1].What += fmt.Sprintf(" (and %d more errors)", more)

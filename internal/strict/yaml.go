@@ -21,6 +21,9 @@ type Reader struct {
 	Errs  ErrorList
 
 	Aliased bool // the file has aliases or merge keys, which Document has resolved
+
+	root  *yaml.Node
+	steps map[*yaml.Node]step // see pathOf
 }
 
 // Pair is a member of a mapping. The zero Pair stands for a member that is not there.
@@ -33,12 +36,24 @@ func (p Pair) Given() bool { return p.Value != nil }
 
 // Fail reports a mistake at a node, and what was expected there ("" if the message says it).
 func (r *Reader) Fail(n *yaml.Node, expected, format string, args ...any) {
-	r.FailAt(n.Line, n.Column, expected, format, args...)
+	r.Errs = append(r.Errs, r.Mistake(n, expected, format, args...))
+}
+
+// Mistake returns what Fail would report.
+func (r *Reader) Mistake(n *yaml.Node, expected, format string, args ...any) Error {
+	e := r.errorAt(n.Line, n.Column, expected, format, args...)
+	e.Path = r.pathOf(n)
+	e.Value = n.Value
+	return e
 }
 
 // FailAt is Fail for a place, counted from 1.
 func (r *Reader) FailAt(line, column int, expected, format string, args ...any) {
-	r.Errs = append(r.Errs, Error{r.File, max(line, 1), max(column, 1), fmt.Sprintf(format, args...), expected})
+	r.Errs = append(r.Errs, r.errorAt(line, column, expected, format, args...))
+}
+
+func (r *Reader) errorAt(line, column int, expected, format string, args ...any) Error {
+	return Error{File: r.File, Line: max(line, 1), Column: max(column, 1), What: fmt.Sprintf(format, args...), Expected: expected}
 }
 
 // Document parses src, which must be one YAML document about one thing, such as a job, that has the members expected. It
@@ -83,7 +98,8 @@ func (r *Reader) AnyDocument(src []byte, thing, expected string) (root *yaml.Nod
 	if !r.expand(&doc) {
 		return nil
 	}
-	return doc.Content[0]
+	r.root = doc.Content[0]
+	return r.root
 }
 
 // syntax reports an error of the YAML parser, which knows only the line: the line before where its grammar does not fit,
@@ -189,7 +205,11 @@ func (r *Reader) Fields(n *yaml.Node, what string, known ...string) map[string]P
 	out := make(map[string]Pair)
 	for _, p := range r.Pairs(n, what, "a mapping with "+list) {
 		if !slices.Contains(known, p.Key.Value) {
-			r.Fail(p.Key, "one of "+list, "unknown field %q in %s%s", p.Key.Value, what, DidYouMean(p.Key.Value, known))
+			e := r.Mistake(p.Key, "one of "+list, "unknown field %q in %s%s", p.Key.Value, what, DidYouMean(p.Key.Value, known))
+			e.Code = UnknownField
+			e.Path = r.pathOf(n)
+			e.Known = strings.Join(known, " ")
+			r.Errs = append(r.Errs, e)
 			continue
 		}
 		out[p.Key.Value] = p
@@ -201,7 +221,10 @@ func (r *Reader) Fields(n *yaml.Node, what string, known ...string) map[string]P
 func (r *Reader) Need(parent *yaml.Node, m map[string]Pair, what, name, expected string) (*yaml.Node, bool) {
 	p := m[name]
 	if !p.Given() && parent.Kind == yaml.MappingNode {
-		r.Fail(parent, expected, "%s lacks %q", what, name)
+		e := r.Mistake(parent, expected, "%s lacks %q", what, name)
+		e.Code = MissingField
+		e.Value = name
+		r.Errs = append(r.Errs, e)
 	}
 	return p.Value, p.Given()
 }

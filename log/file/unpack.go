@@ -15,10 +15,18 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // ErrNotText marks a file that holds no text, such as an archive or a workbook: its error says what it is and what to do.
 var ErrNotText = errors.New("not a text file")
+
+// The settings that an ErrNotText may advise.
+const (
+	AsAvro  strict.Setting = "format: avro"
+	AsUTF16 strict.Setting = "csv: {encoding: utf-16le}"
+)
 
 // foreign lists the signatures of files that people mistake for data files, with advice for each.
 var foreign = []struct{ magic, what string }{
@@ -28,7 +36,6 @@ var foreign = []struct{ magic, what string }{
 	{"PK\x03\x04", "a ZIP archive, as Excel and LibreOffice workbooks are: save the sheet as CSV, or unpack the archive first"},
 	{"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "an old Excel workbook: save the sheet as CSV"},
 	{"PAR1", "a Parquet file: export it as CSV or JSON"},
-	{"Obj\x01", "an Avro file: give the source format: avro"},
 	{"%PDF-", "a PDF document"},
 	{"SQLite format 3\x00", "an SQLite database: export the table as CSV"},
 }
@@ -55,6 +62,9 @@ func (f failed) Read([]byte) (int, error) { return 0, f.err }
 // begins. The closer, if there is one, is to be closed before f. It fails with ErrNotText for what holds no text.
 func unpack(path string, f io.Reader, window int) (io.Reader, io.Closer, error) {
 	magic, whole := peek(f)
+	if bytes.HasPrefix(magic, []byte("Obj\x01")) {
+		return nil, nil, fmt.Errorf("%w: an Avro file: give the source %w", ErrNotText, AsAvro)
+	}
 	for _, x := range foreign {
 		if bytes.HasPrefix(magic, []byte(x.magic)) {
 			return nil, nil, fmt.Errorf("%w: %s", ErrNotText, x.what)
@@ -165,7 +175,7 @@ func toUTF8(f io.Reader, declared encoding.Encoding) (io.Reader, error) {
 	case bytes.HasPrefix(mark, []byte("\xef\xbb\xbf")):
 		return whole, nil
 	case declared == nil && len(mark) >= 4 && (mark[0] == 0) != (mark[1] == 0) && (mark[2] == 0) == (mark[0] == 0) && (mark[3] == 0) == (mark[1] == 0):
-		return nil, fmt.Errorf("%w: UTF-16 without a byte order mark: declare csv: {encoding: utf-16le}, or save it as UTF-8", ErrNotText)
+		return nil, fmt.Errorf("%w: UTF-16 without a byte order mark: declare %w, or save it as UTF-8", ErrNotText, AsUTF16)
 	}
 	if declared == nil {
 		return whole, nil

@@ -1,91 +1,101 @@
 package bounded
 
 import (
-	"cmp"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
-// notNumber matches the reasons of expressions that may have a text in a number's place.
-var notNumber = regexp.MustCompile(` (takes a number|what is no number|values that have no order) at character `)
-
-// advice says what would include a record that was left out, if its reason shows that.
+// advice says what would include the record that was left out last, if its cause shows that.
 func (a *diagnostics) advice(v processor.Decision, record []byte) string {
-	if v.Reason == processor.TooEarly {
-		return "a longer max_past, or a --record-time nearer to the events"
-	}
-	if v.Outcome == crdt.Implausible {
-		return "max_future: none, or a --record-time that is not before the events"
-	}
-	if v.Reason == "the time field $timestamp is null" {
-		return "--record-time: a file's records have no timestamp"
-	}
-	_, argument, _ := strings.Cut(v.Reason, "wrong argument: ") // quoted field names may come before it
-	value := quotedIn(cmp.Or(argument, v.Reason))
-	csv := a.input.Format == job.CSV
 	switch {
-	case !csv && a.counts.timed == 0 && strings.HasSuffix(v.Reason, "not an object at byte 0"): // and no record before it was an object
-		return "format: csv, if the file has columns"
-	case csv && value != "" && (strings.Contains(v.Reason, "is no number") || notNumber.MatchString(v.Reason)):
-		return numberAdvice(value)
-	case strings.HasSuffix(v.Reason, " of a text"), !csv && notNumber.MatchString(v.Reason):
-		return "float(x), where the text spells a number"
-	case strings.Contains(v.Reason, " is no time: want "):
-		return a.timeAdvice(v.Reason, value)
-	case strings.Contains(v.Reason, "invalid UTF-8") && csv:
-		return "csv: {encoding: windows-1252}, or what the file is written in"
-	case strings.Contains(v.Reason, "a quote inside a field"):
-		return "csv: {quotes: loose}"
-	case strings.Contains(v.Reason, "text after a closing quote") && strings.Contains(string(record), `\"`):
-		return `csv: {escape: '\'}`
-	case strings.Contains(v.Reason, "text after a closing quote"), strings.Contains(v.Reason, "a quoted field without end"):
-		return "a quote less or more in the file, or csv: {quotes: loose}"
+	case v.Reason == processor.TooEarly:
+		return "a longer max_past, or a --record-time nearer to the events"
+	case v.Outcome == crdt.Implausible:
+		return a.say("max_future: none") + ", or a --record-time that is not before the events"
+	case v.Outcome != crdt.Invalid:
+		return ""
+	}
+	if e, ok := errors.AsType[*decode.SyntaxError](a.sight.Cause); ok {
+		return a.syntaxAdvice(e, record)
+	}
+	csv := a.input.Format == job.CSV
+	cast := a.input.SourceMap.Either("float(x)", "CAST(x AS DOUBLE)") + ", where the text spells a number"
+	switch e := a.sight.Cause.(type) {
+	case *processor.TimeError:
+		return a.timeAdvice(e)
+	case *expr.ArgumentError:
+		if csv && e.Value.Kind() == crdt.KindRaw {
+			return a.numberAdvice(e.Value.Text())
+		}
+		if e.Value.Kind() == crdt.KindText {
+			return cast
+		}
+	case *expr.EvalError:
+		if csv && (e.Code == expr.NoNumber || e.Code == expr.Misspelled || e.Code == expr.Unusable) {
+			return a.numberAdvice(e.Value())
+		}
+		if e.Code == expr.NoNumber {
+			return cast
+		}
 	}
 	return ""
 }
 
-// quotedIn returns the first quoted text of a reason.
-func quotedIn(reason string) string {
-	i := strings.IndexByte(reason, '"')
-	if i < 0 {
-		return ""
-	}
-	var s string
-	if json.NewDecoder(strings.NewReader(reason[i:])).Decode(&s) != nil {
-		return ""
-	}
-	return s
+// say formats a setting in YAML, and returns it in the job's language.
+func (a *diagnostics) say(format string, args ...any) string {
+	return a.input.SourceMap.Say(strict.Setting(fmt.Sprintf(format, args...)))
 }
 
-func numberAdvice(value string) string {
+func (a *diagnostics) syntaxAdvice(e *decode.SyntaxError, record []byte) string {
+	switch {
+	case e.Flaw == decode.NoObject && e.At == 0 && a.counts.timed == 0: // and no record before it was an object
+		return a.say("format: csv") + ", if the file has columns"
+	case e.Flaw == decode.NoUTF8 && a.input.Format == job.CSV:
+		return a.say("csv: {encoding: windows-1252}") + ", or what the file is written in"
+	case e.Flaw == decode.StrayQuote:
+		return a.say("csv: {quotes: loose}")
+	case e.Flaw == decode.AfterQuote && strings.Contains(string(record), `\"`):
+		return a.say(`csv: {escape: '\'}`)
+	case e.Flaw == decode.AfterQuote, e.Flaw == decode.OpenQuote:
+		return "a quote less or more in the file, or " + a.say("csv: {quotes: loose}")
+	}
+	return ""
+}
+
+func (a *diagnostics) numberAdvice(value string) string {
 	spells := func(decimal byte, thousands rune) bool {
 		_, ok := crdt.RawIn(value, crdt.NewNotation(decimal, thousands)).Spelled()
 		return ok
 	}
+	_, asDeclared := crdt.RawIn(value, a.input.CSV.Notation()).Spelled()
 	switch {
+	case value == "", asDeclared: // its notation is not what is wrong
 	case spells('.', ','):
-		return `csv: {thousands: ","}`
+		return a.say(`csv: {thousands: ","}`)
 	case spells(',', 0):
-		return `csv: {decimal: ","}`
+		return a.say(`csv: {decimal: ","}`)
 	case spells(',', '.'):
-		return `csv: {decimal: ",", thousands: "."}`
+		return a.say(`csv: {decimal: ",", thousands: "."}`)
 	case spells('.', '\''):
-		return `csv: {thousands: "'"}`
+		return a.say(`csv: {thousands: "'"}`)
 	case spells('.', ' '):
-		return `csv: {thousands: " "}`
+		return a.say(`csv: {thousands: " "}`)
 	case spells(',', ' '):
-		return `csv: {decimal: ",", thousands: " "}`
+		return a.say(`csv: {decimal: ",", thousands: " "}`)
 	case len(value) <= 20 && !strings.ContainsAny(value, "0123456789"):
-		return fmt.Sprintf("csv: {nulls: [%q]}, if it stands for no value", value)
+		return a.say("csv: {nulls: [%q]}", value) + ", if it stands for no value"
 	}
 	return ""
 }
@@ -98,10 +108,13 @@ var layouts = []string{"02/01/2006", "01/02/2006", "2/1/2006", "1/2/2006", "02.0
 var clocks = []string{"", " 15:04", " 15:04:05", "T15:04:05", " 3:04 PM", " 3:04:05 PM", ", 15:04", ", 3:04 PM", " 15:04:05 -0700", ", 3:04:05 PM"}
 
 // timeAdvice names the layouts or units that can read a value.
-func (a *diagnostics) timeAdvice(reason, value string) string {
-	field := a.input.Fields[a.input.Time.Field].Name
-	if value == "" {
-		value, _, _ = strings.Cut(strings.TrimPrefix(reason, field+" "), " ")
+func (a *diagnostics) timeAdvice(e *processor.TimeError) string {
+	if e.Value.IsNull() && e.Field == "$timestamp" {
+		return "--record-time: a file's records have no timestamp"
+	}
+	value := e.Value.Text()
+	if kind := e.Value.Kind(); kind != crdt.KindText && kind != crdt.KindRaw {
+		value = string(e.Value.AppendJSON(nil))
 	}
 	var fits []string
 	for _, unit := range []string{"s", "ms", "us", "ns"} {
@@ -125,13 +138,11 @@ func (a *diagnostics) timeAdvice(reason, value string) string {
 			}
 		}
 	}
-	switch len(fits) {
-	case 0:
-		return ""
-	case 1:
-		return fmt.Sprintf("time: {field: %s, %s}", field, fits[0])
+	settings := lists.Map(fits[:min(len(fits), 2)], func(fit string) string { return a.say("time: {field: %s, %s}", e.Field, fit) })
+	if len(settings) == 2 {
+		settings[1] = strings.TrimPrefix(settings[1], "time: ")
 	}
-	return fmt.Sprintf("time: {field: %s, %s} or {field: %s, %s}", field, fits[0], field, fits[1])
+	return strings.Join(settings, " or ")
 }
 
 // covered reports whether a layout differs only in leading zeros from one that fits.

@@ -101,6 +101,9 @@ func (a *diagnostics) take(rec *log.Record, v processor.Decision, lines func() f
 		return
 	}
 	kind := v.Outcome.String() + " " + kindOf(v.Reason)
+	if e, ok := a.sight.Cause.(*job.EvalError); ok && v.Outcome == crdt.Invalid {
+		kind += e.Place // places differ only in their numbers
+	}
 	i := slices.IndexFunc(a.left, func(l *LeftOut) bool { return l.kind == kind })
 	if i < 0 && len(a.left) == maxReasons {
 		i = maxReasons - 1
@@ -172,7 +175,7 @@ func (a *diagnostics) finish() []*LeftOut {
 	for _, l := range a.left {
 		if l.Outcome == crdt.Late.String() {
 			l.Reason = "the file is not in time order"
-			l.Advice = "--any-order, or out_of_orderness: " + strict.FormatDuration(roundUp(a.behind))
+			l.Advice = "--any-order, or " + a.say("out_of_orderness: %s", strict.FormatDuration(roundUp(a.behind)))
 		}
 	}
 	return a.left

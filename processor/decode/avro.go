@@ -65,7 +65,7 @@ func (s *scan) step(depth int) bool {
 	s.steps--
 	switch {
 	case depth > maxDepth:
-		s.broken(tooDeep)
+		s.broken(string(tooDeep))
 	case s.steps < 0:
 		s.broken("too many values for a record of this size")
 	}

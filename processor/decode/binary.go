@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // ErrNotLookedUp is returned for a record whose schema nobody has looked up. It is not the record's fault, and decides nothing about it.
@@ -103,7 +104,7 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 	case !framed && d.json != nil:
 		return d.json.Decode(record, row)
 	case !framed && isObject(record):
-		return fmt.Errorf("%w: it is JSON, not %s in Confluent's wire format (unframed: json reads both)", ErrMalformed, d.Format)
+		return fmt.Errorf("%w: it is JSON, not %s in Confluent's wire format (%w reads both)", ErrMalformed, d.Format, strict.Setting("unframed: json"))
 	case !framed:
 		return fmt.Errorf("%w: not in Confluent's wire format, which begins with a zero and a schema's id", ErrMalformed)
 	}
@@ -175,7 +176,8 @@ func (d *Binary) explain(err error, record []byte) error {
 	var broken *corruptError
 	if errors.As(err, &broken) {
 		if id, ok := schema.IDOf(record); ok && id < 1<<24 {
-			return fmt.Errorf("%w: %w; it begins as Confluent's wire format does, with id %d (framing: confluent reads that)", ErrMalformed, err, id)
+			return fmt.Errorf("%w: %w; it begins as Confluent's wire format does, with id %d (%w reads that)",
+				ErrMalformed, err, id, strict.Setting("framing: confluent"))
 		}
 		if isObject(record) {
 			return fmt.Errorf("%w: it is JSON, not %s", ErrMalformed, d.Format)

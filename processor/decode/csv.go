@@ -69,7 +69,7 @@ func (d *CSV) Decode(record []byte, row *Row) error {
 		return tooLong(len(record))
 	}
 	if !utf8.Valid(record) {
-		return malformed(0, "invalid UTF-8")
+		return malformed(0, NoUTF8)
 	}
 	row.Reset()
 	if n := len(record); n > 0 && record[n-1] == '\n' {
@@ -108,7 +108,7 @@ func (d *CSV) field(b []byte, i int) (text []byte, next int, err error) {
 			end = i + k
 		}
 		if k := bytes.IndexByte(b[i:end], '"'); k >= 0 {
-			return nil, 0, malformed(i+k, "a quote inside a field without quotes")
+			return nil, 0, malformed(i+k, StrayQuote)
 		}
 		if d.breaks && bytes.IndexByte(b[i:end], '\n') >= 0 {
 			return nil, 0, malformed(i, "a line break inside a field without quotes")
@@ -120,7 +120,7 @@ func (d *CSV) field(b []byte, i int) (text []byte, next int, err error) {
 	for {
 		k := bytes.IndexByte(b[i:], '"')
 		if k < 0 {
-			return nil, 0, malformed(len(b), "a quoted field without end")
+			return nil, 0, malformed(len(b), OpenQuote)
 		}
 		end := i + k
 		if end+1 < len(b) && b[end+1] == '"' {
@@ -129,7 +129,7 @@ func (d *CSV) field(b []byte, i int) (text []byte, next int, err error) {
 			continue
 		}
 		if end+1 < len(b) && b[end+1] != ',' {
-			return nil, 0, malformed(end+1, "text after a closing quote")
+			return nil, 0, malformed(end+1, AfterQuote)
 		}
 		if len(d.scratch) == from && i == start {
 			return b[i:end], end + 2, nil

@@ -122,9 +122,32 @@ func (r *Row) spoil(i int, holds string) {
 	r.Values[i], r.States[i] = crdt.Unusable(holds), Unusable
 }
 
-func malformed(at int, what string) error {
-	return fmt.Errorf("%w: %s at byte %d", ErrMalformed, what, at)
+// Flaw is what is wrong with a record's syntax.
+type Flaw string
+
+// The flaws that a setting may mend.
+const (
+	NoObject   Flaw = "not an object"
+	NoUTF8     Flaw = "invalid UTF-8"
+	StrayQuote Flaw = "a quote inside a field without quotes"
+	OpenQuote  Flaw = "a quoted field without end"
+	AfterQuote Flaw = "text after a closing quote"
+)
+
+// SyntaxError is a Flaw at a byte of a record.
+type SyntaxError struct {
+	Flaw Flaw
+	At   int
 }
+
+func (e *SyntaxError) Error() string {
+	return fmt.Sprintf("%v: %s at byte %d", ErrMalformed, e.Flaw, e.At)
+}
+
+// Unwrap returns ErrMalformed.
+func (e *SyntaxError) Unwrap() error { return ErrMalformed }
+
+func malformed(at int, flaw Flaw) error { return &SyntaxError{flaw, at} }
 
 func tooLong(n int) error {
 	return fmt.Errorf("%w: %d bytes, more than %d", ErrMalformed, n, MaxRecord)

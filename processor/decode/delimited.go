@@ -69,7 +69,7 @@ func (d *Delimited) Decode(record []byte, row *Row) error {
 	if d.decoder != nil && len(record) <= MaxRecord {
 		text, err := d.decoder.Bytes(record)
 		if err != nil {
-			return malformed(0, "bytes that are not "+d.dialect.Encoding)
+			return malformed(0, Flaw("bytes that are not "+d.dialect.Encoding))
 		}
 		record = text
 	}
@@ -235,11 +235,11 @@ func (d *Delimited) field(b []byte, i int) (text []byte, next int, err error) {
 	for {
 		end := d.special(b, i)
 		if end == len(b) {
-			return nil, 0, malformed(start, "a quoted field without end")
+			return nil, 0, malformed(start, OpenQuote)
 		}
 		if b[end] != '"' || end+1 < len(b) && b[end+1] == '"' { // an escape, or a quote that is written twice
 			if end+1 == len(b) {
-				return nil, 0, malformed(start, "a quoted field without end")
+				return nil, 0, malformed(start, OpenQuote)
 			}
 			d.scratch = append(append(d.scratch, b[i:end]...), b[end+1])
 			i = end + 2
@@ -251,7 +251,7 @@ func (d *Delimited) field(b []byte, i int) (text []byte, next int, err error) {
 		}
 		if next < len(b) && b[next] != separator {
 			if !d.dialect.Loose {
-				return nil, 0, malformed(end+1, "text after a closing quote")
+				return nil, 0, malformed(end+1, AfterQuote)
 			}
 			d.scratch = append(d.scratch, b[i:end+1]...)
 			i = end + 1
@@ -301,7 +301,7 @@ func (d *Delimited) plain(b []byte, i int, separator byte) (text []byte, next in
 	}
 	if !d.dialect.Loose && !d.bare {
 		if k := bytes.IndexByte(b[i:end], '"'); k >= 0 {
-			return nil, 0, malformed(i+k, "a quote inside a field without quotes")
+			return nil, 0, malformed(i+k, StrayQuote)
 		}
 	}
 	if d.breaks && bytes.IndexByte(b[i:end], '\n') >= 0 {

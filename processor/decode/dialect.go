@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // Dialect says how a CSV source writes its records. The zero Dialect is RFC 4180 in UTF-8, with a decimal point.
@@ -121,14 +122,14 @@ func (d *Decimals) Err(end bool) error {
 	switch {
 	case d == nil:
 	case d.comma != "" && d.point != "":
-		return fmt.Errorf(`%w: %s and %s stand in it; declare csv: {decimal: ",", thousands: "."} or the other way round`,
-			ErrDecimals, d.comma, d.point)
+		return fmt.Errorf(`%w: %s and %s stand in it; declare %w or the other way round`,
+			ErrDecimals, d.comma, d.point, strict.Setting(`csv: {decimal: ",", thousands: "."}`))
 	case end && d.point != "" && !d.pointSure:
-		return fmt.Errorf(`%w: %s may have a decimal point or be a thousand and more; declare csv: {decimal: "."}, or {decimal: ",", thousands: "."}`,
-			ErrDecimals, d.point)
+		return fmt.Errorf(`%w: %s may have a decimal point or be a thousand and more; declare %w, or %w`,
+			ErrDecimals, d.point, strict.Setting(`csv: {decimal: "."}`), strict.Setting(`csv: {decimal: ",", thousands: "."}`))
 	case end && d.comma != "" && !d.commaSure && !d.Comma:
-		return fmt.Errorf(`%w: %s may have a decimal comma or be a thousand and more; declare csv: {decimal: ","}, or {thousands: ","}`,
-			ErrDecimals, d.comma)
+		return fmt.Errorf(`%w: %s may have a decimal comma or be a thousand and more; declare %w, or %w`,
+			ErrDecimals, d.comma, strict.Setting(`csv: {decimal: ","}`), strict.Setting(`csv: {thousands: ","}`))
 	}
 	return nil
 }
@@ -139,7 +140,7 @@ func checkText(record []byte) error {
 		return tooLong(len(record))
 	}
 	if !utf8.Valid(record) {
-		return malformed(invalidAt(record), "invalid UTF-8")
+		return malformed(invalidAt(record), NoUTF8)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 // maxDepth bounds how deep objects and arrays may nest.
 const maxDepth = 1000
 
-var tooDeep = fmt.Sprintf("nested too deep (more than %d levels)", maxDepth)
+var tooDeep = Flaw(fmt.Sprintf("nested too deep (more than %d levels)", maxDepth))
 
 // manyNames is the number of members from which an object's names are looked up in a map instead of by scanning.
 const manyNames = 64
@@ -31,8 +31,8 @@ type JSON struct {
 	template template
 	scratch  []byte // unescaped texts and names of this record
 	row      *Row
-	at       int    // where the record is malformed
-	what     string // and why
+	at       int  // where the record is malformed
+	what     Flaw // and why
 }
 
 // node is a wanted name, or a prefix of wanted paths.
@@ -148,7 +148,7 @@ func (d *JSON) scan(record []byte, row *Row) error {
 	d.begin(row)
 	i := skipSpace(record, 0)
 	if i == len(record) || record[i] != '{' {
-		return malformed(i, "not an object")
+		return malformed(i, NoObject)
 	}
 	if i = d.object(record, i+1, &d.root, 1); i >= 0 {
 		if i = skipSpace(record, i); i == len(record) {
@@ -160,7 +160,7 @@ func (d *JSON) scan(record []byte, row *Row) error {
 }
 
 // fail notes why the record is malformed; -1 is how every scanning method says so to its caller.
-func (d *JSON) fail(at int, what string) int {
+func (d *JSON) fail(at int, what Flaw) int {
 	d.at, d.what = at, what
 	return -1
 }
@@ -455,7 +455,7 @@ func (d *JSON) textFrom(b []byte, start, i int, high uint64) (end int, escaped b
 		switch b[i] {
 		case '"':
 			if high&highs != 0 && !utf8.Valid(b[start:i]) {
-				return d.fail(start, "invalid UTF-8"), false
+				return d.fail(start, NoUTF8), false
 			}
 			return i, escaped
 		case '\\':

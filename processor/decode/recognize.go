@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // Shape is what Recognize detects in a CSV file from the columns that a job reads: the header line and the separator.
@@ -70,7 +71,7 @@ func Recognize(beginning []byte, known Known) (*Shape, error) {
 			continue
 		}
 		if !utf8.Valid(line) {
-			return nil, fmt.Errorf("%w: line %d is not UTF-8; declare csv: {encoding: windows-1252}, or what it is", ErrMalformed, i)
+			return nil, fmt.Errorf("%w: line %d is not UTF-8; declare %w, or what it is", ErrMalformed, i, strict.Setting("csv: {encoding: windows-1252}"))
 		}
 		for _, sep := range []byte(among) {
 			if c := known.try(i, at, line, sep); c.better(best) {
@@ -85,7 +86,7 @@ func Recognize(beginning []byte, known Known) (*Shape, error) {
 		return nil, fmt.Errorf("%w: there is no header line", ErrColumns)
 	}
 	if best.err != nil && looksLikeJSON(beginning) {
-		return nil, fmt.Errorf("%w: the file begins as JSON does; declare format: json", ErrMalformed)
+		return nil, fmt.Errorf("%w: the file begins as JSON does; declare %w", ErrMalformed, strict.Setting("format: json"))
 	}
 	if best.err != nil {
 		return nil, best.err

@@ -14,7 +14,7 @@ const maxText = 1 << 20
 
 // sign compiles - or + before a number.
 func (c *compiler) sign(n *Node, x evalFn) evalFn {
-	f, over := c.fault(n, "%s before what is no number", n.Name), c.fault(n, "integer overflow in -")
+	f, over := c.fault(n, NoNumber, "%s before what is no number", n.Name), c.fault(n, OutOfRange, "integer overflow in -")
 	minus := n.Name == "-"
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := x(rec)
@@ -43,11 +43,11 @@ func (c *compiler) sign(n *Node, x evalFn) evalFn {
 
 func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 	f := &arithmeticFaults{
-		types:    c.fault(n, "%s of what is no number", n.Name),
-		overflow: c.fault(n, "integer overflow in %s", n.Name),
-		zero:     c.fault(n, "%s by zero", n.Name),
-		finite:   c.fault(n, "%s gives no finite number", n.Name),
-		long:     c.fault(n, "+ makes a text of more than %d bytes", maxText),
+		types:    c.fault(n, NoNumber, "%s of what is no number", n.Name),
+		overflow: c.fault(n, OutOfRange, "integer overflow in %s", n.Name),
+		zero:     c.fault(n, ByZero, "%s by zero", n.Name),
+		finite:   c.fault(n, OutOfRange, "%s gives no finite number", n.Name),
+		long:     c.fault(n, BadValue, "+ makes a text of more than %d bytes", maxText),
 	}
 	op := map[string]operator{"+": add, "-": subtract, "*": multiply, "/": divide, "%": modulo}[n.Name]
 	if n.Name == "+" && c.Scope.Digits && !c.Scope.Raw {

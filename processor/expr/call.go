@@ -122,20 +122,24 @@ func once(n *Node, eval evalFn) evalFn {
 	return eval
 }
 
-// call evaluates the arguments in order, up to the first that fails or makes the result null, and then the function. where names the
-// expression in messages.
-func call(n *Node, evals []evalFn, where string) evalFn {
+// call evaluates the arguments in order, up to the first that fails or makes the result null, and then the function. at has the
+// place of its errors.
+func call(n *Node, evals []evalFn, at *EvalError) evalFn {
 	f, evaluate := functions[n.Name], n.evaluate
-	fault := func(reason string) *EvalError {
-		return &EvalError{Where: where, At: n.At + 1, Reason: n.Name + " " + reason}
+	fault := func(code Code, reason string) *EvalError {
+		return &EvalError{Where: at.Where, At: at.At, Reason: n.Name + " " + reason, Code: code, Place: at.Place}
 	}
 	faults := make(map[string]*EvalError)
 	for _, reason := range functionReasons {
-		faults[reason] = fault(reason)
+		faults[reason] = fault(functionCodes[reason], reason)
 	}
 	args := make([]evalFn, len(evals))
 	for i, eval := range evals {
-		args[i] = converting(eval, f.typeOf(i), fault("takes "+f.typeOf(i).String()))
+		code := BadValue
+		if f.typeOf(i) == Number {
+			code = NoNumber
+		}
+		args[i] = converting(eval, f.typeOf(i), fault(code, "takes "+f.typeOf(i).String()))
 	}
 	apply := func(x, y, z crdt.Value) (crdt.Value, error) {
 		v, reason := evaluate(x, y, z)

@@ -28,6 +28,8 @@ type Scope struct {
 	// TimeOf returns a slot that holds the milliseconds of a field's time where its source knows them, as it does of its event time and of
 	// a schema's timestamps, and null elsewhere. Microseconds make them a decimal. It may be nil.
 	TimeOf func(path []string) (slot int, ok bool)
+	// Locate returns the place in the SQL of a character of the expression, from 0. It is nil unless the job was written in SQL.
+	Locate func(character int) string
 }
 
 // Binding is what a Scope knows of a name. Its members are as in Node.
@@ -95,13 +97,13 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 		return nil, c.problems
 	}
 	g := compiler{Use: use, version: k.Version, sqlNulls: k.SQLNulls, sqlNumbers: k.SQLNumbers, wideDecimals: k.WideDecimals}
-	prog := &Program{source: p.source, tree: tree, bare: -1}
+	prog := &Program{source: p.source, place: use.Scope.place(tree.At), tree: tree, bare: -1}
 	switch path, named := pathOf(p.root); {
 	case named && tree.Op == Literal && k.HasFunction(nullWord):
 		return prog.converted(nullWord, constant(crdt.Null())), nil
 	case named && !g.isTotal(tree) && (!use.Aggregated || use.Scope.Record || tree.Texts == nil):
 		b, _ := use.Scope.Field(path)
-		prog.bare, prog.eval = b.Slot, use.Scope.loosen(use.Scope.bareField(b.Slot, path))
+		prog.bare, prog.eval = b.Slot, use.Scope.loosen(use.Scope.bareField(b.Slot, path, prog.place))
 	case tree.Op == Row:
 		prog.row = g.row(tree)
 		prog.eval = prog.row.eval
@@ -128,7 +130,7 @@ func Named(path []string, s Scope) (p *Program, problem string) {
 	if b.Declared {
 		tree.Type, tree.Numbers, tree.Scale, tree.Time, tree.Shape = b.Type, b.Numbers, b.Scale, b.Time, b.Shape
 	}
-	return &Program{source: tree.Name, tree: tree, eval: s.bareField(b.Slot, path), bare: b.Slot}, ""
+	return &Program{source: tree.Name, tree: tree, eval: s.bareField(b.Slot, path, s.place(0)), bare: b.Slot}, ""
 }
 
 // check makes the tree of one expression.

@@ -32,11 +32,6 @@ type compiler struct {
 	unwritten    map[*Node]evalFn // the microseconds of the calls that give times
 }
 
-// fault makes the error of an evaluation that fails at n.
-func (c *compiler) fault(n *Node, format string, args ...any) *EvalError {
-	return &EvalError{Where: c.Where, At: n.At + 1, Reason: fmt.Sprintf(format, args...)}
-}
-
 func (c *compiler) compile(n *Node) evalFn {
 	if n.Op == Row {
 		return c.row(n).eval
@@ -48,7 +43,7 @@ func (c *compiler) refusingNull(n *Node, eval evalFn) evalFn {
 	if !n.NullFails {
 		return eval
 	}
-	f := c.fault(n, "%s of null", n.Name)
+	f := c.fault(n, BadValue, "%s of null", n.Name)
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := eval(rec)
 		if err == nil && v.IsNull() {
@@ -67,7 +62,7 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 		return c.field(n)
 	case Unary:
 		if n.Name == "!" {
-			return not(c.truth(args[0]), c.fault(n, "! of what is neither true nor false"))
+			return not(c.truth(args[0]), c.fault(n, BadValue, "! of what is neither true nor false"))
 		}
 		return c.sign(n, args[0])
 	case Binary:
@@ -77,9 +72,9 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 	case Coalesce:
 		return coalesce(args)
 	case Conditional:
-		return conditional(c.truth(args[0]), args[1], args[2], c.fault(n, "the condition of ?: is neither true nor false"))
+		return conditional(c.truth(args[0]), args[1], args[2], c.fault(n, BadValue, "the condition of ?: is neither true nor false"))
 	case Index:
-		return index(args[0], args[1], c.fault(n, "an index that is no integer, or of what is no list"))
+		return index(args[0], args[1], c.fault(n, BadValue, "an index that is no integer, or of what is no list"))
 	case Call:
 		if n.Name == decimalName {
 			return once(n, c.decimal(n, args[0]))
@@ -92,7 +87,7 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 func (c *compiler) binary(n *Node, l, r evalFn) evalFn {
 	switch op := n.Name; op {
 	case "&&", "||":
-		return logic(c.truth(l), c.truth(r), op == "||", c.fault(n, "%s of what is neither true nor false", op))
+		return logic(c.truth(l), c.truth(r), op == "||", c.fault(n, BadValue, "%s of what is neither true nor false", op))
 	case "==", "!=":
 		if c.sqlNulls {
 			return equalityOrNull(l, r, c.equal(), op == "!=")
@@ -105,10 +100,10 @@ func (c *compiler) binary(n *Node, l, r evalFn) evalFn {
 		} else if allTimes(n.Args...) {
 			order = orderTimes
 		}
-		return ordering(l, r, order, op, c.fault(n, "%s of values that have no order", op))
+		return ordering(l, r, order, op, c.fault(n, NoNumber, "%s of values that have no order", op))
 	case "contains", "startsWith", "endsWith":
 		test := map[string]func(string, string) bool{"contains": strings.Contains, "startsWith": strings.HasPrefix, "endsWith": strings.HasSuffix}[op]
-		return textual(l, r, test, c.fault(n, "%s of what is no text", op))
+		return textual(l, r, test, c.fault(n, BadValue, "%s of what is no text", op))
 	}
 	return c.arithmetic(n, l, r)
 }
@@ -119,7 +114,7 @@ func constant(v crdt.Value) evalFn {
 
 func (c *compiler) field(n *Node) evalFn {
 	slot, name := n.Slot, n.Name
-	tooBig := c.fault(n, "%s is an integer too big for a float", name)
+	tooBig := c.fault(n, OutOfRange, "%s is an integer too big for a float", name)
 	eval := func(rec []crdt.Value) (crdt.Value, error) {
 		v := rec[slot]
 		switch {
@@ -149,18 +144,22 @@ func (c *compiler) field(n *Node) evalFn {
 
 // bareField is an expression that is a field alone: nothing converts the value, and an integer beyond 64 bits of a record
 // is invalid where it is used.
-func (s Scope) bareField(slot int, path []string) evalFn {
+func (s Scope) bareField(slot int, path []string, place string) evalFn {
 	if !s.Record {
 		return func(rec []crdt.Value) (crdt.Value, error) { return rec[slot], nil }
 	}
-	tooBig := &EvalError{Where: strings.Join(path, "."), At: 1, Reason: "an integer beyond 64 bits"}
+	name := "the field"
+	tooBig := &EvalError{Where: strings.Join(path, "."), At: 1, Reason: "an integer beyond 64 bits", Code: OutOfRange, Place: place}
+	if place != "" { // it stands where the name would
+		name = tooBig.Where
+	}
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v := rec[slot]
 		switch {
 		case v.Kind() != crdt.KindBig:
 			return v, nil
 		case v.IsUnusable():
-			return crdt.Value{}, tooBig.unusable("the field", v)
+			return crdt.Value{}, tooBig.unusable(name, v)
 		}
 		return crdt.Value{}, tooBig
 	}

@@ -39,10 +39,10 @@ func checkDecimal(c *check, call *Node) evaluator {
 // cost little more than one of integers.
 func (c *compiler) decimal(n *Node, x evalFn) evalFn {
 	scale := n.Scale
-	wrong, over := c.fault(n, "decimal of what is no number"), c.fault(n, "decimal with %d places %s", scale, overflows)
+	wrong, over := c.fault(n, NoNumber, "decimal of what is no number"), c.fault(n, OutOfRange, "decimal with %d places %s", scale, overflows)
 	wide := c.wideDecimals && (c.sqlNulls || !c.Scope.Record || n.Args[0].Numbers != 0)
 	if wide {
-		over = c.fault(n, "decimal with %d places %s", scale, tooLong)
+		over = c.fault(n, OutOfRange, "decimal with %d places %s", scale, tooLong)
 	}
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := x(rec)
@@ -68,7 +68,7 @@ func (c *compiler) padded(n *Node, eval evalFn) evalFn {
 	if n.Numbers != Decimals || n.choices() == nil && n.Op != Index {
 		return eval
 	}
-	long := c.fault(n, "%s %s", n.Name, tooLong)
+	long := c.fault(n, OutOfRange, "%s %s", n.Name, tooLong)
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := eval(rec)
 		if err != nil || !isNumber(v) {
@@ -112,7 +112,7 @@ func (c *compiler) decimalOperator(n *Node, inexact operator) operator {
 		exact = func(a, b crdt.Value) (crdt.Value, bool) { return decimal.Divide(a, b, n.Scale) }
 	}
 	divides := n.Name == "/" || n.Name == "%"
-	long := c.fault(n, "%s %s", n.Name, tooLong)
+	long := c.fault(n, OutOfRange, "%s %s", n.Name, tooLong)
 	return func(x, y crdt.Value, f *arithmeticFaults) (crdt.Value, error) {
 		a, ok := operand(n.Args[0], x)
 		b, ok2 := operand(n.Args[1], y)

@@ -3,12 +3,7 @@
 package expr
 
 import (
-	"errors"
-	"fmt"
-	"strconv"
-
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // Bounds of an expression.
@@ -18,51 +13,13 @@ const (
 	MaxFieldName = 1024
 )
 
-// ErrEval is wrapped by every error of Program.Eval.
-var ErrEval = errors.New("evaluation failed")
-
-// EvalError says why an expression has no value for a record. Errors are made when the expression is compiled, so that a
-// failing record costs no allocation, unless a text is to blame.
-type EvalError struct {
-	Where  string // the place in the job file, such as sources[0].where
-	At     int    // the character of the expression, from 1
-	Reason string
-	Text   string // the text that is to blame, quoted; "" if none is
-}
-
-// Error returns where: reason at character N: text.
-func (e *EvalError) Error() string {
-	s := fmt.Sprintf("%s: %s at character %d", e.Where, e.Reason, e.At)
-	if e.Text != "" {
-		s += ": " + e.Text
-	}
-	return s
-}
-
-// of returns the error with the text that is to blame: the first of the values that is a text and does not count as a number.
-func (e *EvalError) of(values ...crdt.Value) *EvalError {
-	for _, v := range values {
-		if _, ok := number(v); !ok && isText(v) {
-			return &EvalError{e.Where, e.At, e.Reason, strconv.Quote(strict.Shorten(v.Text()))}
-		}
-	}
-	return e
-}
-
-// unusable returns an error at the same place for a field that holds no value.
-func (e *EvalError) unusable(name string, v crdt.Value) *EvalError {
-	return &EvalError{Where: e.Where, At: e.At, Reason: name + " holds " + v.Text() + ", which can't be used here,"}
-}
-
-// Unwrap returns ErrEval.
-func (e *EvalError) Unwrap() error { return ErrEval }
-
 // evalFn is a compiled expression over the slots of a record or row.
 type evalFn func(rec []crdt.Value) (crdt.Value, error)
 
 // Program is a compiled expression. It is immutable and safe for concurrent use.
 type Program struct {
 	source string
+	place  string // in the SQL, if the job was written in that
 	tree   *Node
 	eval   evalFn
 	row    *rowMaker // where the expression is a call of row

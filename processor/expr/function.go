@@ -168,6 +168,9 @@ const (
 var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces,
 	notWhole, negative, negativeCount, longText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout}
 
+// functionCodes has the reasons whose code is not BadValue.
+var functionCodes = map[string]Code{overflows: OutOfRange, tooLong: OutOfRange, noNumber: Misspelled, noOrder: NoNumber, byZero: ByZero}
+
 func fnAbs(v, _, _ crdt.Value) (crdt.Value, string) {
 	switch {
 	case v.Kind() == crdt.KindFloat:

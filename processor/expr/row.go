@@ -151,14 +151,14 @@ type rowMaker struct {
 }
 
 func (c *compiler) row(n *Node) *rowMaker {
-	m := &rowMaker{tooLarge: c.fault(n, "a row of more than %d bytes, or more than %d lists deep,", maxRowBytes, maxRowDepth)}
+	m := &rowMaker{tooLarge: c.fault(n, BadValue, "a row of more than %d bytes, or more than %d lists deep,", maxRowBytes, maxRowDepth)}
 	for _, arg := range n.Args {
 		var item Program
 		switch {
 		case arg.Op == Row:
 			item.row = c.row(arg)
 		case arg.Op == Field && c.Scope.Record: // a long id is not to lose digits as a float
-			item.eval = c.Scope.bareField(arg.Slot, arg.Path)
+			item.eval = c.Scope.bareField(arg.Slot, arg.Path, c.Scope.place(arg.At))
 		default:
 			item.eval = c.compile(arg)
 		}

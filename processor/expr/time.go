@@ -38,8 +38,16 @@ func (c *check) takesTime(call, arg *Node) {
 		arg.timeSlot, arg.timed = c.Scope.TimeOf(arg.Path)
 	}
 	if arg.Type&^Null == Number && !arg.timed && unitOf(call) == "" {
-		c.fail(arg.At, `timestamp(x, "ms"), or s, us, ns`, "%s takes a time, and a number has no unit", call.Name)
+		c.fail(arg.At, c.Scope.unitAdvice()+", or s, us, ns", "%s takes a time, and a number has no unit", call.Name)
 	}
+}
+
+// unitAdvice says how a number gets a unit of time.
+func (s *Scope) unitAdvice() string {
+	if s.Locate != nil {
+		return "time.unit = 'ms' among the source's options"
+	}
+	return `timestamp(x, "ms")`
 }
 
 // unitOf returns the unit of the numbers that a call takes as times, or "".
@@ -58,7 +66,7 @@ func (c *compiler) call(n *Node, args []evalFn) evalFn {
 			args[i] = c.micros(n, arg, args[i])
 		}
 	}
-	eval := once(n, call(n, args, c.Where))
+	eval := once(n, call(n, args, c.fault(n, BadValue, "")))
 	if !f.time {
 		return eval
 	}
@@ -81,10 +89,10 @@ func (c *compiler) micros(call, arg *Node, eval evalFn) evalFn {
 	if unwritten := c.unwritten[arg]; unwritten != nil {
 		return unwritten
 	}
-	unit, wrong := unitOf(call), c.fault(call, "%s of what is no time in the years 1 to 9999", call.Name)
+	unit, wrong := unitOf(call), c.fault(call, BadValue, "%s of what is no time in the years 1 to 9999", call.Name)
 	texts, _ := times.NewClock("", "", time.UTC)
 	numbers, _ := times.NewClock(unit, "", time.UTC)
-	unitless := c.fault(call, `%s of a number without a unit, as timestamp(x, "ms") has,`, call.Name)
+	unitless := c.fault(call, BadValue, "%s of a number without a unit, as %s has,", call.Name, c.Scope.unitAdvice())
 	timed := arg.timed
 	fine := arg.Time || functions[call.Name].micros
 	fits := call.Name == "fit_time"

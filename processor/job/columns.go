@@ -33,7 +33,7 @@ func (p *parser) columns(c strict.Pair, what string, in *Input, s *scope) {
 	}
 	nested := in.Format != CSV && in.Format != 0
 	if nested && !p.job.versions.has("columns") {
-		p.Fail(c.Key, "columns with format: csv only, or "+newerFormat, "%s has columns, which %s has not", what, in.Format)
+		p.Fail(c.Key, "columns with "+p.sourceMap.Say("format: csv")+" only, or "+newerFormat, "%s has columns, which %s has not", what, in.Format)
 		return
 	}
 	joinDecimals(c.Value)
@@ -112,9 +112,9 @@ func (p *parser) decimalTexts(m strict.Pair, what string, in *Input) {
 	in.Decimals = plan.DecimalTexts(p.choice(m, what+".decimals", string(plan.AsDigits), string(plan.AsBase64)))
 	switch {
 	case in.Decimals != "" && in.Format == CSV:
-		p.Fail(m.Key, "decimals with format: json, avro or protobuf only", "%s.decimals of a csv source", what)
+		p.Fail(m.Key, "decimals with "+p.sourceMap.Say("format: json")+", avro or protobuf only", "%s.decimals of a csv source", what)
 	case in.Decimals == plan.AsBase64 && len(p.Errs) == 0 && !slices.ContainsFunc(in.Columns, func(c Column) bool { return c.Type == Decimal }):
-		p.Fail(m.Value, "the scales of the table's decimals, such as columns: {price: decimal(2)}", "%s.decimals is base64, which has no scale", what)
+		p.Fail(m.Value, "the scales of the table's decimals, such as "+p.sourceMap.Either("columns: {price: decimal(2)}", "price DECIMAL(12,2)"), "%s.decimals is base64, which has no scale", what)
 	}
 }
 

@@ -25,7 +25,7 @@ func (p *parser) csv(m map[string]strict.Pair, what string, in *Input) {
 	}
 	what += ".csv"
 	if in.Format != CSV && in.Format != 0 {
-		p.Fail(c.Key, "csv with format: csv only", "%s of a %s source", what, in.Format)
+		p.Fail(c.Key, "csv with "+p.sourceMap.Say("format: csv")+" only", "%s of a %s source", what, in.Format)
 		return
 	}
 	o := &in.CSV

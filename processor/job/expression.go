@@ -65,7 +65,7 @@ func (p *parser) syntax(n *yaml.Node, what string) (expr.Parsed, bool) {
 
 // check compiles an expression in the text of n over a scope, and notes the fields that it computes with.
 func (p *parser) check(n *yaml.Node, parsed expr.Parsed, s *scope, use expr.Use) *Program {
-	use.Scope = s.forExpressions()
+	use.Scope = p.scopeAt(n, s)
 	prog, problems := p.expressions.Check(parsed, use)
 	if problems != nil {
 		p.report(n, problems...)
@@ -77,14 +77,22 @@ func (p *parser) check(n *yaml.Node, parsed expr.Parsed, s *scope, use expr.Use)
 	return prog
 }
 
+// scopeAt returns a scope for the expression in n.
+func (p *parser) scopeAt(n *yaml.Node, s *scope) expr.Scope {
+	out := s.forExpressions()
+	out.Locate = p.sourceMap.Locator(n.Line, n.Column)
+	return out
+}
+
 // report gives the problems of the expression in n their places in the file.
 func (p *parser) report(n *yaml.Node, problems ...expr.Problem) {
 	for _, x := range problems {
-		line, column := n.Line, n.Column
+		e := p.Mistake(n, x.Expected, "%s", x.What)
 		if x.At != expr.Whole {
-			line, column = p.Place(n, x.At)
+			e.Line, e.Column = p.Place(n, x.At)
+			e.Character = x.At + 1
 		}
-		p.FailAt(line, column, x.Expected, "%s", x.What)
+		p.Errs = append(p.Errs, e)
 	}
 }
 
@@ -98,7 +106,7 @@ func (p *parser) field(n *yaml.Node, name string, s *scope) *Program {
 		p.Fail(n, "the name of a field", "%q names no field", strict.Shorten(name))
 		return nil
 	}
-	prog, problem := expr.Named(path, s.forExpressions())
+	prog, problem := expr.Named(path, p.scopeAt(n, s))
 	if problem != "" {
 		p.Fail(n, "a field of "+s.what, "%s", problem)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
 // Bounds of a job file.
@@ -144,7 +145,10 @@ func (j *Job) RequireTopics(filename string) error {
 	if errs == nil {
 		return nil
 	}
-	return errs.Sorted()
+	return j.sourceMap().Errors(errs)
 }
+
+// sourceMap returns the job's source map, or nil.
+func (j *Job) sourceMap() *sourcemap.Map { return j.First().Inputs[0].SourceMap }
 
 type position struct{ line, column int }

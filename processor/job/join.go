@@ -101,7 +101,7 @@ func (p *parser) lookup(m map[string]strict.Pair, what string, join *plan.Join) 
 	case !table.Table:
 		p.Fail(n, "table: true in that source", "%s.lookup is %s, which is no table", what, name)
 	case table.Envelope == plan.JobRows:
-		p.Fail(n, "a table with envelope: debezium or upsert", "%s.lookup is %s, whose rows have ranks, and no times from which they hold", what, name)
+		p.Fail(n, "a table with "+p.sourceMap.Say("envelope: debezium")+" or upsert", "%s.lookup is %s, whose rows have ranks, and no times from which they hold", what, name)
 	case events.Table:
 		p.Fail(n, "a join of two tables without lookup", "%s.lookup needs events, and the first source is a table", what)
 	case join.Type == plan.Full:

@@ -12,8 +12,8 @@ func (j *Job) Loop() string {
 	for i := range j.Sources() {
 		in := &j.Sources()[i]
 		if slices.Contains(j.Emit.Topics(), in.Topic) && j.counts(in) {
-			return fmt.Sprintf("emit.sinks writes rows to topic %s, which is a source of the job: each row counts again and gives another; name another topic",
-				in.Topic)
+			return fmt.Sprintf("%s writes rows to topic %s, which is a source of the job: each row counts again and gives another; name another topic",
+				in.SourceMap.Name("emit.sinks"), in.Topic)
 		}
 	}
 	return ""
@@ -36,7 +36,8 @@ func (j *Job) counts(in *Input) bool {
 func (j *Job) returning() (out []string) {
 	for _, in := range j.Sources() {
 		if slices.Contains(j.Emit.Topics(), in.Topic) && !j.counts(&in) {
-			out = append(out, fmt.Sprintf("emit.sinks writes rows to topic %s, which is a source of the job: it reads each of them as a record", in.Topic))
+			out = append(out, fmt.Sprintf("%s writes rows to topic %s, which is a source of the job: it reads each of them as a record",
+				in.SourceMap.Name("emit.sinks"), in.Topic))
 		}
 		for outcome, topic := range j.SideOutputs.All() {
 			if topic == in.Topic {

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
 // Defaults, in milliseconds.
@@ -47,8 +48,10 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 	}
 	if len(p.Errs) > 0 {
 		p.withoutCuts()
-		p.NoteSpaces()
-		return nil, p.Errs.Sorted()
+		if p.sourceMap == nil {
+			p.NoteSpaces()
+		}
+		return nil, p.sourceMap.Errors(p.Errs)
 	}
 	p.job.aliases, p.job.longLists = p.Aliased, p.expressions.LongLists
 	p.share()
@@ -67,6 +70,7 @@ type parser struct {
 	cut   []span           // values that YAML has ended too early
 
 	expressions expr.Checker
+	sourceMap   *sourcemap.Map // nil unless the file was translated from SQL
 
 	written []string // topics
 	schemas schemaFiles
@@ -74,7 +78,7 @@ type parser struct {
 
 func newParser(filename string, src []byte, v versions) *parser {
 	return &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, versions: v, sourcesAt: make(map[int]position)}, names: make(map[string]taken),
-		expressions: v.checker()}
+		expressions: v.checker(), sourceMap: sourcemap.Of(src)}
 }
 
 // taken says what already has a name.
@@ -146,7 +150,7 @@ func (p *parser) claim(n *yaml.Node, what, name string, pattern *regexp.Regexp) 
 		p.Fail(n, "another name", "the %s is named %q, %s", what, name, why)
 		return false
 	}
-	p.names[name] = taken{what, n.Line}
+	p.names[name] = taken{what, p.sourceMap.Line(n.Line, n.Column)}
 	return true
 }
 

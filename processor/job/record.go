@@ -87,22 +87,22 @@ func (j *Job) recordWarnings() (list []string) {
 			continue
 		}
 		if in.Encoding != nil && in.Encoding.Type == nil {
-			list = append(list, fmt.Sprintf("sources[%d] has no schema of its own, so a field that producers rename or remove becomes null, as in JSON: "+
-				"with schema: FILE and framing: confluent such records are invalid, and the job's fields are checked", in.Index))
+			list = append(list, fmt.Sprintf("%s has no schema of its own, so a field that producers rename or remove becomes null, as in JSON: "+
+				"with %s and %s such records are invalid, and the job's fields are checked", in.Label, in.SourceMap.Say("schema: FILE"), in.SourceMap.Say("framing: confluent")))
 		}
 		const newJob = "that needs a new job, and format 7 in every region (watershed upgrade)"
 		if countsOnly(in) && !in.CountsItems {
-			list = append(list, fmt.Sprintf("sources[%d]: every record is invalid, since no expression reads the elements of %s: to count them, %s",
-				in.Index, in.Explode, newJob))
+			list = append(list, fmt.Sprintf("%s: every record is invalid, since no expression reads the elements of %s: to count them, %s",
+				in.Label, in.Explode, newJob))
 		}
 		if in.Explode != "" && !in.OrdersRows && needsRowOrder(in, j.Aggregates[in.FirstAggregate:][:in.Aggregates]) {
-			list = append(list, fmt.Sprintf("sources[%d]: first and last take the least and the greatest value among a record's elements: to go by their order, %s",
-				in.Index, newJob))
+			list = append(list, fmt.Sprintf("%s: first and last take the least and the greatest value among a record's elements: to go by their order, %s",
+				in.Label, newJob))
 		}
 		for _, f := range in.Fields {
 			if f.Own == 0 && ownOf(f.Name) != 0 && !j.versions.has("record") {
-				list = append(list, fmt.Sprintf("sources[%d]: %s is only a field of the record's value: the record's own needs a new job, "+
-					"and format 5 in every region (watershed upgrade)", in.Index, f.Name))
+				list = append(list, fmt.Sprintf("%s: %s is only a field of the record's value: the record's own needs a new job, "+
+					"and format 5 in every region (watershed upgrade)", in.Label, f.Name))
 			}
 		}
 	}
@@ -114,7 +114,7 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 	s.input, s.owns = in, p.job.versions.has("record")
 	for _, name := range []string{"envelope", "explode"} {
 		if m[name].Given() && in.Format == CSV {
-			p.Fail(m[name].Key, name+" with format: json, avro or protobuf only", "%s.%s of a csv source", what, name)
+			p.Fail(m[name].Key, name+" with "+p.sourceMap.Say("format: json")+", avro or protobuf only", "%s.%s of a csv source", what, name)
 			return
 		}
 	}

@@ -61,7 +61,11 @@ func (p *parser) horizons(root *yaml.Node, m map[string]strict.Pair) {
 func (p *parser) retention(root *yaml.Node, m strict.Pair) (ok bool) {
 	j, grows := p.job, p.job.growsForever()
 	unsaid := func(what, expected string) {
-		j.unsaid = append(j.unsaid, strict.Error{Line: root.Line, Column: root.Column, What: "the job lacks \"retention\": " + what, Expected: expected})
+		lacks := p.sourceMap.Either(`the job lacks "retention"`, "the view lacks the option retention")
+		j.unsaid = append(j.unsaid, p.Mistake(root, expected, "%s: %s", lacks, what))
+	}
+	setting := func(value string) string {
+		return p.sourceMap.Either("retention: "+value, "WITH (retention = '"+value+"') after its name")
 	}
 	switch {
 	case m.Given() && m.Value.Value == "forever":
@@ -74,13 +78,13 @@ func (p *parser) retention(root *yaml.Node, m strict.Pair) (ok bool) {
 		return ok
 	case grows != "":
 		j.Retention = plan.Forever
-		unsaid(grows, "retention: forever; or windows that end")
+		unsaid(grows, setting("forever")+"; or windows that end")
 	case j.number == 0 && j.selects != nil && j.Window.Kind != keyspace.Global:
 		j.Retention = selectRetention
 	default:
 		j.Retention = defaultRetention
 		if j.keepsRecords() {
-			unsaid("it keeps each record for as long as the rows that depend on it", "how long queries and corrections need rows, such as retention: 1h")
+			unsaid("it keeps each record for as long as the rows that depend on it", "how long queries and corrections need rows, such as "+setting("1h"))
 		}
 	}
 	return true

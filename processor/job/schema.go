@@ -118,7 +118,7 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 	if in.Format != Avro && in.Format != Protobuf {
 		for _, name := range []string{"schema", "message", "framing", "unframed"} {
 			if m[name].Given() && in.Format != 0 {
-				p.Fail(m[name].Key, name+" with format: avro or protobuf only", "%s.%s of a %s source", what, name, in.Format)
+				p.Fail(m[name].Key, name+" with "+p.sourceMap.Say("format: avro")+" or protobuf only", "%s.%s of a %s source", what, name, in.Format)
 			}
 		}
 		return
@@ -132,19 +132,19 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 		framing, ok := p.Choice(f.Value, what+".framing", "confluent", "none")
 		e.Confluent = framing != "none"
 		if ok && !e.Confluent && !m["schema"].Given() {
-			p.Fail(f.Value, "schema: FILE beside it", "%s.framing is none, so records don't name their schema", what)
+			p.Fail(f.Value, p.sourceMap.Say("schema: FILE")+" beside it", "%s.framing is none, so records don't name their schema", what)
 		}
 	}
 	if u := m["unframed"]; u.Given() {
 		_, e.JSON = p.Choice(u.Value, what+".unframed", "json")
 		if !e.Confluent {
-			p.Fail(u.Key, "unframed with framing: confluent only", "%s has no framing that could tell its records from JSON", what)
+			p.Fail(u.Key, "unframed with "+p.sourceMap.Say("framing: confluent")+" only", "%s has no framing that could tell its records from JSON", what)
 		}
 	}
 	message, at := "", m["schema"].Value
 	if n := m["message"]; n.Given() {
 		if message, _ = p.Text(n.Value, what+".message", "the name of a message"); in.Format != Protobuf || at == nil {
-			p.Fail(n.Key, "message with format: protobuf and a schema only", "%s has a message", what)
+			p.Fail(n.Key, "message with "+p.sourceMap.Say("format: protobuf")+" and a schema only", "%s has a message", what)
 			return
 		}
 		at = n.Value

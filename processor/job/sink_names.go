@@ -1,7 +1,6 @@
 package job
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -21,12 +20,12 @@ func (j *Job) RequireNames(filename string) error {
 	if errs == nil {
 		return nil
 	}
-	return errs.Sorted()
+	return j.sourceMap().Errors(errs)
 }
 
 // unfit notes a name for RequireNames.
 func (p *parser) unfit(n *yaml.Node, expected, format string, args ...any) {
-	p.job.unfit = append(p.job.unfit, strict.Error{Line: n.Line, Column: n.Column, What: fmt.Sprintf(format, args...), Expected: expected})
+	p.job.unfit = append(p.job.unfit, p.Mistake(n, expected, format, args...))
 }
 
 // internalTopics are written by Kafka's brokers alone.

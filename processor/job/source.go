@@ -166,6 +166,8 @@ func (p *parser) closeInputs() {
 
 // recordScope reads format and columns: what the source's expressions can name.
 func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) *scope {
+	in.SourceMap = p.sourceMap
+	in.Label = p.sourceMap.Name(what)
 	s := &scope{what: "the record", record: true, slots: make(map[string]int), again: make(map[int]bool)}
 	formats := p.job.versions.formats()
 	if f, ok := p.Need(n, m, what, "format", strings.Join(formats, " | ")); ok {

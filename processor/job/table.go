@@ -16,7 +16,7 @@ const tableIdleAfter = 1000
 
 // table reads whether a source is a table, and what only tables have. It follows unwrap, and gives m the default of time.
 func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) {
-	const envelopes = "envelope: debezium, upsert or rows"
+	envelopes := p.sourceMap.Say("envelope: debezium") + ", upsert or rows"
 	if p.job.Fold != nil {
 		p.without(m, "the source of a fold", "a job with select", "table", "unique")
 	}
@@ -66,7 +66,8 @@ func (p *parser) rowsKey(n *yaml.Node, what string, s *scope, in *Input) {
 // keyFormat reads how the keys of an upsert table's records are written.
 func (p *parser) keyFormat(m map[string]strict.Pair, what string, in *Input) {
 	if in.Envelope != plan.Upsert {
-		p.without(m, "a source without envelope: upsert", "key_format with envelope: upsert only", "key_format")
+		upsert := p.sourceMap.Say("envelope: upsert")
+		p.without(m, "a source without "+upsert, "key_format with "+upsert+" only", "key_format")
 		return
 	}
 	in.KeyFormat = in.Format

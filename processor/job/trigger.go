@@ -35,5 +35,5 @@ func (j *Job) triggerWarnings() []string {
 		return []string{"emit.sinks get no rows of a global window, which has no end that could pass: say when to send them, " +
 			"such as {global: true, every: 10s} or {global: true, count: 100}"}
 	}
-	return []string{"the window's every or count says when rows are sent, and the job has no emit.sinks"}
+	return []string{"the window's every or count says when rows are sent, and the job has no " + j.sourceMap().Name("emit.sinks")}
 }

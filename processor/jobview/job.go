@@ -32,6 +32,7 @@ type Shown struct {
 	Job
 	Expired uint64 `json:"expired"` // records that were counted when the answering region had removed their windows
 	File    string `json:"file"`
+	SQL     string `json:"sql,omitempty"` // that File was translated from
 	output.Reflects
 	FoldState *Fold   `json:"fold,omitempty"`
 	Stages    []Stage `json:"stages,omitempty"`
@@ -59,7 +60,7 @@ func NewJob(j *watershedv1.Job) Job {
 // NewShown describes a job with its shards.
 func NewShown(answer *watershedv1.ShowJobResponse) Shown {
 	shards := answer.GetShards()
-	j := Shown{NewJob(answer.GetJob()), 0, string(answer.GetJob().GetFile()), output.NewReflects(shards), newFold(shards), newStages(shards)}
+	j := Shown{NewJob(answer.GetJob()), 0, string(answer.GetJob().GetFile()), answer.GetJob().GetSql(), output.NewReflects(shards), newFold(shards), newStages(shards)}
 	for _, s := range shards {
 		j.Expired += s.GetExpired()
 	}

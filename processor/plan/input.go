@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
 // NoMaxFuture is the MaxFuture or MaxPast of an Input without that limit.
@@ -29,6 +30,10 @@ type Input struct {
 	Columns []Column // declared ones: of CSV in the order of a record, nil if the file's header names them; else by name
 	CSV     CSVOptions
 	Decoder uint16 // the pinned version of the format
+
+	// SourceMap is the job's source map, and Label what messages call the input. Only messages depend on them.
+	SourceMap *sourcemap.Map
+	Label     string
 
 	// Staged says that the input is no topic, but the rows of an earlier stage. It then has only As, Explode, Fields, Where, Key and aggregates.
 	// A field is named after a member of the key or a column, or is WindowStart, WindowEnd, Rank or Order.

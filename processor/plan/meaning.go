@@ -76,7 +76,7 @@ func (d *description) stage(s *Stage) {
 	}
 	d.inPlace("name", "%s", s.Name)
 	for i := first; i < len(*d); i++ {
-		(*d)[i].name = fmt.Sprintf("stages[%d].%s", s.Number, (*d)[i].name)
+		(*d)[i].name = fmt.Sprintf(stageItem+"%s", s.Number, (*d)[i].name)
 	}
 }
 

@@ -20,7 +20,7 @@ func (p *Plan) Overlaps(other *Plan, place func(sinks.Sink) string) (list []Over
 	for i, mine := range p.Emit.Sinks {
 		for _, theirs := range other.Emit.Sinks {
 			if o := sinks.OverlapOf(mine, theirs, place); o.Text != "" {
-				text := fmt.Sprintf("emit.sinks[%d] and job %s both write to %s", i, other.Name, o.Text)
+				text := fmt.Sprintf("%s and job %s both write to %s", p.SourceMap().Sink(i), other.Name, o.Text)
 				list = append(list, Overlap{Text: text, Replaces: o.Replaces && p.sharesRows(other)})
 			}
 		}

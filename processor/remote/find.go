@@ -18,8 +18,9 @@ var ErrFunction = errors.New("not the function that the job calls")
 
 // mismatchError says why a processor does not serve a job.
 type mismatchError struct {
-	why  string
-	near matchLevel
+	why      string
+	near     matchLevel
+	starting bool
 }
 
 // matchLevel says how close a processor comes to what a job calls. The closest one is what the user has meant.
@@ -37,8 +38,11 @@ func (u *mismatchError) Error() string { return u.why }
 
 func (u *mismatchError) Is(target error) bool { return target == ErrFunction }
 
+// Starting reports whether a processor that may have the function has yet to say so.
+func (u *mismatchError) Starting() bool { return u.starting }
+
 func mismatchf(near matchLevel, format string, args ...any) *mismatchError {
-	return &mismatchError{fmt.Sprintf(format, args...), near}
+	return &mismatchError{why: fmt.Sprintf(format, args...), near: near}
 }
 
 // wanted is a function or a fold, as a job describes it.
@@ -127,7 +131,7 @@ func (s Set) find(w *wanted) (*Processor, error) {
 		case down != nil:
 			all = append(all, mismatchf(notRunning, "%v", p.isDown(down)))
 		default:
-			all = append(all, mismatchf(notRunning, "%s does not run: it is still starting", p.Name()))
+			all = append(all, &mismatchError{why: p.Name() + " does not run: it is still starting", near: notRunning, starting: true})
 		}
 	}
 	if failing != nil {
@@ -143,7 +147,7 @@ func (s Set) find(w *wanted) (*Processor, error) {
 			reasons = append(reasons, u.why)
 		}
 	}
-	return nil, mismatchf(all[0].near, "%s", strings.Join(reasons, "; "))
+	return nil, &mismatchError{why: strings.Join(reasons, "; "), near: all[0].near, starting: slices.ContainsFunc(all, (*mismatchError).Starting)}
 }
 
 func noneNamed(w *wanted, names ...string) error {

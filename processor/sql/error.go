@@ -42,8 +42,11 @@ func Errorf(at Node, code Code, expected, format string, args ...any) *Error {
 func (e *Error) Unwrap() error { return e.Cause }
 
 // Error returns line:column: what; expected ...
-func (e *Error) Error() string {
-	s := fmt.Sprintf("%d:%d: %s", e.Line, e.Column, e.What)
+func (e *Error) Error() string { return fmt.Sprintf("%d:%d: %s", e.Line, e.Column, e.Message()) }
+
+// Message is Error without the place.
+func (e *Error) Message() string {
+	s := e.What
 	if e.Expected != "" {
 		s += "; expected " + e.Expected
 	}

@@ -77,7 +77,7 @@ func results(t *testing.T, v scalar.Version, inForce uint32, text string, inputs
 	}
 	slices.Sort(lines)
 	for _, l := range r.LeftOut() {
-		lines = append(lines, fmt.Sprintf("  %d %s: %s\n", l.Events, l.Outcome, f.Locate(l.Reason)))
+		lines = append(lines, fmt.Sprintf("  %d %s: %s\n", l.Events, l.Outcome, l.Reason))
 	}
 	if strings.Contains(strings.Join(j.Warnings(), ""), "watershed job replay v") {
 		lines = append(lines, "  a replay is advised\n")
@@ -94,7 +94,7 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return f.Text
+		return f.Translation()
 	}
 	const twice = "to_timestamp(t, 'yyyy-MM-dd HH:mm')"
 	for _, c := range []struct {

@@ -1,11 +1,11 @@
 package sqljob
 
 import (
-	"bytes"
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -25,7 +25,7 @@ func OpenAt(d Deployment, name string, written []byte, beside func(name string) 
 		return newest, refusal
 	}
 	first, err := open(scalar.First, name, written, beside)
-	if err != nil || (refusal == nil && bytes.Equal(first.Text, newest.Text)) {
+	if err != nil || (refusal == nil && sourcemap.Same(first.Text, newest.Text)) {
 		return newest, refusal
 	}
 	old, err := first.ParseEither()

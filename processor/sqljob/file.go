@@ -1,5 +1,5 @@
-// Package sqljob translates a job in SQL into a job file, which is all that nodes ever see. It checks only what SQL adds: the job's
-// parser checks the rest, and its messages are taken back to the SQL. The package is pure.
+// Package sqljob translates a job in SQL into a job file, which is what nodes run. It checks only what SQL adds: the job's
+// parser checks the rest, and points into the SQL by the file's source map. The package is pure.
 //
 // A running job is applied again by a later build. So a version of the translation never changes, and OpenAt finds the one that runs.
 package sqljob
@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -20,10 +21,8 @@ import (
 // File is a job file as nodes get it, in whichever language it was written.
 type File struct {
 	Name     string
-	Text     []byte   // YAML
+	Text     []byte   // YAML; that of SQL ends with an sourcemap.Map
 	Warnings []string // why OpenAt has chosen an earlier translation
-	root     *node    // nil if it was written in YAML
-	places   []place  // the same
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -36,26 +35,27 @@ func Open(name string, written []byte, beside func(name string) ([]byte, error))
 }
 
 func open(v scalar.Version, name string, written []byte, beside func(name string) ([]byte, error)) (*File, error) {
-	f := &File{Name: name, Text: written}
-	if IsSQL(name) {
-		root, err := translate(v, decode(written))
-		if e, ok := errors.AsType[*sql.Error](err); ok {
-			return nil, job.ErrorList{{File: name, Line: e.Line, Column: e.Column, What: e.What, Expected: e.Expected}}
-		} else if err != nil {
-			return nil, err
-		}
-		f.root = root
-		f.Text, f.places = write(root)
+	if !IsSQL(name) {
+		return &File{Name: name, Text: job.Bundle(written, beside)}, nil
 	}
-	f.Text = job.Bundle(f.Text, beside)
-	return f, nil
+	source := sourcemap.Map{File: filepath.Base(name), SQL: decode(written)}
+	root, err := translate(v, source.SQL)
+	if e, ok := errors.AsType[*sql.Error](err); ok {
+		return nil, job.ErrorList{{File: name, Line: e.Line, Column: e.Column, What: e.What, Expected: e.Expected}}
+	} else if err != nil {
+		return nil, err
+	}
+	translation, marks := write(root)
+	source.Marks = marks
+	source.Pipe = root.part("sources") == nil
+	return &File{Name: name, Text: source.Attach(job.Bundle(translation, beside), job.MaxFileBytes)}, nil
 }
 
-// ParseEither is job.ParseEither with errors that point at what the user wrote.
-func (f *File) ParseEither() (*job.Job, error) {
-	j, err := job.ParseEither(f.Name, f.Text)
-	return j, f.RewordError(err)
-}
+// Translation returns the file as people read it: without its source map.
+func (f *File) Translation() []byte { return sourcemap.Strip(f.Text) }
+
+// ParseEither reads the file as a job or a pipe.
+func (f *File) ParseEither() (*job.Job, error) { return job.ParseEither(f.Name, f.Text) }
 
 // decode returns a file's text. Windows saves UTF-16 with a byte order mark, and other line ends, also within quotes.
 func decode(b []byte) string {

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -80,7 +81,7 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 		return nil, sql.Errorf(d.name, sql.Unsupported, "only what the job reads; CREATE SINK says where rows go", "nothing reads %s", d.name.Written)
 	}
 	if p.inPipe && (!s.readsTopic() || s.in.table) {
-		return nil, sql.Errorf(q, sql.Unsupported, viewAndSink, "a sink's own query is a pipe, which has no aggregates, rankings, joins, unions or tables")
+		return nil, sql.Errorf(q, sql.Unsupported, sourcemap.ViewAndSink, "a sink's own query is a pipe, which has no aggregates, rankings, joins, unions or tables")
 	}
 	return s.finish()
 }

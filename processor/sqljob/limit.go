@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -15,7 +16,7 @@ func (p *planner) ordered(q *sql.Select, sees []*definition) (*stage, error) {
 	case q.OrderBy == nil:
 		return nil, sql.Errorf(cmp.Or(q.Limit, q.Offset), sql.Unsupported, "ORDER BY before it", "the query does not say which rows come first")
 	case p.inPipe:
-		return nil, sql.Errorf(q.OrderBy[0].Expr, sql.Unsupported, viewAndSink, "a pipe keeps the order of its records")
+		return nil, sql.Errorf(q.OrderBy[0].Expr, sql.Unsupported, sourcemap.ViewAndSink, "a pipe keeps the order of its records")
 	case q.Limit == nil && q.Offset != nil:
 		return nil, sql.Errorf(q.Offset, sql.Unsupported, "LIMIT beside it", "a ranking of all rows is not supported")
 	}

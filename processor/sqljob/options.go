@@ -5,32 +5,8 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
-)
-
-const viewAndSink = "CREATE MATERIALIZED VIEW name AS SELECT ..., and CREATE SINK FROM name"
-
-// These have the fields of a job file that are no options, each with how SQL says it.
-var (
-	sourceSays = map[string]string{
-		"columns": "columns in the parentheses after the source's name", "not_null": "NOT NULL after a column's type",
-		"time.field": watermarkExample, "where": "WHERE in the view", "key": "GROUP BY in the view", "aggregates": "aggregates in the view's SELECT",
-		"table": "PRIMARY KEY", "as": "a name after the source in FROM", "stage": "CREATE VIEW", "select": "the list of the SELECT",
-	}
-	viewSays = map[string]string{
-		"name": "the view's name", "sources": "CREATE SOURCE", "schemas": "schema = 'FILE' among the source's options",
-		"derive": "expressions in the SELECT", "show": "the list of the SELECT", "having": "HAVING", "emit.sinks": "CREATE SINK",
-		"nulls": "none: null is always as in SQL", "fold": "a job file in YAML",
-		"window.tumbling": "TUMBLE after FROM", "window.hopping": "HOP after FROM", "window.cumulative": "CUMULATE after FROM",
-		"window.session": "SESSION after FROM", "window.global": "GROUP BY without a window",
-		"stages": "CREATE VIEW, or WITH before SELECT", "select": "the list of the SELECT", "join.type": "LEFT JOIN or FULL JOIN",
-		"join.on": "ON", "join.between": "BETWEEN in the join's ON", "join.lookup": "FOR SYSTEM_TIME AS OF",
-	}
-	pipeSays = map[string]string{
-		"name": "the sink's name", "from": "CREATE SOURCE", "select": "the list of the SELECT", "keep": "the list of the SELECT",
-		"nulls": "none: null is always as in SQL", "process": "a pipe's file in YAML", "copy": "a pipe's file in YAML",
-		"to": "kafka.topic = 'NAME'", "postgres": viewAndSink, "files": viewAndSink, "webhook": viewAndSink, "valkey": viewAndSink, "pulsar": viewAndSink,
-	}
 )
 
 // listOptions are the fields that hold a list. Such an option is written once for each item.
@@ -56,7 +32,7 @@ func setOptions(to *node, options []sql.Option, says map[string]string) error {
 func setViewOptions(stages []*stage, options []sql.Option) error {
 	root := stages[len(stages)-1]
 	if len(stages) == 1 && root.node.part("window") != nil || len(options) > maxOptions {
-		return setOptions(root.node, options, viewSays)
+		return setOptions(root.node, options, sourcemap.ViewSays)
 	}
 	for _, o := range options {
 		var to []*stage
@@ -73,7 +49,7 @@ func setViewOptions(stages []*stage, options []sql.Option) error {
 			to = []*stage{root}
 		}
 		for _, s := range to {
-			if err := setOptions(s.node, []sql.Option{o}, viewSays); err != nil {
+			if err := setOptions(s.node, []sql.Option{o}, sourcemap.ViewSays); err != nil {
 				return err
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -65,10 +66,7 @@ func columnOf(e sql.Expr) *column {
 	return nil
 }
 
-const (
-	recordTime       = "$timestamp"
-	watermarkExample = "WATERMARK FOR ts AS ts - INTERVAL '5' SECOND"
-)
+const recordTime = "$timestamp"
 
 var (
 	bigint    = scalar.Type{Kind: scalar.Int}
@@ -86,7 +84,7 @@ func newSource(v scalar.Version, c *sql.CreateSource, inPipe bool, prefix ...str
 	s := &source{version: v, create: c, names: []string{c.Name.Text}, metadata: map[string]*column{}, prefix: prefix, time: recordTime}
 	s.clock = mapping(c, "time", text(c, "field", recordTime))
 	s.node = tall(mapping(c, "", s.clock))
-	if err := setOptions(s.node, c.Options, sourceSays); err != nil {
+	if err := setOptions(s.node, c.Options, sourcemap.SourceSays); err != nil {
 		return nil, err
 	}
 	if s.node.part("topic") == nil {
@@ -452,7 +450,7 @@ func (s *source) watermark(w *sql.Watermark) error {
 		e = minus.X
 	}
 	if name, ok := e.(*sql.Column); !ok || s.find(name.Path...) == nil || s.find(name.Path...).field != s.time {
-		return sql.Errorf(e, sql.Unsupported, strings.ReplaceAll(watermarkExample, "ts", w.Column.Written), "a watermark is its column, or that minus an interval")
+		return sql.Errorf(e, sql.Unsupported, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", w.Column.Written), "a watermark is its column, or that minus an interval")
 	}
 	return nil
 }
@@ -465,7 +463,7 @@ func (s *source) requireEventTime(e sql.Expr, name sql.Name) error {
 	case s.before != nil:
 		return notTheTime(name)
 	case s.time == recordTime:
-		return sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(watermarkExample, "ts", name.Written)+" among the source's columns",
+		return sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", name.Written)+" among the source's columns",
 			"%s is not the event time, since the source has no WATERMARK for it", name.Written)
 	}
 	return sql.Errorf(name, sql.WrongValue, s.time+", which has the WATERMARK", "%s is not the event time", name.Written)

@@ -13,9 +13,11 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -62,11 +64,11 @@ func translations(t *testing.T, text string) string {
 	first, err := open(scalar.First, "x.sql", []byte(text), beside)
 	switch {
 	case err != nil:
-		return "# only corrected:\n" + string(corrected.Text)
-	case string(first.Text) == string(corrected.Text):
-		return string(first.Text)
+		return "# only corrected:\n" + string(corrected.Translation())
+	case string(first.Translation()) == string(corrected.Translation()):
+		return string(first.Translation())
 	}
-	return string(first.Text) + "# corrected:\n" + string(corrected.Text)
+	return string(first.Translation()) + "# corrected:\n" + string(corrected.Translation())
 }
 
 // A running job is applied again with a later build. If that translated it otherwise, it would be refused for another meaning.
@@ -98,9 +100,9 @@ func TestMistakesPointAtTheSQLAndSayWhatToWrite(t *testing.T) {
 			if d.Cmd == "query" {
 				text = fileOf(line)
 			}
-			f, j, err := parse("x.sql", text)
+			_, j, err := parse("x.sql", text)
 			if err == nil {
-				err = f.RewordError(cmp.Or(j.RequireNames("x.sql"), j.RequireTopics("x.sql")))
+				err = cmp.Or(j.RequireNames("x.sql"), j.RequireTopics("x.sql"))
 			}
 			if err == nil {
 				t.Fatalf("%s is taken", line)
@@ -194,7 +196,7 @@ func TestAFileMeansTheSameAsWindowsSavesIt(t *testing.T) {
 	little, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(crlf)
 	big, _ := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(crlf)
 	for _, saved := range []string{"\ufeff" + crlf, little, big} {
-		if got, _ := mustParse(t, "X.SQL", saved); string(got.Text) != string(want.Text) {
+		if got, _ := mustParse(t, "X.SQL", saved); string(got.Translation()) != string(want.Translation()) {
 			t.Errorf("%.10q gives\n%s", saved, got.Text)
 		}
 	}
@@ -202,21 +204,21 @@ func TestAFileMeansTheSameAsWindowsSavesIt(t *testing.T) {
 
 func TestThePageShowsTheTranslationOfItsExample(t *testing.T) {
 	blocks := strings.Split(read(t, root+"docs/reference/sql.md"), "```")
-	if f, _ := mustParse(t, "x.sql", strings.TrimPrefix(blocks[1], "sql")); "yaml\n"+string(f.Text) != blocks[3] {
+	if f, _ := mustParse(t, "x.sql", strings.TrimPrefix(blocks[1], "sql")); "yaml\n"+string(f.Translation()) != blocks[3] {
 		t.Errorf("the example gives\n%s", f.Text)
 	}
 }
 
 func TestAdviceIsGivenInSQL(t *testing.T) {
 	f, _ := mustParse(t, "x.sql", read(t, root+"examples/shop/revenue.sql"))
-	for advice, want := range map[string]string{
-		"time: {field: ts, unit: ms}":                          "time.unit = 'ms'",
-		`csv: {nulls: ["NULL", "n/a"]}, if it stands for none`: "csv.nulls = 'NULL', csv.nulls = 'n/a', if it stands for none",
-		"format: csv, if the file has columns":                 "format = 'csv', if the file has columns",
-		"--any-order, or out_of_orderness: 5m":                 "--any-order, or a WATERMARK that stays behind by INTERVAL '5m'",
-		"time: {a: [}":                                         "time: {a: [}",
+	for advice, want := range map[strict.Setting]string{
+		"time: {field: ts, unit: ms}":   "time.unit = 'ms'",
+		`csv: {nulls: ["NULL", "n/a"]}`: "csv.nulls = 'NULL', csv.nulls = 'n/a'",
+		"format: csv":                   "format = 'csv'",
+		"out_of_orderness: 5m":          "a WATERMARK that stays behind by INTERVAL '5m'",
+		"time: {a: [}":                  "time: {a: [}",
 	} {
-		if got := f.Reword(advice); got != want {
+		if got := sourcemap.Of(f.Text).Say(advice); got != want {
 			t.Errorf("%s becomes %s", advice, got)
 		}
 	}

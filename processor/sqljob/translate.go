@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -121,7 +122,7 @@ func (s *script) pipeFile() (*node, error) {
 		return nil, err
 	}
 	if s.sinks != nil {
-		return nil, sql.Errorf(s.sinks[0], sql.Unsupported, viewAndSink, "a second sink of a pipe is not supported")
+		return nil, sql.Errorf(s.sinks[0], sql.Unsupported, sourcemap.ViewAndSink, "a second sink of a pipe is not supported")
 	}
 	stages, err := plan(s, s.pipe.Select, true)
 	if err != nil {
@@ -131,7 +132,7 @@ func (s *script) pipeFile() (*node, error) {
 	from := only.in.node
 	from.name, from.parts = "from", lists.Filter(from.parts, func(n *node) bool { return n.name != "time" && n.name != "out_of_orderness" })
 	root := mapping(s.pipe, "", name, text(s.pipe, "nulls", "sql"), from, only.node.part("select"))
-	if err := setOptions(root, s.pipe.Options, pipeSays); err != nil {
+	if err := setOptions(root, s.pipe.Options, sourcemap.PipeSays); err != nil {
 		return nil, err
 	}
 	to := root.part("kafka")

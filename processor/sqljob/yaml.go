@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -74,25 +75,6 @@ func (n *node) part(name string) *node {
 	return nil
 }
 
-// at returns the part at a path such as .sources[0].where, or nil.
-func (n *node) at(path string) *node {
-	if path == "" {
-		return n
-	}
-	for i, p := range n.parts {
-		step := "." + p.name
-		if n.kind == listKind {
-			step = "[" + strconv.Itoa(i) + "]"
-		}
-		if rest, ok := strings.CutPrefix(path, step); ok {
-			if found := p.at(rest); found != nil {
-				return found
-			}
-		}
-	}
-	return nil
-}
-
 // order sorts the parts by a list of names, in which * stands for all others.
 func (n *node) order(names ...string) {
 	rank := func(p *node) int {
@@ -104,27 +86,21 @@ func (n *node) order(names ...string) {
 	slices.SortStableFunc(n.parts, func(a, b *node) int { return rank(a) - rank(b) })
 }
 
-// place ties a place in the job file to one in the SQL.
-type place struct {
-	line, column int
-	from         sql.Pos
-}
-
 // widest is how many characters a mapping or list may have to be written on one line.
 const widest = 90
 
-// write returns a job file, and the places of its parts in their order.
-func write(root *node) ([]byte, []place) {
+// write returns a job file, and where its parts come from.
+func write(root *node) ([]byte, []sourcemap.Mark) {
 	w := writer{line: 1, column: 1}
-	w.lines(root, 0)
-	return []byte(w.String()), w.places
+	w.lines(root, "", 0)
+	return []byte(w.String()), w.marks
 }
 
 // writer writes YAML. A library would not tell where it has put each part.
 type writer struct {
 	strings.Builder
 	line, column int
-	places       []place
+	marks        []sourcemap.Mark
 }
 
 func (w *writer) put(s string) {
@@ -137,13 +113,37 @@ func (w *writer) endLine() {
 	w.line, w.column = w.line+1, 1
 }
 
-func (w *writer) mark(from sql.Pos) { w.places = append(w.places, place{w.line, w.column, from}) }
+func (w *writer) mark(from sql.Pos, path string, spans ...sourcemap.Span) {
+	w.marks = append(w.marks, sourcemap.Mark{At: sourcemap.Place{w.line, w.column}, From: sourcemap.Place{from.Line, from.Column}, Path: path, Spans: spans})
+}
+
+// pathOf returns the path of part i of a node, whose own path is given.
+func (n *node) pathOf(i int, own string) string {
+	if n.kind == listKind {
+		return own + "[" + strconv.Itoa(i) + "]"
+	}
+	if len(own) > longestPath {
+		return own
+	}
+	return strings.TrimPrefix(own+"."+n.parts[i].name, ".")
+}
+
+// longestPath bounds what the marks repeat of an option with a thousand names.
+const longestPath = 256
+
+// spans returns where the parts of a formula come from, and nil for other nodes.
+func (n *node) spans() (spans []sourcemap.Span) {
+	for character, from := range n.expr.Origins(n.Pos) {
+		spans = append(spans, sourcemap.Span{Character: character, From: sourcemap.Place{from.Line, from.Column}})
+	}
+	return spans
+}
 
 // lines writes each part of a mapping or list on a line of its own. The first may continue a line.
-func (w *writer) lines(n *node, indent int) {
-	for _, p := range n.parts {
+func (w *writer) lines(n *node, path string, indent int) {
+	for i, p := range n.parts {
 		w.put(strings.Repeat(" ", indent+1-w.column))
-		w.mark(p.nameAt)
+		w.mark(p.nameAt, n.pathOf(i, path))
 		if n.kind == listKind {
 			w.put("-")
 		} else {
@@ -151,14 +151,14 @@ func (w *writer) lines(n *node, indent int) {
 		}
 		if p.fits() {
 			w.put(" ")
-			w.inline(p, false)
+			w.inline(p, n.pathOf(i, path), false)
 			w.endLine()
 			continue
 		}
 		if n.kind != listKind {
 			w.endLine()
 		}
-		w.lines(p, indent+2)
+		w.lines(p, n.pathOf(i, path), indent+2)
 	}
 }
 
@@ -167,13 +167,16 @@ func (n *node) fits() bool {
 	if len(n.parts) == 0 {
 		return true
 	}
+	if n.tall {
+		return false
+	}
 	var trial writer
-	trial.inline(n, false)
-	return !n.tall && trial.column <= widest
+	trial.inline(n, "", false)
+	return trial.column <= widest
 }
 
-func (w *writer) inline(n *node, nested bool) {
-	w.mark(n.Pos)
+func (w *writer) inline(n *node, path string, nested bool) {
+	w.mark(n.Pos, path, n.spans()...)
 	switch n.kind {
 	case textKind:
 		w.put(quoted(n.value, nested))
@@ -192,10 +195,10 @@ func (w *writer) inline(n *node, nested bool) {
 				w.put(", ")
 			}
 			if n.kind == mappingKind {
-				w.mark(p.nameAt)
+				w.mark(p.nameAt, n.pathOf(i, path))
 				w.put(quoted(p.name, true) + ": ")
 			}
-			w.inline(p, true)
+			w.inline(p, n.pathOf(i, path), true)
 		}
 		w.put(brackets[1:])
 	}

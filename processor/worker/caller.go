@@ -264,7 +264,7 @@ func (f *feeder) suspend(input uint16, why string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	in := &f.job.Sources()[input]
-	was, pause, why := f.mu.suspended[input], firstPause, whySuspended(in, why)
+	was, pause := f.mu.suspended[input], firstPause
 	if in.Process == nil {
 		f.logger.Error("a topic's sources wait", "topic", in.Topic, "why", why)
 	} else if f.w.metrics.waiting.WithLabelValues(in.Process.Call()).Set(1); was.why != why {

@@ -136,7 +136,7 @@ func (t *task) replied(r reply) error {
 		t.f.w.metrics.refused.Inc()
 		for _, s := range r.misfits {
 			if t.callers[int(s.Input)] != nil { // another worker's function may have answered differently; the next task compares
-				t.f.suspend(s.Input, processor.ErrAnswers.Error())
+				t.f.suspendForAnswers(s.Input, processor.ErrAnswers)
 				continue
 			}
 			t.f.stopSource(s, errors.New("the shard holds a different history of this log"))

@@ -83,14 +83,15 @@ func (a *caller) waitsForSchema() (done func()) {
 	return waiting.Dec
 }
 
-// whySuspended names the schema registry where points differ in what was asked, and an input asks it.
-func whySuspended(in *job.Input, why string) string {
+// suspendForAnswers suspends an input for a processor.ErrAnswers. It names the schema registry, if the input asks that.
+func (f *feeder) suspendForAnswers(input uint16, err error) {
 	const other = "its schema registry returns different schemas than when a shard applied the same records: compare schema_registries of all nodes"
-	switch {
+	why := err.Error()
+	switch in := &f.job.Sources()[input]; {
 	case in.Process == nil:
-		return strings.Replace(why, processor.ErrAnswers.Error(), other, 1)
-	case in.NeedsRegistry() && strings.Contains(why, processor.ErrAnswers.Error()) && !strings.Contains(why, other):
-		return why + "; or " + other
+		why = strings.Replace(why, processor.ErrAnswers.Error(), other, 1)
+	case in.NeedsRegistry():
+		why += "; or " + other
 	}
-	return why
+	f.suspend(input, why)
 }

@@ -368,7 +368,7 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	}
 	switch {
 	case errors.Is(err, processor.ErrAnswers):
-		t.f.suspend(s.ID.Input, err.Error())
+		t.f.suspendForAnswers(s.ID.Input, err)
 		return errRestart
 	case err != nil:
 		t.f.stopSource(s.ID, err)

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -15,16 +14,12 @@ type Folds interface {
 }
 
 // checkFold returns why this node can't call a job's fold. Any node may come to lead a shard, and any region to own it.
-func (s *Server) checkFold(ctx context.Context, j *plan.Plan) (problems []string) {
-	if !j.Needs().Processor {
+func (s *Server) checkFold(ctx context.Context, j *plan.Plan) error {
+	switch {
+	case !j.Needs().Processor:
 		return nil
+	case s.o.Folds == nil:
+		return errors.New("it has no processors")
 	}
-	err := errors.New("it has no processors")
-	if s.o.Folds != nil {
-		err = s.o.Folds.CheckFold(ctx, j.Fold)
-	}
-	if err != nil {
-		problems = append(problems, fmt.Sprintf("node %s of region %s%s%s: %v", s.o.Node, s.o.Region, cantCall, j.Fold.Call(), err))
-	}
-	return problems
+	return s.o.Folds.CheckFold(ctx, j.Fold)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"google.golang.org/grpc"
 
@@ -17,37 +16,30 @@ import (
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-// cantCall is in every problem of a job whose function a region lacks.
-const cantCall = " can't call "
-
 // missingFunctions returns which functions of a job no node of this region can call. If this node lacks one, it asks the
 // coordinator, which knows what the others have.
-func (s jobService) missingFunctions(ctx context.Context, name string, j *plan.Plan) (problems []string) {
-	problems = s.missingFunctionsHere(ctx, j)
-	if j.Needs().Processor || !slices.ContainsFunc(problems, saysCantCall) {
-		return problems // a fold runs wherever a shard is led
+func (s jobService) missingFunctions(ctx context.Context, name string, j *plan.Plan) (f findings) {
+	f = s.missingFunctionsHere(ctx, j)
+	if j.Needs().Processor || f.uncallable == nil {
+		return f // a fold runs wherever a shard is led
 	}
 	_ = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error { // without its answer, this node's is used
 		if there == nil {
 			return nil
 		}
 		answer, err := there.Validate(ctx, &watershedv1.ValidateJobRequest{FileName: name, File: j.File, Replay: s.replay})
-		lacks := slices.ContainsFunc(answer.GetWarnings(), saysCantCall)
-		if err == nil && len(answer.GetProblems()) == 0 && !lacks {
-			problems = slices.DeleteFunc(problems, saysCantCall)
+		if err == nil && len(answer.GetProblems()) == 0 && len(uncallableThere(answer)) == 0 {
+			f = findings{problems: f.problems}
 		}
 		return err
 	})
-	if len(problems) == 0 {
-		return nil
-	}
-	return problems
+	return f
 }
 
 // missingFunctionsHere returns which functions of a job this node can't call and knows no other node to have, and why; and whether it lacks a schema registry that the job needs.
-func (s *Server) missingFunctionsHere(ctx context.Context, j *plan.Plan) (problems []string) {
+func (s *Server) missingFunctionsHere(ctx context.Context, j *plan.Plan) (f findings) {
 	if c := s.o.Config; j.NeedsRegistry() && !c.Witness() && !c.HasSchemaRegistry() && c.Pulsar == nil {
-		problems = append(problems, fmt.Sprintf("node %s of region %s has no schema registry, which the job needs: "+
+		f.problems = append(f.problems, fmt.Sprintf("node %s of region %s has no schema registry, which the job needs: "+
 			"add schema_registries to the configuration of every node, or --schema-registry to watershed dev", s.o.Node, s.o.Region))
 	}
 	for _, in := range j.Sources() {
@@ -59,10 +51,13 @@ func (s *Server) missingFunctionsHere(ctx context.Context, j *plan.Plan) (proble
 			err = s.o.Functions(ctx, in.Process)
 		}
 		if err != nil {
-			problems = append(problems, fmt.Sprintf("node %s of region %s%s%s: %v", s.o.Node, s.o.Region, cantCall, in.Process.Call(), err))
+			s.addUncallable(&f, in.Process.Call(), err)
 		}
 	}
-	return append(problems, s.checkFold(ctx, j)...)
+	if err := s.checkFold(ctx, j); err != nil {
+		s.addUncallable(&f, j.Fold.Call(), err)
+	}
+	return f
 }
 
 // callsAlready reports whether a job already runs with a file's functions. Only a function whose answers are recorded can change.
@@ -84,9 +79,9 @@ func (s jobService) callsAlready(j *plan.Plan) bool {
 
 // missingFunctionsElsewhere asks a node of each other region whether it can call a job's functions: a region
 // that can't would hold the windows of all.
-func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, j *plan.Plan) (problems []string) {
+func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, j *plan.Plan) (f findings) {
 	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.Sources(), func(in job.Input) bool { return in.Process != nil }) {
-		return nil
+		return f
 	}
 	others := lists.Filter(s.o.Others(), func(r config.Region) bool { return !r.Witness })
 	in := &watershedv1.ValidateJobRequest{FileName: name, File: j.File, Replay: s.replay}
@@ -98,11 +93,14 @@ func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, 
 		return out, err
 	}) {
 		if answer.Err != nil {
-			problems = append(problems, fmt.Sprintf("region %s does not say whether it can call the job's functions: %v", others[i].Name, answer.Err))
+			f.problems = append(f.problems, fmt.Sprintf("region %s does not say whether it can call the job's functions: %v", others[i].Name, answer.Err))
 		}
-		problems = append(problems, lists.Filter(answer.Value.GetProblems(), saysCantCall)...)
+		if len(answer.Value.GetProblems()) > 0 {
+			f.problems = append(f.problems, uncallableThere(answer.Value)...)
+		}
+		if answer.Value.GetFindings().GetStarting() {
+			f.reason = reasonStarting
+		}
 	}
-	return problems
+	return f
 }
-
-func saysCantCall(problem string) bool { return strings.Contains(problem, cantCall) }

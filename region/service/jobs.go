@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -41,7 +42,7 @@ type jobService struct {
 const forwarded = "watershed-forwarded"
 
 // check parses a job file and asks the log about its topics.
-func (s jobService) check(ctx context.Context, name string, file []byte) (j *plan.Plan, problems, warnings []string) {
+func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.Plan, findings) {
 	name = cmp.Or(name, s.kind()+".yaml")
 	j, err := s.parse(name, file)
 	if err == nil {
@@ -51,24 +52,27 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *pla
 		j, err = s.pin(ctx, name, j)
 	}
 	if err != nil {
-		return nil, strings.Split(err.Error(), "\n"), nil
+		return nil, findingsOf(err)
 	}
 	problems, ofSinks := s.checkSinks(name, j)
 	if problems != nil {
-		return nil, problems, nil
+		return nil, findings{problems: problems}
 	}
-	lacking := s.missingFunctions(ctx, name, j)
+	found := s.missingFunctions(ctx, name, j)
+	lacking := slices.Concat(found.problems, found.uncallable)
 	if lacking != nil && !s.callsAlready(j) {
-		return nil, lacking, nil
+		found.problems = lacking
+		return nil, found
 	}
+	var warnings []string
 	if _, err = s.copiesToStart(j); err == nil {
 		warnings, err = s.o.Coordinator.Check(ctx, j)
 	}
 	warnings = slices.Concat(j.Review.Warnings, lacking, ofSinks, s.unwritable(j), s.waitWarnings(j), warnings)
 	if err != nil {
-		return nil, []string{name + ": " + err.Error()}, warnings
+		return nil, findings{problems: []string{name + ": " + err.Error()}, warnings: warnings}
 	}
-	return j, nil, warnings
+	return j, findings{warnings: warnings, uncallable: found.uncallable}
 }
 
 // pin parses a checked job file again with the versions of built-ins that the job will run with. A running job keeps the
@@ -82,26 +86,32 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.P
 		return nil, fmt.Errorf("%s: YAML aliases, lists beyond %d bytes, or retention: forever need format %d, which is not in force in every region: run watershed upgrade", name, job.MaxExpressionBytes, needs)
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
-	if live, ok := s.o.Router.State(0).Registry().Serving(j.Name); ok && !s.replay {
+	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
+	if runs && !s.replay {
 		pins, why = withNewSinks(live.Pinned, pins), "the job runs with older versions of what it uses ("+s.anew()+" begins with the newest), and"
-	} else if ok {
+	} else if runs {
 		pins = withSharedSinks(pins, live, j)
 	}
 	if s.pipes && !job.PinsAPipe(pins) {
 		return nil, fmt.Errorf("%s: pipes need the newest format in force in every region (watershed upgrade)", name)
 	}
 	pinned, err := job.Load(name, j.File, pins)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %s with these the file is wrong:\n%w", name, why, err)
+	if err == nil {
+		return pinned, nil
 	}
-	return pinned, nil
+	err = fmt.Errorf("%s: %s with these the file is wrong:\n%w", name, why, err)
+	if runs && !s.replay {
+		err = needsReplay{err}
+	}
+	return nil, err
 }
 
 // Validate implements the service.
 func (s jobService) Validate(ctx context.Context, in *watershedv1.ValidateJobRequest) (*watershedv1.ValidateJobResponse, error) {
 	s.replay = in.GetReplay()
-	j, problems, warnings := s.check(ctx, in.GetFileName(), in.GetFile())
-	out := &watershedv1.ValidateJobResponse{Problems: problems, Warnings: warnings}
+	j, found := s.check(ctx, in.GetFileName(), in.GetFile())
+	out := &watershedv1.ValidateJobResponse{Problems: found.problems, Warnings: found.warnings}
+	out.Findings = &watershedv1.Findings{Uncallable: found.uncallable, Starting: found.reason == reasonStarting}
 	if j != nil {
 		out.Name = j.Name
 	}
@@ -110,12 +120,12 @@ func (s jobService) Validate(ctx context.Context, in *watershedv1.ValidateJobReq
 
 // Apply implements the service.
 func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) (*watershedv1.ApplyJobResponse, error) {
-	j, problems, warnings := s.check(ctx, in.GetFileName(), in.GetFile())
+	j, found := s.check(ctx, in.GetFileName(), in.GetFile())
 	if j == nil {
-		return nil, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
+		return nil, found.refusal(codes.InvalidArgument)
 	}
-	if problems := s.missingFunctionsElsewhere(ctx, in.GetFileName(), j); problems != nil {
-		return nil, status.Error(codes.FailedPrecondition, strings.Join(problems, "\n"))
+	if err := s.missingFunctionsElsewhere(ctx, in.GetFileName(), j).refusal(codes.FailedPrecondition); err != nil {
+		return nil, err
 	}
 	if err := s.checkApplied(j); err != nil {
 		return nil, err
@@ -123,6 +133,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	if err := s.roomForJob(j.Name); err != nil {
 		return nil, err
 	}
+	before, _ := s.o.Router.State(0).Registry().Serving(j.Name)
 	result, err := s.Workflows.Apply(ctx, j)
 	if err != nil {
 		return nil, err
@@ -138,7 +149,10 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	if err != nil {
 		return nil, err
 	}
-	out := &watershedv1.ApplyJobResponse{Changed: result.Code == shard.Applied || copying != nil, Warnings: append(copying, warnings...)}
+	// SQL that is only laid out anew is stored, so that messages point into it, but it changes no job.
+	onlySQL := before.Generation == result.Generation && !slices.Equal(before.File, j.File) && sourcemap.Same(before.File, j.File)
+	changed := (result.Code == shard.Applied && !onlySQL) || copying != nil
+	out := &watershedv1.ApplyJobResponse{Changed: changed, Warnings: append(copying, found.warnings...)}
 	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		e, ok := r.Serving(j.Name)
 		if !ok || e.Generation != result.Generation || !slices.Equal(e.File, j.File) {
@@ -147,7 +161,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 		return e.Position
 	})
 	out.Job = &watershedv1.Job{
-		Name: j.Name, Generation: result.Generation[:], State: "running", File: j.File, Warnings: warnings, Pipe: s.pipes,
+		Name: j.Name, Generation: result.Generation[:], State: "running", File: sourcemap.Strip(j.File), Warnings: found.warnings, Pipe: s.pipes,
 	}
 	if s.o.Router.State(0).Registry().Paused(result.Generation) {
 		out.Job.State, out.Warnings = "paused", append(out.Warnings, fmt.Sprintf("it stays paused: watershed %s resume %s", s.kind(), j.Name))
@@ -162,12 +176,12 @@ func (s *Server) refused(j *plan.Plan, result shard.Result) error {
 	if !ok || live.Generation != result.Generation || err != nil {
 		return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, result.Reason)
 	}
-	meaning, _ := old.Diff(j)
+	meaning, _ := old.Changes(j)
 	if j.Needs().Shards {
-		return status.Errorf(codes.FailedPrecondition, "job %s runs with another meaning: %s changed; watershed job apply FILE --replace "+
+		return router.WithReason(codes.FailedPrecondition, reasonOtherMeaning, "job %s runs with another meaning: %s changed; watershed job apply FILE --replace "+
 			"replays the log with the new file, and switches to it", j.Name, strings.Join(meaning, ", "))
 	}
-	return status.Errorf(codes.FailedPrecondition,
+	return router.WithReason(codes.FailedPrecondition, reasonOtherMeaning,
 		"pipe %s runs with another meaning: %s changed; apply it under another name to run both", j.Name, strings.Join(meaning, ", "))
 }
 
@@ -206,7 +220,7 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 				break
 			}
 			j := &watershedv1.Job{
-				Name: ref.name(), Generation: e.Generation[:], File: e.File, Pipe: job.PinsAPipe(e.Pinned),
+				Name: ref.name(), Generation: e.Generation[:], File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
 				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage),
 			}
 			if !in.GetFilesOnly() {
@@ -278,6 +292,7 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			stands, _ = s.remoteStates(ctx, e.Generation)
 			out.Job = s.describe(ref, s.states(), stands)
 			out.Job.Progress = progress
+			out.Job.Sql = sourcemap.Of(e.File).Text()
 			s.addPauses(ctx, out.Job)
 			waits, warnings := s.addStalls(ctx, e.Generation, out.Job)
 			out.Job.Warnings = slices.Concat(out.Job.Warnings, waits, warnings, s.conflictWarnings(e.Generation))
@@ -312,7 +327,7 @@ func (s jobService) atCoordinator(ctx context.Context, call func(ctx context.Con
 func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) *watershedv1.Job {
 	e := ref.entry
 	out := &watershedv1.Job{
-		Name: ref.name(), Generation: e.Generation[:], State: stateOf(ref.lineage, ref.generation), File: e.File, Pipe: job.PinsAPipe(e.Pinned),
+		Name: ref.name(), Generation: e.Generation[:], State: stateOf(ref.lineage, ref.generation), File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
 		Warnings: s.o.Coordinator.Warnings(e.Generation), Columns: answer.ColumnsOf(states[0].Generation(e.Generation)),
 		Lineage: toLineage(ref.lineage), Sources: s.sourcesOf(e, states, stands),
 	}

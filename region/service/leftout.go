@@ -48,6 +48,9 @@ func addLeftOut(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coordi
 		}
 		if now.Sub(time.UnixMilli(l.GetReadMs())) < leftOutWarnsFor {
 			j.Warnings = append(j.Warnings, fmt.Sprintf("%s; the latest is %s offset %d: %s", what, l.GetSource(), l.GetOffset(), l.GetReason()))
+			if l.GetOutcome() == crdt.Counted.String() {
+				j.Doubts = append(j.Doubts, j.Warnings[len(j.Warnings)-1])
+			}
 		}
 	}
 	addSuspicions(j, status)

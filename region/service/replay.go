@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -124,7 +123,7 @@ func (c replayCall) needless(l registry.Lineage) bool {
 	if errOld != nil || err != nil || j.Name != l.Job || j.Meaning() != e.Meaning {
 		return false
 	}
-	_, c.out.Updates = old.Diff(j)
+	_, c.out.Updates = old.Changes(j)
 	c.out.Lineage = toLineage(l)
 	return true
 }
@@ -189,10 +188,11 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 	}
 	a.inherits = len(unreadable(c.o.Router.State(0), a.serving)) > 0 && c.Workflows.CommonFormat(ctx) >= format.Repair
 	e, _ := a.reg.Job(l.Serving().Name)
-	var problems []string
-	a.job, problems, c.out.Warnings = c.check(ctx, c.fileName(), c.file(e))
+	var found findings
+	a.job, found = c.check(ctx, c.fileName(), c.file(e))
+	c.out.Warnings = found.warnings
 	if a.job == nil {
-		return nil, plan, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
+		return nil, plan, found.refusal(codes.InvalidArgument)
 	}
 	if a.job.Name != l.Job {
 		return nil, plan, status.Errorf(codes.InvalidArgument, "%s names job %s, not %s", c.fileName(), a.job.Name, l.Job)
@@ -204,14 +204,14 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 	if old := a.serving.Plan; len(c.in.GetFile()) == 0 && old.SQLNulls && old.Versions["nulls"] < a.job.Versions["nulls"] {
 		c.out.Warnings = append(c.out.Warnings, "if the job is written in SQL, this replay keeps its earlier translation: --job FILE.sql --abandon gives it the corrected one")
 	}
-	c.out.Changes, c.out.Updates = a.serving.Plan.Diff(a.job)
+	c.out.Changes, c.out.Updates = a.serving.Plan.Changes(a.job)
 	return a.job, plan, nil
 }
 
 // begin checks what a new generation needs of the deployment, adds it to a Lineage, and returns the command that does so.
 func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *plan.Plan, plan replayPlan) (registry.Command, error) {
-	if problems := c.missingFunctionsElsewhere(ctx, c.fileName(), j); problems != nil {
-		return nil, status.Error(codes.FailedPrecondition, strings.Join(problems, "\n"))
+	if err := c.missingFunctionsElsewhere(ctx, c.fileName(), j).refusal(codes.FailedPrecondition); err != nil {
+		return nil, err
 	}
 	if !plan.abandons() {
 		if err := c.roomForAnother(); err != nil {

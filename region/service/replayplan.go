@@ -1,7 +1,6 @@
 package service
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -95,7 +95,7 @@ func (a replayAsk) copies(start int64) bool {
 func (a replayAsk) differs(g registry.Generation) string {
 	e, _ := a.reg.Job(g.Name)
 	switch {
-	case !bytes.Equal(e.File, a.job.File):
+	case !sourcemap.Same(e.File, a.job.File):
 		return "file"
 	case a.in.GetAs() != "" && a.in.GetAs() != g.Name:
 		return "name"

@@ -28,6 +28,7 @@ func addSuspicions(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coo
 	for _, input := range slices.Sorted(maps.Keys(byInput)) {
 		for _, what := range suspicionsOf(byInput[input]) {
 			j.Warnings = append(j.Warnings, doubtWarning+": "+what)
+			j.Doubts = append(j.Doubts, doubtWarning+": "+what)
 		}
 	}
 }

@@ -14,7 +14,8 @@ func (s *Server) unwritable(j *plan.Plan) (warnings []string) {
 	}
 	for i, sink := range j.Emit.Sinks {
 		if err := s.o.Targets(sink); err != nil {
-			warnings = append(warnings, fmt.Sprintf("node %s of region %s can't write to emit.sinks[%d], so its rows will wait: %v", s.o.Node, s.o.Region, i, err))
+			warnings = append(warnings, fmt.Sprintf("node %s of region %s can't write to %s, so its rows will wait: %v",
+				s.o.Node, s.o.Region, j.SourceMap().Sink(i), err))
 		}
 	}
 	return warnings

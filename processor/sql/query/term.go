@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"strconv"
-	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/pace"
@@ -110,7 +109,7 @@ func (t *term) eval(row []crdt.Value) (crdt.Value, error) {
 	}
 	v, err := t.program.Eval(row)
 	if err != nil {
-		return v, cmp.Or(t.meter.Check(), evalError(t.at, err)) // a search may have been interrupted
+		return v, cmp.Or(t.meter.Check(), t.failure(err)) // a search may have been interrupted
 	}
 	return conform(t.at, v, t.Type)
 }
@@ -144,21 +143,21 @@ func conform(at sql.Node, v crdt.Value, t scalar.Type) (crdt.Value, error) {
 
 func show(v crdt.Value) string { return strict.Shorten(string(v.AppendJSON(nil))) }
 
-// evalError returns a failed evaluation as an error of the query.
-func evalError(at sql.Node, err error) error {
+// failure returns a failed evaluation as an error of the query.
+func (t *term) failure(err error) error {
 	failed, ok := errors.AsType[*expr.EvalError](err)
 	if !ok {
 		return err
 	}
 	code, what := badData, failed.Reason
-	switch {
-	case strings.Contains(what, "by zero"):
+	switch failed.Code {
+	case expr.ByZero:
 		code = divisionByZero
-	case strings.Contains(what, "overflow"), strings.Contains(what, "beyond"), strings.Contains(what, "range"):
+	case expr.OutOfRange:
 		code = outOfRange
 	}
 	if failed.Text != "" {
 		what += ": " + failed.Text
 	}
-	return sql.Errorf(at, code, "", "%s", what)
+	return sql.Errorf(cmp.Or(t.Origin(failed.At-1), t.at.Place()), code, "", "%s", what)
 }

@@ -2,6 +2,7 @@ package scalar
 
 import (
 	"cmp"
+	"iter"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,14 +23,31 @@ func (x Expr) String() string {
 	return b.String()
 }
 
+// Origins gives each character of String, counted from 0, at which the place in the SQL changes. around is the place of parts that have none.
+func (x Expr) Origins(around sql.Pos) iter.Seq2[int, sql.Pos] {
+	return func(yield func(int, sql.Pos) bool) {
+		if x.IsZero() {
+			return
+		}
+		var last sql.Pos
+		character, more := 0, true
+		x.root.print(around, func(piece string, at sql.Pos) {
+			if more && at != last {
+				more = yield(character, at)
+			}
+			last = at
+			character += utf8.RuneCountInString(piece)
+		})
+	}
+}
+
 // Origin returns the place in the SQL of a character of String, counted from 0. It is zero if that is not known.
 func (x Expr) Origin(character int) (origin sql.Pos) {
-	x.root.print(sql.Pos{}, func(piece string, at sql.Pos) {
-		if character >= 0 {
+	for first, at := range x.Origins(sql.Pos{}) {
+		if first <= character {
 			origin = at
 		}
-		character -= utf8.RuneCountInString(piece)
-	})
+	}
 	return origin
 }
 

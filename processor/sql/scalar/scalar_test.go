@@ -194,7 +194,7 @@ func TestEachPartKnowsItsPlaceInTheSQL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for printed, written := range map[string]string{"div(": "/ i", "trim(": "CAST(", "% j": "% j", "10": "10", "?": "CASE"} {
+	for printed, written := range map[string]string{"div(": "/ i", "trim(": "CAST(", "% j": "% j", "i)": "i ELSE", "?": "CASE"} {
 		before, _, _ := strings.Cut(x.String(), printed)
 		at := x.Origin(len([]rune(before)))
 		if found := string([]rune(text)[at.Character-1:]); !strings.HasPrefix(found, written) {

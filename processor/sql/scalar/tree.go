@@ -117,9 +117,9 @@ func (p *part) under(name string) *part {
 	return q.measured()
 }
 
-// placed returns x at a place of the SQL, unless it has one.
+// placed returns x at a place of the SQL, unless it has one. A constant can't fail, and long lists of them would fill a source map.
 func (x Expr) placed(at sql.Pos) Expr {
-	if x.root.at == (sql.Pos{}) {
+	if constant := x.root.form < fieldForm; !constant && x.root.at == (sql.Pos{}) {
 		x.root = new(*x.root)
 		x.root.at = at
 	}

@@ -86,6 +86,7 @@ type ValidateJobResponse struct {
 	Problems      []string               `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"` // file:line:col: what; expected ...
 	Warnings      []string               `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Findings      *Findings              `protobuf:"bytes,4,opt,name=findings,proto3" json:"findings,omitempty"` // unset from older builds, whose places are in the translation of SQL, and not in the SQL
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -141,6 +142,66 @@ func (x *ValidateJobResponse) GetName() string {
 	return ""
 }
 
+func (x *ValidateJobResponse) GetFindings() *Findings {
+	if x != nil {
+		return x.Findings
+	}
+	return nil
+}
+
+// Findings is what programs can tell of a file's problems and warnings.
+type Findings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Uncallable    []string               `protobuf:"bytes,1,rep,name=uncallable,proto3" json:"uncallable,omitempty"` // those that say which function a node can't call
+	Starting      bool                   `protobuf:"varint,2,opt,name=starting,proto3" json:"starting,omitempty"`    // a processor that may have such a function is still starting
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Findings) Reset() {
+	*x = Findings{}
+	mi := &file_watershed_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Findings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Findings) ProtoMessage() {}
+
+func (x *Findings) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Findings.ProtoReflect.Descriptor instead.
+func (*Findings) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Findings) GetUncallable() []string {
+	if x != nil {
+		return x.Uncallable
+	}
+	return nil
+}
+
+func (x *Findings) GetStarting() bool {
+	if x != nil {
+		return x.Starting
+	}
+	return false
+}
+
 type ApplyJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	FileName      string                 `protobuf:"bytes,1,opt,name=file_name,json=fileName,proto3" json:"file_name,omitempty"`
@@ -151,7 +212,7 @@ type ApplyJobRequest struct {
 
 func (x *ApplyJobRequest) Reset() {
 	*x = ApplyJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[2]
+	mi := &file_watershed_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -163,7 +224,7 @@ func (x *ApplyJobRequest) String() string {
 func (*ApplyJobRequest) ProtoMessage() {}
 
 func (x *ApplyJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[2]
+	mi := &file_watershed_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -176,7 +237,7 @@ func (x *ApplyJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyJobRequest.ProtoReflect.Descriptor instead.
 func (*ApplyJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ApplyJobRequest) GetFileName() string {
@@ -206,7 +267,7 @@ type ApplyJobResponse struct {
 
 func (x *ApplyJobResponse) Reset() {
 	*x = ApplyJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[3]
+	mi := &file_watershed_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -218,7 +279,7 @@ func (x *ApplyJobResponse) String() string {
 func (*ApplyJobResponse) ProtoMessage() {}
 
 func (x *ApplyJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[3]
+	mi := &file_watershed_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -231,7 +292,7 @@ func (x *ApplyJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyJobResponse.ProtoReflect.Descriptor instead.
 func (*ApplyJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ApplyJobResponse) GetJob() *Job {
@@ -284,6 +345,8 @@ type Job struct {
 	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`               // in List and Show; unset from older builds
 	Progress      *Progress              `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`             // only Show of one generation fills it, such as NAME-v2
 	Repairs       []*SinkRepair          `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`               // those that are owed, and sinks that may not be read; only Show fills it
+	Sql           string                 `protobuf:"bytes,40,opt,name=sql,proto3" json:"sql,omitempty"`                       // that file was translated from, as its author wrote it; only Show fills it
+	Doubts        []string               `protobuf:"bytes,41,rep,name=doubts,proto3" json:"doubts,omitempty"`                 // those of warnings that say why records may not count as the job means them to
 	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                 // unset unless some of its sources are left out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -291,7 +354,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_watershed_v1_job_proto_msgTypes[4]
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -303,7 +366,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[4]
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -316,7 +379,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Job) GetName() string {
@@ -410,6 +473,20 @@ func (x *Job) GetRepairs() []*SinkRepair {
 	return nil
 }
 
+func (x *Job) GetSql() string {
+	if x != nil {
+		return x.Sql
+	}
+	return ""
+}
+
+func (x *Job) GetDoubts() []string {
+	if x != nil {
+		return x.Doubts
+	}
+	return nil
+}
+
 func (x *Job) GetOutage() *Outage {
 	if x != nil {
 		return x.Outage
@@ -430,7 +507,7 @@ type Outage struct {
 
 func (x *Outage) Reset() {
 	*x = Outage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -442,7 +519,7 @@ func (x *Outage) String() string {
 func (*Outage) ProtoMessage() {}
 
 func (x *Outage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -455,7 +532,7 @@ func (x *Outage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outage.ProtoReflect.Descriptor instead.
 func (*Outage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Outage) GetRegions() []string {
@@ -502,7 +579,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -514,7 +591,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -527,7 +604,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Progress) GetRecordsLeft() int64 {
@@ -587,7 +664,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -599,7 +676,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -612,7 +689,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Lineage) GetJob() string {
@@ -668,7 +745,7 @@ type DroppedHistory struct {
 
 func (x *DroppedHistory) Reset() {
 	*x = DroppedHistory{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +757,7 @@ func (x *DroppedHistory) String() string {
 func (*DroppedHistory) ProtoMessage() {}
 
 func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +770,7 @@ func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
 func (*DroppedHistory) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DroppedHistory) GetRegion() string {
@@ -726,7 +803,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -738,7 +815,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -751,7 +828,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Generation) GetName() string {
@@ -806,7 +883,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -818,7 +895,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -831,7 +908,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -862,7 +939,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -874,7 +951,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -887,7 +964,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -948,7 +1025,7 @@ type SinkRepair struct {
 
 func (x *SinkRepair) Reset() {
 	*x = SinkRepair{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -960,7 +1037,7 @@ func (x *SinkRepair) String() string {
 func (*SinkRepair) ProtoMessage() {}
 
 func (x *SinkRepair) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -973,7 +1050,7 @@ func (x *SinkRepair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRepair.ProtoReflect.Descriptor instead.
 func (*SinkRepair) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SinkRepair) GetSink() string {
@@ -1084,7 +1161,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +1173,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +1186,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Stall) GetKind() string {
@@ -1187,7 +1264,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1199,7 +1276,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1212,7 +1289,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -1306,7 +1383,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1395,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1408,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -1379,7 +1456,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1391,7 +1468,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1404,7 +1481,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -1435,7 +1512,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1524,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1537,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -1502,7 +1579,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1514,7 +1591,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1527,7 +1604,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -1561,7 +1638,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1573,7 +1650,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1586,7 +1663,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -1613,7 +1690,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1625,7 +1702,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1638,7 +1715,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -1663,11 +1740,17 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x12ValidateJobRequest\x12\x1b\n" +
 	"\tfile_name\x18\x01 \x01(\tR\bfileName\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\fR\x04file\x12\x16\n" +
-	"\x06replay\x18\x03 \x01(\bR\x06replay\"a\n" +
+	"\x06replay\x18\x03 \x01(\bR\x06replay\"\x95\x01\n" +
 	"\x13ValidateJobResponse\x12\x1a\n" +
 	"\bproblems\x18\x01 \x03(\tR\bproblems\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"B\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x122\n" +
+	"\bfindings\x18\x04 \x01(\v2\x16.watershed.v1.FindingsR\bfindings\"F\n" +
+	"\bFindings\x12\x1e\n" +
+	"\n" +
+	"uncallable\x18\x01 \x03(\tR\n" +
+	"uncallable\x12\x1a\n" +
+	"\bstarting\x18\x02 \x01(\bR\bstarting\"B\n" +
 	"\x0fApplyJobRequest\x12\x1b\n" +
 	"\tfile_name\x18\x01 \x01(\tR\bfileName\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\fR\x04file\"\xa1\x01\n" +
@@ -1676,7 +1759,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\x9d\x04\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xc7\x04\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1693,7 +1776,9 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	" \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12/\n" +
 	"\alineage\x18\v \x01(\v2\x15.watershed.v1.LineageR\alineage\x122\n" +
 	"\bprogress\x18\f \x01(\v2\x16.watershed.v1.ProgressR\bprogress\x122\n" +
-	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\x12,\n" +
+	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\x12\x10\n" +
+	"\x03sql\x18( \x01(\tR\x03sql\x12\x16\n" +
+	"\x06doubts\x18) \x03(\tR\x06doubts\x12,\n" +
 	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\"f\n" +
 	"\x06Outage\x12\x18\n" +
 	"\aregions\x18\x01 \x03(\tR\aregions\x12\x18\n" +
@@ -1839,75 +1924,77 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
-	(*ApplyJobRequest)(nil),     // 2: watershed.v1.ApplyJobRequest
-	(*ApplyJobResponse)(nil),    // 3: watershed.v1.ApplyJobResponse
-	(*Job)(nil),                 // 4: watershed.v1.Job
-	(*Outage)(nil),              // 5: watershed.v1.Outage
-	(*Progress)(nil),            // 6: watershed.v1.Progress
-	(*Lineage)(nil),             // 7: watershed.v1.Lineage
-	(*DroppedHistory)(nil),      // 8: watershed.v1.DroppedHistory
-	(*Generation)(nil),          // 9: watershed.v1.Generation
-	(*Segment)(nil),             // 10: watershed.v1.Segment
-	(*LeftOut)(nil),             // 11: watershed.v1.LeftOut
-	(*SinkRepair)(nil),          // 12: watershed.v1.SinkRepair
-	(*Stall)(nil),               // 13: watershed.v1.Stall
-	(*JobSource)(nil),           // 14: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 15: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 16: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 17: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 18: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 19: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 20: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 21: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 22: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 23: watershed.v1.ShardState
+	(*Findings)(nil),            // 2: watershed.v1.Findings
+	(*ApplyJobRequest)(nil),     // 3: watershed.v1.ApplyJobRequest
+	(*ApplyJobResponse)(nil),    // 4: watershed.v1.ApplyJobResponse
+	(*Job)(nil),                 // 5: watershed.v1.Job
+	(*Outage)(nil),              // 6: watershed.v1.Outage
+	(*Progress)(nil),            // 7: watershed.v1.Progress
+	(*Lineage)(nil),             // 8: watershed.v1.Lineage
+	(*DroppedHistory)(nil),      // 9: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 10: watershed.v1.Generation
+	(*Segment)(nil),             // 11: watershed.v1.Segment
+	(*LeftOut)(nil),             // 12: watershed.v1.LeftOut
+	(*SinkRepair)(nil),          // 13: watershed.v1.SinkRepair
+	(*Stall)(nil),               // 14: watershed.v1.Stall
+	(*JobSource)(nil),           // 15: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 16: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 17: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 18: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 19: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 20: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 21: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 22: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 23: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 24: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
-	4,  // 0: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	14, // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	11, // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	13, // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	21, // 4: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	7,  // 5: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
-	6,  // 6: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	12, // 7: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
-	5,  // 8: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
-	9,  // 9: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	10, // 10: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	8,  // 11: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	22, // 12: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	4,  // 13: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	4,  // 14: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	23, // 15: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 16: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 17: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	15, // 18: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	17, // 19: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	19, // 20: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 21: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 22: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	15, // 23: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	17, // 24: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	19, // 25: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 26: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 27: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	16, // 28: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	18, // 29: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	20, // 30: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 31: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 32: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	16, // 33: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	18, // 34: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	20, // 35: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	26, // [26:36] is the sub-list for method output_type
-	16, // [16:26] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	2,  // 0: watershed.v1.ValidateJobResponse.findings:type_name -> watershed.v1.Findings
+	5,  // 1: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
+	15, // 2: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	12, // 3: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	14, // 4: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	22, // 5: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	8,  // 6: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	7,  // 7: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
+	13, // 8: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	6,  // 9: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
+	10, // 10: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	11, // 11: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	9,  // 12: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	23, // 13: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	5,  // 14: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	5,  // 15: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	24, // 16: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 17: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	3,  // 18: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	16, // 19: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	18, // 20: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	20, // 21: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 22: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	3,  // 23: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	16, // 24: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	18, // 25: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	20, // 26: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 27: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	4,  // 28: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	17, // 29: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	19, // 30: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	21, // 31: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 32: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	4,  // 33: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	17, // 34: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	19, // 35: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	21, // 36: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	27, // [27:37] is the sub-list for method output_type
+	17, // [17:27] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -1916,17 +2003,17 @@ func file_watershed_v1_job_proto_init() {
 		return
 	}
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_job_proto_msgTypes[6].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[9].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[15].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[17].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[7].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[10].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[16].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

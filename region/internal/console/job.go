@@ -272,6 +272,9 @@ func (p *jobPage) Waiting(s outlinedSink) []*watershedv1.WaitingRows {
 // FileHead returns the beginning of a long file, or all of a short one.
 func (p *jobPage) FileHead() string { return shortened(p.File, shownFile) }
 
+// SQLHead is FileHead for the SQL that the file was translated from.
+func (p *jobPage) SQLHead() string { return shortened(p.SQL, shownFile) }
+
 // outcomeShare is the part of a job's records that had one outcome.
 type outcomeShare struct {
 	Name, Level string

@@ -71,13 +71,13 @@ func TestErrorsStandAtTheirPlaces(t *testing.T) {
 		}
 	}
 
-	a := newJobAPI(t) // the node speaks of the translation
-	a.answer("JobService/Validate", &watershedv1.ValidateJobResponse{Problems: []string{"text.sql:1:1: the name is taken", "text.sql: no log"}})
+	a := newJobAPI(t) // the node finds what the console can't
+	a.answer("JobService/Validate", &watershedv1.ValidateJobResponse{Problems: []string{"text.sql:6:1: the name is taken", "text.sql: no log"}})
 	a.page(sqlPath, "text", examples["sql"]).says("Line 6, column", ": the name is taken No log").lacks("Apply")
 }
 
 func TestACheckedJobIsAppliedAsTheCommandDoes(t *testing.T) {
-	translated, err := sqljob.Open("takings.sql", []byte(examples["sql"]), nil)
+	translated, err := sqljob.Open(textName+".sql", []byte(examples["sql"]), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,7 +52,7 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 	}
 	c.Command = v.command(c.Kind, "apply", j.Name+extension)
 	if sqljob.IsSQL(file.Name) {
-		c.File = shortened(string(file.Text), shownFile)
+		c.File = shortened(string(file.Translation()), shownFile)
 	}
 	sum, asked := fmt.Sprintf("%x", sha256.Sum256([]byte(p.Text))), v.PostForm.Get("apply")
 	if v.may(apply) {
@@ -66,10 +66,10 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 	}
 	answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{FileName: file.Name, File: file.Text})
 	for _, problem := range answer.GetProblems() {
-		p.report(critical, file.Reword(problem))
+		p.report(critical, problem)
 	}
 	for _, w := range answer.GetWarnings() {
-		p.report(warning, file.Reword(w))
+		p.report(warning, w)
 	}
 	if err == nil && len(answer.GetProblems()) == 0 {
 		p.Checked = c
@@ -86,10 +86,10 @@ func (p *sqlPage) applyJob(v *visit, service watershedv1.JobServiceClient, file 
 	case codes.Unavailable, codes.DeadlineExceeded:
 		return fmt.Errorf("%s\nWhether it was applied is not known. Applying it again is safe", status.Convert(err).Message())
 	default:
-		return errors.New(file.Reword(status.Convert(err).Message()))
+		return errors.New(status.Convert(err).Message())
 	}
 	for _, w := range answer.GetWarnings() {
-		p.report(warning, file.Reword(w))
+		p.report(warning, w)
 	}
 	answer.Warnings = nil // they stand at their places
 	result := map[bool]string{true: " is applied.", false: " runs with this text already."}[answer.GetChanged()]

@@ -3,7 +3,6 @@ package dev
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -12,9 +11,6 @@ import (
 
 // doubtsEvery is how often a deployment asks for the doubts of the jobs that it was started with.
 const doubtsEvery = 10 * time.Second
-
-// doubtWarning begins a job's warning of a doubt.
-const doubtWarning = "records may not count as the job means them to"
 
 // tellDoubts prints the first doubt of each job file, until ctx ends. Nothing else would show it: the job's rows look complete.
 func (d *Deployment) tellDoubts(ctx context.Context) {
@@ -38,11 +34,9 @@ func (d *Deployment) tellDoubt(ctx context.Context, address string, f jobFile) b
 	}
 	defer conn.Close()
 	shown, _ := watershedv1.NewJobServiceClient(conn).Show(ctx, &watershedv1.ShowJobRequest{Name: f.job.Name})
-	for _, w := range shown.GetJob().GetWarnings() {
-		if strings.HasPrefix(w, doubtWarning) {
-			d.event("%s: warning: %s", f.Name, w)
-			return true
-		}
+	doubts := shown.GetJob().GetDoubts()
+	if len(doubts) > 0 {
+		d.event("%s: warning: %s", f.Name, doubts[0])
 	}
-	return false
+	return len(doubts) > 0
 }

@@ -73,10 +73,7 @@ func (d *Deployment) applySaved(ctx context.Context, f jobFile) error {
 }
 
 // needsReplay reports whether a node has refused a file because its job runs with another one.
-func needsReplay(err error) bool {
-	message := status.Convert(err).Message()
-	return strings.Contains(message, "runs with another meaning") || strings.Contains(message, "runs with older versions")
-}
+func needsReplay(err error) bool { return client.Detail(err).GetReason() == "another meaning" }
 
 // jobClient returns a client of the first region.
 func (d *Deployment) jobClient() (*client.Client, error) {
@@ -111,7 +108,7 @@ func (d *Deployment) replayJob(ctx context.Context, f jobFile) error {
 	if err != nil {
 		return err
 	}
-	d.event("%s has changed (%s): %s replays the log", f.Name, f.Reword(strings.Join(answer.GetChanges(), ", ")), answer.GetGeneration())
+	d.event("%s has changed (%s): %s replays the log", f.Name, strings.Join(answer.GetChanges(), ", "), answer.GetGeneration())
 	follower := replays.Follower{Show: c.ShowJobBriefly, Tell: func(line string) { d.event("%s", line) }, GiveUpAfter: d.options.ReadyWithin}
 	if err := follower.Await(ctx, replays.Of(answer)); err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sqljob"
+	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -61,7 +62,7 @@ func readJob(name string, pipe bool) (_ jobFile, text []byte, err error) {
 	if err == nil {
 		err = j.RequireTopics(name)
 	}
-	return jobFile{f, text, j, pipe}, f.Text, f.RewordError(err)
+	return jobFile{f, text, j, pipe}, f.Text, err
 }
 
 // topics lists what jobs read and write, sorted.
@@ -150,7 +151,7 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile, anew bool) (replac
 	if replaced {
 		hint = "; `dev --replace` deletes the running one, and starts this one from the beginning"
 	}
-	return false, fmt.Errorf("apply %s: %s%s", f.Name, f.Reword(status.Convert(err).Message()), hint)
+	return false, fmt.Errorf("apply %s: %s%s", f.Name, status.Convert(err).Message(), hint)
 }
 
 // tryApply applies a file in the owner region, on any node that answers.
@@ -162,7 +163,7 @@ func (d *Deployment) tryApply(ctx context.Context, f jobFile, anew bool) error {
 		answer, err := d.applyAt(ctx, addresses[try%len(addresses)], f)
 		if err == nil {
 			for _, w := range answer.GetWarnings() {
-				d.event("%s: warning: %s", f.Name, f.Reword(w))
+				d.event("%s: warning: %s", f.Name, w)
 			}
 			return nil
 		}
@@ -172,7 +173,7 @@ func (d *Deployment) tryApply(ctx context.Context, f jobFile, anew bool) error {
 				continue
 			}
 		}
-		starts := strings.Contains(status.Convert(err).Message(), "it is still starting") // a processor that loads a model; no code says so
+		starts := client.Detail(err).GetReason() == "starting" // a processor that loads a model
 		if c := status.Code(err); c != codes.Unavailable && c != codes.DeadlineExceeded && !starts {
 			return err
 		}

@@ -72,9 +72,13 @@ func (t Text) Read(text []byte) (*Sample, error) {
 		return file.Framing{}, nil
 	}}
 	r, err := file.OpenText(t.Name, text, options)
-	if err != nil {
-		return nil, errors.New(strings.NewReplacer("declare csv: {encoding: utf-16le}", "give --csv-encoding utf-16le",
-			"give the source format: avro", "give --format avro").Replace(err.Error()))
+	switch {
+	case errors.Is(err, file.AsAvro):
+		return nil, fmt.Errorf("%s: %w: an Avro file: give --format avro", t.Name, file.ErrNotText)
+	case errors.Is(err, file.AsUTF16):
+		return nil, fmt.Errorf("%s: %w: UTF-16 without a byte order mark: give --csv-encoding utf-16le, or save it as UTF-8", t.Name, file.ErrNotText)
+	case err != nil:
+		return nil, err
 	}
 	_ = r.Close() // it has no file
 	if len(bytes.TrimSpace(beginning)) == 0 {

@@ -69,8 +69,7 @@ func (s *Shell) Prompt(ctx context.Context, terminal *os.File) error {
 		case canceled:
 			fmt.Fprintln(s.Stderr, "\ncanceled")
 		case inSQL && e.Line > 0:
-			_, what, _ := strings.Cut(e.Error(), " ")
-			fmt.Fprintf(s.Stderr, "error: %s\n%s", output.Printable(what), st.show(e.Pos))
+			fmt.Fprintf(s.Stderr, "error: %s\n%s", output.Printable(e.Message()), st.show(e.Pos))
 		default:
 			fmt.Fprintf(s.Stderr, "error: %s\n", output.Printable(strings.ReplaceAll(err.Error(), "\n", "; ")))
 		}

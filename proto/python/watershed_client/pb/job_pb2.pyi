@@ -57,6 +57,7 @@ class ValidateJobResponse(_message.Message):
     PROBLEMS_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
     NAME_FIELD_NUMBER: _builtins.int
+    FINDINGS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     @_builtins.property
     def problems(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
@@ -64,20 +65,53 @@ class ValidateJobResponse(_message.Message):
 
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def findings(self) -> Global___Findings:
+        """unset from older builds, whose places are in the translation of SQL, and not in the SQL"""
+
     def __init__(
         self,
         *,
         problems: _abc.Iterable[_builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
         name: _builtins.str = ...,
+        findings: Global___Findings | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["findings", b"findings"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "problems", b"problems", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["findings", b"findings", "name", b"name", "problems", b"problems", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ValidateJobResponse: _TypeAlias = ValidateJobResponse  # noqa: Y015
+
+@_typing.final
+class Findings(_message.Message):
+    """Findings is what programs can tell of a file's problems and warnings."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    UNCALLABLE_FIELD_NUMBER: _builtins.int
+    STARTING_FIELD_NUMBER: _builtins.int
+    starting: _builtins.bool
+    """a processor that may have such a function is still starting"""
+    @_builtins.property
+    def uncallable(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """those that say which function a node can't call"""
+
+    def __init__(
+        self,
+        *,
+        uncallable: _abc.Iterable[_builtins.str] | None = ...,
+        starting: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["starting", b"starting", "uncallable", b"uncallable"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Findings: _TypeAlias = Findings  # noqa: Y015
 
 @_typing.final
 class ApplyJobRequest(_message.Message):
@@ -157,6 +191,8 @@ class Job(_message.Message):
     LINEAGE_FIELD_NUMBER: _builtins.int
     PROGRESS_FIELD_NUMBER: _builtins.int
     REPAIRS_FIELD_NUMBER: _builtins.int
+    SQL_FIELD_NUMBER: _builtins.int
+    DOUBTS_FIELD_NUMBER: _builtins.int
     OUTAGE_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     generation: _builtins.bytes
@@ -165,6 +201,8 @@ class Job(_message.Message):
     """running | paused | deleted; of one generation as in Generation"""
     file: _builtins.bytes
     pipe: _builtins.bool
+    sql: _builtins.str
+    """that file was translated from, as its author wrote it; only Show fills it"""
     @_builtins.property
     def sources(self) -> _containers.RepeatedCompositeFieldContainer[Global___JobSource]: ...
     @_builtins.property
@@ -196,6 +234,10 @@ class Job(_message.Message):
         """those that are owed, and sinks that may not be read; only Show fills it"""
 
     @_builtins.property
+    def doubts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """those of warnings that say why records may not count as the job means them to"""
+
+    @_builtins.property
     def outage(self) -> Global___Outage:
         """unset unless some of its sources are left out"""
 
@@ -215,11 +257,13 @@ class Job(_message.Message):
         lineage: Global___Lineage | None = ...,
         progress: Global___Progress | None = ...,
         repairs: _abc.Iterable[Global___SinkRepair] | None = ...,
+        sql: _builtins.str = ...,
+        doubts: _abc.Iterable[_builtins.str] | None = ...,
         outage: Global___Outage | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "repairs", b"repairs", "sources", b"sources", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "doubts", b"doubts", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

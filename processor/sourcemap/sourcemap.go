@@ -1,0 +1,134 @@
+// Package sourcemap ties a job file to the SQL that it was translated from, so that messages about the job point into that SQL and use its
+// words. A Map travels as a comment in the file's last line. So it is no part of the job's meaning, and every build can store it.
+// The package is pure.
+package sourcemap
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"sort"
+)
+
+// Map is the source map of a job file. A nil Map is that of a file which was written in YAML: its methods leave messages as they are.
+type Map struct {
+	File  string `json:"file"` // the name of the SQL's file, without its folder
+	SQL   string `json:"sql"`  // as its author wrote it; "" if the job file has no room for it
+	Pipe  bool   `json:"pipe,omitempty"`
+	Marks []Mark `json:"marks"` // in the order of the job file; at least one
+}
+
+// Place is a line and a column, both from 1.
+type Place [2]int
+
+// Mark says where a name or a value of the job file comes from.
+type Mark struct {
+	At    Place  `json:"at"`              // in the job file
+	From  Place  `json:"from"`            // in the SQL
+	Path  string `json:"path"`            // such as stages.totals.sources[0].where
+	Spans []Span `json:"spans,omitempty"` // of an expression, in its order
+}
+
+// Span says where the characters of an expression come from, up to the next Span.
+type Span struct {
+	Character int   `json:"at"` // from 0
+	From      Place `json:"from"`
+}
+
+// marker begins the comment. Then come the checksum of the lines above, and the Map as JSON in base64: a comment can't hold every character.
+const marker = "# watershed source map 1: "
+
+func head(translation []byte) []byte {
+	return fmt.Appendf(nil, "%s%08x ", marker, crc32.ChecksumIEEE(translation))
+}
+
+// Attach returns a translation, which ends with a line break, with the map as its last line. Where that would pass a limit of bytes, the
+// SQL is left out, or else the whole map.
+func (m Map) Attach(translation []byte, limit int) []byte {
+	for _, m.SQL = range []string{m.SQL, ""} {
+		encoded, _ := json.Marshal(m) // it has only texts and numbers
+		file := fmt.Appendf(nil, "%s%s%s\n", translation, head(translation), base64.StdEncoding.EncodeToString(encoded))
+		if len(file) <= limit {
+			return file
+		}
+	}
+	return translation
+}
+
+// cut splits a file before its map. A file that was edited has none, since its places have moved.
+func cut(file []byte) (translation, encoded []byte) {
+	last := bytes.LastIndexByte(bytes.TrimSuffix(file, []byte("\n")), '\n') + 1
+	if encoded, ok := bytes.CutPrefix(file[last:], head(file[:last])); ok {
+		return file[:last:last], encoded
+	}
+	return file, nil
+}
+
+// Strip returns a file without its map.
+func Strip(file []byte) []byte {
+	translation, _ := cut(file)
+	return translation
+}
+
+// Same reports whether two files differ at most in their maps.
+func Same(a, b []byte) bool { return bytes.Equal(Strip(a), Strip(b)) }
+
+// Of returns the map of a file, or nil if it has none that can be read.
+func Of(file []byte) *Map {
+	_, encoded := cut(file)
+	text, err := base64.StdEncoding.AppendDecode(nil, encoded)
+	m := new(Map)
+	if err != nil || json.Unmarshal(text, m) != nil || len(m.Marks) == 0 || len(m.File) > maxFileName {
+		return nil
+	}
+	return m
+}
+
+// maxFileName bounds the bytes of Map.File, which every part of an expression repeats.
+const maxFileName = 1024
+
+// Text returns the SQL, or "" if there is none.
+func (m *Map) Text() string {
+	if m == nil {
+		return ""
+	}
+	return m.SQL
+}
+
+// markAt returns the last mark at or before a place of the job file.
+func (m *Map) markAt(line, column int) Mark {
+	after := sort.Search(len(m.Marks), func(i int) bool {
+		at := m.Marks[i].At
+		return at[0] > line || (at[0] == line && at[1] > column)
+	})
+	return m.Marks[max(after-1, 0)]
+}
+
+// place returns where a character of the mark's expression comes from. Before the first one that is the mark's own place.
+func (k Mark) place(character int) Place {
+	if after := sort.Search(len(k.Spans), func(i int) bool { return k.Spans[i].Character > character }); after > 0 {
+		return k.Spans[after-1].From
+	}
+	return k.From
+}
+
+func (m *Map) spell(p Place) string { return fmt.Sprintf("%s:%d:%d", m.File, p[0], p[1]) }
+
+// Locator returns what gives file:line:column for each character of the expression at a place of the job file. It is nil if m is.
+func (m *Map) Locator(line, column int) func(character int) string {
+	if m == nil {
+		return nil
+	}
+	mark := m.markAt(line, column)
+	return func(character int) string { return m.spell(mark.place(character)) }
+}
+
+// Line returns the author's line for a place of the job file.
+func (m *Map) Line(line, column int) int {
+	if m == nil {
+		return line
+	}
+	return m.markAt(line, column).From[0]
+}

@@ -1,0 +1,72 @@
+package service
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/router"
+)
+
+// Reasons attached to the refusal of a file.
+const (
+	reasonOtherMeaning = "another meaning" // a replay would take it
+	reasonStarting     = "starting"        // a processor that it needs may be ready soon
+)
+
+// findings is what the check of a file has found.
+type findings struct {
+	problems, warnings []string
+	uncallable         []string // which functions a node can't call; check adds them to either
+	reason             string   // of the refusal, if there are problems; "" if no program can act on them
+}
+
+// needsReplay is the error of a file that is wrong only with the versions that its job runs with.
+type needsReplay struct{ error }
+
+// findingsOf returns an error that has a line for each problem.
+func findingsOf(err error) findings {
+	f := findings{problems: strings.Split(err.Error(), "\n")}
+	if errors.As(err, new(needsReplay)) {
+		f.reason = reasonOtherMeaning
+	}
+	return f
+}
+
+// refusal returns the problems as a status, or nil if there are none.
+func (f findings) refusal(code codes.Code) error {
+	text := strings.Join(f.problems, "\n")
+	switch {
+	case len(f.problems) == 0:
+		return nil
+	case f.reason == "":
+		return status.Error(code, text)
+	}
+	return router.WithReason(code, f.reason, "%s", text)
+}
+
+// cantCall stands in each of findings.uncallable. It must stay, since older builds know them only by it.
+const cantCall = " can't call "
+
+// addUncallable notes why this node can't call a function.
+func (s *Server) addUncallable(f *findings, call string, why error) {
+	f.uncallable = append(f.uncallable, fmt.Sprintf("node %s of region %s%s%s: %v", s.o.Node, s.o.Region, cantCall, call, why))
+	var processor interface{ Starting() bool }
+	if errors.As(why, &processor) && processor.Starting() {
+		f.reason = reasonStarting
+	}
+}
+
+// uncallableThere returns the findings.uncallable of another node. An older build gives only text.
+func uncallableThere(answer *watershedv1.ValidateJobResponse) []string {
+	if answer.GetFindings() != nil {
+		return answer.GetFindings().GetUncallable()
+	}
+	return lists.Filter(slices.Concat(answer.GetProblems(), answer.GetWarnings()), func(said string) bool { return strings.Contains(said, cantCall) })
+}
