@@ -33,11 +33,20 @@ const (
 	// maxRankingBytes bounds the weight of a ranking. The entry that reaches it is the last one. Leaving out one that doesn't fit would let
 	// a smaller one behind it in, but only in some groupings.
 	maxRankingBytes = 1 << 20
+	// maxRoomyBytes takes its place with aggregate.Roomy.
+	maxRoomyBytes = 16 << 20
 	// entryWeight is what an entry weighs besides its values. The names of sources don't count, so they change no result.
 	entryWeight = 32
 )
 
 func newRanking(op Op, p aggregate.Param) accumulator { return &ranking{op: op, param: p} }
+
+func (k *ranking) room() int {
+	if k.param&aggregate.Roomy != 0 {
+		return maxRoomyBytes
+	}
+	return maxRankingBytes
+}
 
 func (e *entry) weight() int { return entryWeight + len(e.items) }
 
@@ -108,7 +117,7 @@ func compareQuickly(a, b Value) int {
 // keeps reports whether e is kept behind the first i entries, which have that weight.
 func (k *ranking) keeps(e *entry, i, weight int) bool {
 	n := k.param.Length()
-	return weight < maxRankingBytes && (i < n || k.param.Ties() && compareQuickly(e.by, k.entries[n-1].by) == 0)
+	return weight < k.room() && (i < n || k.param.Ties() && compareQuickly(e.by, k.entries[n-1].by) == 0)
 }
 
 // admits reports whether adding e changes the ranking.

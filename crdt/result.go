@@ -44,7 +44,7 @@ func (c *Cell) Overflowed(col int) bool {
 // Cut reports whether a column's list has ended at its limit of bytes, while the cell has further records that may belong in it.
 func (c *Cell) Cut(col int) bool {
 	k, ok := c.cols[col].ext.(*ranking)
-	if !ok || k.bytes < maxRankingBytes {
+	if !ok || k.bytes < k.room() {
 		return false
 	}
 	// Nothing is known of the entries that were dropped, so any of them may tie.

@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/hex"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // Why a job that takes back old values does not follow its table.
@@ -76,7 +78,7 @@ func allBare(programs []*expr.Program) bool {
 
 // doubtChange says in the looker's row what the job may get wrong about the change that it has just read.
 func (k *looker) doubtChange(value []byte) {
-	why := k.doubtTexts()
+	why := cmp.Or(k.doubtTexts(), k.doubtUnits())
 	switch op := k.view.op; {
 	case why != "", k.input.Table:
 	case op == "d":
@@ -87,6 +89,17 @@ func (k *looker) doubtChange(value []byte) {
 	if why != "" {
 		k.row.Doubt(why)
 	}
+}
+
+// doubtUnits finds a time whose number can be read in two ways. Nothing in the record tells which is right.
+func (k *looker) doubtUnits() string {
+	for _, f := range k.input.GuessedUnits {
+		if v := k.row.Values[f]; v.Kind() == crdt.KindInt && k.row.States[f] == decode.Present && times.FitsCoarser(v.Int()) {
+			return k.input.Fields[f].Name + " is read as days or milliseconds, and could be microseconds near 1970: " +
+				"declare it as TIMESTAMP(3), or for microseconds as TIMESTAMP(6) without a coarser time.unit"
+		}
+	}
+	return ""
 }
 
 // doubtTexts finds texts that stand for something else.

@@ -34,11 +34,14 @@ func Keep(n int, ties bool) Param {
 	return p
 }
 
+// Roomy is added to the Param of a LengthTies whose list may have more bytes than usual. No fraction has that bit.
+const Roomy Param = 1 << 30
+
 // At returns the Param of a fraction from 0 to 1, rounded to nine places.
 func At(fraction float64) Param { return Param(math.Round(fraction * whole)) }
 
 // Length returns the n of Keep.
-func (p Param) Length() int { return int(p>>1) + 1 }
+func (p Param) Length() int { return int((p&^Roomy)>>1) + 1 }
 
 // Ties returns the ties of Keep.
 func (p Param) Ties() bool { return p&1 != 0 }
@@ -54,7 +57,7 @@ func (p Param) Of(n uint64) uint64 {
 func (k Parameter) Allows(p Param) bool {
 	switch k {
 	case Length:
-		return p.Length() <= MaxLength && !p.Ties()
+		return p.Length() <= MaxLength && !p.Ties() && p&Roomy == 0
 	case LengthTies:
 		return p.Length() <= MaxLength
 	case Fraction:

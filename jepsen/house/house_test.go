@@ -176,7 +176,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor", "processor/decode", "processor/job"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
-	"processor/sqljob":                {"processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job"},
+	"processor/sqljob":                {"internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "processor/sql/scalar", "internal/strict", "processor/output"},
 	"processor/output":                {"crdt", "proto", "processor/apivalue"},
 	"cmd/watershed/internal/player":   {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
@@ -202,7 +202,7 @@ var may = map[string][]string{
 
 	"processor/sql":        {"internal/strict"},
 	"processor/sql/query":  {"crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
-	"processor/sql/remote": {"crdt", "processor/apivalue", "processor/sql/query", "processor/sql/scalar", "proto"},
+	"processor/sql/remote": {"processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "processor/sql/scalar", "proto"},
 	"processor/sql/scalar": {"processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/rows":       {"internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
 	"processor/decimal":    {"crdt"},

@@ -54,7 +54,7 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 		op = joinTexts
 	}
 	exact := c.decimalOperator(n, op)
-	grows := c.isTotal(n)
+	grows := c.isTotal(n) || (c.exactTotals && n.Fields() != nil)
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		x, err := l(rec)
 		if err != nil {

@@ -68,13 +68,19 @@ type Checker struct {
 	SQLNumbers bool
 	// WideDecimals lets decimal(x, s) give more than 64 bits, except of a record's field without a type.
 	WideDecimals bool
+	// FineQuotients rounds what is computed from a quotient of decimals only once, at the end.
+	FineQuotients bool
+	// Totals names the sums among the members of rows. From the first expression on that reads one, integers beyond 64 bits are decimals
+	// in expressions over rows: what is derived from a sum may be read again.
+	Totals []string
 	// LongLists is set once an expression is within its limits only because lists don't count.
 	LongLists bool
 	// Interrupt, if set, is called during long searches, which fail if it does. Only one goroutine may then use the programs.
 	Interrupt func() error
 
-	listed   int // numbers and texts in lists; see MaxListItems
-	patterns int // see MaxPatterns
+	listed      int // numbers and texts in lists; see MaxListItems
+	patterns    int // see MaxPatterns
+	readsTotals bool
 }
 
 // MaxProblems bounds what is reported of one expression, since an inner error often causes outer ones.
@@ -97,6 +103,11 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 		return nil, c.problems
 	}
 	g := compiler{Use: use, version: k.Version, sqlNulls: k.SQLNulls, sqlNumbers: k.SQLNumbers, wideDecimals: k.WideDecimals}
+	g.fineQuotients = k.FineQuotients
+	if !use.Scope.Record {
+		k.readsTotals = k.readsTotals || tree.Has(func(n *Node) bool { return n.Op == Field && slices.Contains(k.Totals, n.Name) })
+		g.exactTotals = k.readsTotals
+	}
 	prog := &Program{source: p.source, place: use.Scope.place(tree.At), tree: tree, bare: -1}
 	switch path, named := pathOf(p.root); {
 	case named && tree.Op == Literal && k.HasFunction(nullWord):

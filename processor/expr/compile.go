@@ -25,16 +25,21 @@ import (
 // compiler turns the tree of one expression into closures.
 type compiler struct {
 	Use
-	version      uint16 // of expressions
-	sqlNulls     bool
-	sqlNumbers   bool
-	wideDecimals bool
-	unwritten    map[*Node]evalFn // the microseconds of the calls that give times
+	version       uint16 // of expressions
+	sqlNulls      bool
+	sqlNumbers    bool
+	wideDecimals  bool
+	fineQuotients bool
+	exactTotals   bool             // only over a row
+	unwritten     map[*Node]evalFn // the microseconds of the calls that give times
 }
 
 func (c *compiler) compile(n *Node) evalFn {
 	if n.Op == Row {
 		return c.row(n).eval
+	}
+	if c.fineQuotients && n.UsesQuotient() {
+		return c.roundedOnce(n)
 	}
 	return c.refusingNull(n, c.padded(n, c.part(n, lists.Map(n.Args, c.compile))))
 }
@@ -122,7 +127,7 @@ func (c *compiler) field(n *Node) evalFn {
 			return v, nil
 		case v.IsUnusable():
 			return crdt.Value{}, tooBig.unusable(name, v)
-		case c.isTotal(n):
+		case c.isTotal(n), c.exactTotals:
 			if d, ok := crdt.ParseDecimal(v.Text()); ok {
 				return d, nil
 			}

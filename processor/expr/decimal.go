@@ -187,6 +187,21 @@ func fnQuotient(x, y, _ crdt.Value) (crdt.Value, string) {
 	return decimalResult(decimal.SQLQuotient(a, b))
 }
 
+// fnMean is the float that avg gives, or a decimal from where that has no places left.
+func fnMean(sum, count, _ crdt.Value) (crdt.Value, string) {
+	if s, n := asFloat(sum), asFloat(count); math.Abs(s) < writtenUnits && n >= 1 {
+		return crdt.Float(s / n), ""
+	}
+	q, reason := fnQuotient(sum, count, crdt.Null())
+	if reason == "" && math.Abs(q.NearestFloat()) < writtenUnits {
+		a, _ := sum.AsDecimal()
+		b, _ := count.AsDecimal()
+		q, _ = decimal.Divide(a, b, MaxPlaces) // so that it is rounded only once
+		q = crdt.Float(q.NearestFloat())
+	}
+	return q, reason
+}
+
 // checkRound prepares round(x, places).
 func checkRound(c *check, call *Node) evaluator {
 	if len(call.Args) == 1 {

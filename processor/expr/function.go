@@ -50,6 +50,7 @@ var functions = map[string]function{
 	"min":   {usage: "min(x, y, ...) of numbers", takes: []Type{Number}, folds: true, gives: Number, evaluate: fnLeast(-1)},
 	"max":   {usage: "max(x, y, ...) of numbers", takes: []Type{Number}, folds: true, gives: Number, evaluate: fnLeast(1)},
 
+	"mean":       {usage: "mean(sum, count)", takes: []Type{Number, Number}, gives: Number, evaluate: fnMean},
 	"round_even": {usage: "round_even(x), halves to even", takes: []Type{Number}, gives: Number, numbers: Floats, evaluate: fnRoundEven},
 	"sign":       {usage: "sign(x)", takes: []Type{Number}, gives: Number, numbers: Integers, evaluate: fnSign},
 	"sqrt":       {usage: "sqrt(x)", takes: []Type{Number}, gives: Number, numbers: Floats, evaluate: fnSqrt},

@@ -45,6 +45,9 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 		switch {
 		case claimed && ok:
 			p.job.Aggregates = append(p.job.Aggregates, a)
+			if a.Op == crdt.OpSum && !p.job.sqlNulls && p.job.versions.has(TotalsPin) {
+				p.expressions.Totals = append(p.expressions.Totals, name)
+			}
 		case claimed:
 			p.wrong = append(p.wrong, name)
 		}

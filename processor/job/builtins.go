@@ -66,6 +66,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"function.ltrim", 1, 8},
 	{"function.matches", 1, 8},
 	{"function.max", 1, 1},
+	{"function.mean", 1, format.Repair},
 	{"function.micros", 1, 13},
 	{"function.millis", 1, 8},
 	{"function.min", 1, 1},

@@ -14,7 +14,8 @@ import (
 // all builds must give a record one outcome, and is told that a replay would correct it.
 type correction struct {
 	builtinRow
-	// wrong says what a job without the version does. It is empty if the job says so when it meets such a record, or is only slower.
+	// wrong says what a job without the version does. It is empty if the job says so when it meets such a record, is only slower, or if nearly
+	// none of the many jobs that it concerns ever meets one.
 	wrong string
 	// concerns is asked of each stage. Unless the plan pins the name anyway, it must hold wherever the version changes a result.
 	concerns func(stage *Job) bool
@@ -38,6 +39,9 @@ var corrections = []correction{
 	{builtinRow{"function.decimal", 2, format.Repair}, "a decimal beyond 64 bits fails in a cast, a CASE or a ranking", castsLargeDecimals},
 	{builtinRow{"aggregate.quantile", 2, format.Repair}, "a quantile can lie outside min and max", func(j *Job) bool { return plan.Clamps(j.Aggregates) != nil }},
 	{builtinRow{"unique", 2, format.Repair}, "records whose id for unique has a null part count as one", hasCompositeID},
+	{builtinRow{"quotients", 1, format.Repair}, "a quotient of decimals is rounded before it is used", usesQuotient},
+	{builtinRow{TotalsPin, 1, format.Repair}, "", computesWithSums},
+	{builtinRow{"long_rankings", 1, format.Repair}, "", func(j *Job) bool { return slices.ContainsFunc(j.Aggregates, j.needsRoom) }},
 	{sqlCorrected, "a computed number loses its type, and a sum beyond 64 bits its digits", computesNumbers},
 	{sqlCorrected, "a quotient loses places", cutsQuotient},
 	{sqlCorrected, "a text that is cast to numeric becomes a float", inSQL(readsTextAsFloat)},

@@ -30,7 +30,7 @@ func SpellsDecimal(s string) bool { return expr.SpellsDecimal(s) }
 // checker returns what checks the expressions of a job with these versions.
 func (v versions) checker() expr.Checker {
 	return expr.Checker{Version: v.of("expression"), HasFunction: func(name string) bool { return v.has("function." + name) }, IsAggregate: isAggregate,
-		WideDecimals: v.of("function.decimal") > 1}
+		WideDecimals: v.of("function.decimal") > 1, FineQuotients: v.has("quotients")}
 }
 
 // expression compiles the text of a scalar; its values must be of a type in want (or null). It returns nil when it has

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// This file tells which stages the corrections of numbers and of SQL concern. Nodes never see SQL, so they know a fault of its first
+// This file tells which stages the corrections of numbers and of SQL concern. Nodes translate no SQL, so they know a fault of its first
 // translation by what that wrote.
 
 // sqlCorrected came with the corrected translation. It brings expr.Checker.SQLNumbers.
@@ -55,6 +55,24 @@ func castsLargeDecimals(j *Job) bool {
 	})
 }
 
+func usesQuotient(j *Job) bool { return j.hasPart((*expr.Node).UsesQuotient) }
+
+// TotalsPin brings expr.Checker.Totals. It changes no cell of a stage that reads topics.
+const TotalsPin = "totals"
+
+func computesWithSums(j *Job) bool {
+	reads := func(p *Program) bool { return p != nil && expr.Tree(p).Has(j.namesSum) }
+	derives := slices.ContainsFunc(j.Derived, func(d Derived) bool { return reads(d.Program) })
+	return !j.sqlNulls && (derives || reads(j.Having) || (j.number > 0 && j.hasPart(j.namesSum)))
+}
+
+// namesSum reports whether a part is a field that has the name of one of the job's sums.
+func (j *Job) namesSum(n *expr.Node) bool {
+	return n.Op == expr.Field && slices.ContainsFunc(j.Stages(), func(s *Job) bool {
+		return slices.ContainsFunc(s.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpSum && a.Name == n.Name })
+	})
+}
+
 func hasCompositeID(j *Job) bool {
 	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Unique != nil && expr.Tree(in.Unique).Op == expr.Row })
 }
@@ -71,13 +89,8 @@ func computesNumbers(j *Job) bool {
 }
 
 func cutsQuotient(j *Job) bool {
-	sum := func(n *expr.Node) bool {
-		return n.Op == expr.Field && slices.ContainsFunc(j.Stages(), func(s *Job) bool {
-			return slices.ContainsFunc(s.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpSum && a.Name == n.Name })
-		})
-	}
 	return j.sqlNulls && j.hasPart(func(n *expr.Node) bool {
-		return (n.Op == expr.Binary && n.Name == "/" && n.Numbers == expr.Decimals) || (isCall(n, "div") && n.Has(sum))
+		return (n.Op == expr.Binary && n.Name == "/" && n.Numbers == expr.Decimals) || (isCall(n, "div") && n.Has(j.namesSum))
 	})
 }
 

@@ -54,6 +54,10 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 		return nil, p.sourceMap.Errors(p.Errs)
 	}
 	p.job.aliases, p.job.longLists = p.Aliased, p.expressions.LongLists
+	p.job.makeRoom()
+	for _, s := range p.job.Stages() {
+		s.noteGuessedUnits()
+	}
 	p.share()
 	return p.job, nil
 }

@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -143,4 +144,23 @@ func (s *scope) knowTime(is bool) {
 // keyIsTime reports whether a member of the key is a time in every source.
 func (p *parser) keyIsTime(i int) bool {
 	return lists.All(p.job.Inputs, func(in Input) bool { return i < len(in.Key) && in.Key[i] != nil && expr.Tree(in.Key[i]).Time })
+}
+
+// noteGuessedUnits finds the fields whose unit of time the stage tells by their size, where that may mistake a fine unit for a coarser one.
+func (j *Job) noteGuessedUnits() {
+	for i := range j.Inputs {
+		in := &j.Inputs[i]
+		if !j.sqlNulls || !plan.HasImages(in.Envelope) {
+			continue
+		}
+		j.hasPart(func(n *expr.Node) bool {
+			if isCall(n, "fit_time") && n.Args[1].Value.Text() != "ms" {
+				name := strings.TrimPrefix(n.Args[0].Name, in.As+".")
+				if f := slices.IndexFunc(in.Fields, func(f Field) bool { return f.Name == name }); f >= 0 && !slices.Contains(in.GuessedUnits, f) {
+					in.GuessedUnits = append(in.GuessedUnits, f)
+				}
+			}
+			return false
+		})
+	}
 }

@@ -50,6 +50,9 @@ type Input struct {
 	KeyFormat recordformat.Format // of the record's key, which Key reads in an Upsert envelope
 	CopyOf    string              // the topic that the file names, if Topic is its copy; else ""
 
+	// GuessedUnits are the Fields that times.Fit reads as microseconds or finer, unless they are too small for that.
+	GuessedUnits []int
+
 	// TableRules is the pinned version of how a table is read; 0 for other inputs.
 	TableRules uint16
 	// Unwraps says that a value which Kafka Connect has wrapped in schema and payload is read from its payload.

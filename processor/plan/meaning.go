@@ -147,6 +147,9 @@ func KeepsCells(change string) bool {
 func (p *Plan) SameCells(other *Plan) bool {
 	describe := func(p *Plan) (d description) {
 		d.meaning("nulls", "%t", p.SQLNulls)
+		if w, ok := p.First().Body.(*Windows); ok {
+			d.meaning("parameters", "%v", w.Schema().Params)
+		}
 		p.Start.describe(&d)
 		for _, s := range p.TopicStages() {
 			d.meaning("prefix", "%q", s.Prefix)

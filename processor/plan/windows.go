@@ -43,7 +43,7 @@ func (a Aggregate) describe() string {
 		s += " by " + canon(a.By)
 	}
 	if a.Param != 0 {
-		s += fmt.Sprint(" with ", a.Param)
+		s += fmt.Sprint(" with ", a.Param&^aggregate.Roomy) // a pin decides that
 	}
 	if a.Where != nil {
 		s += " where " + canon(a.Where)

@@ -96,7 +96,7 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 		}
 		return f.Translation()
 	}
-	const twice = "to_timestamp(t, 'yyyy-MM-dd HH:mm')"
+	const twice = "to_timestamp(t, 'YYYY-MM-DD HH24:MM')"
 	for _, c := range []struct {
 		item    string
 		running []byte
@@ -130,7 +130,7 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 	}
 }
 
-func TestRewordingLeavesTheUsersTextAlone(t *testing.T) {
+func TestAMessageLeavesTheUsersTextAlone(t *testing.T) {
 	_, _, err := parse("stages.v2.sql", fileOf("SELECT count(*) FROM a; CREATE SINK FROM v WITH (kafka.topic = 'stages.eu.sources[0] x')"))
 	if got := fmt.Sprint(err); !strings.HasPrefix(got, "stages.v2.sql:2:") || !strings.Contains(got, `"stages.eu.sources[0] x"`) {
 		t.Error(got)

@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/sql"
@@ -9,55 +10,76 @@ import (
 
 // This file keeps rows in the order of their events where the engine's own order, by millisecond and offset, is not enough.
 
-// refineEventTimes declares as TIMESTAMP(6) each event time without a precision that orders rows or tells them apart. It reports
+// refineEventTimes declares as TIMESTAMP(6) each event time without a precision whose microseconds may show in the rows. It reports
 // whether there was one: the stages must then be planned again. Other jobs don't pay for microseconds.
 func refineEventTimes(stages []*stage) (refined bool) {
+	ranks := slices.ContainsFunc(stages, func(s *stage) bool { return s.ranking != nil })
 	seen := map[*column]bool{}
 	var refine func(e sql.Expr) bool
 	refine = func(e sql.Expr) bool {
+		if isCoarse(e) {
+			return false
+		}
 		if c := columnOf(e); c != nil && !seen[c] {
 			seen[c] = true
 			sql.Walk(c.of, refine)
-			if c.source != nil && c.source.isEventTime(e) && c.source.refineEventTime() {
+			if c.source != nil && c.source.isEventTime(e) && !(ranks && c.source.sharesOffsets()) && c.source.refineEventTime() {
 				refined = true
 			}
 		}
 		return true
 	}
 	for _, s := range stages {
-		for _, e := range s.groups {
-			if wasEventTime(e) {
-				refine(e)
-			}
+		for _, e := range append([]sql.Expr{s.eventTime, s.having}, s.groups...) {
+			sql.Walk(e, refine)
 		}
 		if s.ranking != nil {
 			for _, o := range s.ranking.order {
 				sql.Walk(o.Expr, refine)
 			}
 		}
-		readsTopic := s.in != nil && s.in.watermarked != ""
-		if readsTopic && s.calls("first", "first_value", "last", "last_value") != nil && s.in.refineEventTime() {
-			refined = true
+		for _, input := range s.inputs() {
+			sql.Walk(input.where, refine)
 		}
-		for _, call := range s.calls("max_by", "min_by", "topn", "bottomn") {
-			if len(call.Args) > 1 {
-				sql.Walk(call.Args[1], refine)
-			}
+		if s.join != nil {
+			sql.Walk(s.join.on, refine)
 		}
+	}
+	for _, item := range stages[len(stages)-1].items {
+		sql.Walk(item.Expr, refine)
 	}
 	return refined
 }
 
-// refineEventTime gives the declaration of the event time six places, if it has no precision and may need them.
-func (s *source) refineEventTime() bool {
-	for i := range s.create.Columns {
-		def := &s.create.Columns[i]
-		if def.Name.Text == s.watermarked && def.As == nil && len(def.Type.Args) == 0 && s.mayHaveMicros(*def) && !s.sharesOffsets() {
-			def.Type.Args = append(def.Type.Args, 6)
-			return true
-		}
+// isCoarse reports whether an expression takes no notice of the microseconds of a column.
+func isCoarse(e sql.Expr) bool {
+	switch e := e.(type) {
+	case *sql.Unary:
+		return e.Op == "IS NULL" && columnOf(e.X) != nil && columnOf(e.X).source != nil
+	case *sql.Call:
+		plain := !slices.ContainsFunc(e.Args, func(arg sql.Expr) bool { return !isConstant(arg) && !wasEventTime(arg) })
+		return plain && slices.Contains([]string{"date", "date_bin", "date_trunc", "year", "month", "day", "hour", "minute", "second"}, e.Name)
 	}
 	return false
+}
+
+// unrefined returns the declaration of the event time, if it has no precision and may need six places. Else it returns nil.
+func (s *source) unrefined() *sql.ColumnDef {
+	for i, def := range s.create.Columns {
+		if def.Name.Text == s.watermarked && def.As == nil && len(def.Type.Args) == 0 && s.mayHaveMicros(def) && def.Name.Written != recordTime {
+			return &s.create.Columns[i]
+		}
+	}
+	return nil
+}
+
+// refineEventTime gives the declaration of the event time six places, if it is unrefined.
+func (s *source) refineEventTime() bool {
+	def := s.unrefined()
+	if def != nil {
+		def.Type.Args = []int{6}
+	}
+	return def != nil
 }
 
 // sharesOffsets reports whether a record can give several rows. Only the engine's first and last know their order.
@@ -65,25 +87,89 @@ func (s *source) sharesOffsets() bool {
 	return s.node.part("explode") != nil || s.node.part("process") != nil
 }
 
-// byMicros returns a call of first or last as one that goes by the microseconds of the event time, if that has them. Other calls stay.
-func (s *source) byMicros(call sql.Call) sql.Call {
-	name := map[string]string{"first": "min_by", "first_value": "min_by", "last": "max_by", "last_value": "max_by"}[call.Name]
-	if name == "" || len(call.Args) != 1 || call.Distinct || s.watermarked == "" || s.sharesOffsets() {
+// byValue has, for each aggregate that goes by the order of events, the one that goes by a value.
+var byValue = map[string]string{"first": "min_by", "first_value": "min_by", "last": "max_by", "last_value": "max_by", "collect": "bottomn"}
+
+// ordered returns the stage's calls of the aggregates that go by the order of events.
+func (s *stage) ordered() []*sql.Call { return s.calls(slices.Collect(maps.Keys(byValue))...) }
+
+// followEvents has the stages before s hand on the event time, if its aggregates go by the order of events.
+func (s *stage) followEvents() {
+	if s.version >= scalar.Corrected && s.grouped && s.union == nil && s.ordered() != nil {
+		s.eventTime = s.in.fineTime(s)
+		use(s.eventTime)
+	}
+}
+
+// fineTime returns the event time of the source's rows, or nil if they have none that can have microseconds.
+func (s *source) fineTime(at sql.Node) sql.Expr {
+	if s.before == nil {
+		if s.watermarked == "" || s.sharesOffsets() {
+			return nil
+		}
+		if c := s.find(sql.Name{Text: s.watermarked, Written: s.time}); c.Type.Micros || s.unrefined() != nil {
+			return c.at(at)
+		}
+		return nil
+	}
+	e, err := s.before.handOn(s.before.fineTime(at), "")
+	switch {
+	case e == nil || err != nil: // the rows have no room for it
+		return nil
+	case s != s.before.next.in:
+		return s.copyOf(columnOf(e), at).at(at)
+	}
+	return e
+}
+
+// fineTime is that of source for the rows that the stage gives. A pair has the time that rows.Event gives it.
+func (s *stage) fineTime(at sql.Node) sql.Expr {
+	switch {
+	case s.join != nil:
+		side := s.join.sides[0]
+		if side.in.table && !s.join.sides[1].in.table {
+			side = s.join.sides[1]
+		}
+		if side.next != nil {
+			return nil
+		}
+		if e := side.in.fineTime(at); e != nil && !s.join.lacks(e) {
+			return e
+		}
+	case s.ranking != nil:
+		e := s.in.fineTime(at)
+		if e == nil || indexOf(s.groups, e) >= 0 {
+			return e
+		}
+		if c, err := s.newColumn(&s.ranking.kept, e, stemOf(e)); err == nil {
+			return c.at(at)
+		}
+	case !s.grouped && s.union == nil:
+		return s.in.fineTime(at)
+	}
+	return nil
+}
+
+// byMicros returns a call of first, last or collect as one that goes by the microseconds of the event time, if that has them. Other calls stay.
+func (s *stage) byMicros(call sql.Call) sql.Call {
+	before := s.in.before
+	listed := call.Name == "collect" && before != nil && before.ranking.explodes() // those rows keep the order of their places
+	if byValue[call.Name] == "" || !hasMicros(s.eventTime) || listed {
 		return call
 	}
-	at := s.find(sql.Name{Text: s.watermarked, Written: s.time})
-	if !at.Type.Micros {
-		return call
-	}
-	x, err := s.version.Translate(call.Args[0], scalar.Type{}, s.scope)
+	a, err := s.version.TranslateAggregate(&call, s.in.scope)
 	if err != nil { // the call's own translation reports it
 		return call
 	}
-	by := &column{Expr: scalar.Row(scalar.Pack(at.Expr), s.find(sql.Name{Written: "$offset"}).Expr)}
-	present := &column{Expr: scalar.Not(scalar.IsNull(x))}
-	call.Name = name
-	call.Args = []sql.Expr{call.Args[0], by.at(call.Pos)}
-	call.Filter = both(call.Filter, present.at(call.Pos)) // first and last skip null
+	tie := untyped("$order")
+	if before == nil {
+		tie = s.in.find(sql.Name{Written: "$offset"}).Expr
+	}
+	by := &column{Expr: scalar.Row(scalar.Pack(columnOf(s.eventTime).Expr), tie)}
+	present := &column{Expr: scalar.Not(scalar.IsNull(a.Args[0]))}
+	call.Name = byValue[call.Name]
+	call.Args = slices.Concat([]sql.Expr{call.Args[0], by.at(call.Pos)}, call.Args[1:])
+	call.Filter = both(call.Filter, present.at(call.Pos)) // they all skip null
 	return call
 }
 
@@ -98,7 +184,7 @@ func (s *stage) filler() *sql.Call {
 
 // askForOrder tells the stages that s reads if it or a later one goes by the order of events.
 func (s *stage) askForOrder() {
-	needs := s.inOrder || s.calls("first", "first_value", "last", "last_value", "collect") != nil
+	needs := s.inOrder || s.ordered() != nil
 	for _, input := range s.inputs() {
 		if before := input.in.before; before != nil && needs {
 			before.inOrder = true

@@ -33,8 +33,9 @@ type stage struct {
 	items []sql.Item // the columns of its rows, as the latest query names them
 	next  *stage     // nil until it is closed; other readers are forks of it
 	// inOrder says that a later stage goes by the order of events.
-	inOrder bool
-	node    *node // once it is written
+	inOrder   bool
+	eventTime sql.Expr // of the rows that it reads, if its aggregates go by that; see followEvents
+	node      *node    // once it is written
 }
 
 // filter returns the rows for which a condition is true. That may be nil.
@@ -154,15 +155,23 @@ func isConstant(e sql.Expr) bool {
 
 // typeOf returns the type of an expression of the stage.
 func (s *stage) typeOf(e sql.Expr) (scalar.Type, error) {
+	x, err := s.version.Translate(e, scalar.Type{}, s.typesIn(e))
+	return x.Type, err
+}
+
+// typesIn returns a scope for one expression that has the right types, and adds nothing to the stage.
+func (s *stage) typesIn(whole sql.Expr) scalar.Scope {
 	record := new(source).scope
-	x, err := s.version.Translate(e, scalar.Type{}, func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
+	return func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
 		if !isAggregate(e) {
 			return record(e, want)
 		}
+		if x, ok, err := s.version.ExactMean(e.(*sql.Call), e == whole, record, s.typesIn(nil)); ok {
+			return x, true, err
+		}
 		a, err := s.version.TranslateAggregate(e.(*sql.Call), record)
 		return scalar.Field(a.Type, a.Name), true, err
-	})
-	return x.Type, err
+	}
 }
 
 // neverNull reports whether an expression of the stage is known to have a value in every row.
@@ -210,6 +219,7 @@ func (s *stage) finish() (stages []*stage, err error) {
 			return nil, err
 		}
 		s.askForOrder()
+		s.followEvents()
 	}
 	var names []string
 	for _, s := range stages[:len(stages)-1] {

@@ -22,3 +22,6 @@ func Fit(n int64, unit string) (us int64, ok bool) {
 	}
 	return us, InRange(FloorDiv(us, 1000))
 }
+
+// FitsCoarser reports whether Fit takes a number of microseconds for one of a coarser unit.
+func FitsCoarser(n int64) bool { return n != 0 && -fitMillis < n && n < fitMillis }

@@ -82,13 +82,17 @@ func (a replayAsk) copies(start int64) bool {
 		return false
 	}
 	// With the replay's versions, the old file must mean what it does now.
-	if anew, err := job.LoadJob(old.Name, old.Plan.File); err != nil || !slices.Equal(job.BuiltinsOf(anew), job.BuiltinsOf(old.Plan)) {
+	if anew, err := job.LoadJob(old.Name, old.Plan.File); err != nil || !slices.Equal(pinsOfCells(anew), pinsOfCells(old.Plan)) {
 		return false
 	}
 	return a.inherits || !slices.ContainsFunc(slices.Collect(maps.Keys(old.Points())), func(s crdt.Source) bool {
 		stage, _ := a.reg.Region(s.Region)
 		return stage > registry.Member || a.reg.Seal(registry.LogOf(s)) != nil
 	})
+}
+
+func pinsOfCells(p *plan.Plan) []job.Pinned {
+	return lists.Filter(job.BuiltinsOf(p), func(pin job.Pinned) bool { return pin.Name != job.TotalsPin })
 }
 
 // differs names what sets a running replay apart from the one that is asked for, or returns "".

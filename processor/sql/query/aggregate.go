@@ -25,6 +25,11 @@ type aggregation struct {
 
 // aggregate returns the field that holds the result of a call.
 func (g *grouping) aggregate(c *sql.Call) (scalar.Expr, error) {
+	if !g.standsAlone(c) { // a column keeps the type that clients know
+		if x, ok, err := scalar.Newest.ExactMean(c, false, g.rows, g.scope); ok {
+			return x, err
+		}
+	}
 	call, err := scalar.TranslateAggregate(c, g.rows)
 	if err != nil {
 		return scalar.Expr{}, err
@@ -42,9 +47,15 @@ func (g *grouping) aggregate(c *sql.Call) (scalar.Expr, error) {
 	return scalar.Clamp(x, least, most), err
 }
 
+// standsAlone reports whether an expression is a whole entry of the select list or of ORDER BY.
+func (g *grouping) standsAlone(e sql.Expr) bool {
+	return slices.ContainsFunc(g.sel.Items, func(it sql.Item) bool { return it.Expr == e }) ||
+		slices.ContainsFunc(g.sel.OrderBy, func(o sql.Order) bool { return o.Expr == e })
+}
+
 // add adds an aggregate unless the query has it already, and returns its field.
 func (g *grouping) add(c *sql.Call, call scalar.Aggregate) (_ scalar.Expr, err error) {
-	if call.Name == "sum" && call.Type.Kind == scalar.Int { // as in PostgreSQL, so that it can't overflow
+	if call.Name == "sum" && call.Type.Kind == scalar.Int && call.Type.Integer() == "" { // as in PostgreSQL, so that it can't overflow
 		call.Type = scalar.Type{Kind: scalar.Decimal}
 	}
 	i := slices.IndexFunc(g.aggregates, func(a *aggregation) bool { return a.Call().Equal(call.Call()) && a.Where.Equal(call.Where) })

@@ -94,7 +94,7 @@ func TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
 
 func (t *translator) aggregate(c *sql.Call) Aggregate {
 	spec, ok := aggregates[c.Name]
-	a, given := Aggregate{Name: spec.name, Type: Type{Kind: spec.gives}}, len(c.Args)
+	a, given := Aggregate{Name: spec.name, Type: Type{Kind: spec.gives, tally: spec.gives == Int}}, len(c.Args)
 	switch {
 	case !ok:
 		t.fail(c, sql.Unsupported, lackingAggregates[c.Name], "aggregate %s is not supported", c.Name)
@@ -123,6 +123,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	switch {
 	case a.Name == "sum" && of.Kind == Int:
 		a.Type.narrow = false
+		a.Type.tally = of.narrow || of.tally
 		a.Type.total = !of.narrow && !of.fraction && t.corrected()
 	case (a.Name == "min" || a.Name == "max") && of.Micros: // texts of three and of six places don't sort as their times
 		a.Name = "arg" + a.Name
@@ -133,6 +134,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 		a.Type = of.places(aggregate.QuotientPlaces)
 	case a.Name == "avg" && (of.Kind == Int || of.exact):
 		a.Type.exact = t.corrected()
+		a.Type.wide = t.corrected() && of.Kind == Int && !of.narrow && !of.tally && !of.fraction
 	case a.Name == "avg" && of.Kind == Any: // that of decimals would be a decimal
 		a.Args[0] = convert(a.Args[0], a.Type)
 	case a.Name == "quantile":
@@ -141,6 +143,25 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 		a.Args[0], a.Args[1] = a.Args[1], a.Args[0]
 	}
 	return a
+}
+
+// ExactMean translates a call of avg as its sum by its count, and reports whether it is one whose aggregate would lose digits. That of
+// bigints would. That of decimals has fixed places, which suit it only if it is alone, as a column. records is the scope of its argument.
+func (v Version) ExactMean(c *sql.Call, alone bool, records, groups Scope) (_ Expr, ok bool, _ error) {
+	if c.Name != "avg" || c.Over != nil || v < Corrected {
+		return Expr{}, false, nil
+	}
+	a, err := v.TranslateAggregate(c, records)
+	if err != nil || (!a.Type.wide && (alone || a.Type.Kind != Decimal)) {
+		return Expr{}, false, nil // the call's own translation reports the error
+	}
+	t := &translator{version: v, scope: groups}
+	sum := t.expr(&sql.Call{Pos: c.Pos, Name: "sum", Args: c.Args, Filter: c.Filter}, Type{})
+	count := t.expr(&sql.Call{Pos: c.Pos, Name: "count", Args: c.Args, Filter: c.Filter}, Type{})
+	if a.Type.wide {
+		return Call("mean", a.Type, sum, count), true, t.err
+	}
+	return Call("quotient", Type{Kind: Decimal, Scale: -1}, sum, count), true, t.err
 }
 
 // Extremes returns min and max of the values that a call of quantile takes. They bound its result, which is rounded.

@@ -191,6 +191,8 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 	switch {
 	case x.Type.Micros && to.Kind == Time && !to.Micros:
 		return timestamp(to, x)
+	case x.Type.wide && to.Kind == Float:
+		return Call("float", to, x)
 	case x.Type.total && to.Kind == Int:
 		return Call("int", to, x)
 	case x.Equal(Null), from == to.Kind && from != Decimal, from == Any && to.Kind == Bool:

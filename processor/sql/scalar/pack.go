@@ -40,7 +40,7 @@ func Item(row Expr, i, n int, typ Type) Expr { return Unpack(nested(row, i, n), 
 // Typed returns an Item so that a job file knows its type. In derive, the items of a list have none.
 func Typed(x Expr) Expr {
 	switch name := map[Kind]string{Int: "int", Float: "float", Text: "string"}[x.Type.Kind]; {
-	case x.Type.total:
+	case x.Type.total, x.Type.wide:
 		return Call("numeric", x.Type, x)
 	case name != "":
 		return Call(name, x.Type, x)

@@ -2,6 +2,7 @@ package scalar
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -231,12 +232,21 @@ var partNames = map[string]string{
 	"15": "hour", "03": "hour", "3": "hour", "04": "minute", "05": "second",
 }
 
+// javaClock matches a pattern in Java's letters, as Flink has them. PostgreSQL refuses it for having the month twice, so it has one meaning.
+var (
+	javaClock = regexp.MustCompile(`MM.*HH\W?mm|HH\W?mm.*MM`)
+	fromJava  = strings.NewReplacer("HH", "HH24", "mm", "MI", ".SSSSSS", ".US", ".SSS", ".MS", "MMMM", "FMMonth", "MMM", "Mon", "'", `"`)
+)
+
 const patternExample = "'YYYY-MM-DD HH24:MI:SS', with HH24 for hours and MI for minutes: mm is the month, as MM is"
 
 // layout translates a pattern of to_char. A layout has no quotes, so a pattern is refused if its text would be read as a part of the time.
 // One that reads must not have a part twice, since the second would overwrite the first.
 func (t *translator) layout(e sql.Expr, reads bool) Expr {
 	pattern := t.constant(e, "a pattern")
+	if reads && t.corrected() && javaClock.MatchString(pattern) {
+		pattern = fromJava.Replace(pattern)
+	}
 	probe := time.Date(1987, 11, 28, 9, 47, 58, 987e6, time.FixedZone("", 3*3600))
 	var layout, wanted strings.Builder
 	seen := map[string]bool{}

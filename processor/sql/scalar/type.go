@@ -37,12 +37,25 @@ type Type struct {
 	date     bool // a Time that is a date to PostgreSQL
 	narrow   bool // an Int of at most 32 bits to PostgreSQL, whose sum is a bigint
 	total    bool // an Int that is a numeric to PostgreSQL, as a sum of bigints is: it may pass 64 bits, and / keeps the fraction
+	tally    bool // an Int that is a count, or a sum of narrow ones: a float holds it
+	wide     bool // a Float that is a decimal where a float would lose units, as an average of bigints is
 }
 
 var boolean = Type{Kind: Bool}
 
 // maxDigits bounds the digits of a column of decimals.
 const maxDigits = 18
+
+// Integer returns "integer" or "bigint" if PostgreSQL has that type for the values, and else "".
+func (t Type) Integer() string {
+	switch {
+	case t.Kind != Int || t.total || t.fraction:
+		return ""
+	case t.narrow:
+		return "integer"
+	}
+	return "bigint"
+}
 
 // String returns the type's name in SQL.
 func (t Type) String() string {
@@ -102,6 +115,7 @@ func common(a, b Type) (Type, bool) {
 	both := Type{Kind: b.Kind, Scale: b.Scale, local: a.local && b.local, fraction: b.Kind == Int && (a.fraction || b.fraction)}
 	both.Micros = a.Micros || b.Micros
 	both.exact = b.exact && (a.exact || a.Kind == Int)
+	both.wide = both.exact && (a.wide || b.wide)
 	both.date = a.date && b.date
 	both.narrow = a.narrow && b.narrow
 	both.total = b.Kind == Int && (a.total || b.total)

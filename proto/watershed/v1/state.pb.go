@@ -449,10 +449,11 @@ type Columns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []string               `protobuf:"bytes,1,rep,name=key,proto3" json:"key,omitempty"`
 	Values        []string               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`
-	KeyTypes      []*ColumnType          `protobuf:"bytes,3,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`       // one for each name in key
-	ValueTypes    []*ColumnType          `protobuf:"bytes,4,rep,name=value_types,json=valueTypes,proto3" json:"value_types,omitempty"` // one for each name in values
-	Global        bool                   `protobuf:"varint,5,opt,name=global,proto3" json:"global,omitempty"`                          // the window is global: rows have no bounds
-	Selected      bool                   `protobuf:"varint,6,opt,name=selected,proto3" json:"selected,omitempty"`                      // the rows come from a select: the key's last member is `row`, which Get does not need
+	KeyTypes      []*ColumnType          `protobuf:"bytes,3,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`                                                                            // one for each name in key
+	ValueTypes    []*ColumnType          `protobuf:"bytes,4,rep,name=value_types,json=valueTypes,proto3" json:"value_types,omitempty"`                                                                      // one for each name in values
+	Global        bool                   `protobuf:"varint,5,opt,name=global,proto3" json:"global,omitempty"`                                                                                               // the window is global: rows have no bounds
+	Selected      bool                   `protobuf:"varint,6,opt,name=selected,proto3" json:"selected,omitempty"`                                                                                           // the rows come from a select: the key's last member is `row`, which Get does not need
+	SqlTypes      map[string]string      `protobuf:"bytes,10,rep,name=sql_types,json=sqlTypes,proto3" json:"sql_types,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by name, where a job's SQL says more than those types: integer or bigint. Only JobService fills it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -527,6 +528,13 @@ func (x *Columns) GetSelected() bool {
 		return x.Selected
 	}
 	return false
+}
+
+func (x *Columns) GetSqlTypes() map[string]string {
+	if x != nil {
+		return x.SqlTypes
+	}
+	return nil
 }
 
 // ColumnType says what a column holds, besides null.
@@ -3082,7 +3090,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"generation\x18\t \x01(\tR\n" +
 	"generationB\x12\n" +
 	"\x10_window_start_msB\x10\n" +
-	"\x0e_window_end_ms\"\xd9\x01\n" +
+	"\x0e_window_end_ms\"\xd8\x02\n" +
 	"\aColumns\x12\x10\n" +
 	"\x03key\x18\x01 \x03(\tR\x03key\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\tR\x06values\x125\n" +
@@ -3090,7 +3098,12 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\vvalue_types\x18\x04 \x03(\v2\x18.watershed.v1.ColumnTypeR\n" +
 	"valueTypes\x12\x16\n" +
 	"\x06global\x18\x05 \x01(\bR\x06global\x12\x1a\n" +
-	"\bselected\x18\x06 \x01(\bR\bselected\"\xe9\x01\n" +
+	"\bselected\x18\x06 \x01(\bR\bselected\x12@\n" +
+	"\tsql_types\x18\n" +
+	" \x03(\v2#.watershed.v1.Columns.SqlTypesEntryR\bsqlTypes\x1a;\n" +
+	"\rSqlTypesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe9\x01\n" +
 	"\n" +
 	"ColumnType\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1d.watershed.v1.ColumnType.KindR\x04kind\x12\x14\n" +
@@ -3334,7 +3347,7 @@ func file_watershed_v1_state_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_watershed_v1_state_proto_goTypes = []any{
 	(Consistency)(0),            // 0: watershed.v1.Consistency
 	(ColumnType_Kind)(0),        // 1: watershed.v1.ColumnType.Kind
@@ -3374,6 +3387,7 @@ var file_watershed_v1_state_proto_goTypes = []any{
 	(*Elements)(nil),            // 35: watershed.v1.Elements
 	(*ScanTableRequest)(nil),    // 36: watershed.v1.ScanTableRequest
 	(*ScanTableResponse)(nil),   // 37: watershed.v1.ScanTableResponse
+	nil,                         // 38: watershed.v1.Columns.SqlTypesEntry
 }
 var file_watershed_v1_state_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.Value.list:type_name -> watershed.v1.List
@@ -3382,72 +3396,73 @@ var file_watershed_v1_state_proto_depIdxs = []int32{
 	2,  // 3: watershed.v1.Row.values:type_name -> watershed.v1.Value
 	6,  // 4: watershed.v1.Columns.key_types:type_name -> watershed.v1.ColumnType
 	6,  // 5: watershed.v1.Columns.value_types:type_name -> watershed.v1.ColumnType
-	1,  // 6: watershed.v1.ColumnType.kind:type_name -> watershed.v1.ColumnType.Kind
-	7,  // 7: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
-	10, // 8: watershed.v1.ShardState.segments:type_name -> watershed.v1.SegmentState
-	9,  // 9: watershed.v1.ShardState.stages:type_name -> watershed.v1.StageState
-	11, // 10: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
-	8,  // 11: watershed.v1.SegmentState.state:type_name -> watershed.v1.ShardState
-	14, // 12: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
-	0,  // 13: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
-	7,  // 14: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
-	13, // 15: watershed.v1.Selection.complete:type_name -> watershed.v1.Completeness
-	2,  // 16: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
-	12, // 17: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 18: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 19: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
-	8,  // 20: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
-	8,  // 21: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
-	12, // 22: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 23: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
-	19, // 24: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
-	20, // 25: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
-	8,  // 26: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
-	4,  // 27: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
-	8,  // 28: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
-	12, // 29: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 30: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 31: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
-	8,  // 32: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	23, // 33: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	23, // 34: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	2,  // 35: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	23, // 36: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	29, // 37: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	30, // 38: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	26, // 39: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	27, // 40: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	27, // 41: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	2,  // 42: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 43: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	34, // 44: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	26, // 45: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	2,  // 46: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	2,  // 47: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	35, // 48: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	27, // 49: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	2,  // 50: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 51: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	34, // 52: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	15, // 53: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	17, // 54: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	21, // 55: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	24, // 56: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	28, // 57: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	32, // 58: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	36, // 59: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	16, // 60: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	18, // 61: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	22, // 62: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	25, // 63: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	31, // 64: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	33, // 65: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	37, // 66: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	60, // [60:67] is the sub-list for method output_type
-	53, // [53:60] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	38, // 6: watershed.v1.Columns.sql_types:type_name -> watershed.v1.Columns.SqlTypesEntry
+	1,  // 7: watershed.v1.ColumnType.kind:type_name -> watershed.v1.ColumnType.Kind
+	7,  // 8: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
+	10, // 9: watershed.v1.ShardState.segments:type_name -> watershed.v1.SegmentState
+	9,  // 10: watershed.v1.ShardState.stages:type_name -> watershed.v1.StageState
+	11, // 11: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
+	8,  // 12: watershed.v1.SegmentState.state:type_name -> watershed.v1.ShardState
+	14, // 13: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
+	0,  // 14: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
+	7,  // 15: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
+	13, // 16: watershed.v1.Selection.complete:type_name -> watershed.v1.Completeness
+	2,  // 17: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
+	12, // 18: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 19: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 20: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
+	8,  // 21: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
+	8,  // 22: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
+	12, // 23: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 24: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
+	19, // 25: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
+	20, // 26: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
+	8,  // 27: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
+	4,  // 28: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
+	8,  // 29: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
+	12, // 30: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 31: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 32: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
+	8,  // 33: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
+	23, // 34: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	23, // 35: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	2,  // 36: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	23, // 37: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	29, // 38: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	30, // 39: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	26, // 40: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	27, // 41: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	27, // 42: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	2,  // 43: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 44: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	34, // 45: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	26, // 46: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	2,  // 47: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	2,  // 48: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	35, // 49: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	27, // 50: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	2,  // 51: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 52: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	34, // 53: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	15, // 54: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	17, // 55: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	21, // 56: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	24, // 57: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	28, // 58: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	32, // 59: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	36, // 60: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	16, // 61: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	18, // 62: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	22, // 63: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	25, // 64: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	31, // 65: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	33, // 66: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	37, // 67: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	61, // [61:68] is the sub-list for method output_type
+	54, // [54:61] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }
@@ -3495,7 +3510,7 @@ func file_watershed_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_state_proto_rawDesc), len(file_watershed_v1_state_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   36,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

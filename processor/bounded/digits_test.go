@@ -1,0 +1,79 @@
+package bounded
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sqljob"
+)
+
+// appliedAt returns the job that replicas run for a file which was applied at a format.
+func appliedAt(t *testing.T, inForce uint32, file []byte) *job.Job {
+	t.Helper()
+	j, err := job.ParsePinned("j", file, job.BuiltinsAt(inForce))
+	if err == nil {
+		j, err = job.ParsePinned("j", file, j.Builtins())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j
+}
+
+func TestANewJobKeepsTheDigitsOfSumsAndQuotients(t *testing.T) {
+	const file = `{name: j, window: {global: true}, derive: {x: "%s"}, show: [x], sources: [{topic: e, format: json, time: {field: ts, unit: s},
+		aggregates: {s: sum(n), rate: "max(decimal(k, 4))"}}]}`
+	records := strings.Repeat(record(25400, "", 1<<62, 1), 3)
+	for _, c := range []struct{ x, want, running string }{
+		{"s + 1", "13835058055282163713", "13835058055282164000"},
+		{"s - 9223372036854775807", "4611686018427387905", "4611686018427388000"},
+		{"1000000 * (1 / rate)", "39.370079", "39.000000"},
+		{"1000000 * -(rate > 0 ? 1 / rate : 0)", "-39.370079", "-39.000000"},
+		{"decimal(1 / rate, 12)", "0.000039370079", "0.000039000000"},
+		{"1 / (rate * rate) > 0", "true", "false"},
+		{"1 / rate", "0.000039", "0.000039"},
+	} {
+		for inForce, want := range map[uint32]string{format.Repair: c.want, format.Repair - 1: c.running} {
+			if got := valuesOf(t, over(t, appliedAt(t, inForce, fmt.Appendf(nil, file, c.x)), "e", records)); got != "[]["+want+"]" {
+				t.Errorf("%s at format %d is %s, want %s", c.x, inForce, got, want)
+			}
+		}
+	}
+}
+
+func TestALongRankingOfRowsHasRoomForAllItsPlaces(t *testing.T) {
+	j := inSQL(t, "", "SELECT count(v) AS c FROM (SELECT v, ROW_NUMBER() OVER (ORDER BY n) AS r FROM e ) WHERE r <= 100")
+	records := strings.Repeat(record(1, strings.Repeat("x", 16<<10), 1, 1), 110)
+	for inForce, want := range map[uint32]string{format.Repair: "[][100]", format.Repair - 1: "[][64]"} {
+		if got := valuesOf(t, over(t, appliedAt(t, inForce, j.File), "e", records)); got != want {
+			t.Errorf("at format %d: %s, want %s", inForce, got, want)
+		}
+	}
+}
+
+func TestATimeWhoseUnitIsGuessedIsReported(t *testing.T) {
+	const file = `CREATE TABLE p (k INT PRIMARY KEY, at %s) WITH (format = 'json', envelope = 'debezium'); CREATE MATERIALIZED VIEW j AS SELECT * FROM p`
+	for _, c := range []struct {
+		declared string
+		at       int64
+		doubted  bool
+	}{{"TIMESTAMP", 1209600e6, true}, {"TIMESTAMP", 1772323200e6, false}, {"TIMESTAMP(6)", 1209600e6, false}, {"TIMESTAMP(3)", 1209600e6, false}} {
+		f, err := sqljob.Open("j.sql", fmt.Appendf(nil, file, c.declared), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := New(over(t, parse(t, string(f.Text)), "p", fmt.Sprintf(`{"op":"c","after":{"k":1,"at":%d}}`, c.at)))
+		if err == nil {
+			_, err = r.Read(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(r.Warnings(), "; "); strings.Contains(got, "near 1970") != c.doubted {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}

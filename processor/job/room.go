@@ -1,0 +1,31 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
+)
+
+// shortRanking is the length up to which the usual limit leaves 64 KiB for each place.
+const shortRanking = 16
+
+// needsRoom reports whether an aggregate is a long ranking whose places become rows of their own, so that no sink has to take the whole
+// list. Ties could fill any room.
+func (j *Job) needsRoom(a Aggregate) bool {
+	explodes := func(s *Job) bool {
+		return slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.Staged && in.Explode == a.Name })
+	}
+	long := a.Op.Spec().Parameter == aggregate.LengthTies && a.Param.Length() > shortRanking && !a.Param.Ties()
+	return long && slices.ContainsFunc(j.Stages(), explodes)
+}
+
+// makeRoom raises the limit of the rankings that need it. j is the last stage.
+func (j *Job) makeRoom() {
+	for _, s := range j.Stages() {
+		for i, a := range s.Aggregates {
+			if j.versions.has("long_rankings") && j.needsRoom(a) {
+				s.Aggregates[i].Param |= aggregate.Roomy
+			}
+		}
+	}
+}
