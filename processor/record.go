@@ -105,6 +105,9 @@ func (k *looker) value(p *expr.Program) (crdt.Value, error) {
 	}
 	v, err := k.eval(p)
 	if err == nil && v.Kind() == crdt.KindBig {
+		if sum, ok := crdt.ParseDecimal(v.Text()); ok && k.input.Staged && k.input.As != "" { // an earlier stage gives it to a join
+			return sum, nil
+		}
 		err = fmt.Errorf("%.*s: an integer beyond 64 bits", expr.MaxBytes, p)
 	}
 	return expr.Item(v), err

@@ -200,7 +200,7 @@ func (s *pairScope) keep(i int, path []string, field expr.Binding) int {
 	side := &s.sides[i]
 	slot := slices.IndexFunc(side.kept, func(p *Program) bool { return expr.Tree(p).Slot == field.Slot })
 	if slot < 0 {
-		prog, _ := expr.Named(path, expr.Scope{Record: true, Field: func([]string) (expr.Binding, string) { return field, "" }})
+		prog, _ := expr.Named(path, expr.Scope{Record: side.scope.record, Field: func([]string) (expr.Binding, string) { return field, "" }})
 		slot, side.kept = len(side.kept), append(side.kept, prog)
 	}
 	return slot + i*len(s.sides[0].kept)
