@@ -26,6 +26,7 @@ func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 	case !w.Given():
 		j.Window = implied
 	case j.Window.Kind == keyspace.Global && (implied.Kind == keyspace.Global || p.stage.unites):
+	case j.Window.Kind == keyspace.Global && !p.stage.joins && !p.stage.last && j.readsEvents(): // its rows then wait for no watermark
 	case implied.Kind != 0 && why != "":
 		p.Fail(w.Key, "no window here", "%s has a window, but %s", p.stage.what, why)
 	case j.wiring.IsFed() && j.Window.Kind == keyspace.Session:

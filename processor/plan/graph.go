@@ -53,11 +53,12 @@ func (s *Stage) LikeTable(input int) bool {
 	return s.Inputs[input].Table || slices.ContainsFunc(s.Edges, func(e Edge) bool { return e.Input == input && e.LikeTable })
 }
 
-// Chained reports whether the stage could be one of a chain: the first, unless it is a union, or one that reads only the stage before it.
+// Chained reports whether the stage could be one of a chain: the first, unless it is a union or a global select of events; or one that
+// reads only the stage before it.
 func (s *Stage) Chained() bool {
 	if s.Number == 0 {
 		body, selects := s.Body.(*Select)
-		return !selects || body.Join != nil || len(s.Inputs) == 1
+		return !selects || body.Join != nil || (len(s.Inputs) == 1 && (s.Inputs[0].Table || s.Window.Kind != keyspace.Global))
 	}
 	return len(s.Inputs) == 1 && s.IsFed() && s.Edges[0].From == s.Number-1 && (s.Name == "" || s.Number < MaxChained)
 }

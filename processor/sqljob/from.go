@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -50,10 +50,10 @@ type definition struct {
 // errReadAgain ends a try at the second reader of a view, since the first may have added its own work to the view's stage.
 var errReadAgain = errors.New("a view is read again")
 
-// plan returns the stages of a query, each with its node, and after those that it reads.
-func plan(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {
+// stagesOf returns the stages of a query, each with its node, and after those that it reads.
+func stagesOf(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {
 	shared := map[*sql.Select]*stage{}
-	for len(shared) <= job.MaxStages {
+	for len(shared) <= plan.MaxStages {
 		for view := range shared {
 			shared[view] = nil
 		}
@@ -66,7 +66,7 @@ func plan(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {
 }
 
 func tooManyStages(at sql.Node) error {
-	return sql.Errorf(at, sql.TooComplex, "a second job that reads this one's rows, with envelope = 'rows'", "the query takes more than %d stages", job.MaxStages+1)
+	return sql.Errorf(at, sql.TooComplex, "a second job that reads this one's rows, with envelope = 'rows'", "the query takes more than %d stages", plan.MaxStages+1)
 }
 
 func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {

@@ -99,6 +99,25 @@ func (s *stage) appendTo(stages []*stage) []*stage {
 	return append(stages, s)
 }
 
+// markGlobal finds the stages whose rows are for all time. A select or UNION ALL of events is one if all its readers are. In slices of time
+// its rows would wait for the watermark, which none of those needs.
+func markGlobal(stages []*stage) {
+	readers := map[*stage][]*stage{}
+	for _, s := range stages {
+		s.global = s.windows == nil && (s.grouped || (s.join != nil && s.join.global()))
+		for _, input := range s.inputs() {
+			before := input.in.before
+			readers[before] = append(readers[before], s)
+			s.global = s.global || (s.union != nil && before != nil && (before.global || (before.readsTopic() && before.in.table)))
+		}
+	}
+	for _, s := range slices.Backward(stages[:len(stages)-1]) {
+		if s.windows == nil && (s.union != nil || (s.readsTopic() && !s.in.table)) {
+			s.global = s.global || lists.All(readers[s], func(reader *stage) bool { return reader.global })
+		}
+	}
+}
+
 // timeIn reports whether an expression is the time of the source's rows plus a constant, and returns that in milliseconds.
 func (s *source) timeIn(e sql.Expr) (ms int64, ok bool) {
 	c := columnOf(e)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -46,10 +45,6 @@ func (s *side) has(c *column) bool { return c != nil && cmp.Or(c.source, c.fork)
 
 // join returns the join of two operands. open has the conditions that are tested on its rows next.
 func (p *planner) join(written *sql.Join, left, right *operand, open []*conditions) (*operand, error) {
-	p.joins++
-	if p.joins > job.MaxStages+1 {
-		return nil, tooManyStages(written)
-	}
 	if err := cmp.Or(p.advance(left, (*stage).reader), p.advance(right, (*stage).reader)); err != nil {
 		return nil, err
 	}
@@ -169,7 +164,7 @@ func windowsOf(j *sql.Join, left, right *operand, open []*conditions) (*windowin
 
 // equatesWindows reports whether a join's conditions let only rows of one window meet.
 func equatesWindows(j *sql.Join, left, right *operand, open []*conditions) bool {
-	all := []*conditions{{slices.Concat(left.names, right.names), conjuncts(j.On)}}
+	all := []*conditions{newConditions(j.On, slices.Concat(left.names, right.names))}
 	if j.Type == "inner" {
 		all = append(all, open...)
 	}

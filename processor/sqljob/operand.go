@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -18,8 +19,19 @@ type operand struct {
 
 // conditions are those of one WHERE or ON that no stage tests yet, as they are written.
 type conditions struct {
-	names namespace // that they see
-	list  []sql.Expr
+	list   []sql.Expr
+	having map[sql.Expr]namespace // for each of their names, the relations that have it
+}
+
+func newConditions(clause sql.Expr, names namespace) *conditions {
+	c := &conditions{list: conjuncts(clause), having: map[sql.Expr]namespace{}}
+	sql.Walk(clause, func(e sql.Expr) bool {
+		if isName(e) {
+			c.having[e] = names.having(e)
+		}
+		return true
+	})
+	return c
 }
 
 // gather plans the relations after FROM, and leaves their joins open. Relations with commas between them are parts of one operand.
@@ -27,6 +39,9 @@ func (p *planner) gather(f *sql.From, sees []*definition) (*operand, error) {
 	if f.Join == nil {
 		s, r, err := p.from(f, sees)
 		return &operand{from: f, names: namespace{r}, rows: s}, err
+	}
+	if err := p.countJoin(f.Join); err != nil {
+		return nil, err
 	}
 	o := &operand{from: f}
 	for _, side := range []*sql.From{f.Join.Left, f.Join.Right} {
@@ -45,16 +60,26 @@ func (p *planner) gather(f *sql.From, sees []*definition) (*operand, error) {
 	return o, nil
 }
 
+// countJoin takes a join from what a file may have, before any work is done for it.
+func (p *planner) countJoin(at sql.Node) error {
+	p.joins++
+	if p.joins > plan.MaxStages+1 {
+		return tooManyStages(at)
+	}
+	return nil
+}
+
 func isProduct(f *sql.From) bool { return f.Join != nil && f.Join.On == nil && f.Join.Using == nil }
 
 // conditionsOf returns the conditions of a clause. It reports an unknown name now, or that would show as a join without an equality.
 func (p *planner) conditionsOf(clause sql.Expr, names namespace) (*conditions, error) {
 	b := &binder{planner: p, names: names}
-	if name := first(clause, func(e sql.Expr) bool { return isName(e) && names.having(e) == nil }); name != nil {
+	c := newConditions(clause, names)
+	if name := first(clause, func(e sql.Expr) bool { return isName(e) && c.having[e] == nil }); name != nil {
 		b.record(name)
 		return nil, cmp.Or(refuseUnknownCall(clause), b.err)
 	}
-	return &conditions{names, conjuncts(clause)}, nil
+	return c, nil
 }
 
 // build makes the joins of an operand. It tests each of some conditions as soon as it has all relations that this names.
@@ -136,7 +161,7 @@ func equalities(open []*conditions, a, b *operand) (pairs [][2]sql.Expr) {
 // within reports whether an operand has all relations that an expression may name.
 func (c *conditions) within(e sql.Expr, o *operand) bool {
 	lacks := func(r *relation) bool { return !slices.Contains(o.names, r) }
-	return first(e, func(e sql.Expr) bool { return slices.ContainsFunc(c.names.having(e), lacks) }) == nil
+	return first(e, func(e sql.Expr) bool { return slices.ContainsFunc(c.having[e], lacks) }) == nil
 }
 
 // test takes the conditions that an operand can test, and filters its rows by them.

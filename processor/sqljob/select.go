@@ -30,6 +30,7 @@ func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l
 	if err := refuseClauses(q); err != nil {
 		return nil, err
 	}
+	q = groupsFirst(q)
 	o, err := p.gather(q.From, sees)
 	if err == nil && l != nil {
 		q, err = l.detach(q, o.names)
@@ -130,7 +131,7 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 			}
 			return b.value(e)
 		case *sql.Subquery:
-			b.err = sql.Errorf(e, sql.Unsupported, "it in WHERE, or in a SELECT without GROUP BY; a view can have the rest", "a subquery can't be used here")
+			b.err = sql.Errorf(e, sql.Unsupported, "it in SELECT, WHERE or HAVING, also of a view that this query reads", "a subquery can't be used here")
 		case *sql.Call:
 			if e.Over != nil {
 				b.err = sql.Errorf(e, sql.Unsupported, "one ranking, as an item of its own in a subquery's SELECT", "a ranking can't be used here")

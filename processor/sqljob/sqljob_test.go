@@ -260,8 +260,7 @@ func FuzzEveryErrorHasAPlace(f *testing.F) {
 		text, _, _ = strings.Cut(text, "----")
 		f.Add(text)
 	}
-	for text := range strings.SplitSeq(read(f, "testdata/stages"), "\nquery\n") {
-		text, _, _ = strings.Cut(text, "----")
+	for _, text := range queries(f) {
 		f.Add(fileOf(text))
 	}
 	f.Fuzz(func(t *testing.T, text string) {

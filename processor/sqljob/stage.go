@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -34,6 +35,7 @@ type stage struct {
 	next  *stage     // nil until it is closed; other readers are forks of it
 	// inOrder says that a later stage goes by the order of events.
 	inOrder   bool
+	global    bool     // its file says so; see markGlobal
 	eventTime sql.Expr // of the rows that it reads, if its aggregates go by that; see followEvents
 	node      *node    // once it is written
 }
@@ -211,8 +213,8 @@ func (s *stage) finish() (stages []*stage, err error) {
 		use(item.Expr)
 	}
 	stages = s.appendTo(nil)
-	if len(stages) > job.MaxStages+1 {
-		return nil, tooManyStages(stages[job.MaxStages+1])
+	if len(stages) > plan.MaxStages+1 {
+		return nil, tooManyStages(stages[plan.MaxStages+1])
 	}
 	for _, s := range slices.Backward(stages) {
 		if err := s.useOwn(); err != nil {
@@ -221,6 +223,7 @@ func (s *stage) finish() (stages []*stage, err error) {
 		s.askForOrder()
 		s.followEvents()
 	}
+	markGlobal(stages)
 	var names []string
 	for _, s := range stages[:len(stages)-1] {
 		s.name = freeName(plainName(cmp.Or(s.name, s.kind())), names)

@@ -51,6 +51,23 @@ func TestQueriesKeepTheirStages(t *testing.T) {
 	})
 }
 
+func TestGraphsKeepTheirStages(t *testing.T) {
+	datadriven.RunTest(t, "testdata/graphs", func(t *testing.T, d *datadriven.TestData) string {
+		f, _ := mustParse(t, "x.sql", fileOf(d.Input))
+		return declarations.ReplaceAllString(string(f.Translation()), "")
+	})
+}
+
+// queries returns all queries of testdata that are over the sources of fileOf, and right.
+func queries(t testing.TB) (all []string) {
+	for _, text := range strings.Split(read(t, "testdata/stages")+read(t, "testdata/graphs"), "\nquery\n")[1:] {
+		query, _, _ := strings.Cut(text, "----")
+		all = append(all, query)
+	}
+	listed := regexp.MustCompile(`(?m)^#.*\n+`).ReplaceAllString(read(t, "testdata/queries"), "")
+	return append(all, strings.SplitAfter(listed, "\n\n")...)
+}
+
 // writeRecords writes a file for each source, and returns the statements that give SQLite the same. Many values are null or equal, and
 // all times are whole seconds, so that many are exactly on a bound.
 func writeRecords(t *testing.T, dir string) (script string) {
@@ -89,7 +106,10 @@ func forSQLite(query string) string {
 func flatRows(t *testing.T, j *job.Job, dir string) (rows []map[string]any) {
 	config := bounded.Config{Job: j, RecordTime: log.NoTimestamp}
 	for _, in := range j.Sources() {
-		config.Inputs = append(config.Inputs, bounded.Input{Region: bounded.DefaultRegion, Topic: in.Topic, File: filepath.Join(dir, in.Topic)})
+		file := bounded.Input{Region: bounded.DefaultRegion, Topic: in.Topic, File: filepath.Join(dir, in.Topic)}
+		if !slices.Contains(config.Inputs, file) {
+			config.Inputs = append(config.Inputs, file)
+		}
 	}
 	r, err := bounded.New(config)
 	if err == nil {
@@ -124,8 +144,7 @@ func TestQueriesGiveTheRowsThatSQLiteGives(t *testing.T) {
 	}
 	dir := t.TempDir()
 	script := writeRecords(t, dir)
-	for _, text := range strings.Split(read(t, "testdata/stages"), "\nquery\n")[1:] {
-		query, _, _ := strings.Cut(text, "----")
+	for _, query := range queries(t) {
 		sqlite := exec.CommandContext(t.Context(), "sqlite3", "-bail", "-batch", "-init", os.DevNull, "-json")
 		sqlite.Stdin = strings.NewReader(script + forSQLite(query) + ";")
 		out, err := sqlite.CombinedOutput()
@@ -145,8 +164,9 @@ func TestQueriesGiveTheRowsThatSQLiteGives(t *testing.T) {
 			}
 			return slices.Sorted(slices.Values(lines))
 		}
-		_, j := mustParse(t, "x.sql", fileOf(query))
-		if got, want := sorted(flatRows(t, j, dir)), sorted(theirs); !slices.Equal(got, want) {
+		if _, j, err := parse("x.sql", fileOf(query)); err != nil {
+			t.Errorf("%sis refused: %v", query, err)
+		} else if got, want := sorted(flatRows(t, j, dir)), sorted(theirs); !slices.Equal(got, want) {
 			t.Errorf("%sgives\n%s\nwant\n%s", query, got, want)
 		}
 	}
@@ -175,6 +195,36 @@ func TestViewsThatDoubleEachOtherAreRefused(t *testing.T) {
 	}
 	if _, _, err := parse("x.sql", fileOf(query+" SELECT x FROM v60")); err == nil || !strings.Contains(err.Error(), "too large") {
 		t.Error(err)
+	}
+}
+
+func TestAJobHasTwentyJoinsAndNoThousand(t *testing.T) {
+	joins := func(n int) string {
+		query := "SELECT c0.k FROM c c0"
+		for i := range n {
+			query += fmt.Sprintf(" JOIN c c%d ON c%[1]d.k = c%d.k", i+1, i)
+		}
+		return fileOf(query)
+	}
+	dir := t.TempDir()
+	writeRecords(t, dir)
+	if _, j := mustParse(t, "x.sql", joins(20)); len(flatRows(t, j, dir)) != 4 {
+		t.Errorf("the table's four rows give %v", flatRows(t, j, dir))
+	}
+	if _, _, err := parse("x.sql", joins(900)); err == nil || !strings.Contains(err.Error(), "more than 64 stages") {
+		t.Error(err)
+	}
+}
+
+// As a tree, this graph would have 2^40 stages.
+func TestViewsThatReadEachOtherTwiceArePlannedOnce(t *testing.T) {
+	query := "WITH v0 AS (SELECT ts FROM a)"
+	for i := range 40 {
+		query += fmt.Sprintf(", v%d AS (SELECT ts FROM v%d UNION ALL SELECT ts FROM v%[2]d)", i+1, i)
+	}
+	_, j := mustParse(t, "x.sql", fileOf(query+" SELECT max_by(1, ts) FROM TUMBLE(v40, ts, INTERVAL '1' HOUR) GROUP BY window_end"))
+	if n := len(j.Plan().Stages); n != 41 {
+		t.Errorf("%d stages", n)
 	}
 }
 

@@ -124,23 +124,59 @@ func (o outer) where(e sql.Expr) error {
 // isTest reports whether a subquery asks if there is a row. IN of a total compares with its one value instead.
 func isTest(sub *sql.Subquery) bool { return sub.Exists || (sub.In != nil && !isTotal(sub.Query)) }
 
-// items returns the query with names in place of the subqueries in its SELECT. Where rows are grouped, only an aggregate can have one.
+// items returns the query with names in place of the subqueries in its SELECT.
 func (o outer) items(q *sql.Select) (_ *sql.Select, err error) {
 	named := *q
 	named.Items = slices.Clone(q.Items)
-	grouped := groups(q)
 	for i, item := range q.Items {
-		named.Items[i].Expr = sql.Rewrite(item.Expr, func(e sql.Expr) sql.Expr {
-			if grouped && !isAggregate(e) {
-				return nil
-			}
-			if err == nil {
-				e, err = o.replace(e, false)
-			}
-			return e
-		})
+		named.Items[i].Expr, err = o.replace(item.Expr, false)
+		if err != nil {
+			return nil, err
+		}
 	}
-	return &named, err
+	return &named, nil
+}
+
+// followsGroups reports whether an expression has a subquery outside its aggregates.
+func followsGroups(e sql.Expr) (found bool) {
+	sql.Walk(e, func(e sql.Expr) bool {
+		found = found || isSubquery(e)
+		return !found && !isAggregate(e)
+	})
+	return found
+}
+
+// groupsFirst splits a query whose subqueries are joined to its groups: one query makes those, and another reads them. Other queries stay.
+func groupsFirst(q *sql.Select) *sql.Select {
+	if !groups(q) || !slices.ContainsFunc(append(expressions(q.Items), q.Having), followsGroups) {
+		return q
+	}
+	inner := *q
+	inner.With = nil
+	inner.Items = slices.Clone(q.Items) // GROUP BY may name them by position or alias
+	hoist := func(e sql.Expr) sql.Expr {
+		if followsGroups(e) || first(e, func(e sql.Expr) bool { return isName(e) || isAggregate(e) }) == nil {
+			return nil
+		}
+		name := sql.Name{Pos: e.Place(), Text: fmt.Sprint("grouped value ", len(inner.Items))}
+		inner.Items = append(inner.Items, sql.Item{Expr: e, As: name})
+		return &sql.Column{Pos: name.Pos, Path: []sql.Name{name}}
+	}
+	direct, nested := take(conjuncts(q.Having), followsGroups)
+	inner.Having = allOf(direct)
+	reader := sql.AllOf(&inner)
+	reader.Where = sql.Rewrite(allOf(nested), hoist)
+	reader.Items = nil
+	for i, item := range q.Items {
+		if followsGroups(item.Expr) {
+			inner.Items[i] = sql.Item{Expr: &sql.Call{Pos: item.Expr.Place(), Name: "count"}} // it keeps the position, and GROUP BY refuses it
+		}
+		if item.As.Text == "" {
+			item.As = sql.Name{Pos: item.Expr.Place(), Text: namespace{}.defaultName(item.Expr)}
+		}
+		reader.Items = append(reader.Items, sql.Item{Expr: sql.Rewrite(item.Expr, hoist), As: item.As})
+	}
+	return reader
 }
 
 // replace joins each subquery of an expression to the rows, and puts its result in its place. lax says that null may be given as false.
@@ -172,6 +208,9 @@ func (o outer) replace(whole sql.Expr, lax bool) (_ sql.Expr, err error) {
 
 // plan returns the rows of a subquery. Their items begin with the link's keys.
 func (o outer) plan(at sql.Node, q *sql.Select) (*stage, *link, error) {
+	if err := o.countJoin(at); err != nil {
+		return nil, nil, err
+	}
 	l := &link{Pos: at.Place(), outer: o.names}
 	o.around = append(o.around, o.names)
 	s, err := o.nested(q, o.sees, l)
@@ -236,6 +275,9 @@ func (s *stage) distinct(at sql.Node) (_ *stage, err error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if len(s.items) == 0 { // the total of an empty table has a row
+		s.having = &sql.Binary{Pos: at.Place(), Op: ">", X: &sql.Call{Pos: at.Place(), Name: "count"}, Y: number(at, 0)}
 	}
 	return s, s.group(at, expressions(s.items))
 }

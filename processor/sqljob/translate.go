@@ -88,9 +88,9 @@ func (s *script) jobFile() (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	stages, err := plan(s, s.view.Select, false)
+	stages, err := stagesOf(s, s.view.Select, false)
 	if err == nil && s.version >= scalar.Corrected && refineEventTimes(stages) {
-		stages, err = plan(s, s.view.Select, false)
+		stages, err = stagesOf(s, s.view.Select, false)
 	}
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (s *script) pipeFile() (*node, error) {
 	if s.sinks != nil {
 		return nil, sql.Errorf(s.sinks[0], sql.Unsupported, sourcemap.ViewAndSink, "a second sink of a pipe is not supported")
 	}
-	stages, err := plan(s, s.pipe.Select, true)
+	stages, err := stagesOf(s, s.pipe.Select, true)
 	if err != nil {
 		return nil, err
 	}

@@ -93,11 +93,20 @@ func (p *planner) branches(c *sql.Compound, sees []*definition) (branches []*sta
 		return branches, nil
 	}
 	for i, b := range branches {
-		if b.readsTopic() && err == nil {
-			branches[i], err = b.close()
+		if !b.readsTopic() {
+			continue
+		}
+		if !c.All && !b.in.table { // no record need be kept
+			if err := b.group(c, lists.Filter(expressions(b.items), func(e sql.Expr) bool { return !isConstant(e) })); err != nil {
+				return nil, err
+			}
+		}
+		branches[i], err = b.close()
+		if err != nil {
+			return nil, err
 		}
 	}
-	return branches, err
+	return branches, nil
 }
 
 // unite returns the column that stands for item i of each branch.

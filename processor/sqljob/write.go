@@ -31,7 +31,7 @@ func (s *stage) write(items []sql.Item) (err error) {
 			"a window without aggregates, a ranking or a join is not supported")
 	case own:
 		s.node.add(s.windows.node)
-	case s.windows == nil && (s.grouped || s.join != nil && s.join.global()):
+	case s.global:
 		s.node.add(globalWindow(s))
 	}
 	switch {
