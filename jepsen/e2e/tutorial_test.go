@@ -36,7 +36,7 @@ func TestTheGuideToAFirstJobPrintsWhatItShows(t *testing.T) {
 
 func TestTheGuidesWithDataPrintWhatTheyShow(t *testing.T) {
 	t.Parallel()
-	for guide, file := range map[string]string{"attribution": "attribution", "leaderboard": "leaderboard", "enrichment": "priced-orders", "balances": "balances"} {
+	for guide, file := range map[string]string{"attribution": "attribution", "leaderboard": "leaderboard", "enrichment": "priced-orders", "balances": "balances", "star": "revenue"} {
 		t.Run(guide, func(t *testing.T) {
 			t.Parallel()
 			page := "guides/" + guide + ".md"
