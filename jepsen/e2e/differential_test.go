@@ -22,21 +22,26 @@ var (
 	randomSeed = flag.Uint64("random.seed", 1, "of the jobs and records that are compared with PostgreSQL")
 	randomRun  = flag.Int("random.run", 60, "jobs that are compared over files")
 	randomLive = flag.Int("random.live", 8, "jobs that are compared in a deployment; every fourth is replaced")
+
+	graphsRun  = flag.Int("graphs.run", 30, "graphs that are compared over files")
+	graphsLive = flag.Int("graphs.live", 3, "graphs that are compared in a deployment")
+	tpchRounds = flag.Int("tpch.rounds", 2, "of changes to the tables of TPC-H")
 )
 
 // differential has the same random records in files and in PostgreSQL.
 type differential struct {
 	randomizer
-	t      *testing.T
-	server *postgres.Server
-	dir    string
+	t       *testing.T
+	server  *postgres.Server
+	dir     string
+	columns string // that are compared
 }
 
 func newDifferential(t *testing.T) *differential {
 	binary(t)
-	d := &differential{randomizer{rand.New(rand.NewPCG(*randomSeed, 0))}, t, postgres.Serve(t), t.TempDir()}
+	d := &differential{randomizer{rand.New(rand.NewPCG(*randomSeed, 0))}, t, postgres.Serve(t), t.TempDir(), "id k n big d s due x"}
 	columns := strings.Replace(randomColumns, "TEXT", `TEXT COLLATE "C"`, 1)
-	d.server.Query(t, fmt.Sprintf("CREATE TABLE events (%s); CREATE TABLE accounts (%[1]s)", columns))
+	d.server.Query(t, fmt.Sprintf("CREATE TABLE events (%s); CREATE TABLE accounts (%[1]s); CREATE TABLE rates (%[1]s)", columns))
 	return d
 }
 
@@ -51,7 +56,9 @@ func (d *differential) fileOf(j *randomJob) string { return d.write(j.name+".sql
 // add gives PostgreSQL the records of a day, and returns their files by topic.
 func (d *differential) add(day int) map[string]string {
 	records, script := d.round(day)
-	d.server.Query(d.t, script)
+	rates, more := d.rates(day)
+	records["rates"] = rates
+	d.server.Query(d.t, script+more)
 	files := map[string]string{}
 	for topic, lines := range records {
 		files[topic] = d.write(topic+".jsonl", lines)
@@ -74,7 +81,7 @@ func (d *differential) canonical(rows string) string {
 		key, _ := row["key"].(map[string]any)
 		maps.Copy(row, key)
 		var line string
-		for name := range strings.FieldsSeq("id k n big d s due x") {
+		for name := range strings.FieldsSeq(d.columns) {
 			v := row[name]
 			if n, ok := v.(json.Number); ok {
 				exact, _ := new(big.Rat).SetString(string(n))
@@ -91,28 +98,45 @@ func (d *differential) canonical(rows string) string {
 	return strings.Join(lines, "")
 }
 
+// gives reports whether a command prints some rows, and what it prints.
+func (d *differential) gives(want string, args ...string) (bool, string) {
+	r := watershed(d.t, nil, args...)
+	got := d.canonical(string(r.stdout))
+	return r.status == 0 && got == want, fmt.Sprintf("gives %s\n%sand PostgreSQL\n%s", r.stderr, got, want)
+}
+
+// jobs returns some chains, and then some graphs.
+func (d *differential) jobs(chains, graphs int) (jobs []*randomJob) {
+	for i := range chains {
+		jobs = append(jobs, d.job(fmt.Sprint("chain", i)))
+	}
+	for i := range graphs {
+		jobs = append(jobs, d.graph(fmt.Sprint("graph", i)))
+	}
+	return jobs
+}
+
 func TestRandomJobsOverFilesGiveWhatPostgreSQLGives(t *testing.T) {
 	t.Parallel()
 	d := newDifferential(t)
 	files := d.add(0)
 	rows := 0
-	for range *randomRun {
-		j := d.job("random")
+	jobs := d.jobs(*randomRun, *graphsRun)
+	for _, j := range jobs {
 		args := []string{"run", "--strict", "--job", d.fileOf(j)}
 		for topic, file := range files {
 			if j.reads(topic) {
 				args = append(args, "--input", topic+"="+file)
 			}
 		}
-		r := watershed(t, nil, args...)
-		got, want := d.canonical(string(r.stdout)), d.expected(j)
-		if r.status != 0 || got != want {
-			t.Errorf("%s\ngives %s\n%sand PostgreSQL\n%s", j.file(), r.stderr, got, want)
+		want := d.expected(j)
+		if ok, why := d.gives(want, args...); !ok {
+			t.Errorf("%s\n%s", j.file(), why)
 		}
 		rows += strings.Count(want, "\n")
 	}
-	if rows < *randomRun {
-		t.Errorf("%d jobs have only %d rows", *randomRun, rows)
+	if rows < len(jobs) {
+		t.Errorf("%d jobs have only %d rows", len(jobs), rows)
 	}
 }
 
@@ -120,10 +144,9 @@ func TestRandomJobsOverFilesGiveWhatPostgreSQLGives(t *testing.T) {
 func TestRandomLiveJobsGiveWhatPostgreSQLGives(t *testing.T) {
 	t.Parallel()
 	d := newDifferential(t)
-	var jobs []*randomJob
+	jobs := d.jobs(*randomLive, *graphsLive)
 	flags := []string{"--regions", east, "--nodes", "1", "--shards", "2", "--partitions", "1"}
-	for i := range *randomLive {
-		jobs = append(jobs, d.job(fmt.Sprint("random", i)))
+	for i := range jobs {
 		flags = append(flags, "--job", d.write(fmt.Sprintf("first%d.sql", i), jobs[i].file()))
 	}
 	live := startDev(t, filepath.Join(d.dir, "data"), flags...)
@@ -136,9 +159,8 @@ func TestRandomLiveJobsGiveWhatPostgreSQLGives(t *testing.T) {
 		for _, j := range jobs {
 			want := d.expected(j)
 			await(t, settleWithin, fmt.Sprintf("the rows of day %d", day), func() (bool, string) {
-				r := watershed(t, nil, append([]string{"query", j.name}, live.endpoint(east)...)...)
-				got := d.canonical(string(r.stdout))
-				return r.status == 0 && got == want, fmt.Sprintf("%s\ngives %s\n%sand PostgreSQL\n%s", j.file(), r.stderr, got, want)
+				ok, why := d.gives(want, append([]string{"query", j.name}, live.endpoint(east)...)...)
+				return ok, j.file() + "\n" + why
 			})
 		}
 	}

@@ -101,14 +101,19 @@ func (j *randomJob) file() (text string) {
 	if j.reads("accounts") {
 		text += "CREATE TABLE accounts (" + randomColumns + ", PRIMARY KEY (id)) WITH (format = 'json', envelope = 'debezium');\n"
 	}
+	if j.reads("rates") {
+		text += "CREATE TABLE rates (" + randomColumns + ", PRIMARY KEY (id), WATERMARK FOR ts AS ts) WITH (format = 'json', envelope = 'upsert');\n"
+	}
 	return text + "CREATE MATERIALIZED VIEW " + j.name + " WITH (retention = 'forever') AS\n" + j.in("$1")
 }
 
 // forPostgreSQL returns the query that gives the job's rows as JSON.
 func (j *randomJob) forPostgreSQL() string {
 	query := firstOrLast.ReplaceAllString(j.in("$2"), "(array_agg($2 ORDER BY $1) FILTER (WHERE $2 IS NOT NULL))[1]")
-	return "SELECT row_to_json(q)::text FROM (" + strings.NewReplacer("BY first", "BY ts", "BY last", "BY ts DESC").Replace(query) + ") q"
+	return asJSON(strings.NewReplacer("BY first", "BY ts", "BY last", "BY ts DESC").Replace(query))
 }
+
+func asJSON(query string) string { return "SELECT row_to_json(q)::text FROM (" + query + ") q" }
 
 // row returns a record. Its values are often equal or null, and their sums pass 64 bits.
 func (r randomizer) row(id, second int) string {
@@ -118,17 +123,19 @@ func (r randomizer) row(id, second int) string {
 	return fmt.Sprintf(`{"id":%d,%s,"ts":%q}`, id, values, time.Date(2026, 3, 1, 0, 0, second, 0, time.UTC).Format(time.RFC3339))
 }
 
+// insertion returns the statement that gives PostgreSQL a row of JSON.
+func insertion(table, row string) string {
+	return fmt.Sprintf("INSERT INTO %s SELECT * FROM json_populate_record(NULL::%[1]s, '%s');", table, row)
+}
+
 // round returns the records of one day by topic, and the statements that give PostgreSQL the same. Events come in any order.
 func (r randomizer) round(day int) (records map[string]string, script string) {
 	const events, changes, accounts, seconds = 60, 40, 16, 24 * 3600
 	records = map[string]string{}
-	insert := func(table, row string) {
-		script += fmt.Sprintf("INSERT INTO %s SELECT * FROM json_populate_record(NULL::%[1]s, '%s');", table, row)
-	}
 	for i, place := range r.Perm(events) {
 		row := r.row(day*events+i, day*seconds+3*place)
 		records["events"] += row + "\n"
-		insert("events", row)
+		script += insertion("events", row)
 	}
 	records["events"] += r.row(-1, day*seconds+seconds/2) + "\n" // no job counts it, and it closes the day's windows
 
@@ -141,7 +148,7 @@ func (r randomizer) round(day int) (records map[string]string, script string) {
 		}
 		row := r.row(id, day*seconds)
 		records["accounts"] += `{"op":"u","before":null,"after":` + row + "}\n"
-		insert("accounts", row)
+		script += insertion("accounts", row)
 	}
 	return records, script
 }
