@@ -48,6 +48,7 @@ type Relay struct {
 	named    bool  // a selected row takes the name of the row that it is made of
 	meets    bool  // the rows meet those of other inputs, in a join or a union
 	joins    bool
+	framed   bool // the next stage has over, so even global rows have times
 
 	sorter *sorter // nil unless the next stage Sorts
 
@@ -100,7 +101,8 @@ func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int)
 	cells := to.Cells()
 	r := &Relay{looker: k, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: keepsNames(from, k.input),
 		added: newBatches(cells.Schema, shards), withdrawn: newBatches(cells.Schema, shards), look: look{args: make([]crdt.Value, k.width())}}
-	r.meets = len(to.Inputs) > 1
+	r.framed = to.Over() != nil
+	r.meets = len(to.Inputs) > 1 || r.framed
 	r.joins = to.Needs().Pairs
 	r.given.column = k.input.FirstAggregate
 	if w := from.Cells().Window; w.Kind == keyspace.Session {
@@ -357,7 +359,7 @@ func (r *Relay) appendName(key []byte, row *rows.Row) []byte {
 // timeOf returns the time by which a join finds a row. One of a global stage has none, like a table's.
 func (r *Relay) timeOf(row *rows.Row) int64 {
 	switch {
-	case row.Global():
+	case row.Global() && !r.framed:
 		return 0
 	case r.input.ByStart:
 		return row.Start

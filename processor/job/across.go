@@ -60,7 +60,7 @@ func (j *Job) showsEventOrder() bool {
 	}
 	ordered := slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord || a.Op == crdt.OpCollect })
 	passesOn := j.hasEvents && slices.ContainsFunc(j.readers(), (*Job).ordersByEvent)
-	return j.isFedEvents() && (ordered || passesOn)
+	return j.isFedEvents() && (ordered || passesOn || j.hasOver())
 }
 
 // countingWindow returns the windows in which later stages count the records of one whose own windows are only slices of time. It returns
@@ -81,6 +81,7 @@ func (j *Job) countingWindow() (counting *keyspace.Window) {
 		case passesOn(s), s.inherits, counting != nil && !sameWindows(*counting, s.Window):
 			return nil
 		default:
+			timeMatters = timeMatters || s.hasOver()
 			counting = &s.Window
 		}
 	}

@@ -114,6 +114,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"months", 1, 8},
 	{"no_key", 1, 8},
 	{"nulls", 1, 8},
+	{"over", 1, format.Repair},
 	{"pipe", 1, 5},
 	{"process", 1, 4},
 	{"record", 1, 5},

@@ -35,7 +35,7 @@ func (j *Job) hasPart(matches func(*expr.Node) bool) bool {
 		all = append(all, j.selects.Values()...)
 	}
 	if j.Needs().Pairs {
-		all = append(all, j.selects.Join.On)
+		all = append(append(all, j.selects.Join.On), j.selects.Join.Over.Programs()...)
 	}
 	if j.Pipe != nil {
 		all = append(all, j.Pipe.Select...)

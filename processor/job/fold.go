@@ -30,7 +30,7 @@ func (p *parser) fold(m map[string]strict.Pair) {
 	j := p.job
 	j.foldAt = position{m["fold"].Key.Line, m["fold"].Key.Column}
 	j.Fold, j.Window, j.Retention = f, plan.FoldWindow(), defaultFoldRetention
-	p.without(m, "a job with a fold", "either a fold, or a window with aggregates", "window", "allowed_lateness", "max_session", "derive", "having", "stages", "join", "select")
+	p.without(m, "a job with a fold", "either a fold, or a window with aggregates", "window", "allowed_lateness", "max_session", "derive", "having", "stages", "join", "over", "select")
 	p.duration(&j.Retention, m["retention"], "retention", FoldSlot)
 	n := m["fold"].Value
 	fields := p.Fields(n, "fold", "call", "version", "gives", "every", "forget_after")

@@ -61,6 +61,9 @@ func (j *Job) readsEvents() bool {
 // lag returns how far the time of one of the stage's rows may lie before the window that has it. Selects keep the slices of an interval
 // join, and the times of its rows.
 func (j *Job) lag() int64 {
+	if j.hasOver() { // a row is in the slice of its record
+		return 0
+	}
 	lag := j.join().Reach()
 	if j.selects != nil && j.inherits {
 		for _, e := range j.wiring.Edges {

@@ -34,7 +34,7 @@ func (j *Job) join() *plan.Join {
 // alias reads the name of a source in its join.
 func (p *parser) alias(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) {
 	const expected = "a short name of letters, digits and _, such as o"
-	if !p.stage.joins {
+	if !p.stage.joins || p.stage.over {
 		p.without(m, "a source outside a join", "join beside sources, or no as", "as")
 		return
 	}
@@ -128,13 +128,18 @@ func (p *parser) interval(m map[string]strict.Pair, what string, join *plan.Join
 	if p.job.readsGlobal() {
 		p.Fail(m["between"].Key, "a join without between, and with on", "%s.between is for events, and a source is a global stage, whose rows have no time", what)
 	}
-	reach := join.Reach()
+	p.slice(m["every"], what, join.Reach())
+}
+
+// slice cuts a reach into slices, whose length may be given.
+func (p *parser) slice(length strict.Pair, what string, reach int64) {
+	before := len(p.Errs)
 	every := max(ceilDiv(reach, intervalSlices*second), 1) * second
-	p.duration(&every, m["every"], what+".every", 1)
+	p.duration(&every, length, what+".every", 1)
 	every = max(every, 1)
 	count := ceilDiv(reach, every) + 1 // the record's own, and those that it reaches
 	if count > keyspace.MaxSlices && len(p.Errs) == before {
-		p.Fail(m["every"].Value, "at least "+strict.FormatDuration(ceilDiv(reach, keyspace.MaxSlices-1)), "%s.every cuts the interval into %d slices", what, count)
+		p.Fail(length.Value, "at least "+strict.FormatDuration(ceilDiv(reach, keyspace.MaxSlices-1)), "%s.every cuts the interval into %d slices", what, count)
 	}
 	p.stage.interval = keyspace.Window{Kind: keyspace.Hopping, Size: count * every, Every: every}
 }
@@ -197,13 +202,17 @@ type side struct {
 
 // keep returns the slot in a pair of one side's field.
 func (s *pairScope) keep(i int, path []string, field expr.Binding) int {
-	side := &s.sides[i]
-	slot := slices.IndexFunc(side.kept, func(p *Program) bool { return expr.Tree(p).Slot == field.Slot })
+	return s.sides[i].keep(path, field) + i*len(s.sides[0].kept)
+}
+
+// keep returns the place of a field among those that are kept.
+func (s *side) keep(path []string, field expr.Binding) int {
+	slot := slices.IndexFunc(s.kept, func(p *Program) bool { return expr.Tree(p).Slot == field.Slot })
 	if slot < 0 {
-		prog, _ := expr.Named(path, expr.Scope{Record: side.scope.record, Field: func([]string) (expr.Binding, string) { return field, "" }})
-		slot, side.kept = len(side.kept), append(side.kept, prog)
+		prog, _ := expr.Named(path, expr.Scope{Record: s.scope.record, Field: func([]string) (expr.Binding, string) { return field, "" }})
+		slot, s.kept = len(s.kept), append(s.kept, prog)
 	}
-	return slot + i*len(s.sides[0].kept)
+	return slot
 }
 
 // sideOf returns the side that a path begins with, or -1.

@@ -102,7 +102,7 @@ func (p *parser) root(root *yaml.Node) {
 	if p.job.versions.has("nulls") {
 		known = append(known, "nulls")
 	}
-	m := p.Fields(root, "the job", append(known, p.job.versions.those("stages", "join", "select")...)...)
+	m := p.Fields(root, "the job", append(known, p.job.versions.those("stages", "join", "over", "select")...)...)
 	if root.Kind != yaml.MappingNode {
 		return
 	}

@@ -24,6 +24,8 @@ func (p *parser) selection(n *yaml.Node, m map[string]strict.Pair) {
 	}
 	values, ok := p.Need(n, m, p.stage.what, "select", selectExpected)
 	switch sources := p.stage.sources; {
+	case p.stage.over:
+		p.over(m, values, b)
 	case p.stage.joins:
 		p.join(m["join"], values, b)
 	case ok && len(sources) == 1:

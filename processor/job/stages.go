@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -20,7 +21,8 @@ type stageState struct {
 	prefix   string // of its members, in messages
 	last     bool   // it is the file's own
 	selects  bool   // it has select or join
-	joins    bool
+	joins    bool   // it has join or over
+	over     bool
 	unites   bool            // it selects from several sources
 	interval keyspace.Window // of its join, if that has between
 	sources  []sourceState   // by input
@@ -41,7 +43,7 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	for _, e := range p.graph.entries {
 		name := e.Key.Value
 		p.job.stageName, p.stage.what, p.stage.prefix = name, "the stage "+name, "stages."+name+"."
-		known := append([]string{"sources", "window", "derive", "having"}, p.job.versions.those("show", "join", "select")...)
+		known := append([]string{"sources", "window", "derive", "having"}, p.job.versions.those("show", "join", "over", "select")...)
 		if members := p.Fields(e.Value, p.stage.what, known...); e.Value.Kind == yaml.MappingNode {
 			p.readStage(e.Value, members)
 		}
@@ -51,7 +53,7 @@ func (p *parser) stages(root *yaml.Node, m map[string]strict.Pair) {
 	p.readStage(root, m)
 	p.checkGraph(root)
 	if p.stage.joins {
-		p.hiddenStage(m["join"].Key)
+		p.hiddenStage(cmp.Or(m["join"].Key, m["over"].Key))
 	}
 	if p.job.Fold == nil {
 		p.horizons(root, m)
@@ -83,8 +85,9 @@ const chainJobs = "another job that reads this one's topic with table: true and 
 
 // readStage reads the members of one stage into p.job.
 func (p *parser) readStage(n *yaml.Node, m map[string]strict.Pair) {
-	p.stage.joins = m["join"].Given()
-	p.stage.unites = isUnion(m)
+	p.stage.over = m["over"].Given()
+	p.stage.joins = m["join"].Given() || p.stage.over
+	p.stage.unites = isUnion(m) && !p.stage.over
 	p.stage.selects = m["select"].Given() || p.stage.joins || p.stage.unites
 	if w := m["window"]; w.Given() && !p.window(w.Value) {
 		p.job.Window = keyspace.Window{}

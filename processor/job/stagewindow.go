@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -44,6 +45,8 @@ func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 func (p *parser) impliedWindow() (w keyspace.Window, why string) {
 	j, global := p.job, keyspace.Window{Kind: keyspace.Global}
 	switch join := j.join(); {
+	case p.stage.over:
+		return cmp.Or(p.stage.interval, global), "the frames of over say which records meet"
 	case join != nil && join.Kind == plan.Interval:
 		return p.stage.interval, "join.between says which times meet"
 	case join != nil && join.Kind == plan.Lookup && j.wiring.IsFed() && j.wiring.Edges[0].Lag == 0:

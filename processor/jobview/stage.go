@@ -103,6 +103,8 @@ func stageDoes(s *plan.Stage) string {
 	case !selects:
 	case body.Join == nil:
 		does, where = "selects from", ""
+	case body.Join.Over != nil:
+		does, where = "computes window functions of", ""
 	case body.Join.Kind == plan.Lookup:
 		does, where = "joins", " by lookup"
 	case body.Join.Kind == plan.Interval:

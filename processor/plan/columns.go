@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -115,4 +116,13 @@ func CommonColumn(name string, all []*expr.Program) RowColumn {
 	}
 	numbers, scale := KeyNumbers(all)
 	return column(name, t, numbers, scale)
+}
+
+// AggregateColumn describes the column that holds the results of an aggregate. sqlNumbers is as in Windows.
+func AggregateColumn(a Aggregate, sqlNumbers bool) RowColumn {
+	if sqlNumbers && a.Op == crdt.OpSum && rowTypeOf(a.Arg) == RowFloat {
+		return RowColumn{Name: a.Name, Type: RowFloat}
+	}
+	numbers, scale := ResultNumbers(a)
+	return column(a.Name, a.rowType(), numbers, scale)
 }

@@ -32,7 +32,8 @@ type Join struct {
 	Type JoinType
 	// Low and High bound the second input's time minus the first's in an Interval join. Both are included.
 	Low, High int64
-	Table     int // the input that a Lookup reads
+	Table     int   // the input that a Lookup reads
+	Over      *Over // nil, unless the stage has one input, whose records meet each other
 	// Lopsided says that a key may have any number of pairs, as long as one input has few records of it.
 	Lopsided bool
 
@@ -118,7 +119,9 @@ func (b *Select) describe(d *description, s *Stage) {
 		d.meaning(fmt.Sprintf("sources[%d].select", input), "%q", lists.Map(b.Kept[input], canon))
 	}
 	d.meaning("the order of select", "%q", lists.Map(b.Gives, func(c RowColumn) string { return c.Name }))
-	if j := b.Join; j != nil {
+	if j := b.Join; j != nil && j.Over != nil {
+		j.Over.describe(d)
+	} else if j != nil {
 		d.meaning("join", "%d %d %d %d %d %q %q", j.Kind, j.Type, j.Low, j.High, j.Table, s.Inputs[0].As, s.Inputs[1].As)
 		d.meaning("join.on", "%s", canon(j.On))
 	}
@@ -129,7 +132,9 @@ func (b *Select) pin(p *pins, _ bool) {
 	p.window(b.Window, b.Trigger)
 	p.functions(b.Values()...)
 	p.functions(slices.Concat(b.Kept...)...)
-	if b.Join != nil {
+	if b.Join != nil && b.Join.Over != nil {
+		b.Join.Over.pin(p)
+	} else if b.Join != nil {
 		p.use("join")
 		p.useIf(b.Join.Type.Filters(), "semi_join")
 		p.functions(b.Join.On)

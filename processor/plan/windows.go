@@ -80,13 +80,7 @@ func (w *Windows) Columns() []RowColumn { return Shown(w.Show, w.AllColumns()) }
 
 // AllColumns is Columns without Show.
 func (w *Windows) AllColumns() []RowColumn {
-	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn {
-		if w.SQLNumbers && a.Op == crdt.OpSum && rowTypeOf(a.Arg) == RowFloat {
-			return RowColumn{Name: a.Name, Type: RowFloat}
-		}
-		numbers, scale := ResultNumbers(a)
-		return column(a.Name, a.rowType(), numbers, scale)
-	})
+	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn { return AggregateColumn(a, w.SQLNumbers) })
 	for _, d := range w.Derived {
 		columns = append(columns, ColumnOf(d.Name, d.Program))
 	}

@@ -43,6 +43,7 @@ type JoinReader struct {
 	seam     *plan.Seam // nil, unless the reader is for the windows after one
 	back     int64      // its Back
 	bounded  bool       // by MaxPairs
+	over     *overWalk  // nil with two inputs
 	upTo     *Prefix    // nil, or all that it sees of the inputs that only grow
 
 	span Span
@@ -92,13 +93,21 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 		store = sweptStore(store)
 	}
 	r := &JoinReader{stage: stage, body: body, columns: stage.KeyColumns(), passes: passesOf(body.Join), store: store, lanes: make([]lane, 1)}
-	r.pair = make([]crdt.Value, len(body.Kept[0])+len(body.Kept[1]))
 	r.row = Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(body.Join.Values)), Revision: 1}
-	r.leading, r.bundles = []int{0}, [2]bool{stage.Bundles(0), stage.Bundles(1)}
-	r.bounded = stage.Inputs[0].TableRules < 2 && stage.Inputs[1].TableRules < 2
-	r.tables = [2]bool{stage.LikeTable(0), stage.LikeTable(1)}
-	r.grows = [2]bool{stage.OnlyGrows(0), stage.OnlyGrows(1)}
-	r.logTimed = plan.TimedByLog(&stage.Inputs[1])
+	r.leading = []int{0}
+	for i := range stage.Inputs {
+		r.bundles[i] = stage.Bundles(i)
+		r.grows[i] = stage.OnlyGrows(i)
+	}
+	if over := body.Join.Over; over != nil {
+		r.pair = make([]crdt.Value, len(over.Frames)+len(body.Kept[0]))
+		r.over = newOverWalk(r, over)
+	} else {
+		r.pair = make([]crdt.Value, len(body.Kept[0])+len(body.Kept[1]))
+		r.bounded = stage.Inputs[0].TableRules < 2 && stage.Inputs[1].TableRules < 2
+		r.tables = [2]bool{stage.LikeTable(0), stage.LikeTable(1)}
+		r.logTimed = plan.TimedByLog(&stage.Inputs[1])
+	}
 	if stage.TellsEvents {
 		r.row.Events = make([]Event, 1)
 	}
@@ -211,6 +220,8 @@ func (r *JoinReader) join() {
 	r.visit++
 	r.readKey()
 	switch {
+	case r.over != nil:
+		r.over.all()
 	case r.body.Join.Kind == plan.Lookup:
 		r.lookUp()
 	case r.bounded && !r.lopsided() && r.crowded():
@@ -458,7 +469,7 @@ func (r *JoinReader) handOn(first, second *kept) {
 	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.texts.keep(row.Key[len(r.key)+1:]))
 	row.Key, row.Start, row.End, row.Time = record.Close(row.Key), r.start, r.end, first.time
 	r.tellEvent(first, second)
-	if r.body.Join.Kind == plan.InWindow {
+	if r.body.Join.Kind == plan.InWindow && r.over == nil {
 		row.Time = r.end - 1
 	}
 	r.err = r.emit(row)

@@ -41,6 +41,9 @@ func (m *marked) some() bool { return m.any || len(m.slots) > 0 }
 // their windows, and be sorted by key. Time and memory don't grow with the rows that stay as they are. The reader serves nothing else afterwards.
 func (r *JoinReader) Changes(past Past, marks []Mark, span Span, to Changes) error {
 	r.span = span
+	if r.over != nil {
+		return r.changeFrames(past, marks, to)
+	}
 	r.to = to
 	r.prefix = past.Prefix
 	if past.Store != nil && r.past == nil {

@@ -1,0 +1,105 @@
+package plan
+
+import (
+	"math"
+	"slices"
+
+	"github.com/watershed-db/watershed/processor/expr"
+)
+
+// Over gives each record of one input the aggregates of its neighbours: the records of its key, in the order of time. That is a join
+// of the input with itself, and its slots are those of one. It is an Interval join if all frames reach back by a time, and else global.
+//
+// All its expressions, and its Join's Values, are over the results of the frames followed by what is kept of a record.
+type Over struct {
+	Frames []Frame
+	Micros *expr.Program // nil without; the event time in microseconds, of which the last three digits count
+	Order  *expr.Program // nil without; it decides among records of one time, before their offsets do
+}
+
+// Frame is an aggregate of some neighbours of a record.
+type Frame struct {
+	Aggregate
+	// From and To are the first and the last neighbour, counted from the record: in rows, or in ms if ByTime. From may be Unbounded.
+	// By time, To is at most 0, and no frame has a record that Over.Order puts after its own.
+	From, To int64
+	ByTime   bool
+}
+
+// Column describes the frame's results.
+func (f *Frame) Column() RowColumn { return AggregateColumn(f.Aggregate, true) }
+
+// Unbounded is the From of a frame that begins with its key's first record.
+const Unbounded = math.MinInt64
+
+// MaxFrameRows is how far from its record a frame of rows may begin or end.
+const MaxFrameRows = 100_000
+
+// Over returns that of the stage, or nil.
+func (s *Stage) Over() *Over {
+	if b, ok := s.Body.(*Select); ok && b.Join != nil {
+		return b.Join.Over
+	}
+	return nil
+}
+
+// Running reports whether any frame is Unbounded.
+func (o *Over) Running() bool {
+	return slices.ContainsFunc(o.Frames, func(f Frame) bool { return f.From == Unbounded })
+}
+
+// Forgets reports whether no frame has a record that is older than the Extent's Reach.
+func (o *Over) Forgets() bool {
+	return !o.Running() && !slices.ContainsFunc(o.Frames, func(f Frame) bool { return !f.ByTime })
+}
+
+// Extent is how far from a record the bounds of its frames lie, apart from those that are Unbounded.
+type Extent struct {
+	Back, Ahead int   // in rows
+	Reach       int64 // back, in ms
+}
+
+// Extent returns that of all frames.
+func (o *Over) Extent() (e Extent) {
+	for _, f := range o.Frames {
+		earliest := f.From
+		if earliest == Unbounded {
+			earliest = f.To
+		}
+		if f.ByTime {
+			e.Reach = max(e.Reach, -earliest)
+		} else {
+			e.Back = max(e.Back, int(-earliest))
+			e.Ahead = max(e.Ahead, int(f.To))
+		}
+	}
+	return e
+}
+
+// Programs returns all expressions, some of which are nil. o may be nil.
+func (o *Over) Programs() []*expr.Program {
+	if o == nil {
+		return nil
+	}
+	all := []*expr.Program{o.Micros, o.Order}
+	for _, f := range o.Frames {
+		all = append(all, f.Arg, f.By, f.Where)
+	}
+	return all
+}
+
+func (o *Over) describe(d *description) {
+	for _, f := range o.Frames {
+		d.meaning("over.values."+f.Name, "%s %d %d %t", f.describe(), f.From, f.To, f.ByTime)
+	}
+	d.meaning("over.micros", "%s", canon(o.Micros))
+	d.meaning("over.order", "%s", canon(o.Order))
+}
+
+func (o *Over) pin(p *pins) {
+	p.use("over")
+	p.functions(o.Programs()...)
+	for _, f := range o.Frames {
+		p.use(f.Op.Spec().Pin())
+	}
+}

@@ -1,0 +1,221 @@
+package rows
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// overChanges compares the rows of a plan.Over in two states, with a walk through each.
+type overChanges struct {
+	before, after *overWalk
+	to            Changes
+	// changed has the bundle times whose records differ, in order. Those that the walks have reached are taken off.
+	changed []int64
+	moved   []*Row // of the present time, whose old versions may be yet to come
+}
+
+// changeFrames is Changes for a plan.Over.
+func (r *JoinReader) changeFrames(past Past, marks []Mark, to Changes) error {
+	if r.over.past == nil {
+		store := past.Store
+		if r.grows[0] || store == nil {
+			store = r.store
+		}
+		r.over.past = NewJoinReader(r.stage, store)
+	}
+	old, w := r.over.past, &r.body.Window
+	if r.grows[0] {
+		old.UpTo(past.Prefix)
+		old.Share(r.sieve.shared, r.sieve.index)
+	}
+	old.emit = to.Withdraw
+	r.emit = to.Add
+	c := overChanges{before: old.over, after: r.over, to: to}
+	for i := range marks {
+		m := &marks[i]
+		for end := max(m.End-1, r.span.From, r.span.Horizon); end < m.Last && w.NextEnd(end) <= r.span.To && c.err() == nil; end = r.end {
+			for _, reader := range [...]*JoinReader{old, r} {
+				reader.key = append(reader.key[:0], m.Key...)
+				reader.readKey()
+				reader.enter(w.NextEnd(end))
+				reader.visit++
+			}
+			c.compare(m, past.Totals)
+		}
+	}
+	return c.err()
+}
+
+func (c *overChanges) err() error { return cmp.Or(c.before.r.err, c.after.r.err) }
+
+// compare reads the present window from one frame before each changed slot to one frame after it. A slice is read whole.
+func (c *overChanges) compare(m *Mark, totals *Totals) {
+	w := c.after
+	from := max(w.r.start, -far)
+	c.changed = nil
+	if !m.Any && w.r.end == crdt.MaxTime {
+		c.changed = lists.Map(m.Slots, func(slot crdt.Slot) int64 {
+			_, time := headOf(slot)
+			return record.BundleTime(time)
+		})
+	}
+	switch {
+	case w.Running():
+		c.compareRest(totals)
+	case len(c.changed) > 0:
+		for len(c.changed) > 0 && from < far {
+			from = max(from, w.stepBack(c.changed[0], w.Ahead))
+			c.before.begin(c.before.frameBefore(from))
+			w.begin(w.frameBefore(from))
+			from = c.walk(from)
+		}
+	case w.hasRows() || c.before.hasRows():
+		c.before.begin(from - w.Reach)
+		w.begin(from - w.Reach)
+		c.walk(from)
+	}
+}
+
+// hasRows reports whether the present key has a record in the present window.
+func (w *overWalk) hasRows() bool {
+	return w.r.scan(0, max(w.r.start, -far), min(w.r.end, far)-1).count(0) > 0
+}
+
+// compareRest compares all rows from the first change on, as an unbounded frame needs. It resumes at the last total before them.
+func (c *overChanges) compareRest(totals *Totals) {
+	w := c.after
+	from := int64(-far)
+	if len(c.changed) > 0 {
+		from = w.stepBack(c.changed[0], w.Ahead)
+	}
+	known := totals.take(w.r.key)
+	if len(known.list) > 0 {
+		known.dropAfter(w.frameBefore(from))
+	}
+	known.resume(c.before, w)
+	c.changed = nil
+	c.walk(from)
+	totals.put(w.r.key, known)
+}
+
+// walk compares the rows from a time on, until it has passed a change and all frames that have it. It returns the time before which
+// all are compared.
+func (c *overChanges) walk(from int64) (done int64) {
+	w := c.after
+	old, now := c.before.skipTo(from), w.skipTo(from)
+	same, passed := int64(far), 0 // records are unchanged from that time on, and that many of them are compared
+	for (old != nil || now != nil) && c.err() == nil {
+		time := min(timeOf(old), timeOf(now))
+		for ; len(c.changed) > 0 && c.changed[0] <= time; c.changed = c.changed[1:] {
+			same = c.changed[0] + record.BundleTimes
+			passed = 0
+		}
+		if time >= same+w.Reach && passed >= w.Back {
+			return time
+		}
+		for min(timeOf(old), timeOf(now)) == time && c.err() == nil {
+			old, now = c.step(old, now)
+			if time >= same {
+				passed++
+			}
+		}
+		c.settle()
+	}
+	return far
+}
+
+// settle follows the rows of one time. A record's order may have changed, but never its time.
+func (c *overChanges) settle() {
+	r := c.after.r
+	for i := 0; i < len(c.moved) && c.err() == nil; i++ {
+		r.err = c.to.Add(c.moved[i])
+	}
+	c.moved = c.moved[:0]
+	if c.err() == nil {
+		r.err = c.to.Settle()
+	}
+}
+
+// hold keeps a row for settle.
+func (c *overChanges) hold(row *Row) error {
+	c.moved = append(c.moved, row.Clone())
+	return nil
+}
+
+func timeOf(n *neighbour) int64 {
+	if n == nil {
+		return far
+	}
+	return n.time
+}
+
+// step passes the earlier of two records, or both if they are one, and returns the next two. One may be nil.
+func (c *overChanges) step(old, now *neighbour) (_, _ *neighbour) {
+	switch {
+	case now == nil || (old != nil && compareNeighbours(old, now) < 0):
+		c.before.give(old)
+		return c.before.next(), now
+	case old == nil || compareNeighbours(old, now) > 0:
+		if timeOf(old) == now.time {
+			c.after.r.emit = c.hold
+		}
+		c.after.give(now)
+		c.after.r.emit = c.to.Add
+		return old, c.after.next()
+	case c.before.load(old) != nil || c.after.load(now) != nil || old.stamp != now.stamp || !slices.Equal(c.before.r.pair, c.after.r.pair):
+		c.before.give(old)
+		c.after.give(now)
+	}
+	return c.before.next(), c.after.next()
+}
+
+// frameBefore returns a time at or before all bounds of the frames of the records from a time on, apart from the unbounded ones.
+func (w *overWalk) frameBefore(time int64) int64 {
+	return min(time-w.Reach, w.stepBack(record.BundleTime(time), w.Back))
+}
+
+// stepBack returns a bundle time from which on the present key has at least n records before another one, or all that there are.
+// Cursors only walk forwards, so it gallops back and then bisects, until it has not many more than n.
+func (w *overWalk) stepBack(to int64, n int) int64 {
+	if n == 0 || !w.seek(-far) {
+		return to
+	}
+	_, first := headOf(w.r.within.Slot())
+	enough, tooFew := min(record.BundleTime(first), to), to
+	for step := int64(record.BundleTimes); tooFew-enough > record.BundleTimes; step = min(8*step, far/8) {
+		time := max(tooFew-step, record.BundleTime(enough+(tooFew-enough)/2))
+		switch count := w.count(time, to, 2*n+8); {
+		case count < n:
+			tooFew = time
+		case count < 2*n+8:
+			return time
+		default:
+			enough = time
+		}
+	}
+	return enough
+}
+
+// seek begins a walk over the present key's slots in the global window, from a time on. It reports whether there is one.
+func (w *overWalk) seek(time int64) bool {
+	r := w.r
+	r.sought = record.AppendSeek(append(r.sought[:0], r.key...), 0, time)
+	return r.open(markedSeeker, crdt.Slot{Time: crdt.MaxTime, Key: r.sought}, len(r.key)+record.InputSize)
+}
+
+// count returns how many records the present key has between two bundle times, or some number from limit on.
+func (w *overWalk) count(from, to int64, limit int) (n int) {
+	for more := w.seek(from); more && n < limit; {
+		if _, time := headOf(w.r.within.Slot()); time >= to {
+			break
+		}
+		w.counted.reset()
+		more = w.r.takeNext(&w.counted, 0)
+		n += len(w.r.dateByOffsets(0, w.counted.records))
+	}
+	return n
+}
