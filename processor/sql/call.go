@@ -40,30 +40,10 @@ func (p *parser) call() Expr {
 		c.Filter = p.expr()
 		p.expect(")")
 	}
-	if p.creating && p.sees("over") {
-		c.Over = p.over(c)
+	if p.creating {
+		c.Over = p.over()
 	}
 	return c
-}
-
-// over reads the OVER of a ranking, and refuses every other one.
-func (p *parser) over(of *Call) *Over {
-	const ranking = "ROW_NUMBER() or RANK() OVER (PARTITION BY k ORDER BY x)"
-	o := &Over{Pos: p.advance().Pos}
-	switch {
-	case of.Name != "row_number" && of.Name != "rank":
-		refuse(of, token{kind: word, written: of.Name}.String()+" with OVER", ranking+"; or GROUP BY with HOP or CUMULATE for moving and running totals")
-	case !p.take("("):
-		refuse(p.next(), "a named window", ranking)
-	case p.take("partition", "by"):
-		o.PartitionBy = list(p, p.expr)
-	}
-	o.OrderBy = p.orderBy()
-	if p.seesAny("rows", "range", "groups") {
-		refuse(p.next(), "a frame", ranking)
-	}
-	p.expect(")")
-	return o
 }
 
 func (p *parser) arguments(c *Call) {

@@ -86,6 +86,7 @@ type parser struct {
 	tokens                     []token
 	at                         int
 	depth, operators, repeated int
+	overs                      []*Over // whose SELECTs have not ended
 	intervals                  map[int]string
 	creating                   bool // within CREATE, where a query may do more than a read
 }

@@ -61,6 +61,7 @@ func (p *parser) simpleQuery() *Select {
 		return p.subquery()
 	}
 	s := &Select{Pos: p.next().Pos}
+	overs := len(p.overs)
 	p.expect("select")
 	if p.sees("distinct", "on") {
 		refuse(p.next(), "DISTINCT ON", "GROUP BY, with argmax(v, x) or last(x)")
@@ -82,6 +83,7 @@ func (p *parser) simpleQuery() *Select {
 	if p.take("having") {
 		s.Having = p.expr()
 	}
+	p.windowClause(overs)
 	return s
 }
 
@@ -102,7 +104,7 @@ func (p *parser) alias() Name {
 	switch {
 	case p.take("as"):
 		return p.label("a name after AS")
-	case !p.next().isName() || p.seesAny("collate", "similar", "escape", "emit", "match_recognize", "isnull", "notnull") || p.sees("using", "("):
+	case !p.next().isName() || p.seesWindows() || p.seesAny("collate", "similar", "escape", "emit", "match_recognize", "isnull", "notnull") || p.sees("using", "("):
 		return Name{}
 	case p.peek(1).isName() && !p.peek(1).is("using"): // two names in a row: the first is rather a misspelt keyword
 		p.unexpected("a comma, AS or the next clause")

@@ -273,10 +273,3 @@ type Call struct {
 	Filter   Expr    // nil without
 	Over     *Over   // nil without. Equal, Walk and Rewrite don't look into it
 }
-
-// Over is OVER (PARTITION BY ... ORDER BY ...).
-type Over struct {
-	Pos
-	PartitionBy []Expr
-	OrderBy     []Order
-}

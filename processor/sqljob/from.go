@@ -27,15 +27,16 @@ type planner struct {
 	defined []*definition     // all that the file has
 	read    map[sql.Name]bool // by their place, since a view that is planned twice defines its WITH twice
 	// shared has the views whose stages have several readers, each with its rows once they are planned.
-	shared map[*sql.Select]*stage
-	once   map[*sql.Select]bool // the views with stages that were planned for one reader
-	around []namespace          // of the queries that the current one is a subquery of
-	lost   error                // why a name could not follow its rows
-	depth  int
-	reads  int
-	joins  int
-	parts  int // of the expressions so far
-	bytes  int // of their constants
+	shared   map[*sql.Select]*stage
+	once     map[*sql.Select]bool // the views with stages that were planned for one reader
+	around   []namespace          // of the queries that the current one is a subquery of
+	lost     error                // why a name could not follow its rows
+	rankings []*ranking
+	depth    int
+	reads    int
+	joins    int
+	parts    int // of the expressions so far
+	bytes    int // of their constants
 }
 
 // definition is a source, a view or a query of WITH.
@@ -53,13 +54,20 @@ var errReadAgain = errors.New("a view is read again")
 // stagesOf returns the stages of a query, each with its node, and after those that it reads.
 func stagesOf(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {
 	shared := map[*sql.Select]*stage{}
+	var numbered []error // why rankings were tried as window functions
 	for len(shared) <= plan.MaxStages {
 		for view := range shared {
 			shared[view] = nil
 		}
 		p := &planner{version: file.version, inPipe: inPipe, read: map[sql.Name]bool{}, shared: shared, once: map[*sql.Select]bool{}}
-		if stages, err := p.try(file, q); !errors.Is(err, errReadAgain) {
-			return stages, err
+		stages, err := p.try(file, q)
+		if call := p.unlimited(err); call != nil && len(numbered) < plan.MaxStages { // by event time it needs none
+			numberAll(call)
+			numbered = append(numbered, err)
+		} else if err == nil {
+			return stages, nil
+		} else if !errors.Is(err, errReadAgain) {
+			return nil, cmp.Or(append(numbered, err)...)
 		}
 	}
 	return nil, tooManyStages(q)
@@ -81,7 +89,7 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 		return nil, sql.Errorf(d.name, sql.Unsupported, "only what the job reads; CREATE SINK says where rows go", "nothing reads %s", d.name.Written)
 	}
 	if p.inPipe && (!s.readsTopic() || s.in.table) {
-		return nil, sql.Errorf(q, sql.Unsupported, sourcemap.ViewAndSink, "a sink's own query is a pipe, which has no aggregates, rankings, joins, unions or tables")
+		return nil, sql.Errorf(q, sql.Unsupported, sourcemap.ViewAndSink, "a sink's own query is a pipe, which has no aggregates, rankings, joins, unions, tables or OVER")
 	}
 	return s.finish()
 }

@@ -58,7 +58,7 @@ func (s *source) connect(at sql.Node) {
 }
 
 // combines reports whether the stage does more than compute and filter what one source gives.
-func (s *stage) combines() bool { return s.grouped || s.join != nil || s.union != nil }
+func (s *stage) combines() bool { return s.grouped || s.join != nil || s.union != nil || s.over != nil }
 
 // readsTopic reports whether the stage only computes and filters what one topic gives.
 func (s *stage) readsTopic() bool { return !s.combines() && s.in.before == nil }
@@ -143,7 +143,7 @@ func (s *source) isTime(e sql.Expr) bool {
 // goesBy reports whether an expression is the time of the rows that the stage gives.
 func (s *stage) goesBy(e sql.Expr) bool {
 	switch {
-	case s.grouped || s.windows != nil:
+	case s.grouped || s.windows != nil || (s.over != nil && !s.over.forgets()):
 		return false
 	case s.join != nil:
 		return s.requirePairTime(e, sql.Name{}) == nil

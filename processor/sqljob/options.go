@@ -40,6 +40,8 @@ func setViewOptions(stages []*stage, options []sql.Option) error {
 		case o.Path[0] == "join":
 			intervals := slices.ContainsFunc(stages, func(s *stage) bool { return s.join != nil && s.join.interval })
 			to = lists.Filter(stages, func(s *stage) bool { return s.join != nil && s.join.interval == intervals })
+		case o.Path[0] == "over":
+			to = lists.Filter(stages, func(s *stage) bool { return s.over != nil && s.over.forgets() })
 		case path == "window.zone":
 			to = lists.Filter(stages, func(s *stage) bool { return s.windows.ofDays() })
 		case o.Path[0] == "window" && root.node.part("window") == nil && root.windows == nil:

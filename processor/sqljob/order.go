@@ -33,6 +33,9 @@ func refineEventTimes(stages []*stage) (refined bool) {
 		for _, e := range append([]sql.Expr{s.eventTime, s.having}, s.groups...) {
 			sql.Walk(e, refine)
 		}
+		if s.over != nil {
+			refine(s.over.order[0].Expr)
+		}
 		if s.ranking != nil {
 			for _, o := range s.ranking.order {
 				sql.Walk(o.Expr, refine)

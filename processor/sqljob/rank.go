@@ -26,7 +26,7 @@ type ranking struct {
 // rankingOf returns the first item of a SELECT that is a ranking, or nil.
 func rankingOf(q *sql.Select) *sql.Call {
 	for _, item := range q.Items {
-		if call, ok := item.Expr.(*sql.Call); ok && call.Over != nil {
+		if call, ok := item.Expr.(*sql.Call); ok && isRanking(call) {
 			return call
 		}
 	}
@@ -41,6 +41,8 @@ func (b *binder) over(call *sql.Call) *ranking {
 	switch usage := "OVER (PARTITION BY k ORDER BY x DESC) after ROW_NUMBER() or RANK()"; {
 	case call.Args != nil || call.Filter != nil || call.OrderBy != nil:
 		b.err = cmp.Or[error](b.err, sql.Errorf(call, sql.Syntax, usage, "a ranking takes no arguments"))
+	case call.Over.Frame != nil:
+		b.err = cmp.Or[error](b.err, sql.Errorf(call.Over.Frame, sql.Syntax, usage, "a ranking has no frame"))
 	case call.Over.OrderBy == nil:
 		b.err = cmp.Or[error](b.err, sql.Errorf(call.Over, sql.Syntax, usage, "the ranking has no ORDER BY"))
 	}
@@ -49,6 +51,7 @@ func (b *binder) over(call *sql.Call) *ranking {
 		r.order[i].Expr = b.bind(r.order[i].Expr)
 	}
 	r.place = newPlace(call)
+	b.rankings = append(b.rankings, r)
 	return r
 }
 

@@ -62,7 +62,8 @@ func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l
 		}
 	}
 	b := &binder{planner: p, names: o.names}
-	b.plain = outermost && aggregates && len(o.names) == 1 && o.names[0].source != nil && !o.rows.in.table && rankingOf(q) == nil
+	b.plain = outermost && aggregates && len(o.names) == 1 && o.names[0].source != nil && !o.rows.in.table && rankingOf(q) == nil &&
+		!slices.ContainsFunc(q.Items, hasWindowFunction)
 	return b.selectFrom(o.rows, q, aggregates)
 }
 
@@ -91,6 +92,8 @@ func refuseClauses(q *sql.Select) error {
 		return sql.Errorf(q, sql.Syntax, "FROM and the name of a source", "the view reads nothing")
 	case q.Distinct && (groups(q) || rankingOf(q) != nil):
 		return sql.Errorf(q, sql.Unsupported, "SELECT DISTINCT from a subquery that has them", "DISTINCT beside aggregates or a ranking is not supported")
+	case q.Distinct && slices.ContainsFunc(q.Items, hasWindowFunction):
+		return sql.Errorf(q, sql.Unsupported, "SELECT DISTINCT from a subquery that has it", "DISTINCT beside OVER is not supported")
 	}
 	return nil
 }
@@ -112,8 +115,10 @@ type binder struct {
 	names   namespace
 	aliases []sql.Item // that HAVING and later items may use
 	// plain says that the SELECT is the whole job: aggregates of one source. Its aliases stay, since the job's rows have those names.
-	plain bool
-	err   error
+	plain     bool
+	inItems   bool        // window functions may stand here
+	sequences []*sequence // of those
+	err       error
 }
 
 func (b *binder) bind(whole sql.Expr) sql.Expr {
@@ -133,6 +138,12 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 		case *sql.Subquery:
 			b.err = sql.Errorf(e, sql.Unsupported, "it in SELECT, WHERE or HAVING, also of a view that this query reads", "a subquery can't be used here")
 		case *sql.Call:
+			if isWindowFunction(e) {
+				return b.windowCall(e)
+			}
+			if isAggregate(e) && first(e, hasOver) != nil {
+				b.err = sql.Errorf(first(e, hasOver), sql.WrongGrouping, "it with AS in the SELECT of a subquery, and its name here", "OVER can't be used in an aggregate")
+			}
 			if e.Over != nil {
 				b.err = sql.Errorf(e, sql.Unsupported, "one ranking, as an item of its own in a subquery's SELECT", "a ranking can't be used here")
 			}
@@ -217,7 +228,9 @@ func (b *binder) record(e sql.Expr) sql.Expr {
 func (b *binder) selectFrom(s *stage, q *sql.Select, aggregates bool) (_ *stage, err error) {
 	by := lists.Map(q.GroupBy, func(e sql.Expr) sql.Expr { return b.record(b.selected(e, q.Items)) })
 	call := rankingOf(q)
+	b.inItems = true
 	items := b.items(q, aggregates, call)
+	b.inItems = false
 	having, over := b.bind(q.Having), b.over(call)
 	if b.err != nil {
 		return nil, b.err
@@ -228,7 +241,7 @@ func (b *binder) selectFrom(s *stage, q *sql.Select, aggregates bool) (_ *stage,
 	s.items = items
 	if aggregates {
 		if s.combines() || s.in.table {
-			if s, err = s.close(slices.Concat(pointers(by), over.parts(), []*sql.Expr{&having})...); err != nil {
+			if s, err = s.close(slices.Concat(pointers(by), over.parts(), partsOf(b.sequences), []*sql.Expr{&having})...); err != nil {
 				return nil, err
 			}
 		}
@@ -236,6 +249,9 @@ func (b *binder) selectFrom(s *stage, q *sql.Select, aggregates bool) (_ *stage,
 			return nil, err
 		}
 		s.having, s.plain = having, b.plain
+	}
+	if s, err = s.slide(b.sequences, over.parts()); err != nil {
+		return nil, err
 	}
 	if call != nil {
 		return s.rank(over)
@@ -279,7 +295,7 @@ func (b *binder) items(q *sql.Select, aggregates bool, ranking *sql.Call) (items
 			b.err = cmp.Or(b.err, b.count(item.Expr))
 		} else if call, _ := item.Expr.(*sql.Call); call == nil || call != ranking {
 			item.Expr = b.bind(item.Expr)
-			if aggregates {
+			if aggregates && !hasWindowFunction(item) {
 				b.aliases = append(b.aliases, item)
 			}
 		}
@@ -398,7 +414,7 @@ func indexOf(list []sql.Expr, e sql.Expr) int {
 
 func isAggregate(e sql.Expr) bool {
 	call, ok := e.(*sql.Call)
-	return ok && scalar.IsAggregate(call)
+	return ok && call.Over == nil && scalar.IsAggregate(call)
 }
 
 // first returns the first part of an expression that matches, or nil.

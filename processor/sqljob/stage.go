@@ -19,7 +19,8 @@ type stage struct {
 	name    string
 	in      *source // nil with a join
 	join    *join
-	union   *union // nil without; in is then empty
+	union   *union    // nil without; in is then empty
+	over    *sequence // nil without window functions
 	where   sql.Expr
 	windows *windowing // nil if the rows are in none
 	// counts is a condition on records that are in their sessions already. The others prolong a session, and add nothing to it.
@@ -47,7 +48,7 @@ func (s *stage) filter(where sql.Expr) (_ *stage, err error) {
 			return nil, err
 		}
 	}
-	if s.ranking.explodes() || s.grouped && s.needsBounds(where) {
+	if s.ranking.explodes() || (s.grouped && s.needsBounds(where)) || (s.over != nil && where != nil) {
 		if s, err = s.close(&where); err != nil {
 			return nil, err
 		}
@@ -116,7 +117,7 @@ func (s *stage) handOn(whole sql.Expr, name string) (_ sql.Expr, err error) {
 		case s.ranking.explodes(): // the next stage reads what the ranking gives from its list
 			computed = indexOf(s.groups, e) >= 0
 		case s.grouped:
-			computed = !s.needsBounds(e)
+			computed = !s.needsBounds(e) && first(e, hasOver) == nil
 		default:
 			computed = columnOf(e) != nil
 		}
@@ -244,6 +245,8 @@ func (s *stage) kind() string {
 		return "joined"
 	case s.union != nil:
 		return "united"
+	case s.over != nil:
+		return "framed"
 	case s.ranking != nil:
 		return "ranked"
 	case s.grouped:
@@ -273,6 +276,9 @@ func (s *stage) useOwn() error {
 	}
 	for _, input := range s.inputs() {
 		own = append(own, input.where)
+	}
+	for _, e := range s.over.parts() {
+		own = append(own, *e)
 	}
 	for _, e := range own {
 		use(e)

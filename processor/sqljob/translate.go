@@ -115,7 +115,7 @@ func (s *script) jobFile() (*node, error) {
 	}
 	for _, s := range stages {
 		s.placeByStart()
-		s.node.order("name", "nulls", "stages", "sources", "join", "window", "select", "*", "derive", "having", "show", "emit", "side_outputs")
+		s.node.order("name", "nulls", "stages", "sources", "join", "over", "window", "select", "*", "derive", "having", "show", "emit", "side_outputs")
 	}
 	return root, nil
 }

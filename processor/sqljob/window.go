@@ -214,6 +214,9 @@ func (s *stage) requireTime(e sql.Expr, name sql.Name, w *windowing) error {
 		return s.requirePairTime(e, name)
 	case s.goesBy(e):
 		return nil
+	case s.followsRows():
+		return sql.Errorf(w.call, sql.Unsupported, "GROUP BY date_trunc('hour', ts) or date_bin, without a window after FROM; or only RANGE with an interval",
+			"after LAG, ROWS or an unbounded frame any row may still change, so no window could close")
 	case !s.grouped && (s.union != nil || (s.in.before != nil && !s.in.before.grouped)):
 		return notTheTime(name)
 	case s.grouped || s.in.before != nil || s.in.table:

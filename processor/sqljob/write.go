@@ -39,6 +39,8 @@ func (s *stage) write(items []sql.Item) (err error) {
 		err = s.writeGroups(items)
 	case s.join != nil:
 		err = s.writeJoin(items)
+	case s.over != nil:
+		err = s.writeOver(items)
 	case s.union != nil:
 		err = s.eachBranch(func(_ int, b *stage) error { return s.writeSelect(b.in.node, items, b.in.scope) })
 	default:
