@@ -20,7 +20,7 @@ var (
 		"SELECT * FROM events WHERE id >= $least",
 		"SELECT id, k, coalesce(n, 7) AS n, big, -d AS d, s, due, ts FROM events WHERE id >= $least AND id % 7 > 0",
 		`SELECT min(id) AS id, k, sum(n) AS n, max(big) AS big, sum(d) AS d, min(s) AS s, max(due) AS due, «window_start¦date_bin('2s', ts, '2026-01-01')» AS ts
-			FROM «TUMBLE(events, ts, INTERVAL '2' SECOND)¦events» WHERE id >= $least GROUP BY k, «window_start¦8»`,
+			«FROM TUMBLE(events, ts, INTERVAL '2' SECOND)¦FROM events» WHERE id >= $least GROUP BY k, «window_start¦8»`,
 		`SELECT a.id * 1000 + b.id AS id, a.k, b.n, a.big, b.d, a.s, b.due, a.ts FROM events a
 			JOIN events b ON a.s = b.s AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '1' SECOND WHERE a.id >= $least`,
 	}

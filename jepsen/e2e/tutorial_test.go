@@ -36,7 +36,8 @@ func TestTheGuideToAFirstJobPrintsWhatItShows(t *testing.T) {
 
 func TestTheGuidesWithDataPrintWhatTheyShow(t *testing.T) {
 	t.Parallel()
-	for guide, file := range map[string]string{"attribution": "attribution", "leaderboard": "leaderboard", "enrichment": "priced-orders", "balances": "balances", "star": "revenue"} {
+	for guide, file := range map[string]string{"attribution": "attribution", "leaderboard": "leaderboard", "enrichment": "priced-orders", "balances": "balances",
+		"star": "revenue", "moving-average": "trend"} {
 		t.Run(guide, func(t *testing.T) {
 			t.Parallel()
 			page := "guides/" + guide + ".md"

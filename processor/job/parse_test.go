@@ -247,7 +247,7 @@ func FuzzParse(f *testing.F) {
 	for _, file := range stagedFiles {
 		f.Add([]byte(file))
 	}
-	for _, c := range slices.Concat(mistakes, stageMistakes) {
+	for _, c := range slices.Concat(mistakes, stageMistakes, overMistakes) {
 		base := minimal
 		if c.base != "" {
 			base = c.base

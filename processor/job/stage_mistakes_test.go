@@ -83,7 +83,7 @@ var stageMistakes = []mistake{
 }
 
 func TestMistakesOfStagesJoinsAndTablesAreToldOnceWithTheirPlace(t *testing.T) {
-	for _, c := range stageMistakes {
+	for _, c := range append(overMistakes, stageMistakes...) {
 		if !strings.Contains(c.base, c.old) {
 			t.Fatalf("%s: the file has no %q", c.name, c.old)
 		}

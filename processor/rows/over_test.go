@@ -146,7 +146,7 @@ func TestChangesTakeTheRowsOfFramesFromStateToState(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		members, unique := anyOver(rng), seed%2 == 0
 		stage, arrivals := overOf(t, members, unique), anyReadings(rng, 160)
-		held, totals, was := map[string]joinRow{}, new(rows.Totals), deltasOf(stage, nil)
+		held, totals, was := map[string]joinRow{}, new(rows.RunningTotals), deltasOf(stage, nil)
 		for had, has := 0, 110; has < len(arrivals); had, has = has, has+1+rng.IntN(15) {
 			if unique { // as fed rows do, one changes and one moves
 				arrivals[has-1-rng.IntN(50)].v++
@@ -183,7 +183,7 @@ func TestARecordCostsItsFramesAndNotItsKey(t *testing.T) {
 		{"a: count(), b: sum(v)", 100, 100, 500},
 	} {
 		stage, arrivals := overOf(t, "over: {values: {"+c.frames+"}}", false), steady(0, 1, size, 0, step)
-		was, totals := deltasOf(stage, arrivals), new(rows.Totals)
+		was, totals := deltasOf(stage, arrivals), new(rows.RunningTotals)
 		var withdrawn, moves int
 		change := func(had int, is [][]crdt.Delta, marks []rows.Mark) {
 			withdrawn, moves = 0, 0

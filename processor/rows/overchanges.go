@@ -53,7 +53,7 @@ func (r *JoinReader) changeFrames(past Past, marks []Mark, to Changes) error {
 func (c *overChanges) err() error { return cmp.Or(c.before.r.err, c.after.r.err) }
 
 // compare reads the present window from one frame before each changed slot to one frame after it. A slice is read whole.
-func (c *overChanges) compare(m *Mark, totals *Totals) {
+func (c *overChanges) compare(m *Mark, totals *RunningTotals) {
 	w := c.after
 	from := max(w.r.start, -far)
 	c.changed = nil
@@ -86,7 +86,7 @@ func (w *overWalk) hasRows() bool {
 }
 
 // compareRest compares all rows from the first change on, as an unbounded frame needs. It resumes at the last total before them.
-func (c *overChanges) compareRest(totals *Totals) {
+func (c *overChanges) compareRest(totals *RunningTotals) {
 	w := c.after
 	from := int64(-far)
 	if len(c.changed) > 0 {

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// maxTotalsBytes bounds a Totals. Beyond it any keys are forgotten, which then cost one walk over their records.
+	// maxTotalsBytes bounds a RunningTotals. Beyond it any keys are forgotten, which then cost one walk over their records.
 	maxTotalsBytes = 8 << 20
 	// totalRecords is the least number of records between two totals of a key. Keys with fewer have none.
 	totalRecords = 32
@@ -16,10 +16,10 @@ const (
 	totalBytes = 96
 )
 
-// Totals remembers the unbounded frames of a plan.Over at some times of each key, so that a new record is not added to all earlier ones
-// again. It is a cache, and holds for one series of states: whoever skips a change must begin with an empty one. A nil Totals
+// RunningTotals remembers the unbounded frames of a plan.Over at some times of each key, so that a new record is not added to all earlier ones
+// again. It is a cache, and holds for one series of states: whoever skips a change must begin with an empty one. A nil RunningTotals
 // remembers nothing. It is not safe for concurrent use.
-type Totals struct {
+type RunningTotals struct {
 	byKey map[string][]total
 	bytes int
 }
@@ -41,7 +41,7 @@ func sizeOfTotals(key string, list []total) int {
 }
 
 // take removes a key's totals, and returns them.
-func (t *Totals) take(key []byte) *keyTotals {
+func (t *RunningTotals) take(key []byte) *keyTotals {
 	if t == nil {
 		return new(keyTotals)
 	}
@@ -54,7 +54,7 @@ func (t *Totals) take(key []byte) *keyTotals {
 }
 
 // put gives back what take has returned.
-func (t *Totals) put(key []byte, k *keyTotals) {
+func (t *RunningTotals) put(key []byte, k *keyTotals) {
 	if t == nil || len(k.list) == 0 {
 		return
 	}

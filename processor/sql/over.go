@@ -15,7 +15,7 @@ type Over struct {
 	Frame       *Frame // nil without
 	IgnoreNulls bool   // these words stand before OVER
 
-	base Name // the window that it names; Text is "" without
+	Base Name // the window that it names; Text is "" without
 }
 
 // Frame is ROWS or RANGE BETWEEN From AND To.
@@ -48,7 +48,7 @@ func (p *parser) over() *Over {
 	if p.sees("(") {
 		p.windowParts(o)
 	} else {
-		o.base = p.name("(PARTITION BY k ORDER BY ts), or the name of a window")
+		o.Base = p.name("(PARTITION BY k ORDER BY ts), or the name of a window")
 	}
 	p.overs = append(p.overs, o)
 	return o
@@ -58,7 +58,7 @@ func (p *parser) over() *Over {
 func (p *parser) windowParts(o *Over) {
 	p.expect("(")
 	if p.next().isName() && !p.seesAny("partition", "rows", "range", "groups") && !p.peek(1).is("by") {
-		o.base = p.name("a window")
+		o.Base = p.name("a window")
 	}
 	if p.take("partition", "by") {
 		o.PartitionBy = list(p, p.expr)
@@ -148,16 +148,16 @@ func findWindow(named []namedWindow, name Name) (namedWindow, bool) {
 
 // inherit takes the parts of the window that o names.
 func (o *Over) inherit(named []namedWindow) {
-	if o.base.Text == "" {
+	if o.Base.Text == "" {
 		return
 	}
-	base, ok := findWindow(named, o.base)
+	base, ok := findWindow(named, o.Base)
 	if !ok {
-		fail(o.base, Syntax, "WINDOW "+strict.Shorten(o.base.Written)+" AS (PARTITION BY k ORDER BY ts) at the end of the SELECT", "unknown window %q%s",
-			strict.Shorten(o.base.Text), strict.DidYouMean(o.base.Text, lists.Map(named, func(w namedWindow) string { return w.name })))
+		fail(o.Base, Syntax, "WINDOW "+strict.Shorten(o.Base.Written)+" AS (PARTITION BY k ORDER BY ts) at the end of the SELECT", "unknown window %q%s",
+			strict.Shorten(o.Base.Text), strict.DidYouMean(o.Base.Text, lists.Map(named, func(w namedWindow) string { return w.name })))
 	}
 	if o.PartitionBy != nil || (o.OrderBy != nil && base.OrderBy != nil) || (o.Frame != nil && base.Frame != nil) {
-		fail(o.base, Syntax, "only an ORDER BY or a frame that it lacks", "this changes the window %q", strict.Shorten(o.base.Text))
+		fail(o.Base, Syntax, "only an ORDER BY or a frame that it lacks", "this changes the window %q", strict.Shorten(o.Base.Text))
 	}
 	o.PartitionBy = base.PartitionBy
 	if o.OrderBy == nil {

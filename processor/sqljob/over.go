@@ -28,6 +28,21 @@ func isWindowFunction(e sql.Expr) bool { return hasOver(e) && !isRanking(e.(*sql
 
 func hasWindowFunction(item sql.Item) bool { return first(item.Expr, isWindowFunction) != nil }
 
+const overInSubquery = "it with AS in the SELECT of a subquery, and its name here"
+
+// refuseOver refuses a call within an expression that lacks OVER, or can't have it.
+func refuseOver(call *sql.Call) error {
+	switch {
+	case call.Over != nil:
+		return sql.Errorf(call, sql.Unsupported, "one ranking, as an item of its own in a subquery's SELECT", "a ranking can't be used here")
+	case call.Name == "lag" || call.Name == "lead":
+		return sql.Errorf(call, sql.Syntax, "OVER (PARTITION BY k ORDER BY ts) after it", "%s has no OVER", call.Name)
+	case isAggregate(call) && first(call, hasOver) != nil:
+		return sql.Errorf(first(call, hasOver), sql.WrongGrouping, overInSubquery, "OVER can't be used in an aggregate")
+	}
+	return nil
+}
+
 // numberAll makes a ROW_NUMBER() count the rows up to each, in place of keeping the first ones.
 func numberAll(call *sql.Call) {
 	call.Over.Frame = &sql.Frame{Pos: call.Pos, From: sql.Bound{Side: -1}}
@@ -36,7 +51,7 @@ func numberAll(call *sql.Call) {
 // windowCall notes a call of a window function. It returns what stands for the call until its stage is made.
 func (b *binder) windowCall(call *sql.Call) sql.Expr {
 	if !b.inItems {
-		b.err = sql.Errorf(call, sql.WrongGrouping, "it with AS in the SELECT of a subquery, and its name here", "%s with OVER can't be used here", call.Name)
+		b.err = sql.Errorf(call, sql.WrongGrouping, overInSubquery, "%s with OVER can't be used here", call.Name)
 		return call
 	}
 	b.inItems = false

@@ -141,12 +141,7 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 			if isWindowFunction(e) {
 				return b.windowCall(e)
 			}
-			if isAggregate(e) && first(e, hasOver) != nil {
-				b.err = sql.Errorf(first(e, hasOver), sql.WrongGrouping, "it with AS in the SELECT of a subquery, and its name here", "OVER can't be used in an aggregate")
-			}
-			if e.Over != nil {
-				b.err = sql.Errorf(e, sql.Unsupported, "one ranking, as an item of its own in a subquery's SELECT", "a ranking can't be used here")
-			}
+			b.err = refuseOver(e)
 			return b.sameBounds(e)
 		}
 		return nil

@@ -41,6 +41,11 @@ func fileOf(first, rest string) string {
 	return fmt.Sprintf("{name: a, retention: forever, allowed_lateness: 1h, stages: {in: %s}, %s}", first, rest)
 }
 
+// framed returns a first stage whose v is a window function. It has only two keys, so that they are long.
+func framed(value string) string {
+	return `{sources: [{topic: a, format: json, time: {field: ts, unit: ms}, key: {k: "k % 2"}}], over: {values: {x: ` + value + `}}, select: {g: g, v: x}}`
+}
+
 var tiny = limits{flush: 400, chunk: 300, held: 900, keys: 3, spans: 3}
 
 var errLost = errors.New("the message is lost")
@@ -71,6 +76,9 @@ func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
 		fileOf(joinOf(events, upserts, "join: {type: left, lookup: b}"), sums+", window: {tumbling: 2s}"),
 		fileOf(joinOf(events+", unique: g", events, "join: {type: full}, window: {tumbling: 4s}"), top),
 		fileOf(joinOf(events, events, "join: {type: left, between: [-2s, 3s], every: 100ms}"), byKey),
+		fileOf(framed("{of: sum(v), range: [-3s, 0s]}"), top+", window: {tumbling: 2s}"),
+		fileOf(framed("{of: max(v), rows: [-2, 1]}"), sums),
+		fileOf(framed("sum(v)"), sums),
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			for seed, l := range []limits{tiny, usualLimits} {
