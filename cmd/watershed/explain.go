@@ -96,6 +96,12 @@ func newExplain() *cobra.Command {
 			return output.Object(cmd.OutOrStdout(), f, open)
 		}
 		warn(cmd, open.Job, answer.GetJob().GetWarnings())
-		return output.Text(cmd.OutOrStdout(), slices.Concat(jobview.StallLines(open.Stalls), jobview.RepairLines(open.Repairs), open.Lines())...)
+		var p output.Page
+		p.Text(slices.Concat(jobview.StallLines(open.Stalls), jobview.RepairLines(open.Repairs), open.Lines())...)
+		if jobview.NewTree(open.Stages) != nil {
+			p.Gap()
+			jobview.AddGraph(&p, open.Stages)
+		}
+		return p.Print(cmd.OutOrStdout())
 	})
 }

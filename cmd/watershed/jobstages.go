@@ -7,8 +7,11 @@ import (
 	"github.com/watershed-db/watershed/processor/output"
 )
 
-// addStages adds the table of stages and an empty line, or nothing if there are none.
+// addStages adds the graph and the table of stages, each with an empty line, or nothing if there are none.
 func addStages(p *output.Page, stages []jobview.Stage) {
+	if jobview.AddGraph(p, stages) {
+		p.Gap()
+	}
 	if len(stages) > 0 {
 		p.Table([]string{"STAGE", "WATERMARK", "HORIZON"}, lists.Map(stages, func(s jobview.Stage) []any { return []any{s.Stage, s.Watermark, s.Horizon} }))
 		p.Gap()

@@ -62,16 +62,10 @@ func (d *differential) addClose(round int) string {
 	for i := range events {
 		row := strings.TrimSuffix(d.row(round*events+i, d.IntN(30)), `Z"}`) + d.fill("{||.0001|.0007|.5}") + `Z"}`
 		lines += row + "\n"
-		script += fmt.Sprintf("INSERT INTO events SELECT * FROM json_populate_record(NULL::events, '%s');", row)
+		script += insertion("events", row)
 	}
 	d.server.Query(d.t, script)
 	return d.write("events.jsonl", lines+d.row(-1, 2*3600)+"\n") // no job counts it, and it closes all windows
-}
-
-func (d *differential) gives(want string, args ...string) (bool, string) {
-	r := watershed(d.t, nil, args...)
-	got := d.canonical(string(r.stdout))
-	return r.status == 0 && got == want, fmt.Sprintf("gives %s\n%sand PostgreSQL\n%s", r.stderr, got, want)
 }
 
 func TestWindowFunctionsOverFilesGiveWhatPostgreSQLGives(t *testing.T) {

@@ -18,8 +18,6 @@ import (
 // An interval join's reach is cut into at most this many slices, each of whole seconds.
 const intervalSlices, second = 16, 1000
 
-var joinTypes = []string{plan.Inner: "inner", plan.Left: "left", plan.Full: "full", plan.Semi: "semi", plan.Anti: "anti"}
-
 // Selection returns the body of a stage with a select or a join, and otherwise nil.
 func (j *Job) Selection() *plan.Select { return j.selects }
 
@@ -79,7 +77,7 @@ func (p *parser) join(at strict.Pair, values *yaml.Node, b *plan.Select) {
 }
 
 func (p *parser) joinType(m strict.Pair, what string) plan.JoinType {
-	known := joinTypes
+	known := plan.JoinTypes
 	if !p.job.versions.has("semi_join") {
 		known = known[:plan.Semi]
 	}

@@ -60,7 +60,8 @@ func NewJob(j *watershedv1.Job) Job {
 // NewShown describes a job with its shards.
 func NewShown(answer *watershedv1.ShowJobResponse) Shown {
 	shards := answer.GetShards()
-	j := Shown{NewJob(answer.GetJob()), 0, string(answer.GetJob().GetFile()), answer.GetJob().GetSql(), output.NewReflects(shards), newFold(shards), newStages(shards)}
+	j := Shown{NewJob(answer.GetJob()), 0, string(answer.GetJob().GetFile()), answer.GetJob().GetSql(), output.NewReflects(shards), newFold(shards),
+		newStages(shards, answer.GetJob().GetSources()...)}
 	for _, s := range shards {
 		j.Expired += s.GetExpired()
 	}

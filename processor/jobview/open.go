@@ -45,7 +45,7 @@ type BlockingSource struct {
 // NewOpenWindows says which windows of a shown job are open.
 func NewOpenWindows(answer *watershedv1.ShowJobResponse) OpenWindows {
 	open := newOpenWindows(answer.GetJob(), output.NewReflects(answer.GetShards()))
-	open.folds, open.Stages = newFold(answer.GetShards()) != nil, newStages(answer.GetShards())
+	open.folds, open.Stages = newFold(answer.GetShards()) != nil, newStages(answer.GetShards(), answer.GetJob().GetSources()...)
 	open.Outage = newOutage(answer.GetJob().GetOutage())
 	return open
 }
@@ -131,7 +131,7 @@ func (o OpenWindows) Lines() (out []string) {
 		out = append(out, fmt.Sprintf("it reads at most %d records a second in each region", *o.Rate))
 	}
 	if len(o.Stages) > 0 { // the sources hold back the first one
-		out = append(out, "the stage "+o.Stages[0].Stage+" reads the topics")
+		out = append(out, topicReaders(o.Stages))
 		o.Watermark = o.Stages[0].Watermark
 	}
 	return slices.Concat(out, o.waits(), stageWaits(o.Stages), o.Outage.lines())

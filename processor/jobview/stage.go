@@ -21,11 +21,13 @@ type Stage struct {
 	Watermark *string `json:"watermark"` // the least of its shards
 	Horizon   *string `json:"horizon"`   // the greatest
 	Fed       bool    `json:"fed"`       // by all shards, so it can be read
-	WaitsFor  *uint32 `json:"waits_for"` // the shard that has not fed it, or is furthest behind; null for the first stage
+	WaitsFor  *uint32 `json:"waits_for"` // the shard that has not fed it, or is furthest behind; null if it reads only topics
+	Kind      string  `json:"kind,omitempty"`
+	Inputs    []Edge  `json:"inputs,omitempty"`
 }
 
 // newStages combines the stages of shards. It returns nil for a job with one stage.
-func newStages(shards []*watershedv1.ShardState) (list []Stage) {
+func newStages(shards []*watershedv1.ShardState, sources ...*watershedv1.JobSource) (list []Stage) {
 	for i := 0; ; i++ {
 		var states []*watershedv1.StageState
 		last, horizon := false, int64(crdt.MinTime)
@@ -41,19 +43,47 @@ func newStages(shards []*watershedv1.ShardState) (list []Stage) {
 		if !unfed {
 			slowest = slices.MinFunc(states, func(a, b *watershedv1.StageState) int { return cmp.Compare(a.GetWatermarkMs(), b.GetWatermarkMs()) })
 		}
-		s := Stage{plan.StageLabel(slowest.GetName(), last), output.TimeOrNull(slowest.GetWatermarkMs()), output.TimeOrNull(horizon), !unfed, nil}
-		if i > 0 {
+		s := Stage{Stage: plan.StageLabel(slowest.GetName(), last), Watermark: output.TimeOrNull(slowest.GetWatermarkMs()), Horizon: output.TimeOrNull(horizon),
+			Fed: !unfed, Kind: slowest.GetKind(), Inputs: newEdges(states, list, sources)}
+		if s.slowestInput(list) != "" {
 			s.WaitsFor = new(slowest.GetWaitsFor())
 		}
 		list = append(list, s)
 	}
 }
 
+// slowestInput names the stage whose rows are furthest behind, or returns "" if it reads none. Older builds tell no inputs, and have only chains.
+func (s Stage) slowestInput(before []Stage) string {
+	fed := lists.Filter(s.Inputs, func(e Edge) bool { return e.Topic == "" })
+	switch {
+	case len(fed) > 0:
+		return slices.MinFunc(fed, func(a, b Edge) int { return cmp.Compare(a.at, b.at) }).Stage
+	case len(s.Inputs) == 0 && len(before) > 0:
+		return before[len(before)-1].Stage
+	}
+	return ""
+}
+
+// topicReaders says which stages read topics.
+func topicReaders(stages []Stage) string {
+	names := []string{stages[0].Stage}
+	for _, s := range stages[1:] {
+		if slices.ContainsFunc(s.Inputs, func(e Edge) bool { return e.Topic != "" }) {
+			names = append(names, s.Stage)
+		}
+	}
+	if last := len(names) - 1; last > 0 {
+		return "the stages " + strings.Join(names[:last], ", ") + " and " + names[last] + " read the topics"
+	}
+	return "the stage " + names[0] + " reads the topics"
+}
+
 // stageWaits says what each later stage waits for.
 func stageWaits(stages []Stage) (lines []string) {
 	for i := 1; i < len(stages); i++ {
-		s, before := stages[i], stages[i-1].Stage
+		s, before := stages[i], stages[i].slowestInput(stages[:i])
 		switch {
+		case before == "":
 		case !s.Fed:
 			lines = append(lines, fmt.Sprintf("the stage %s can't be read, since shard %d has not fed it yet", s.Stage, *s.WaitsFor))
 		case s.Watermark == nil:
@@ -82,11 +112,20 @@ func (s PlannedStage) Line() string {
 	return fmt.Sprintf("  stage %s: %s; keeps %s", s.Stage, s.Does, s.Keeps)
 }
 
-func stageDoes(s *plan.Stage) string {
-	does, from := "aggregates", "the stage before"
-	if s.Number == 0 {
-		from = strings.Join(lists.Map(s.Inputs, func(in plan.Input) string { return cmp.Or(in.CopyOf, in.Topic) }), " and ")
+// stageReads names the inputs of a stage.
+func stageReads(s *plan.Stage) string {
+	if len(s.Inputs) == 1 && s.IsFed() && s.Edges[0].From == s.Number-1 {
+		return "the stage before"
 	}
+	names := lists.Map(s.Inputs, func(in plan.Input) string { return cmp.Or(in.CopyOf, in.Topic) })
+	for _, e := range s.Edges {
+		names[e.Input] = "the stage " + s.Plan.Stages[e.From].Label()
+	}
+	return strings.Join(names, " and ")
+}
+
+func stageDoes(s *plan.Stage) string {
+	does, from := "aggregates", stageReads(s)
 	switch body := s.Body.(type) {
 	case *plan.Fold:
 		return "folds " + from + " with " + body.Processor + "." + body.Function
@@ -124,12 +163,15 @@ func stageKeeps(s *plan.Stage, retention int64) string {
 	}
 	w, named := s.Cells().Window, s.Keys().Named
 	var keeps []string
-	switch events := slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return !in.Table }); {
+	if s.IsFed() {
+		keeps = append(keeps, "each row that it reads from a stage")
+	}
+	switch events := slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return !in.Table && !in.Staged }); {
 	case s.Sorts:
 		return "each row's values, sorted, on the shard of their key"
-	case s.Number > 0 && named:
+	case s.IsFed() && named && !s.Needs().Pairs:
 		return "each row that it gives"
-	case s.Number > 0:
+	case s.IsFed() && !named:
 		return "at most a cell for each key, window or slice, and feeding shard"
 	case !named:
 		return "a cell for each key, window or slice, and region"

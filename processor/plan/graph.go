@@ -63,6 +63,26 @@ func (s *Stage) Chained() bool {
 	return len(s.Inputs) == 1 && s.IsFed() && s.Edges[0].From == s.Number-1 && (s.Name == "" || s.Number < MaxChained)
 }
 
+// Kind says in a few words what a stage of a graph does.
+func (s *Stage) Kind() string {
+	body, selects := s.Body.(*Select)
+	switch {
+	case !selects:
+		return "aggregates"
+	case body.Join == nil && len(s.Inputs) > 1:
+		return "union"
+	case body.Join == nil:
+		return "select"
+	case body.Join.Over != nil:
+		return "over"
+	case body.Join.Kind == Lookup:
+		return JoinTypes[body.Join.Type] + " lookup"
+	case body.Join.Kind == Interval:
+		return JoinTypes[body.Join.Type] + " interval join"
+	}
+	return JoinTypes[body.Join.Type] + " join"
+}
+
 // Edges returns all edges, by number.
 func (p *Plan) Edges() (all []Edge) {
 	for _, s := range p.Stages {

@@ -64,6 +64,9 @@ const (
 	Anti                  // only each that has none
 )
 
+// JoinTypes has the name of each JoinType.
+var JoinTypes = []string{Inner: "inner", Left: "left", Full: "full", Semi: "semi", Anti: "anti"}
+
 // Filters reports whether the rows are records of the first input, and never pairs.
 func (t JoinType) Filters() bool { return t == Semi || t == Anti }
 

@@ -180,6 +180,9 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 		p.progress = l.after(c, p.horizon)
 	}
 	p.caveats = p.caveats.With(c.Caveats)
+	if err == nil && a.st.Format >= format.Graphs {
+		p.rows += rowsIn(c.Deltas, g.Plan.Stages[before.To].Sorts)
+	}
 	a.setPart(g, c.Stage, c.From, p)
 	if len(replaced) > 0 {
 		a.Replaces = append(a.Replaces, Replace{g.ID, fedOrigin, uint32(c.Stage), replaced})

@@ -32,6 +32,7 @@ type part struct {
 	cursor FeedCursor
 	progress
 	caveats Caveats // in the windows of the feeding stage
+	rows    uint64  // that it has taken since format.Graphs. They are only shown.
 }
 
 // progress is how far a stage was fed, in its own times.
@@ -81,6 +82,28 @@ func (g *StageView) Number() int { return g.Spec.Number }
 
 // Edge returns one of the job's edges by its number.
 func (g *Generation) Edge(number int) plan.Edge { return g.edges[number-1].Edge }
+
+// Passed returns how many rows the shard has taken by an edge, each version of a row apart, and the edge's watermark.
+func (g *Generation) Passed(edge int) (rows uint64, watermark int64) {
+	for _, p := range g.edges[edge-1].parts {
+		rows += p.rows
+	}
+	return rows, g.edges[edge-1].sum.watermark
+}
+
+// rowsIn returns how many rows some fed slots are made of. In a stage that sorts, the slots of single values repeat them.
+func rowsIn(deltas []crdt.Delta, sorts bool) (rows uint64) {
+	for i := range deltas {
+		if sorts {
+			if _, repeats := keyspace.CutSorted(deltas[i].Slot.Key); repeats {
+				continue
+			}
+		}
+		n, _, _, _ := crdt.CellHead(deltas[i].Cell) // the Feed was checked
+		rows += n
+	}
+	return rows
+}
 
 // edgesInto returns those by which a stage is fed.
 func (g *Generation) edgesInto(stage int) []edge {
@@ -249,11 +272,11 @@ func partKey(id crdt.GenerationID, edge int, from keyspace.ShardID) []byte {
 func (p *part) append(b []byte) []byte {
 	b = wire.AppendBool(p.cursor.AppendTo(append(b, registry.RecordVersion)), p.fed)
 	b = appendVarint(appendVarint(appendVarint(appendVarint(b, p.watermark), p.partial), p.settled), p.horizon)
-	if p.caveats != (Caveats{}) {
-		return p.caveats.appendTo(wire.AppendBool(b, p.incomplete))
+	if p.incomplete || p.rows > 0 || p.caveats != (Caveats{}) {
+		b = appendUvarint(b, p.rows<<1|uint64(wire.Flag(p.incomplete, 1)))
 	}
-	if p.incomplete {
-		b = wire.AppendBool(b, true)
+	if p.caveats != (Caveats{}) {
+		b = p.caveats.appendTo(b)
 	}
 	return b
 }
@@ -269,7 +292,11 @@ func (l *loader) part(name, value *registry.Reader) {
 	s.parts[from] = part{cursor: outbox.ReadCursor(value), progress: progress{
 		fed: value.Bool(), watermark: value.Varint(), partial: value.Varint(), settled: value.Varint(), horizon: value.Varint(),
 	}}
-	s.parts[from].incomplete = len(value.B) > 0 && value.Bool()
+	if len(value.B) > 0 {
+		both := value.Uvarint()
+		s.parts[from].incomplete = both&1 != 0
+		s.parts[from].rows = both >> 1
+	}
 	if len(value.B) > 0 {
 		s.parts[from].caveats = readCaveats(value)
 	}

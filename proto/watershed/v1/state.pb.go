@@ -875,7 +875,9 @@ type StageState struct {
 	HorizonMs   int64                  `protobuf:"zigzag64,3,opt,name=horizon_ms,json=horizonMs,proto3" json:"horizon_ms,omitempty"`
 	Fed         bool                   `protobuf:"varint,4,opt,name=fed,proto3" json:"fed,omitempty"` // all shards have fed it, so it can be read; the first stage always is
 	// The shard that a later stage waits for: one that has not fed it, or else the one whose rows are furthest behind.
-	WaitsFor      uint32 `protobuf:"varint,5,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	WaitsFor      uint32        `protobuf:"varint,5,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	Kind          string        `protobuf:"bytes,6,opt,name=kind,proto3" json:"kind,omitempty"`     // for people, such as "left join"; unset from older builds
+	Inputs        []*StageInput `protobuf:"bytes,7,rep,name=inputs,proto3" json:"inputs,omitempty"` // the edges into it; the same
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -945,6 +947,98 @@ func (x *StageState) GetWaitsFor() uint32 {
 	return 0
 }
 
+func (x *StageState) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *StageState) GetInputs() []*StageInput {
+	if x != nil {
+		return x.Inputs
+	}
+	return nil
+}
+
+// StageInput is a topic or an earlier stage that a stage reads.
+type StageInput struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"` // "" for a stage
+	From  uint32                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`  // the stage's number; for a topic, the input of its sources' points, which tell the rest
+	Alias string                 `protobuf:"bytes,3,opt,name=alias,proto3" json:"alias,omitempty"` // its name in a join
+	// The rows that the shard has taken, since format 13. A corrected row counts again. Unset if rows are not passed on, but read in place.
+	Rows          *uint64 `protobuf:"varint,4,opt,name=rows,proto3,oneof" json:"rows,omitempty"`
+	WatermarkMs   int64   `protobuf:"zigzag64,5,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StageInput) Reset() {
+	*x = StageInput{}
+	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StageInput) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StageInput) ProtoMessage() {}
+
+func (x *StageInput) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StageInput.ProtoReflect.Descriptor instead.
+func (*StageInput) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *StageInput) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *StageInput) GetFrom() uint32 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *StageInput) GetAlias() string {
+	if x != nil {
+		return x.Alias
+	}
+	return ""
+}
+
+func (x *StageInput) GetRows() uint64 {
+	if x != nil && x.Rows != nil {
+		return *x.Rows
+	}
+	return 0
+}
+
+func (x *StageInput) GetWatermarkMs() int64 {
+	if x != nil {
+		return x.WatermarkMs
+	}
+	return 0
+}
+
 // SegmentState says what the rows of one segment of a timeline reflect in a shard.
 type SegmentState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -957,7 +1051,7 @@ type SegmentState struct {
 
 func (x *SegmentState) Reset() {
 	*x = SegmentState{}
-	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	mi := &file_watershed_v1_state_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -969,7 +1063,7 @@ func (x *SegmentState) String() string {
 func (*SegmentState) ProtoMessage() {}
 
 func (x *SegmentState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	mi := &file_watershed_v1_state_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -982,7 +1076,7 @@ func (x *SegmentState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SegmentState.ProtoReflect.Descriptor instead.
 func (*SegmentState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SegmentState) GetAfterMs() int64 {
@@ -1024,7 +1118,7 @@ type FoldState struct {
 
 func (x *FoldState) Reset() {
 	*x = FoldState{}
-	mi := &file_watershed_v1_state_proto_msgTypes[9]
+	mi := &file_watershed_v1_state_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1036,7 +1130,7 @@ func (x *FoldState) String() string {
 func (*FoldState) ProtoMessage() {}
 
 func (x *FoldState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[9]
+	mi := &file_watershed_v1_state_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1049,7 +1143,7 @@ func (x *FoldState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoldState.ProtoReflect.Descriptor instead.
 func (*FoldState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FoldState) GetOwner() string {
@@ -1135,7 +1229,7 @@ type Selection struct {
 
 func (x *Selection) Reset() {
 	*x = Selection{}
-	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	mi := &file_watershed_v1_state_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1241,7 @@ func (x *Selection) String() string {
 func (*Selection) ProtoMessage() {}
 
 func (x *Selection) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	mi := &file_watershed_v1_state_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1254,7 @@ func (x *Selection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selection.ProtoReflect.Descriptor instead.
 func (*Selection) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Selection) GetJob() string {
@@ -1261,7 +1355,7 @@ type Completeness struct {
 
 func (x *Completeness) Reset() {
 	*x = Completeness{}
-	mi := &file_watershed_v1_state_proto_msgTypes[11]
+	mi := &file_watershed_v1_state_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1273,7 +1367,7 @@ func (x *Completeness) String() string {
 func (*Completeness) ProtoMessage() {}
 
 func (x *Completeness) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[11]
+	mi := &file_watershed_v1_state_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1286,7 +1380,7 @@ func (x *Completeness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Completeness.ProtoReflect.Descriptor instead.
 func (*Completeness) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Completeness) GetToMs() int64 {
@@ -1323,7 +1417,7 @@ type KeyFilter struct {
 
 func (x *KeyFilter) Reset() {
 	*x = KeyFilter{}
-	mi := &file_watershed_v1_state_proto_msgTypes[12]
+	mi := &file_watershed_v1_state_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +1429,7 @@ func (x *KeyFilter) String() string {
 func (*KeyFilter) ProtoMessage() {}
 
 func (x *KeyFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[12]
+	mi := &file_watershed_v1_state_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1348,7 +1442,7 @@ func (x *KeyFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyFilter.ProtoReflect.Descriptor instead.
 func (*KeyFilter) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *KeyFilter) GetName() string {
@@ -1381,7 +1475,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[13]
+	mi := &file_watershed_v1_state_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1393,7 +1487,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[13]
+	mi := &file_watershed_v1_state_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1406,7 +1500,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetRequest) GetSelection() *Selection {
@@ -1429,7 +1523,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[14]
+	mi := &file_watershed_v1_state_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1535,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[14]
+	mi := &file_watershed_v1_state_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1548,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GetResponse) GetColumns() *Columns {
@@ -1506,7 +1600,7 @@ type ScanRequest struct {
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[15]
+	mi := &file_watershed_v1_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1518,7 +1612,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[15]
+	mi := &file_watershed_v1_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1531,7 +1625,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ScanRequest) GetSelection() *Selection {
@@ -1578,7 +1672,7 @@ type ScanResponse struct {
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[16]
+	mi := &file_watershed_v1_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1590,7 +1684,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[16]
+	mi := &file_watershed_v1_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1603,7 +1697,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ScanResponse) GetPart() isScanResponse_Part {
@@ -1693,7 +1787,7 @@ type Rows struct {
 
 func (x *Rows) Reset() {
 	*x = Rows{}
-	mi := &file_watershed_v1_state_proto_msgTypes[17]
+	mi := &file_watershed_v1_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1705,7 +1799,7 @@ func (x *Rows) String() string {
 func (*Rows) ProtoMessage() {}
 
 func (x *Rows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[17]
+	mi := &file_watershed_v1_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1718,7 +1812,7 @@ func (x *Rows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rows.ProtoReflect.Descriptor instead.
 func (*Rows) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Rows) GetRows() []*Row {
@@ -1737,7 +1831,7 @@ type ScanSummary struct {
 
 func (x *ScanSummary) Reset() {
 	*x = ScanSummary{}
-	mi := &file_watershed_v1_state_proto_msgTypes[18]
+	mi := &file_watershed_v1_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1749,7 +1843,7 @@ func (x *ScanSummary) String() string {
 func (*ScanSummary) ProtoMessage() {}
 
 func (x *ScanSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[18]
+	mi := &file_watershed_v1_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1762,7 +1856,7 @@ func (x *ScanSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanSummary.ProtoReflect.Descriptor instead.
 func (*ScanSummary) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ScanSummary) GetShards() []*ShardState {
@@ -1781,7 +1875,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[19]
+	mi := &file_watershed_v1_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1793,7 +1887,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[19]
+	mi := &file_watershed_v1_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1806,7 +1900,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchRequest) GetSelection() *Selection {
@@ -1827,7 +1921,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[20]
+	mi := &file_watershed_v1_state_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1839,7 +1933,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[20]
+	mi := &file_watershed_v1_state_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1852,7 +1946,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WatchResponse) GetColumns() *Columns {
@@ -1888,7 +1982,7 @@ type WriteSession struct {
 
 func (x *WriteSession) Reset() {
 	*x = WriteSession{}
-	mi := &file_watershed_v1_state_proto_msgTypes[21]
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1900,7 +1994,7 @@ func (x *WriteSession) String() string {
 func (*WriteSession) ProtoMessage() {}
 
 func (x *WriteSession) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[21]
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1913,7 +2007,7 @@ func (x *WriteSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteSession.ProtoReflect.Descriptor instead.
 func (*WriteSession) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WriteSession) GetBornMs() int64 {
@@ -1939,7 +2033,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2045,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2058,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *OpenSessionRequest) GetTable() string {
@@ -1988,7 +2082,7 @@ type OpenSessionResponse struct {
 
 func (x *OpenSessionResponse) Reset() {
 	*x = OpenSessionResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2000,7 +2094,7 @@ func (x *OpenSessionResponse) String() string {
 func (*OpenSessionResponse) ProtoMessage() {}
 
 func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2013,7 +2107,7 @@ func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionResponse.ProtoReflect.Descriptor instead.
 func (*OpenSessionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *OpenSessionResponse) GetSession() *WriteSession {
@@ -2069,7 +2163,7 @@ type OperationID struct {
 
 func (x *OperationID) Reset() {
 	*x = OperationID{}
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2081,7 +2175,7 @@ func (x *OperationID) String() string {
 func (*OperationID) ProtoMessage() {}
 
 func (x *OperationID) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2094,7 +2188,7 @@ func (x *OperationID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationID.ProtoReflect.Descriptor instead.
 func (*OperationID) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *OperationID) GetSession() *WriteSession {
@@ -2122,7 +2216,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2228,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2147,7 +2241,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Version) GetEpoch() uint64 {
@@ -2192,7 +2286,7 @@ type WriteRequest struct {
 
 func (x *WriteRequest) Reset() {
 	*x = WriteRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2204,7 +2298,7 @@ func (x *WriteRequest) String() string {
 func (*WriteRequest) ProtoMessage() {}
 
 func (x *WriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2217,7 +2311,7 @@ func (x *WriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRequest.ProtoReflect.Descriptor instead.
 func (*WriteRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WriteRequest) GetTable() string {
@@ -2392,7 +2486,7 @@ type CompareAndSet struct {
 
 func (x *CompareAndSet) Reset() {
 	*x = CompareAndSet{}
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2498,7 @@ func (x *CompareAndSet) String() string {
 func (*CompareAndSet) ProtoMessage() {}
 
 func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2511,7 @@ func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSet.ProtoReflect.Descriptor instead.
 func (*CompareAndSet) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CompareAndSet) GetExpect() isCompareAndSet_Expect {
@@ -2491,7 +2585,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2503,7 +2597,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2516,7 +2610,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
 }
 
 type WriteResponse struct {
@@ -2532,7 +2626,7 @@ type WriteResponse struct {
 
 func (x *WriteResponse) Reset() {
 	*x = WriteResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2638,7 @@ func (x *WriteResponse) String() string {
 func (*WriteResponse) ProtoMessage() {}
 
 func (x *WriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2651,7 @@ func (x *WriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResponse.ProtoReflect.Descriptor instead.
 func (*WriteResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WriteResponse) GetRegion() string {
@@ -2612,7 +2706,7 @@ type GetValueRequest struct {
 
 func (x *GetValueRequest) Reset() {
 	*x = GetValueRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[30]
+	mi := &file_watershed_v1_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2624,7 +2718,7 @@ func (x *GetValueRequest) String() string {
 func (*GetValueRequest) ProtoMessage() {}
 
 func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[30]
+	mi := &file_watershed_v1_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2637,7 +2731,7 @@ func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueRequest.ProtoReflect.Descriptor instead.
 func (*GetValueRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetValueRequest) GetTable() string {
@@ -2689,7 +2783,7 @@ type GetValueResponse struct {
 
 func (x *GetValueResponse) Reset() {
 	*x = GetValueResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[31]
+	mi := &file_watershed_v1_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2701,7 +2795,7 @@ func (x *GetValueResponse) String() string {
 func (*GetValueResponse) ProtoMessage() {}
 
 func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[31]
+	mi := &file_watershed_v1_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2714,7 +2808,7 @@ func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueResponse.ProtoReflect.Descriptor instead.
 func (*GetValueResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GetValueResponse) GetValue() *TableValue {
@@ -2776,7 +2870,7 @@ type TableValue struct {
 
 func (x *TableValue) Reset() {
 	*x = TableValue{}
-	mi := &file_watershed_v1_state_proto_msgTypes[32]
+	mi := &file_watershed_v1_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2788,7 +2882,7 @@ func (x *TableValue) String() string {
 func (*TableValue) ProtoMessage() {}
 
 func (x *TableValue) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[32]
+	mi := &file_watershed_v1_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2801,7 +2895,7 @@ func (x *TableValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableValue.ProtoReflect.Descriptor instead.
 func (*TableValue) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TableValue) GetKey() *Value {
@@ -2891,7 +2985,7 @@ type Elements struct {
 
 func (x *Elements) Reset() {
 	*x = Elements{}
-	mi := &file_watershed_v1_state_proto_msgTypes[33]
+	mi := &file_watershed_v1_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2903,7 +2997,7 @@ func (x *Elements) String() string {
 func (*Elements) ProtoMessage() {}
 
 func (x *Elements) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[33]
+	mi := &file_watershed_v1_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2916,7 +3010,7 @@ func (x *Elements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elements.ProtoReflect.Descriptor instead.
 func (*Elements) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Elements) GetElements() [][]byte {
@@ -2946,7 +3040,7 @@ type ScanTableRequest struct {
 
 func (x *ScanTableRequest) Reset() {
 	*x = ScanTableRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[34]
+	mi := &file_watershed_v1_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2958,7 +3052,7 @@ func (x *ScanTableRequest) String() string {
 func (*ScanTableRequest) ProtoMessage() {}
 
 func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[34]
+	mi := &file_watershed_v1_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2971,7 +3065,7 @@ func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableRequest.ProtoReflect.Descriptor instead.
 func (*ScanTableRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{34}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ScanTableRequest) GetTable() string {
@@ -3019,7 +3113,7 @@ type ScanTableResponse struct {
 
 func (x *ScanTableResponse) Reset() {
 	*x = ScanTableResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[35]
+	mi := &file_watershed_v1_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3031,7 +3125,7 @@ func (x *ScanTableResponse) String() string {
 func (*ScanTableResponse) ProtoMessage() {}
 
 func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[35]
+	mi := &file_watershed_v1_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3044,7 +3138,7 @@ func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableResponse.ProtoReflect.Descriptor instead.
 func (*ScanTableResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{35}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ScanTableResponse) GetValues() []*TableValue {
@@ -3151,7 +3245,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\bsegments\x18\f \x03(\v2\x1a.watershed.v1.SegmentStateR\bsegments\x120\n" +
 	"\x06stages\x18\r \x03(\v2\x18.watershed.v1.StageStateR\x06stages\x12\x10\n" +
 	"\x03cut\x18\x0f \x03(\tR\x03cut\x12+\n" +
-	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\"\x91\x01\n" +
+	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\"\xd7\x01\n" +
 	"\n" +
 	"StageState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
@@ -3159,7 +3253,17 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\n" +
 	"horizon_ms\x18\x03 \x01(\x12R\thorizonMs\x12\x10\n" +
 	"\x03fed\x18\x04 \x01(\bR\x03fed\x12\x1b\n" +
-	"\twaits_for\x18\x05 \x01(\rR\bwaitsFor\"y\n" +
+	"\twaits_for\x18\x05 \x01(\rR\bwaitsFor\x12\x12\n" +
+	"\x04kind\x18\x06 \x01(\tR\x04kind\x120\n" +
+	"\x06inputs\x18\a \x03(\v2\x18.watershed.v1.StageInputR\x06inputs\"\x91\x01\n" +
+	"\n" +
+	"StageInput\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\rR\x04from\x12\x14\n" +
+	"\x05alias\x18\x03 \x01(\tR\x05alias\x12\x17\n" +
+	"\x04rows\x18\x04 \x01(\x04H\x00R\x04rows\x88\x01\x01\x12!\n" +
+	"\fwatermark_ms\x18\x05 \x01(\x12R\vwatermarkMsB\a\n" +
+	"\x05_rows\"y\n" +
 	"\fSegmentState\x12\x19\n" +
 	"\bafter_ms\x18\x01 \x01(\x12R\aafterMs\x12\x1e\n" +
 	"\n" +
@@ -3347,7 +3451,7 @@ func file_watershed_v1_state_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_watershed_v1_state_proto_goTypes = []any{
 	(Consistency)(0),            // 0: watershed.v1.Consistency
 	(ColumnType_Kind)(0),        // 1: watershed.v1.ColumnType.Kind
@@ -3359,35 +3463,36 @@ var file_watershed_v1_state_proto_goTypes = []any{
 	(*SourcePoint)(nil),         // 7: watershed.v1.SourcePoint
 	(*ShardState)(nil),          // 8: watershed.v1.ShardState
 	(*StageState)(nil),          // 9: watershed.v1.StageState
-	(*SegmentState)(nil),        // 10: watershed.v1.SegmentState
-	(*FoldState)(nil),           // 11: watershed.v1.FoldState
-	(*Selection)(nil),           // 12: watershed.v1.Selection
-	(*Completeness)(nil),        // 13: watershed.v1.Completeness
-	(*KeyFilter)(nil),           // 14: watershed.v1.KeyFilter
-	(*GetRequest)(nil),          // 15: watershed.v1.GetRequest
-	(*GetResponse)(nil),         // 16: watershed.v1.GetResponse
-	(*ScanRequest)(nil),         // 17: watershed.v1.ScanRequest
-	(*ScanResponse)(nil),        // 18: watershed.v1.ScanResponse
-	(*Rows)(nil),                // 19: watershed.v1.Rows
-	(*ScanSummary)(nil),         // 20: watershed.v1.ScanSummary
-	(*WatchRequest)(nil),        // 21: watershed.v1.WatchRequest
-	(*WatchResponse)(nil),       // 22: watershed.v1.WatchResponse
-	(*WriteSession)(nil),        // 23: watershed.v1.WriteSession
-	(*OpenSessionRequest)(nil),  // 24: watershed.v1.OpenSessionRequest
-	(*OpenSessionResponse)(nil), // 25: watershed.v1.OpenSessionResponse
-	(*OperationID)(nil),         // 26: watershed.v1.OperationID
-	(*Version)(nil),             // 27: watershed.v1.Version
-	(*WriteRequest)(nil),        // 28: watershed.v1.WriteRequest
-	(*CompareAndSet)(nil),       // 29: watershed.v1.CompareAndSet
-	(*Delete)(nil),              // 30: watershed.v1.Delete
-	(*WriteResponse)(nil),       // 31: watershed.v1.WriteResponse
-	(*GetValueRequest)(nil),     // 32: watershed.v1.GetValueRequest
-	(*GetValueResponse)(nil),    // 33: watershed.v1.GetValueResponse
-	(*TableValue)(nil),          // 34: watershed.v1.TableValue
-	(*Elements)(nil),            // 35: watershed.v1.Elements
-	(*ScanTableRequest)(nil),    // 36: watershed.v1.ScanTableRequest
-	(*ScanTableResponse)(nil),   // 37: watershed.v1.ScanTableResponse
-	nil,                         // 38: watershed.v1.Columns.SqlTypesEntry
+	(*StageInput)(nil),          // 10: watershed.v1.StageInput
+	(*SegmentState)(nil),        // 11: watershed.v1.SegmentState
+	(*FoldState)(nil),           // 12: watershed.v1.FoldState
+	(*Selection)(nil),           // 13: watershed.v1.Selection
+	(*Completeness)(nil),        // 14: watershed.v1.Completeness
+	(*KeyFilter)(nil),           // 15: watershed.v1.KeyFilter
+	(*GetRequest)(nil),          // 16: watershed.v1.GetRequest
+	(*GetResponse)(nil),         // 17: watershed.v1.GetResponse
+	(*ScanRequest)(nil),         // 18: watershed.v1.ScanRequest
+	(*ScanResponse)(nil),        // 19: watershed.v1.ScanResponse
+	(*Rows)(nil),                // 20: watershed.v1.Rows
+	(*ScanSummary)(nil),         // 21: watershed.v1.ScanSummary
+	(*WatchRequest)(nil),        // 22: watershed.v1.WatchRequest
+	(*WatchResponse)(nil),       // 23: watershed.v1.WatchResponse
+	(*WriteSession)(nil),        // 24: watershed.v1.WriteSession
+	(*OpenSessionRequest)(nil),  // 25: watershed.v1.OpenSessionRequest
+	(*OpenSessionResponse)(nil), // 26: watershed.v1.OpenSessionResponse
+	(*OperationID)(nil),         // 27: watershed.v1.OperationID
+	(*Version)(nil),             // 28: watershed.v1.Version
+	(*WriteRequest)(nil),        // 29: watershed.v1.WriteRequest
+	(*CompareAndSet)(nil),       // 30: watershed.v1.CompareAndSet
+	(*Delete)(nil),              // 31: watershed.v1.Delete
+	(*WriteResponse)(nil),       // 32: watershed.v1.WriteResponse
+	(*GetValueRequest)(nil),     // 33: watershed.v1.GetValueRequest
+	(*GetValueResponse)(nil),    // 34: watershed.v1.GetValueResponse
+	(*TableValue)(nil),          // 35: watershed.v1.TableValue
+	(*Elements)(nil),            // 36: watershed.v1.Elements
+	(*ScanTableRequest)(nil),    // 37: watershed.v1.ScanTableRequest
+	(*ScanTableResponse)(nil),   // 38: watershed.v1.ScanTableResponse
+	nil,                         // 39: watershed.v1.Columns.SqlTypesEntry
 }
 var file_watershed_v1_state_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.Value.list:type_name -> watershed.v1.List
@@ -3396,73 +3501,74 @@ var file_watershed_v1_state_proto_depIdxs = []int32{
 	2,  // 3: watershed.v1.Row.values:type_name -> watershed.v1.Value
 	6,  // 4: watershed.v1.Columns.key_types:type_name -> watershed.v1.ColumnType
 	6,  // 5: watershed.v1.Columns.value_types:type_name -> watershed.v1.ColumnType
-	38, // 6: watershed.v1.Columns.sql_types:type_name -> watershed.v1.Columns.SqlTypesEntry
+	39, // 6: watershed.v1.Columns.sql_types:type_name -> watershed.v1.Columns.SqlTypesEntry
 	1,  // 7: watershed.v1.ColumnType.kind:type_name -> watershed.v1.ColumnType.Kind
 	7,  // 8: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
-	10, // 9: watershed.v1.ShardState.segments:type_name -> watershed.v1.SegmentState
+	11, // 9: watershed.v1.ShardState.segments:type_name -> watershed.v1.SegmentState
 	9,  // 10: watershed.v1.ShardState.stages:type_name -> watershed.v1.StageState
-	11, // 11: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
-	8,  // 12: watershed.v1.SegmentState.state:type_name -> watershed.v1.ShardState
-	14, // 13: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
-	0,  // 14: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
-	7,  // 15: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
-	13, // 16: watershed.v1.Selection.complete:type_name -> watershed.v1.Completeness
-	2,  // 17: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
-	12, // 18: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 19: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 20: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
-	8,  // 21: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
-	8,  // 22: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
-	12, // 23: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 24: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
-	19, // 25: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
-	20, // 26: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
-	8,  // 27: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
-	4,  // 28: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
-	8,  // 29: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
-	12, // 30: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 31: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 32: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
-	8,  // 33: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	23, // 34: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	23, // 35: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	2,  // 36: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	23, // 37: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	29, // 38: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	30, // 39: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	26, // 40: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	27, // 41: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	27, // 42: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	2,  // 43: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 44: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	34, // 45: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	26, // 46: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	2,  // 47: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	2,  // 48: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	35, // 49: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	27, // 50: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	2,  // 51: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 52: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	34, // 53: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	15, // 54: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	17, // 55: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	21, // 56: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	24, // 57: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	28, // 58: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	32, // 59: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	36, // 60: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	16, // 61: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	18, // 62: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	22, // 63: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	25, // 64: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	31, // 65: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	33, // 66: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	37, // 67: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	61, // [61:68] is the sub-list for method output_type
-	54, // [54:61] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	12, // 11: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
+	10, // 12: watershed.v1.StageState.inputs:type_name -> watershed.v1.StageInput
+	8,  // 13: watershed.v1.SegmentState.state:type_name -> watershed.v1.ShardState
+	15, // 14: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
+	0,  // 15: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
+	7,  // 16: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
+	14, // 17: watershed.v1.Selection.complete:type_name -> watershed.v1.Completeness
+	2,  // 18: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
+	13, // 19: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 20: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 21: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
+	8,  // 22: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
+	8,  // 23: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
+	13, // 24: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 25: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
+	20, // 26: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
+	21, // 27: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
+	8,  // 28: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
+	4,  // 29: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
+	8,  // 30: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
+	13, // 31: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 32: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 33: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
+	8,  // 34: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
+	24, // 35: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	24, // 36: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	2,  // 37: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	24, // 38: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	30, // 39: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	31, // 40: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	27, // 41: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	28, // 42: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	28, // 43: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	2,  // 44: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 45: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	35, // 46: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	27, // 47: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	2,  // 48: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	2,  // 49: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	36, // 50: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	28, // 51: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	2,  // 52: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 53: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	35, // 54: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	16, // 55: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	18, // 56: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	22, // 57: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	25, // 58: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	29, // 59: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	33, // 60: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	37, // 61: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	17, // 62: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	19, // 63: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	23, // 64: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	26, // 65: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	32, // 66: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	34, // 67: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	38, // 68: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	62, // [62:69] is the sub-list for method output_type
+	55, // [55:62] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }
@@ -3478,14 +3584,15 @@ func file_watershed_v1_state_proto_init() {
 		(*Value_Big)(nil),
 	}
 	file_watershed_v1_state_proto_msgTypes[2].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[10].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[16].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[8].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[11].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[17].OneofWrappers = []any{
 		(*ScanResponse_Columns)(nil),
 		(*ScanResponse_Rows)(nil),
 		(*ScanResponse_Summary)(nil),
 		(*ScanResponse_Shard)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[26].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[27].OneofWrappers = []any{
 		(*WriteRequest_Put)(nil),
 		(*WriteRequest_CompareAndSet)(nil),
 		(*WriteRequest_Delete)(nil),
@@ -3493,13 +3600,13 @@ func file_watershed_v1_state_proto_init() {
 		(*WriteRequest_Add)(nil),
 		(*WriteRequest_Remove)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[27].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[28].OneofWrappers = []any{
 		(*CompareAndSet_Version)(nil),
 		(*CompareAndSet_Value)(nil),
 		(*CompareAndSet_Absent)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[30].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[32].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[31].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[33].OneofWrappers = []any{
 		(*TableValue_Bytes)(nil),
 		(*TableValue_Count)(nil),
 		(*TableValue_Elements)(nil),
@@ -3510,7 +3617,7 @@ func file_watershed_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_state_proto_rawDesc), len(file_watershed_v1_state_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   37,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -106,12 +106,7 @@ func ColumnsOf(g *shard.Generation) *watershedv1.Columns {
 // ShownState is ShardState for a whole generation: with the times of its rows, and with its stages.
 func ShownState(r *replica.Replica, region string, st *shard.State, g *shard.Generation, omitPoints bool) *watershedv1.ShardState {
 	out := ShardState(r, region, st, g.Result(), omitPoints)
-	for i := 0; i < g.Stages() && g.Stages() > 1; i++ {
-		s := g.Stage(i)
-		from, _ := s.SlowestFeeder()
-		out.Stages = append(out.Stages, &watershedv1.StageState{Name: s.Spec.Name, WatermarkMs: s.Watermark, HorizonMs: s.Horizon, Fed: s.Fed(),
-			WaitsFor: uint32(from)})
-	}
+	out.Stages = stageStates(st, g)
 	return out
 }
 

@@ -44,7 +44,9 @@ func link(path string, pairs ...any) string {
 	return strings.TrimSuffix(path+"?"+query.Encode(), "?")
 }
 
-func number(n any) float64 { return reflect.ValueOf(n).Convert(reflect.TypeFor[float64]()).Float() }
+func number(n any) float64 {
+	return reflect.Indirect(reflect.ValueOf(n)).Convert(reflect.TypeFor[float64]()).Float()
+}
 
 // count writes an integer, or one that n points to, with commas: 12,345.
 func count(n any) string {

@@ -352,3 +352,19 @@ func BenchmarkUpdates(b *testing.B) {
 		}
 	}
 }
+
+func TestAnEdgeCountsEachVersionOfARowOnce(t *testing.T) {
+	for _, rest := range []string{sums, top, byKey} {
+		r := filled(t, fileOf(table, rest), usualLimits)
+		r.put(0, 2000, 7, 0, 100)
+		r.pass(time.Second)
+		var passed uint64
+		for _, m := range r.machines {
+			rows, _ := m.State().Generations()[0].Passed(1)
+			passed += rows
+		}
+		if passed != 61 {
+			t.Errorf("%s: the edge has passed %d rows", rest, passed)
+		}
+	}
+}

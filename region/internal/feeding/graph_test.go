@@ -71,6 +71,19 @@ stages:
   z: {sources: [{stage: x}, {stage: y}], select: {g: g, v: v}}
 sources: [{stage: z, key: [g], aggregates: {v: sum(v)}}, {stage: y, key: [g], aggregates: {most: max(v)}}]
 window: {hopping: 4s, every: 2s}`},
+	{"ranges", `retention: 4s
+stages:
+  x: {sources: [{topic: a, EVENTS, SUMS}], window: {tumbling: 1s}, having: g != 3}
+  y: {sources: [{stage: x, key: [g]}], over: {values: {s: {of: sum(v), range: [-3s, 0s]}}}, select: {v: s}}
+sources: [{stage: y, key: [g], aggregates: {v: max(v), n: count()}}]
+window: {tumbling: 2s}`},
+	{"frames", `retention: forever
+stages:
+  x: {sources: [{as: a, topic: a, EVENTS}, {as: b, topic: b, TABLE}], join: {type: anti, lookup: b}, select: {g: a.g, v: a.v}}
+  y: {sources: [{stage: x}], over: {values: {s: sum(v), l: lead(g)}}, select: {g: l, v: s}}
+sources: [{stage: y, key: [g]}]
+over: {values: {l: lag(v), m: {of: max(v), rows: [-9, 0]}}}
+select: {l: l, m: m}`},
 	{"foreign keys", `retention: forever
 stages:
   x: {sources: [{topic: a, TABLE}], select: {g: g, v: v}}

@@ -453,6 +453,8 @@ class StageState(_message.Message):
     HORIZON_MS_FIELD_NUMBER: _builtins.int
     FED_FIELD_NUMBER: _builtins.int
     WAITS_FOR_FIELD_NUMBER: _builtins.int
+    KIND_FIELD_NUMBER: _builtins.int
+    INPUTS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     """"" for the file's own stage, and for the one that keeps the rows of a last join"""
     watermark_ms: _builtins.int
@@ -461,6 +463,12 @@ class StageState(_message.Message):
     """all shards have fed it, so it can be read; the first stage always is"""
     waits_for: _builtins.int
     """The shard that a later stage waits for: one that has not fed it, or else the one whose rows are furthest behind."""
+    kind: _builtins.str
+    """for people, such as "left join"; unset from older builds"""
+    @_builtins.property
+    def inputs(self) -> _containers.RepeatedCompositeFieldContainer[Global___StageInput]:
+        """the edges into it; the same"""
+
     def __init__(
         self,
         *,
@@ -469,14 +477,52 @@ class StageState(_message.Message):
         horizon_ms: _builtins.int = ...,
         fed: _builtins.bool = ...,
         waits_for: _builtins.int = ...,
+        kind: _builtins.str = ...,
+        inputs: _abc.Iterable[Global___StageInput] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["fed", b"fed", "horizon_ms", b"horizon_ms", "name", b"name", "waits_for", b"waits_for", "watermark_ms", b"watermark_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["fed", b"fed", "horizon_ms", b"horizon_ms", "inputs", b"inputs", "kind", b"kind", "name", b"name", "waits_for", b"waits_for", "watermark_ms", b"watermark_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___StageState: _TypeAlias = StageState  # noqa: Y015
+
+@_typing.final
+class StageInput(_message.Message):
+    """StageInput is a topic or an earlier stage that a stage reads."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TOPIC_FIELD_NUMBER: _builtins.int
+    FROM_FIELD_NUMBER: _builtins.int
+    ALIAS_FIELD_NUMBER: _builtins.int
+    ROWS_FIELD_NUMBER: _builtins.int
+    WATERMARK_MS_FIELD_NUMBER: _builtins.int
+    topic: _builtins.str
+    """"" for a stage"""
+    alias: _builtins.str
+    """its name in a join"""
+    rows: _builtins.int
+    """The rows that the shard has taken, since format 13. A corrected row counts again. Unset if rows are not passed on, but read in place."""
+    watermark_ms: _builtins.int
+    def __init__(
+        self,
+        *,
+        topic: _builtins.str = ...,
+        alias: _builtins.str = ...,
+        rows: _builtins.int | None = ...,
+        watermark_ms: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_rows", b"_rows", "rows", b"rows"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_rows", b"_rows", "alias", b"alias", "from", b"from", "rows", b"rows", "topic", b"topic", "watermark_ms", b"watermark_ms"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__rows: _TypeAlias = _typing.Literal["rows"]  # noqa: Y015
+    _WhichOneofArgType__rows: _TypeAlias = _typing.Literal["_rows", b"_rows"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__rows) -> _WhichOneofReturnType__rows | None: ...
+
+Global___StageInput: _TypeAlias = StageInput  # noqa: Y015
 
 @_typing.final
 class SegmentState(_message.Message):
