@@ -45,24 +45,26 @@ type Past struct {
 	Stage *StageView
 	// Exact is false if the replica has lost that view, and the points don't tell it.
 	Exact bool
+	// Totals is as in rows.Past. Whoever keeps them sets it.
+	Totals *rows.RunningTotals
 }
 
 // Sent returns the stage that an outlet reads, as its last batch has left the windows behind the cursor.
 func (s *Snapshot) Sent(g *OutletView) (Past, error) {
 	o := &g.Outbox
 	if o.Pending == 0 {
-		return Past{s.share(), g.StageView, true}, nil
+		return Past{Snapshot: s.share(), Stage: g.StageView, Exact: true}, nil
 	}
 	if view := s.views.sent(g, s.Index); view != nil {
 		// Dirty rows from before the raise name a join's windows one by one. Beside marks, some changes would be told twice.
 		mixed := g.Spec.Needs().Pairs && g.Spec.Window.Kind != keyspace.Global && o.Dirty() > 0 && o.Dirty() < o.Pending
-		return Past{view, view.Generation(g.ID).Stage(g.Spec.Number), !mixed}, nil
+		return Past{Snapshot: view, Stage: view.Generation(g.ID).Stage(g.Spec.Number), Exact: !mixed}, nil
 	}
 	points, known, err := o.SentPoints(s.view, g.ID)
 	if err != nil {
 		return Past{}, err
 	}
-	return Past{s.share(), g.at(points), known && o.OnlyGrown()}, nil
+	return Past{Snapshot: s.share(), Stage: g.at(points), Exact: known && o.OnlyGrown()}, nil
 }
 
 // SourcePoints returns the points of all sources, in order.
@@ -107,6 +109,7 @@ func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.Mark, to ro
 		defer func() { err = errors.Join(err, closeAll(open)) }()
 		from = rows.Past{Prefix: g.at(past.Stage.SourcePoints()).upTo, Store: past.joinStore(past.Stage, last, &open)}
 	}
+	from.Totals = past.Totals
 	to.Withdraw, to.Add = g.markComplete(to.Withdraw), g.markComplete(to.Add)
 	return s.joined(g, last, rows.Everything(), func(r *rows.JoinReader, span rows.Span) error { return r.Changes(from, marks, span, to) })
 }

@@ -46,6 +46,7 @@ type feeder struct {
 	targets  []target // by shard
 	known    bool     // the targets' cursors are
 	skipped  bool     // the last round has told some shards nothing
+	totals   keptTotals
 
 	// What Due reads.
 	steps stall.Steps

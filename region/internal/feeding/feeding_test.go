@@ -368,3 +368,25 @@ func TestAnEdgeCountsEachVersionOfARowOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAFeederKeepsItsRunningTotalsUntilItMissesARound(t *testing.T) {
+	r := newRegion(t, 1, fileOf(framed("sum(v)"), byKey), usualLimits)
+	add := func(seconds ...int) {
+		for _, second := range seconds {
+			r.put(0, 1000*int64(second), 0, 0, 1)
+		}
+		r.pass(time.Minute)
+		r.check()
+	}
+	add(rand.Perm(100)...)
+	add(100)
+	kept := r.feeders[0][0].totals
+	add(101)
+	if kept.RunningTotals == nil || r.feeders[0][0].totals.RunningTotals != kept.RunningTotals {
+		t.Error("the totals are not kept from round to round")
+	}
+	r.elect(0)
+	add(5)
+	r.feeders[0][0].totals = kept // as if the first leader were back
+	add(102)
+}
