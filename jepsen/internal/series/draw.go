@@ -90,7 +90,7 @@ func (c Choices) drawServers(r *rand.Rand, workloads []string, elastic bool) []s
 	runs := func(name string) bool { return slices.Contains(workloads, name) }
 	wanted := map[string]bool{
 		schedule.Kafka:    r.IntN(10) == 0,
-		schedule.Postgres: r.IntN(2) == 0 && (runs("sinks") || runs("stages") || runs("chains")),
+		schedule.Postgres: r.IntN(2) == 0 && (runs("sinks") || runs("stages") || runs("chains") || runs("star")),
 		schedule.S3:       r.IntN(4) == 0,
 		schedule.Valkey:   r.IntN(2) == 0 && runs("sinks"),
 		schedule.Mirror:   r.IntN(2) == 0 && elastic,

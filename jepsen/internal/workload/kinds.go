@@ -26,7 +26,7 @@ import (
 )
 
 // Kinds lists all workloads.
-var Kinds = []stage.Kind{windows.Kind, aggregates.Kind, sinks.Kind, switches.Kind, stages.Kind, stages.Chains, auctions.Kind,
+var Kinds = []stage.Kind{windows.Kind, aggregates.Kind, sinks.Kind, switches.Kind, stages.Kind, stages.Chains, stages.Star, auctions.Kind,
 	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind}
 
 // Find returns a workload by its name.

@@ -16,6 +16,7 @@ type order struct {
 	TS      int64 `json:"ts"`
 	Account int   `json:"account"` // negative in the records that end a topic
 	Amount  int   `json:"amount"`
+	Product int   `json:"product"`
 }
 
 type account struct {
@@ -48,6 +49,9 @@ func (c change) id() int {
 type model struct {
 	orders  map[int]order
 	changes []change
+	copies  []order // all that were written
+	// Only Star has these: the labels of branches and of products.
+	cities, kinds dimension
 }
 
 func newModel(orders, changes []stream.Record) (*model, error) {
@@ -59,6 +63,7 @@ func newModel(orders, changes []stream.Record) (*model, error) {
 		}
 		if o.Account >= 0 {
 			m.orders[o.ID] = o
+			m.copies = append(m.copies, o)
 		}
 	}
 	for i, r := range changes {
@@ -148,7 +153,7 @@ func (j job) answer(m *model) nexmark.Answer {
 func (m *model) branches(add func(...any)) {
 	count, total := map[int]int{}, map[int]int{}
 	for id := range accounts {
-		if a := m.asOf(id, 1<<62); a != nil {
+		if a := m.asOf(id, atLast); a != nil {
 			count[a.Branch]++
 			total[a.Branch] += a.Balance
 		}
@@ -181,7 +186,7 @@ func (m *model) enriched(add func(...any)) {
 	}
 	amounts := map[row][]int{}
 	for _, o := range m.orders {
-		r := row{endOf(o), "null"}
+		r := row{endOf(o), null}
 		if a := m.asOf(o.Account, o.TS); a != nil {
 			r.branch = a.Branch
 		}

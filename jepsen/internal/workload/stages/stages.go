@@ -132,7 +132,7 @@ func (w *workload) produce(ctx context.Context) {
 	for now := range clock.Ticks(ctx, tick) {
 		for range w.stage.Schedule.Size.Rate/int(time.Second/tick) + 1 {
 			id++
-			o := order{id, now.UnixMilli(), r.IntN(accounts), r.IntN(100)}
+			o := order{id, now.UnixMilli(), r.IntN(accounts), r.IntN(100), id % products}
 			if r.IntN(4) == 0 {
 				o.TS -= r.Int64N(delay)
 			}
