@@ -13,7 +13,7 @@ import (
 func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 	c := Choices{Topologies: schedule.Topologies, Faults: nemesis.Kinds, Length: 20 * time.Second, Rate: 40}
 	drawn := map[string]bool{}
-	for seed := range uint64(500) {
+	for seed := range uint64(1000) {
 		c.Upgrade, c.AllServers, c.Servers = seed%10 == 0, seed%10 == 1, []string{schedule.Kafka, schedule.Postgres, schedule.S3, schedule.Valkey,
 			schedule.Mirror, schedule.Archive}
 		if c.AllServers {
