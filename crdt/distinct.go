@@ -2,6 +2,7 @@ package crdt
 
 import (
 	"bytes"
+	"math/bits"
 	"slices"
 	"sync/atomic"
 
@@ -12,16 +13,18 @@ import (
 
 // set is the accumulator of distinct: an exact set of canonical values, as their encoded keys. It only grows.
 //
-// Single values go into a hash table. Encoded sets stay encoded, as runs, and are merged as sorted streams, which takes far less time
-// and memory.
+// Single values go into a hash table, unless they come in order, as the records of a join's bundle do.
+// Encoded sets stay encoded, as runs, and are merged as sorted streams, which takes far less time and memory.
 type set struct {
 	runs    [][]byte    // valid encoded sets, each under half as long as the one before; never modified
 	counted atomic.Bool // it was counted; see expectGrowth
 
 	data  []byte   // the keys, one after the other, as they came
 	ends  []int    // where each key ends in data
-	table []uint32 // number of a key + 1 at its hash's place, 0 for none; nil while there are few
+	table []uint32 // number of a key + 1 at its hash's place, 0 for none; nil while there are few, or they ascend
 	buf   []byte   // scratch
+
+	unordered bool // some key was not greater than the one before
 }
 
 // fewKeys is how many keys are searched one by one.
@@ -44,6 +47,16 @@ func (s *set) add(v Value, _ Order) {
 // insert adds a key, whose bytes it copies.
 func (s *set) insert(k []byte) {
 	n := len(s.ends)
+	if !s.unordered {
+		if n == 0 || bytes.Compare(s.key(n-1), k) < 0 {
+			s.push(k)
+			return
+		}
+		s.unordered = true
+		if n > fewKeys {
+			s.rehash(2 << bits.Len(uint(n)))
+		}
+	}
 	if s.table == nil {
 		for i := range n {
 			if bytes.Equal(s.key(i), k) {
@@ -73,7 +86,13 @@ func (s *set) insert(k []byte) {
 	}
 }
 
+// maxDoubled is the size in bytes up to which the memory of keys doubles. append takes smaller steps, and copies more.
+const maxDoubled = 64 << 10
+
 func (s *set) push(k []byte) {
+	if n := len(s.data); n+len(k) > cap(s.data) && n < maxDoubled {
+		s.data = append(make([]byte, 0, 2*n+len(k)), s.data...)
+	}
 	s.data = append(s.data, k...)
 	s.ends = append(s.ends, len(s.data))
 }
@@ -149,7 +168,7 @@ func (s *set) count() int {
 }
 
 func (s *set) clone() extension {
-	return &set{runs: slices.Clone(s.runs), data: slices.Clone(s.data), ends: slices.Clone(s.ends), table: slices.Clone(s.table)}
+	return &set{runs: slices.Clone(s.runs), data: slices.Clone(s.data), ends: slices.Clone(s.ends), table: slices.Clone(s.table), unordered: s.unordered}
 }
 
 func (s *set) size() int {
@@ -180,15 +199,21 @@ func (s *set) appendTo(b []byte) []byte {
 
 // appendTable appends the encoding of the keys in the table.
 func (s *set) appendTable(b []byte) []byte {
-	order := make([]uint32, len(s.ends))
-	for i := range order {
-		order[i] = uint32(i)
+	var order []uint32
+	if s.unordered {
+		order = make([]uint32, len(s.ends))
+		for i := range order {
+			order[i] = uint32(i)
+		}
+		slices.SortFunc(order, func(i, j uint32) int { return bytes.Compare(s.key(int(i)), s.key(int(j))) })
 	}
-	slices.SortFunc(order, func(i, j uint32) int { return bytes.Compare(s.key(int(i)), s.key(int(j))) })
-	b = appendUvarint(b, uint64(len(order)))
+	b = appendUvarint(b, uint64(len(s.ends)))
 	var last []byte
-	for _, i := range order {
-		k := s.key(int(i))
+	for i := range s.ends {
+		if s.unordered {
+			i = int(order[i])
+		}
+		k := s.key(i)
 		n := commonPrefix(last, k)
 		b = appendUvarint(b, uint64(n))
 		b = appendUvarint(b, uint64(len(k)-n))
