@@ -275,7 +275,8 @@ func (b *Batch) grow() {
 func (b *Batch) Drain() []crdt.Delta {
 	order, keyBytes := b.inOrder()
 	deltas := make([]crdt.Delta, len(order))
-	keys, cells := make([]byte, 0, keyBytes+len(order)*len(b.prefix)), make([]byte, 0, max(20*len(order), b.kept))
+	keys := make([]byte, 0, keyBytes+len(order)*len(b.prefix))
+	free := make([]byte, 0, max(20*len(order)+8*b.keyAt, b.kept)) // the rest of a block of cells
 	for i, at := range order {
 		if i+ahead < len(order) {
 			prefetch.Bytes(unsafe.Pointer(&b.words[order[i+ahead].head-1]), 8*(b.keyAt+3))
@@ -283,25 +284,43 @@ func (b *Batch) Drain() []crdt.Delta {
 		d, start := &deltas[i], len(keys)
 		keys = append(append(keys, b.prefix...), b.key(at.head)...)
 		d.Slot.Time, d.Slot.Class, d.Slot.Key = b.time(at.head), uint16(b.words[at.head]), keys[start:len(keys):len(keys)]
-		switch head := b.words[at.head]; {
-		case head>>cellShift == 0:
-			cells = b.tallies.AppendTo(cells, b.tally(at.head))
-		case head&keepsRecord != 0:
-			cells = append(cells, b.record(at.head)...)
-		default:
-			cells = b.wide(at.head).AppendTo(cells)
+		if size := b.cellSize(at.head); size > cap(free) {
+			free = make([]byte, 0, max(size, min(b.bytes, cellBlock)))
 		}
-		order[i].word = uint64(len(cells))
-	}
-	start := uint64(0)
-	for i, at := range order {
-		deltas[i].Cell, start = cells[start:at.word:at.word], at.word
+		cell := b.appendCell(free, at.head)
+		d.Cell = slices.Clip(cell)
+		free = cell[len(cell):]
 	}
 	if b.kept > 0 {
 		deltas = mergeRepeats(deltas)
 	}
 	b.Reset()
 	return deltas
+}
+
+// cellBlock is the size of the further blocks that Drain writes cells to. One buffer would be copied each time that it grows.
+const cellBlock = 64 << 10
+
+// cellSize returns the bytes that a slot's encoded cell is unlikely to exceed.
+func (b *Batch) cellSize(head int) int {
+	switch {
+	case b.words[head]>>cellShift == 0:
+		return 8 * b.keyAt
+	case b.words[head]&keepsRecord != 0:
+		return b.recordSize(head)
+	}
+	return b.wide(head).size
+}
+
+// appendCell appends a slot's encoded cell.
+func (b *Batch) appendCell(dst []byte, head int) []byte {
+	switch {
+	case b.words[head]>>cellShift == 0:
+		return b.tallies.AppendTo(dst, b.tally(head))
+	case b.words[head]&keepsRecord != 0:
+		return append(dst, b.record(head)...)
+	}
+	return b.wide(head).AppendTo(dst)
 }
 
 // mergeRepeats makes one delta of those that have the same slot. They are in slot order.
