@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/bits"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,7 @@ import (
 type LogStore struct {
 	db       io.Closer // see dbOf
 	dir      string
+	memory   int // see OpenLogStore
 	splits   *logSplits
 	watchdog *Watchdog
 	syncs    prometheus.Histogram
@@ -57,6 +59,10 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 	}
 	// Entries are cut off soon, and their size is bounded as it is: compressing them costs more than it saves.
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+	// A compaction that drops a log's start also takes in its neighbours, if they are less than 25 files of this size. At Pebble's
+	// own size those would be all the entries that the shard keeps.
+	opts.TargetFileSizes[0] = memory / 8
+	opts.TargetFileSizes[1] = memory / 8
 	cache := pebble.NewCache(memory)
 	defer cache.Unref()
 	opts.Cache = cache
@@ -100,7 +106,7 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 			return nil, errors.Join(fmt.Errorf("open log store: %w", err), db.Close())
 		}
 	}
-	s := &LogStore{db: db, dir: dir, splits: splits, watchdog: dog, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
+	s := &LogStore{db: db, dir: dir, memory: int(memory), splits: splits, watchdog: dog, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "watershed_raft_sync_seconds", Help: "Time until what was written to Raft's log was on disk.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 	})}
@@ -308,9 +314,12 @@ func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 		l.mu.first = entries[0].Index
 	}
 	l.mu.last, l.mu.lastTerm = entries[len(entries)-1].Index, entries[len(entries)-1].Term
-	l.mu.tail.add(entries)
+	l.mu.tail.add(entries, l.store.tailLimit())
 	return nil
 }
+
+// batchHead is more than what a batch takes beside its entries.
+const batchHead = 64
 
 // write makes entries of about size bytes durable.
 func (l *ShardLog) write(entries []*raft.Log, size int) error {
@@ -318,7 +327,8 @@ func (l *ShardLog) write(entries []*raft.Log, size int) error {
 		return l.writeInRound(entries)
 	}
 	l.burst.Swap(nil).Arrive(nil)
-	batch := dbOf(l.store).NewBatchWithSize(size)
+	// Pebble replaces a buffer that is smaller than the next power of two, and by itself reuses none above 1 MiB.
+	batch := dbOf(l.store).NewBatchWithSize(1<<bits.Len(uint(size+batchHead)), pebble.WithMaxRetainedSizeBytes(l.store.memory/2))
 	if err := appendEntries(batch, l.shard, entries); err != nil {
 		return l.store.watchdog.fail(err)
 	}

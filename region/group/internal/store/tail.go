@@ -6,8 +6,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// tailBytes bounds the tail of a shard's log.
+// tailBytes is what the tail of a shard's log may take, however many shards there are.
 const tailBytes = 1 << 20
+
+// tailLimit bounds the tail of each log. Few shards get large entries, which would otherwise be read back and copied at once.
+func (s *LogStore) tailLimit() int { return max(tailBytes, 2*s.memory/int(s.splits.shards.Load())) }
 
 // tailCache holds the last entries of a log in memory: what was just stored is read at once by the machine, and on a leader for each
 // follower. Nobody changes the data of an entry.
@@ -20,13 +23,13 @@ type tailCache struct {
 func inMemory(e *raft.Log) int { return int(unsafe.Sizeof(*e)) + len(e.Data) + len(e.Extensions) }
 
 // add takes entries that follow those before. It copies them: a leader's are parts of Raft's futures, which hold the answers to commands too.
-func (t *tailCache) add(entries []*raft.Log) {
+func (t *tailCache) add(entries []*raft.Log, limit int) {
 	for _, e := range entries {
 		t.entries = append(t.entries, *e)
 		t.bytes += inMemory(e)
 	}
 	drop := 0
-	for ; t.bytes > tailBytes; drop++ {
+	for ; t.bytes > limit; drop++ {
 		t.bytes -= inMemory(&t.entries[drop])
 	}
 	clear(t.entries[:drop]) // data that is left behind in the array would stay in memory

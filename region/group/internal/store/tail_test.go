@@ -16,7 +16,7 @@ func TestTheTailCacheKeepsTheNewestEntriesThatFit(t *testing.T) {
 		if i == 30 {
 			e.Data = make([]byte, 2*tailBytes) // does not fit alone
 		}
-		recent.add([]*raft.Log{e})
+		recent.add([]*raft.Log{e}, tailBytes)
 		all = append(all, e)
 		size := 0
 		for j := len(all) - 1; j >= 0; j-- {
