@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
@@ -82,6 +83,10 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 			DataCorruption: func(i pebble.DataCorruptionInfo) { o.fatal(&DamageError{File: i.Path, Err: i.Details}) },
 		},
 	}
+	// Most fresh files expire or are compacted soon, so only what a compaction writes is compressed.
+	compression := pebble.UniformDBCompressionSettings(sstable.SnappyCompression)
+	compression.Levels[0] = sstable.NoCompression
+	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return compression })
 	// The default scheduler checks ten times a second whether more compactions are allowed. Here that never changes, and
 	// with a store for every shard it would keep waking an idle node.
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
@@ -206,7 +211,7 @@ func (e *engine) write(tables []*memtable) error {
 	if err := b.Commit(pebble.NoSync); err != nil {
 		return fmt.Errorf("write batch up to index %d: %w", last.last, err)
 	}
-	return nil
+	return b.Close() // the next batch reuses its memory
 }
 
 // copyEnd returns the least key above those of a copy's slots up to a time.
