@@ -202,12 +202,7 @@ func (r *reader) classes(deltas []Delta) {
 // b is unchanged. Cells are not checked: Validate does that once, where an Advance enters a region.
 func DecodeAdvance(b []byte) (*Advance, error) {
 	r := open(b)
-	a := new(Advance)
-	version := r.pointVersion()
-	copy(a.Generation[:], r.Take(len(a.Generation)))
-	a.Origin = RegionID(r.region())
-	a.Ranges = r.ranges(a.Origin, version)
-	r.leastVersion(version, versionOf(a.Ranges))
+	a := r.advanceHead()
 	a.Deltas = r.deltas()
 	err := r.Done()
 	if err == nil {
@@ -217,6 +212,27 @@ func DecodeAdvance(b []byte) (*Advance, error) {
 		return nil, fmt.Errorf("advance: %w", err)
 	}
 	return a, nil
+}
+
+// DecodeAdvanceHead decodes an Advance without its Deltas, in a time that does not depend on them. It fails with ErrEncoding.
+func DecodeAdvanceHead(b []byte) (*Advance, error) {
+	r := open(b)
+	a := r.advanceHead()
+	r.Rest()
+	if err := r.Done(); err != nil {
+		return nil, fmt.Errorf("advance: %w", err)
+	}
+	return a, nil
+}
+
+func (r *reader) advanceHead() *Advance {
+	a := new(Advance)
+	version := r.pointVersion()
+	copy(a.Generation[:], r.Take(len(a.Generation)))
+	a.Origin = RegionID(r.region())
+	a.Ranges = r.ranges(a.Origin, version)
+	r.leastVersion(version, versionOf(a.Ranges))
+	return a
 }
 
 func (r *reader) deltas() []Delta {

@@ -173,6 +173,7 @@ func FuzzDecodeAdvance(f *testing.F) {
 	}
 	f.Add(testAdvance().AppendTo(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		head, headErr := DecodeAdvanceHead(b)
 		a, err := DecodeAdvance(b)
 		if err != nil {
 			return
@@ -181,6 +182,10 @@ func FuzzDecodeAdvance(f *testing.F) {
 			t.Fatalf("%x taken, %x written", b, got)
 		}
 		_ = a.Validate(testSchema)
+		a.Deltas = nil
+		if headErr != nil || !bytes.Equal(head.AppendTo(nil), a.AppendTo(nil)) {
+			t.Fatalf("the head of %x is %+v: %v", b, head, headErr)
+		}
 	})
 }
 

@@ -240,7 +240,7 @@ func (o *schedule) read(out shard.PeerEntry) ([]byte, commandHead, error) {
 		o.beyond = true
 		return nil, commandHead{}, nil
 	}
-	c, err := shard.Decode(raw)
+	c, err := shard.DecodeHead(raw) // for a new leader there, this goes through the whole log
 	if err != nil {
 		return nil, commandHead{}, fmt.Errorf("log entry %d: %w", out.Index, err)
 	}

@@ -43,6 +43,24 @@ func readExpiry(r *registry.Reader) *crdt.Expiry {
 	return e
 }
 
+// DecodeHead is Decode for a command that the shard has applied, but leaves out the Deltas of an Advance.
+func DecodeHead(command []byte) (Command, error) {
+	if KindOf(command) == KindAdvance {
+		return advanceHead(readerOf(command[commandHead:]))
+	}
+	return Decode(command)
+}
+
+func advanceHead(r *registry.Reader) (Command, error) {
+	expiry := readExpiry(r)
+	a, err := crdt.DecodeAdvanceHead(r.Rest())
+	if err != nil {
+		return nil, err
+	}
+	a.Expiry = expiry
+	return &Advance{*a}, nil
+}
+
 // ForPeers returns a command of the log as other regions get it. An Advance loses its Expiry, because they have horizons of their own.
 func ForPeers(command []byte) []byte {
 	if KindOf(command) != KindAdvance {
