@@ -59,10 +59,10 @@ func (u *upgradeRun) applyTo(kind, file string, topics ...string) {
 
 // sinksTrial has events flow without pause, so that batches are in flight whenever a node ends.
 func sinksTrial(u *upgradeRun) upgradeJob {
-	sinks, items := map[string]*killedSink{}, []string{"{kafka: {topic: rows}}"}
+	sinks, items := map[string]*checkedSink{}, []string{"{kafka: {topic: rows}}"}
 	if u.format >= 5 {
 		sinks = startSinks(u.t)
-		maps.DeleteFunc(sinks, func(_ string, s *killedSink) bool { return s.format > u.format })
+		maps.DeleteFunc(sinks, func(_ string, s *checkedSink) bool { return s.format > u.format })
 	}
 	for _, s := range sinks {
 		items, u.flags = append(items, s.item), append(u.flags, "--target", s.target)
@@ -74,7 +74,7 @@ func sinksTrial(u *upgradeRun) upgradeJob {
 			return
 		}
 		f = newFlow(u.t, u.Regions[east].Kafka[0], 1)
-		sinks["kafka"] = &killedSink{read: f.committed}
+		sinks["kafka"] = &checkedSink{read: f.committed}
 		for _, topic := range []string{"events", "rows"} {
 			createTopic(u.t, u.clients[west], topic, 1)
 		}

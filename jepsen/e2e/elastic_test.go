@@ -60,7 +60,7 @@ func TestARegionGrowsToSixNodesAndShrinksWithoutLossOrRepeats(t *testing.T) {
 	flow.goesOn()
 
 	whole(p[:4]...)
-	(&killedSink{read: flow.committed, ordered: true}).check(t, "the topic", flow.end(file))
+	(&checkedSink{read: flow.committed, ordered: true}).check(t, "the topic", flow.end(file))
 }
 
 // holdEach waits until pods vote on so many shards each.

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/valkey"
 )
 
-func init() { killedSinks["valkey"] = killedValkey }
+func init() { sinkKinds["valkey"] = sinkInValkey }
 
 func secretOf(t *testing.T, text string) string {
 	name := filepath.Join(t.TempDir(), "secret")
@@ -23,14 +23,14 @@ func secretOf(t *testing.T, text string) string {
 }
 
 // cacheOf returns two sinks in the server that primary returns: one keeps all windows, and one the latest.
-func cacheOf(t *testing.T, primary func() *valkey.Server) *killedSink {
+func cacheOf(t *testing.T, primary func() *valkey.Server) *checkedSink {
 	read := func(pattern string) (rows []sinkRow) {
 		for _, text := range primary().Rows(t, pattern) {
 			rows = append(rows, rowsOfLines(t, []byte(text))...)
 		}
 		return rows
 	}
-	return &killedSink{item: "{valkey: {target: cache, keep: windows}}, {valkey: {target: cache, prefix: latest}}", format: format.Refill,
+	return &checkedSink{item: "{valkey: {target: cache, keep: windows}}, {valkey: {target: cache, prefix: latest}}", format: format.Refill,
 		read: func() []sinkRow { return read("kills:*") },
 		more: func(want map[string]sinkRow) {
 			newest := map[string]sinkRow{}
@@ -41,29 +41,45 @@ func cacheOf(t *testing.T, primary func() *valkey.Server) *killedSink {
 			}
 			want = maps.Clone(want)
 			maps.DeleteFunc(want, func(_ string, v sinkRow) bool { return !v.End.Equal(newest[v.Key.K].End) })
-			(&killedSink{read: func() []sinkRow { return read("latest:*") }}).check(t, "valkey, latest", want)
+			(&checkedSink{read: func() []sinkRow { return read("latest:*") }}).check(t, "valkey, latest", want)
 		}}
 }
 
-// killedValkey comes back with what it had at the kill before, and every third time empty.
-func killedValkey(t *testing.T) *killedSink {
+func sinkInValkey(t *testing.T) *checkedSink {
 	if valkey.Program() == "" {
 		leftout.Note(t, "Valkey", valkey.ErrMissing)
 		return nil
 	}
-	server, kills := valkey.Serve(t), 0
+	return cacheIn(t, valkey.Serve(t))
+}
+
+func cacheIn(t *testing.T, server *valkey.Server) *checkedSink {
 	s := cacheOf(t, func() *valkey.Server { return server })
 	s.target = "valkey:cache=" + secretOf(t, server.URL())
-	s.crash = func() {
-		if server.Kill(); kills%3 == 0 {
+	return s
+}
+
+func TestValkeyIsRefilledWhenItComesBackEmptyOrWithOldRows(t *testing.T) {
+	t.Parallel()
+	binary(t)
+	server := valkey.Serve(t)
+	cache := cacheIn(t, server)
+	d := startDev(t, t.TempDir(), "--regions", east, "--nodes", "1", "--shards", "2", "--target", cache.target)
+	flow := newFlow(t, d.Regions[east].Kafka[0], 1)
+	file := strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}, "+cache.item, 1)
+	d.apply(east, writeJob(t, file))
+	for _, empty := range []bool{true, false} {
+		await(t, settleWithin, "Valkey to get rows", func() (bool, string) { return len(cache.read()) > 0, "it is empty" })
+		server.Do(t, "SAVE")
+		flow.goesOn()
+		server.Kill()
+		if empty {
 			server.Forget()
 		}
-		kills++
 		noError(t, server.Run(t.Context()))
-		await(t, settleWithin, "Valkey to get rows", func() (bool, string) { return len(s.read()) > 0, "it is empty" })
-		server.Do(t, "SAVE")
 	}
-	return s
+	cache.check(t, "valkey", flow.end(file))
+	askInstead(t, d.Regions[east].GRPC[0], flow)
 }
 
 // The server evicts at first. Later it restarts empty, while no events come.

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,26 +14,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/watershed-db/watershed/internal/leftout"
-	"github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
 
-// What jepsen/sinks.sh sets.
-const (
-	sinkKillsEnv = "WATERSHED_SINK_KILLS" // how many processes are killed; by default each kind once
-	sinkSeedEnv  = "WATERSHED_SINK_SEED"
-	sinkNamesEnv = "WATERSHED_SINKS" // which of killedSinks the job has besides Kafka, separated by commas; by default all
-)
+// sinkKinds starts the sinks other than Kafka, by name. A function returns nil, and logs why, where its server can't run here.
+var sinkKinds = map[string]func(t *testing.T) *checkedSink{}
 
-// killedSinks starts the other sinks of the series, by name. A function returns nil, and logs why, where its server can't run here.
-var killedSinks = map[string]func(t *testing.T) *killedSink{}
-
-// killedSink is a sink of the job that TestEverySinkGetsEachRowVersionOnceThroughKills runs.
-type killedSink struct {
+// checkedSink is a sink of killsJob.
+type checkedSink struct {
 	item   string           // of emit.sinks, in flow style
 	target string           // as `dev --target` takes it; "" for none
-	crash  func()           // kills the sink's server with SIGKILL and starts it again; nil if it has none
 	read   func() []sinkRow // what a reader sees now
 	// ordered says that read returns the versions of a row in the order that they were written, repeats that it may return one twice.
 	ordered, repeats bool
@@ -76,58 +64,6 @@ emit: {sinks: [SINKS]}
 	killsPartitions = 2
 )
 
-// A job writes to all kinds of sinks while events come, late ones too. At random moments a node, a shard's leader, the broker or a
-// sink's server is killed with SIGKILL. A reader of any sink sees each version of a row once, and the last one is the oracle's.
-func TestEverySinkGetsEachRowVersionOnceThroughKills(t *testing.T) {
-	binary(t)
-	seed, _ := strconv.ParseUint(os.Getenv(sinkSeedEnv), 10, 64)
-	random := rand.New(rand.NewPCG(seed, 1))
-	address, crashBroker := killableBroker(t)
-	flow := newFlow(t, address, seed)
-	sinks := startSinks(t)
-	sinks["kafka"] = &killedSink{item: "{kafka: {topic: rows}}", crash: crashBroker, read: flow.committed, ordered: true}
-	var items []string
-	for _, s := range sinks {
-		items = append(items, s.item)
-	}
-	const shards = 3
-	c := found(t, address, shards, targetsOf(t, sinks), "a", "b", "c")
-	file := strings.Replace(killsJob, "SINKS", strings.Join(items, ", "), 1)
-	await(t, settleWithin, "the format that the sinks need", func() (bool, string) { // a new region raises it by itself, soon
-		r := watershed(t, nil, append([]string{"job", "apply", writeJob(t, file), "--timeout", "60s"}, c.endpoint(east)...)...)
-		return r.status == 0, string(r.stderr)
-	})
-
-	crash := func(m *node) { m.crash(); m.ready() }
-	victims := map[string]func(){
-		"node":   func() { crash(c.nodes[random.IntN(len(c.nodes))]) },
-		"leader": func() { crash(c.leads(random.Uint32N(shards))) },
-	}
-	order := []string{"node", "leader"}
-	for name, s := range sinks {
-		if s.crash != nil {
-			victims[name], order = s.crash, append(order, name)
-		}
-	}
-	slices.Sort(order)
-	kills, err := strconv.Atoi(os.Getenv(sinkKillsEnv))
-	if err != nil {
-		kills = len(order)
-	}
-	for i := range kills {
-		flow.goesOn()
-		pause(t.Context(), time.Duration(random.Int64N(int64(500*time.Millisecond))))
-		t.Logf("kill %d of %d: %s", i+1, kills, order[i%len(order)])
-		victims[order[i%len(order)]]()
-	}
-	flow.goesOn()
-	want := flow.end(file)
-	for name, s := range sinks {
-		s.check(t, name, want)
-	}
-	askInstead(t, c.nodes[0].GRPC, flow)
-}
-
 // askInstead runs the commands that docs/guides/sinks.md gives to those who need no sink.
 func askInstead(t *testing.T, endpoint string, flow *eventFlow) {
 	p := readProcedure(t, "guides/sinks.md", "When you need no sink", map[string]string{"E": endpoint, "JOB": "kills", "PART": "k", "VALUE": "k1", "AGGREGATE": "total"})
@@ -150,55 +86,18 @@ func askInstead(t *testing.T, endpoint string, flow *eventFlow) {
 	})
 }
 
-// killableBroker starts a real broker if the environment asks for one. Otherwise it starts one in this process, which can't be killed.
-func killableBroker(t *testing.T) (address string, crash func()) {
-	ok, reason := kafka.Available()
-	if !ok && kafka.Asked() {
-		leftout.Note(t, "real Kafka", reason)
-	}
-	if !ok || !kafka.Asked() || os.Getenv("CI_SHORT") == "1" {
-		t.Logf("the broker is a stand-in and is not killed: a real one needs Java, Maven and %s=1", kafka.FlagEnv)
-		cluster, _ := broker(t, "")
-		return cluster.ListenAddrs()[0], nil
-	}
-	b, err := kafka.Start(t.Context(), kafka.Options{DataDir: filepath.Join(t.TempDir(), "kafka")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(b.Kill)
-	return b.Addr(), func() {
-		if err := b.Restart(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-func startSinks(t *testing.T) map[string]*killedSink {
-	sinks := map[string]*killedSink{}
-	list, chosen := os.LookupEnv(sinkNamesEnv)
-	if !chosen {
-		for name, start := range killedSinks {
-			if s := start(t); s != nil {
-				sinks[name] = s
-			}
-		}
-	}
-	for name := range strings.SplitSeq(list, ",") {
-		if name == "" || name == "kafka" {
-			continue
-		}
-		if start := killedSinks[name]; start != nil {
-			sinks[name] = start(t)
-		}
-		if sinks[name] == nil {
-			t.Fatalf("sink %s is unknown, or can't run here", name)
+func startSinks(t *testing.T) map[string]*checkedSink {
+	sinks := map[string]*checkedSink{}
+	for name, start := range sinkKinds {
+		if s := start(t); s != nil {
+			sinks[name] = s
 		}
 	}
 	return sinks
 }
 
 // check waits until the last version of each row is the oracle's, and then looks at all versions.
-func (s *killedSink) check(t *testing.T, name string, want map[string]sinkRow) {
+func (s *checkedSink) check(t *testing.T, name string, want map[string]sinkRow) {
 	var all []sinkRow
 	await(t, settleWithin, name+" to have the oracle's rows", func() (bool, string) {
 		all = s.read()

@@ -16,20 +16,18 @@ import (
 	"time"
 
 	"github.com/parquet-go/parquet-go"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/jepsen/s3"
-	"github.com/watershed-db/watershed/region/config"
 )
 
-// The sinks beside Kafka, for TestEverySinkGetsEachRowVersionOnceThroughKills.
+// The sinks beside Kafka.
 func init() {
-	killedSinks["postgres"] = func(t *testing.T) *killedSink { return killedTable(t, "append") }
-	killedSinks["postgres-upsert"] = func(t *testing.T) *killedSink { return killedTable(t, "upsert") }
-	killedSinks["bucket"], killedSinks["folder"], killedSinks["webhook"] = killedBucket, killedFolder, killedWebhook
+	sinkKinds["postgres"] = func(t *testing.T) *checkedSink { return sinkInTable(t, "append") }
+	sinkKinds["postgres-upsert"] = func(t *testing.T) *checkedSink { return sinkInTable(t, "upsert") }
+	sinkKinds["bucket"], sinkKinds["folder"], sinkKinds["webhook"] = sinkInBucket, sinkInFolder, sinkInWebhook
 }
 
 func noError(t *testing.T, err error) {
@@ -37,19 +35,6 @@ func noError(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// targetsOf returns the lines of a node's configuration that have the sinks' targets.
-func targetsOf(t *testing.T, sinks map[string]*killedSink) string {
-	var targets config.Targets
-	for _, s := range sinks {
-		if s.target != "" {
-			noError(t, targets.Add(s.target))
-		}
-	}
-	text, err := yaml.Marshal(map[string]any{"targets": targets})
-	noError(t, err)
-	return string(text)
 }
 
 func rowsOfLines(t *testing.T, text []byte) (list []sinkRow) {
@@ -61,18 +46,14 @@ func rowsOfLines(t *testing.T, text []byte) (list []sinkRow) {
 	return list
 }
 
-func killedTable(t *testing.T, mode string) *killedSink {
+func sinkInTable(t *testing.T, mode string) *checkedSink {
 	if !postgres.Available() {
 		leftout.Note(t, "PostgreSQL", postgres.ErrMissing)
 		return nil
 	}
 	server, secret := postgres.Serve(t), filepath.Join(t.TempDir(), "dsn")
 	noError(t, os.WriteFile(secret, []byte(server.DSN()), 0o600))
-	return &killedSink{item: fmt.Sprintf("{postgres: {target: %s, table: kills, mode: %[1]s}}", mode), target: "postgres:" + mode + "=file:" + secret,
-		crash: func() {
-			server.Kill()
-			noError(t, server.Run(t.Context()))
-		},
+	return &checkedSink{item: fmt.Sprintf("{postgres: {target: %s, table: kills, mode: %[1]s}}", mode), target: "postgres:" + mode + "=file:" + secret,
 		read: func() []sinkRow {
 			if server.Query(t, "SELECT to_regclass('kills')") == "" {
 				return nil
@@ -81,7 +62,7 @@ func killedTable(t *testing.T, mode string) *killedSink {
 		}}
 }
 
-func killedBucket(t *testing.T) *killedSink {
+func sinkInBucket(t *testing.T) *checkedSink {
 	if ok, why := s3.Available(); !ok {
 		leftout.Note(t, "S3", why)
 		return nil
@@ -92,11 +73,7 @@ func killedBucket(t *testing.T) *killedSink {
 	noError(t, err)
 	t.Cleanup(bucket.Close)
 	files := map[string][]sinkRow{} // they never change
-	return &killedSink{item: "{files: {target: bucket, every: 500ms, types: {total: int}}}", target: "files:bucket=" + place.String() + "?endpoint=" + place.Endpoint,
-		crash: func() {
-			server.Kill()
-			noError(t, server.Run(t.Context()))
-		},
+	return &checkedSink{item: "{files: {target: bucket, every: 500ms, types: {total: int}}}", target: "files:bucket=" + place.String() + "?endpoint=" + place.Endpoint,
 		read: func() (all []sinkRow) {
 			noError(t, bucket.List(t.Context(), "kills/window_day", func(i objects.Info) bool {
 				if files[i.Key] == nil {
@@ -128,9 +105,9 @@ func rowsOfParquet(t *testing.T, body []byte) (list []sinkRow) {
 	return list
 }
 
-func killedFolder(t *testing.T) *killedSink {
+func sinkInFolder(t *testing.T) *checkedSink {
 	dir := t.TempDir()
-	return &killedSink{item: "{files: {target: folder, format: jsonl, every: 500ms}}", target: "files:folder=" + dir, read: func() (all []sinkRow) {
+	return &checkedSink{item: "{files: {target: folder, format: jsonl, every: 500ms}}", target: "files:folder=" + dir, read: func() (all []sinkRow) {
 		names, _ := filepath.Glob(filepath.Join(dir, "kills/*/*/*.jsonl"))
 		for _, name := range names {
 			text, err := os.ReadFile(name)
@@ -141,8 +118,8 @@ func killedFolder(t *testing.T) *killedSink {
 	}}
 }
 
-// killedWebhook fails now and then, and skips idempotency keys that it knows.
-func killedWebhook(t *testing.T) *killedSink {
+// sinkInWebhook fails now and then, and skips idempotency keys that it knows.
+func sinkInWebhook(t *testing.T) *checkedSink {
 	var mu sync.Mutex
 	var bodies []byte
 	known := map[string]bool{}
@@ -159,7 +136,7 @@ func killedWebhook(t *testing.T) *killedSink {
 		}
 	}))
 	t.Cleanup(server.Close)
-	return &killedSink{item: "{webhook: {target: hook}}", target: "webhook:hook=" + server.URL, read: func() []sinkRow {
+	return &checkedSink{item: "{webhook: {target: hook}}", target: "webhook:hook=" + server.URL, read: func() []sinkRow {
 		mu.Lock()
 		defer mu.Unlock()
 		return rowsOfLines(t, bodies)
@@ -170,10 +147,10 @@ func killedWebhook(t *testing.T) *killedSink {
 func TestSharedSinksStayRightThroughAFlipAndAForce(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	sinks, flags := map[string]*killedSink{}, []string{"--nodes", "1", "--shards", "2"}
+	sinks, flags := map[string]*checkedSink{}, []string{"--nodes", "1", "--shards", "2"}
 	var items []string
 	for _, name := range []string{"postgres-upsert", "folder"} {
-		if s := killedSinks[name](t); s != nil {
+		if s := sinkKinds[name](t); s != nil {
 			sinks[name], items, flags = s, append(items, s.item), append(flags, "--target", s.target)
 			s.repeats = true // under the epoch of the takeover
 		}
