@@ -2,18 +2,20 @@ package e2e
 
 import (
 	"fmt"
-	"github.com/watershed-db/watershed/internal/long"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 const module = "github.com/watershed-db/watershed"
 
 // This test installs the module by its name, as a user does who has no checkout, and runs the job of the README. The
-// repository stands in for the one on GitHub, and the module cache for the proxy.
+// repository stands in for the one on GitHub, and the module cache for the proxy. No package of ours is in the build cache under that
+// version, so they are compiled without optimization.
 func TestGoInstallGivesABinaryThatRunsTheREADMEsJob(t *testing.T) {
 	t.Parallel()
 	long.Test(t, "it builds everything once more")
@@ -40,7 +42,7 @@ func TestGoInstallGivesABinaryThatRunsTheREADMEsJob(t *testing.T) {
 		"GOBIN=" + dir, "GOMODCACHE=" + filepath.Join(dir, "modules"), "GOFLAGS=-modcacherw -trimpath",
 		"GOPROXY=file://" + filepath.Join(cache, "cache", "download"), "GONOPROXY=" + module, "GOSUMDB=off", "GOVCS=*:git",
 		"GIT_CONFIG_COUNT=1", fmt.Sprintf("GIT_CONFIG_KEY_0=url.%s.insteadOf", repository), "GIT_CONFIG_VALUE_0=https://" + module,
-	}, "go", "install", module+"/cmd/watershed@"+commit)
+	}, "go", "install", "-ldflags=-w", "-gcflags="+module+"/...=-N -l -dwarf=false", module+"/cmd/watershed@"+commit)
 
 	examples := filepath.Join(root, "examples", "surge")
 	rows := run(nil, filepath.Join(dir, "watershed"), "run", "--job", filepath.Join(examples, "surge.yaml"),

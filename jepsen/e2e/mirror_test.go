@@ -62,6 +62,7 @@ func TestAKilledMirrorCopiesEachRecordOnce(t *testing.T) {
 
 // This test is the same on real brokers, which are killed as well.
 func TestAKilledMirrorCopiesEachRecordOnceOnRealKafka(t *testing.T) {
+	t.Parallel()
 	if os.Getenv("CI_SHORT") == "1" || !kafka.Asked() {
 		t.Skipf("real Kafka is left out: it is not asked for by %s=1", kafka.FlagEnv)
 	}

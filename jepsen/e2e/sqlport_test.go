@@ -119,6 +119,7 @@ func sqlState(err error) string {
 }
 
 func TestClientsOfPostgreSQLReadEveryRegion(t *testing.T) {
+	t.Parallel()
 	d := startSQLDev(t)
 	for _, region := range d.regions() {
 		for name, test := range map[string]func(*testing.T, string){

@@ -82,12 +82,13 @@ func anchors(text string) (all []string) {
 	return all
 }
 
-func resolve(files map[string]string, target string) error {
+// resolve fails unless a target exists. headings has the anchors of each page.
+func resolve(headings map[string][]string, target string) error {
 	name, anchor, anchored := strings.Cut(target, "#")
 	if _, err := fs.Stat(repository, path.Clean(name)); err != nil {
 		return err
 	}
-	if anchored && !slices.Contains(anchors(files[name]), anchor) {
+	if anchored && !slices.Contains(headings[name], anchor) {
 		return fmt.Errorf("%s has no heading #%s", name, anchor)
 	}
 	return nil
@@ -95,19 +96,28 @@ func resolve(files map[string]string, target string) error {
 
 func TestEveryLinkResolves(t *testing.T) {
 	files, checked := texts(t), 0
+	headings := map[string][]string{}
+	for name, text := range files {
+		if path.Ext(name) == ".md" {
+			headings[name] = anchors(text)
+		}
+	}
 	for name, text := range files {
 		var targets []string
 		if path.Ext(name) == ".md" {
 			targets = links(name, text)
 		}
-		if strings.Contains(text, "docs/") { // spares most files the slower search
-			for _, m := range namedPage.FindAllStringSubmatch(text, -1) {
+		for line := range strings.Lines(text) {
+			if !strings.Contains(line, "docs/") { // spares most lines the slower search
+				continue
+			}
+			for _, m := range namedPage.FindAllStringSubmatch(line, -1) {
 				targets = append(targets, m[1])
 			}
 		}
 		for _, target := range targets {
 			checked++
-			if err := resolve(files, target); err != nil {
+			if err := resolve(headings, target); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
