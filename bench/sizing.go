@@ -10,6 +10,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -30,6 +31,12 @@ type shape struct {
 
 const manyKeys, fewKeys, replicas = 10_000_000, 1000, 3
 
+// With many cells, audits take this share of each node's cores, from some time after its start.
+const (
+	auditShare = 0.02
+	auditAfter = 20 * time.Second
+)
+
 // bill is what a shape has taken, or should take.
 type bill struct {
 	cpu, peerCPU float64 // seconds of all nodes of the region, and of the other one
@@ -41,13 +48,14 @@ type bill struct {
 
 // prices are what a deployment is sized by. Times are CPU seconds of a whole region.
 type prices struct {
-	Shard    float64 // for each second, with nothing to do
-	Record   float64
-	Cell     float64
-	Advance  float64
-	PeerCell float64
-	Link     float64 // bytes of a cell
-	Disk     float64 // bytes of a slot in one replica
+	Shard     float64 // for each second, with nothing to do
+	Record    float64
+	Cell      float64
+	Advance   float64
+	PeerCell  float64
+	PeerShard float64 // for each second that a shard follows another region, beside what it takes from there
+	Link      float64 // bytes of a cell
+	Disk      float64 // bytes of a slot in one replica
 }
 
 // distinct returns how many of some keys occur in so many draws.
@@ -64,14 +72,26 @@ func (s shape) slots() float64 {
 
 // predict returns what a shape should take. How long a run lasts and how often it flushes depend on the machine, so both are given.
 func (p prices) predict(s shape, wall, advances float64) bill {
-	cells, always := s.cells(advances), p.Shard*float64(s.shards)*wall+p.Advance*advances
+	cells := s.cells(advances)
+	always := p.Shard*float64(s.shards)*wall + p.Advance*advances
+	if s.peer {
+		always += p.PeerShard * float64(s.shards) * wall
+	}
+	if s.peer && s.keys == manyKeys {
+		always += auditShare * float64(s.nodes*runtime.NumCPU()) * max(0, wall-auditAfter.Seconds())
+	}
 	return bill{cpu: always + p.Record*float64(s.records)*float64(s.jobs) + p.Cell*cells, peerCPU: always + p.PeerCell*cells,
 		link: p.Link * cells, disk: p.Disk * s.slots()}
 }
 
-// pricesOf solves for the prices, given three runs in each of which one of them outweighs the others.
-func pricesOf(shapes [3]shape, costs [3]bill) (p prices) {
-	const trickle, few, many = 0, 1, 2
+// pricesOf solves for the prices, given four runs in each of which one of them outweighs the others.
+func pricesOf(shapes [4]shape, costs [4]bill) (p prices) {
+	const (
+		trickle = iota
+		few
+		many
+		linked
+	)
 	p.Shard = costs[trickle].idle / float64(shapes[trickle].shards)
 	left := func(i int) bill {
 		want := p.predict(shapes[i], costs[i].wall, costs[i].advances)
@@ -82,12 +102,13 @@ func pricesOf(shapes [3]shape, costs [3]bill) (p prices) {
 		p.Advance += left(trickle).cpu / costs[trickle].advances
 		p.Record += left(few).cpu / float64(shapes[few].records)
 		p.Cell += left(many).cpu / cells
+		p.PeerShard += left(linked).cpu / (float64(shapes[linked].shards) * costs[linked].wall)
 	}
 	p.PeerCell, p.Link, p.Disk = left(many).peerCPU/cells, costs[many].link/cells, costs[many].disk/shapes[many].slots()
 	return p
 }
 
-// measureSizing takes prices from three small runs, predicts larger ones of other shapes from them, and runs those.
+// measureSizing takes prices from four small runs, predicts larger ones of other shapes from them, and runs those.
 func measureSizing(ctx context.Context, args []string) error {
 	f := flags("sizing")
 	watershed, jobs := pathFlags(f)
@@ -109,9 +130,9 @@ func measureSizing(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("| an idle shard | a record | a cell | an Advance | another region's cell | a cell on the link | a slot on disk |\n|---|---|---|---|---|---|---|\n"+
-		"| %.2f ms a second | %.2f µs | %.2f µs | %.2f ms | %.2f µs | %.0f bytes | %.0f bytes |\n\n",
-		p.Shard*1e3, p.Record*1e6, p.Cell*1e6, p.Advance*1e3, p.PeerCell*1e6, p.Link, p.Disk)
+	fmt.Printf("| an idle shard | its link to a region | a record | a cell | an Advance | another region's cell | a cell on the link | a slot on disk |\n|---|---|---|---|---|---|---|---|\n"+
+		"| %.2f ms a second | %.2f ms a second | %.2f µs | %.2f µs | %.2f ms | %.2f µs | %.0f bytes | %.0f bytes |\n\n",
+		p.Shard*1e3, p.PeerShard*1e3, p.Record*1e6, p.Cell*1e6, p.Advance*1e3, p.PeerCell*1e6, p.Link, p.Disk)
 	fmt.Println("| run | figure | predicted | measured | ratio |\n|---|---|---|---|---|")
 	for _, s := range []shape{
 		{name: "keys", nodes: 3, shards: 16, partitions: 64, jobs: 1, keys: manyKeys, records: 3_000_000, trickle: 90 * time.Second, peer: true},
@@ -140,12 +161,13 @@ func keptPrices(file string, run func(*shape) (bill, error)) (p prices, err erro
 	if !errors.Is(err, fs.ErrNotExist) {
 		return p, err
 	}
-	shapes := [3]shape{
+	shapes := [4]shape{
 		{name: "Advances", nodes: 3, shards: 32, partitions: 16, jobs: 4, keys: fewKeys, records: 20_000, trickle: 15 * time.Second},
 		{name: "records", nodes: 3, shards: 4, partitions: 4, jobs: 1, keys: fewKeys, records: 3_000_000},
 		{name: "cells", nodes: 3, shards: 4, partitions: 4, jobs: 1, keys: manyKeys, records: 1_500_000, peer: true},
+		{name: "links", nodes: 3, shards: 16, partitions: 64, jobs: 1, keys: fewKeys, records: 1000, trickle: 30 * time.Second, peer: true},
 	}
-	var costs [3]bill
+	var costs [4]bill
 	for i := range shapes {
 		if costs[i], err = run(&shapes[i]); err != nil {
 			return p, err
