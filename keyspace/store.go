@@ -79,6 +79,7 @@ type Store struct {
 	lock   io.Closer
 	failed atomic.Pointer[error]
 	wake   chan struct{} // to the writer; holds one
+	purges chan struct{} // wakes reclaim
 	broken chan struct{} // closed by fail
 	quit   chan struct{}
 	tasks  sync.WaitGroup
@@ -94,11 +95,12 @@ type Store struct {
 		active  *memtable
 		// frozen holds the memtables not yet written, oldest first. The slice's elements are never written to in place.
 		frozen  []*memtable
-		writing int      // how many of the oldest the writer has taken
-		bytes   int64    // of frozen
-		applied position // of the newest command
-		written uint64   // the last index the database has
-		want    uint64   // the index up to which the writer is to write
+		purged  map[Copy]uint64 // bytes of keys, since each copy was last compacted for them
+		writing int             // how many of the oldest the writer has taken
+		bytes   int64           // of frozen
+		applied position        // of the newest command
+		written uint64          // the last index the database has
+		want    uint64          // the index up to which the writer is to write
 		closed  bool
 
 		stalls, batches, merges uint64
@@ -126,6 +128,9 @@ func Open(o Options) (*Store, error) {
 		return nil, errors.Join(fmt.Errorf("open store %s: %w", o.Dir, err), e.release(), s.lock.Close())
 	}
 	s.installLocked(e, at)
+	s.purges = make(chan struct{}, 1)
+	s.mu.purged = map[Copy]uint64{}
+	s.tasks.Go(s.reclaim)
 	s.tasks.Go(s.run)
 	s.tasks.Go(s.tellFailure)
 	return s, nil
@@ -215,6 +220,7 @@ func (s *Store) Apply(w *Writes) error {
 		return fmt.Errorf("apply index %d at %d: %w", w.Index, s.mu.applied.index, ErrStale)
 	}
 	s.mu.active.apply(w)
+	s.notePurgedLocked(w)
 	s.mu.applied = position{w.Index, w.Chain}
 	if s.mu.active.bytes >= s.opts.TableBytes {
 		s.freezeLocked()

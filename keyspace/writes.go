@@ -16,7 +16,8 @@ type Writes struct {
 	// Chain is the hash chain over the logical writes and effects of all commands up to this one.
 	Chain crdt.Hash
 
-	ops []write
+	ops    []write
+	purged map[Copy]uint64 // bytes of keys; see Purge
 }
 
 // Grow makes room for n more writes.

@@ -55,6 +55,7 @@ type contribution struct {
 	column int    // the first of values
 	hash   uint32 // of the slot
 	guess  uint32 // where the head of a slot with that hash is, 0 if none is known
+	dated  []byte // see date
 }
 
 // spare are empty cells of one schema, for the next content of any batch that shares them.

@@ -59,7 +59,7 @@ func (f *Feed) expire(s *fed, shard int, first bool) {
 		s.expired[shard]++
 		f.expired.Shards = f.expired.Shards[:0]
 	}
-	f.expired.Time, f.expired.Shards = s.op.slot.Time, append(f.expired.Shards, Horizon{shard, f.expiries[shard].horizon})
+	f.expired.Time, f.expired.Shards = s.op.expiry(), append(f.expired.Shards, Horizon{shard, f.expiries[shard].horizon})
 }
 
 // flushExpiry returns the Expiry of a shard's next Advance, and begins the one after it.

@@ -258,7 +258,7 @@ func (r Reader) fold(offset int64, first bool) (expired bool) {
 	c.batch = f.batches[shard][s.batch]
 	s.op.contribute(c, hash)
 	f.bytes += f.waiting.push()
-	if f.expiries[shard].admits(s.op.slot.Time) {
+	if f.expiries[shard].admits(s.op.expiry()) {
 		return false
 	}
 	f.expire(s, int(shard), first)

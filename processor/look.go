@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -45,6 +46,7 @@ type looker struct {
 	time     clock
 	first    int64 // earlier events are filtered
 	maxKey   int   // bytes
+	ttl      int64 // of the events that it reads, or 0
 	millis   bool  // times are numbers of milliseconds
 	hasher   crdt.Hasher
 	unhashed bool // see Scout.SkipHashes
@@ -86,6 +88,10 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 	}
 	if in.Staged { // a Relay fills its row
 		return k, nil
+	}
+	k.ttl = stage.TTL
+	if stage.Keys().Dated {
+		k.maxKey = record.MaxUserKey
 	}
 	k.textExtremes = textExtremes(in, k.ops, k.programs)
 	k.time, err = newClock(in.Time)

@@ -165,6 +165,9 @@ func (o *Operator) contribute(c *contribution, keyHash uint64) {
 	c.at.Time, c.at.Source, c.at.Offset = o.at, o.source, o.point.Offset-1
 	c.values, c.column = o.args, o.input.FirstAggregate
 	c.hash, c.guess = hashOf(keyHash, o.slot.Time, o.slot.Class), 0
+	if o.ttl > 0 {
+		c.date(o.ttl, keyHash)
+	}
 	if o.event != nil {
 		e := crdt.Event{Order: c.at, Number: uint32(o.number), Place: o.place, Values: o.args[0].Text()}
 		c.values, c.column = []crdt.Value{e.Member()}, o.event.Input

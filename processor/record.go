@@ -243,7 +243,7 @@ func (r Reader) keep(offset int64, first bool) (expired bool) {
 	if s.op.override(&kept) {
 		f.bytes += kept.into(f.batches[shard][s.batch])
 	}
-	if f.expiries[shard].admits(kept.slot.Time) {
+	if f.expiries[shard].admits(s.op.expiry()) {
 		return false
 	}
 	f.expire(s, int(shard), first)

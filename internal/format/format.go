@@ -26,6 +26,7 @@ const (
 	TableParts  = 11 // a table's sets may have parts
 	Refill      = 12 // an outbox can be told that its sink has lost rows
 	CellParts   = 12 // a store may keep the sets of large cells in parts
+	TTL         = 13 // old events and the deletes of tables leave a global window
 	Feeds       = 13 // one command carries the Feeds of several shards
 	SortedSlots = 13 // a later stage keeps what it can't subtract in sorted slots
 	Graphs      = 13 // any stage reads topics and any earlier stages

@@ -117,7 +117,7 @@ var may = map[string][]string{
 	"region/metrics": {"crdt", "failover/election", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard",
 		"region/internal/state/tables", "region/group", "region/internal/demand"},
 	"region/trace":    {"crdt", "internal/redial", "log", "processor"},
-	"region/upkeep":   {"crdt", "crdt/table", "region/peer", "region/internal/state/outbox", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
+	"region/upkeep":   {"processor/plan", "crdt", "crdt/table", "region/peer", "region/internal/state/outbox", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
 	"region/emission": {"processor/rows", "region/internal/repair", "region/internal/supervisor", "internal/sinks", "processor/plan", "region/internal/backlog", "region/internal/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/internal/state/outbox", "region/shard"},
 	"region/coordinator": {"region/internal/switching", "internal/strict", "region/internal/sharing", "processor/plan", "region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
 		"region/shard"},

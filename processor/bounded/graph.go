@@ -25,7 +25,7 @@ func (r *Run) fill(ctx context.Context) (job.Stream, error) {
 	own := r.cfg.Job.Stage()
 	g := &graph{Run: r, plan: own.Plan, stages: r.cfg.Job.Stages()}
 	g.open(own.Number)
-	slots := r.shard.Slots()
+	slots := r.living(g.plan, r.shard.Slots())
 	if g.plan.First().Prefix != "" {
 		if err := g.deal(ctx, slots); err != nil {
 			return nil, r.explain(g.stages[0], err)

@@ -130,6 +130,7 @@ type Stats struct {
 type Run struct {
 	cfg        Config
 	sources    []job.Input // of all stages
+	declared   []job.Input // the same, as the file has them
 	parts      []part
 	processors int
 	spare      chan struct{} // a token for each core that no file uses
@@ -148,6 +149,7 @@ type Run struct {
 
 // New checks that the inputs fit the job, without opening them. If they don't, it fails with ErrInputs.
 func New(cfg Config) (*Run, error) {
+	declared := cfg.Job.Sources()
 	if cfg.AnyOrder {
 		cfg.Job = cfg.Job.InAnyOrder()
 	}
@@ -158,7 +160,7 @@ func New(cfg Config) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{cfg: cfg, sources: cfg.Job.Sources(), parts: parts, shard: cfg.Shard, budget: newBudget(&cfg)}
+	r := &Run{cfg: cfg, sources: cfg.Job.Sources(), declared: declared, parts: parts, shard: cfg.Shard, budget: newBudget(&cfg)}
 	r.processors = r.budget.processors(runtime.GOMAXPROCS(0))
 	r.mu.points = make(crdt.Frontier)
 	if r.shard == nil {

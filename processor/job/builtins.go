@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // builtins lists every version that a job can pin, with the first shard format whose builds all have it. A new feature, or a new
@@ -132,8 +133,10 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"syntax.forever", 1, 10},
 	{"syntax.lists", 1, 7},
 	{"table", 1, 10},
+	{plan.DeletesPin, 1, format.TTL},
 	{"time", 1, 1},
 	{"time", 2, 2},
+	{plan.TTLPin, 1, format.TTL},
 	{"unique", 1, 10},
 	{"window", 1, 5},
 	{"zones", 1, 2},

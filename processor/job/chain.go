@@ -56,6 +56,6 @@ func (j *Job) stage() *plan.Stage {
 		body = j.windows()
 	}
 	return &plan.Stage{Name: j.stageName, Number: j.number, Inputs: j.Inputs, Key: j.KeyNames, Body: body, Wiring: j.wiring, Inherits: j.inherits,
-		Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Total: j.total, TellsEvents: j.tellsEvents, ClosedBy: j.closedBy,
+		Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Total: j.total, TTL: j.ttl, TellsEvents: j.tellsEvents, ClosedBy: j.closedBy,
 		Sorts: j.versions.has("sorted_slots") && j.needsSorting()}
 }

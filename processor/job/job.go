@@ -68,20 +68,23 @@ type Job struct {
 	closedBy    *keyspace.Window // the same
 	total       bool             // as in rows.Maker
 
-	selects   *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
-	show      []int            // as in plan.Windows
-	clamps    []plan.Clamp     // the same
-	sourcesAt map[int]position // in the file, by input
-	foldAt    position
-	unfit     strict.ErrorList // for RequireNames
-	unsaid    strict.ErrorList // for RequireTopics
-	json      rows.JSON
-	columns   []RowColumn // as in rows.Maker
-	keys      plan.Keys
-	versions  versions
-	sqlNulls  bool
-	start     plan.Start // as the file says it
-	from      plan.Start // that, unless From has replaced it
+	selects        *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
+	show           []int            // as in plan.Windows
+	clamps         []plan.Clamp     // the same
+	sourcesAt      map[int]position // in the file, by input
+	foldAt         position
+	unfit          strict.ErrorList // for RequireNames
+	unsaid         strict.ErrorList // for RequireTopics
+	json           rows.JSON
+	columns        []RowColumn // as in rows.Maker
+	keys           plan.Keys
+	versions       versions
+	ttl            int64    // as in plan.Plan
+	forgetsDeletes bool     // the same; only the last stage has it
+	idleRetention  []string // the warning, if the file's retention frees nothing
+	sqlNulls       bool
+	start          plan.Start // as the file says it
+	from           plan.Start // that, unless From has replaced it
 	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
 	aliases, longLists bool
 }
@@ -118,7 +121,7 @@ func (j *Job) InAnyOrder() *Job {
 func (j *Job) Warnings() []string {
 	ofRecords := slices.Concat(lists.Map(j.Stages(), (*Job).recordWarnings)...)
 	return slices.Concat(j.Last().returning(), ofRecords, j.Last().triggerWarnings(), j.Last().nameWarnings(),
-		j.Last().zoneWarnings(), j.Last().CorrectionWarnings())
+		j.Last().zoneWarnings(), j.Last().idleRetention, j.Last().CorrectionWarnings())
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a

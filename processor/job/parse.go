@@ -96,6 +96,9 @@ func (p *parser) root(root *yaml.Node) {
 	if p.job.versions.has("fold") {
 		known = append(known, "fold")
 	}
+	if p.job.versions.has(plan.TTLPin) {
+		known = slices.Insert(known, slices.Index(known, "max_session"), "ttl")
+	}
 	if p.job.versions.has("show") {
 		known = slices.Insert(known, slices.Index(known, "emit"), "show")
 	}
@@ -111,7 +114,9 @@ func (p *parser) root(root *yaml.Node) {
 	p.job.start, _ = p.start(m["start"])
 	p.job.from = p.job.start
 	p.schemaTexts(m["schemas"])
+	p.duration(&p.job.ttl, m["ttl"], "ttl", minTTL)
 	p.stages(root, m)
+	p.expiry(m)
 	p.checkSchemasUsed(m["schemas"])
 	if e := m["emit"]; e.Given() {
 		p.emit(e.Value)

@@ -68,17 +68,17 @@ func (p *parser) retention(root *yaml.Node, m strict.Pair) (ok bool) {
 		return p.sourceMap.Either("retention: "+value, "WITH (retention = '"+value+"') after its name")
 	}
 	switch {
-	case m.Given() && m.Value.Value == "forever":
+	case j.ttl > 0, m.Given() && m.Value.Value == "forever":
 		j.Retention = plan.Forever
 	case m.Given():
 		j.Retention, ok = p.Duration(m.Value, "retention", 0)
 		if ok && grows != "" {
-			p.Fail(m.Value, "forever; or windows that end", "retention is %s, but %s", m.Value.Value, grows)
+			p.Fail(m.Value, "forever; or windows that end"+j.orTTL(), "retention is %s, but %s", m.Value.Value, grows)
 		}
 		return ok
 	case grows != "":
 		j.Retention = plan.Forever
-		unsaid(grows, setting("forever")+"; or windows that end")
+		unsaid(grows, setting("forever")+"; or windows that end"+j.orTTL())
 	case j.number == 0 && j.selects != nil && j.Window.Kind != keyspace.Global:
 		j.Retention = selectRetention
 	default:

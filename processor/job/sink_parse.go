@@ -44,7 +44,7 @@ func (p *parser) sink(n *yaml.Node, what string) {
 
 // forSinks returns what a kind of sink may know of the job, without Columns.
 func (j *Job) forSinks() *sinks.Job {
-	s := &sinks.Job{Name: j.Name, Keys: j.KeyNames, Values: j.valueNames(), Members: rowMembers, Staged: j.number > 0, EveryRegion: j.Emit.EveryRegion,
+	s := &sinks.Job{Name: j.Name, Keys: j.KeyNames, Values: j.valueNames(), Members: rowMembers, Staged: j.revises(), EveryRegion: j.Emit.EveryRegion,
 		Sources: lists.Map(j.Sources(), func(in Input) string { return in.Topic }), Versions: j.versions}
 	if s.Staged {
 		s.Members = slices.Concat(rowMembers, stagedMembers)

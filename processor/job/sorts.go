@@ -23,7 +23,7 @@ func (j *Job) needsSorting() bool {
 // readsGrowingRows reports whether the stage's input only gets more rows, but for mishaps such as repeats that differ. These cost
 // time, and make no row wrong.
 func (j *Job) readsGrowingRows() bool {
-	return lists.All(j.upstream()[1:], func(s *Job) bool {
+	return j.ttl == 0 && lists.All(j.upstream()[1:], func(s *Job) bool {
 		return s.selects != nil && (s.join() == nil || s.join().Type == plan.Inner || s.join().Type == plan.Semi) && !readsTable(s)
 	})
 }

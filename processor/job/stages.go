@@ -116,7 +116,7 @@ func (p *parser) nextStage() {
 	done.hasEvents = done.givesEvents()
 	p.graph.rows = append(p.graph.rows, p.columnsOf(done))
 	p.stage = stageState{}
-	p.job = &Job{Name: done.Name, File: done.File, versions: done.versions, sqlNulls: done.sqlNulls, start: done.start, from: done.from,
+	p.job = &Job{Name: done.Name, File: done.File, versions: done.versions, sqlNulls: done.sqlNulls, start: done.start, from: done.from, ttl: done.ttl,
 		number: done.number + 1, sourcesAt: make(map[int]position)}
 	p.job.chain = append(done.Stages(), p.job)
 	p.names, p.wrong = make(map[string]taken), nil
@@ -148,7 +148,7 @@ func (p *parser) reserved(what, name string) string {
 		return "as the last member of the key of every selected row is"
 	case read && slices.Contains([]string{plan.WindowStart, plan.WindowEnd, plan.Rank}, name):
 		return "as a field is that the next stage gets besides"
-	case p.stage.last && (read || p.job.number > 0) && what != "key" && slices.Contains(stagedMembers, name):
+	case p.stage.last && (read || p.job.revises()) && what != "key" && slices.Contains(stagedMembers, name):
 		return "as a member is that sinks get with the rows of later stages"
 	}
 	return ""

@@ -139,9 +139,9 @@ func sameWindows(a, b keyspace.Window) bool {
 // settleTrigger makes a global stage pass its changes on, unless it is a job of its own with aggregates.
 func (p *parser) settleTrigger(window strict.Pair) {
 	j := p.job
-	alone := p.stage.last && j.number == 0 && !p.stage.selects
+	alone := p.stage.last && !j.revises() && !p.stage.selects
 	if j.Trigger.Count != 0 && (!alone || plan.HasUnique(j.Inputs)) {
-		p.Fail(memberOf(window.Value, "count"), "every, such as {global: true, every: 10s}", "window.count is only for a job without stages, select, join or unique")
+		p.Fail(memberOf(window.Value, "count"), "every, such as {global: true, every: 10s}", "window.count is only for a job without stages, select, join or unique, and without a ttl")
 	}
 	if j.Window.Kind == keyspace.Global && !alone && !j.Trigger.Set() {
 		j.Trigger.Every, j.prompted = defaultEvery, true

@@ -150,7 +150,7 @@ func (j Shown) expired() []string {
 	if j.Expired == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%d records are expired: they are counted, but came when retention had removed their windows here. If the job has "+
+	return []string{fmt.Sprintf("%d records are expired: they are counted, but came when retention had removed their windows here, or their ttl had ended. If the job has "+
 		"side_outputs.late, those that this region has read itself are there", j.Expired)}
 }
 

@@ -173,9 +173,13 @@ func stageKeeps(s *plan.Stage, retention int64) string {
 		return "each row that it gives"
 	case s.IsFed() && !named:
 		return "at most a cell for each key, window or slice, and feeding shard"
+	case s.Keys().Dated:
+		return "a cell for each key, region and slice of " + strict.FormatDuration(plan.SliceOf(s.TTL)) + ", for the ttl of " + strict.FormatDuration(s.TTL)
 	case !named:
 		return "a cell for each key, window or slice, and region"
 	case !events:
+	case s.TTL > 0:
+		keeps = append(keeps, "each record in every region, for the ttl of "+strict.FormatDuration(s.TTL))
 	case retention == plan.Forever || w.Kind == keyspace.Global:
 		keeps = append(keeps, "each record for ever, in every region")
 	default:
@@ -185,6 +189,8 @@ func stageKeeps(s *plan.Stage, retention int64) string {
 		table := "a row for each key that a table has ever had"
 		if w.Kind != keyspace.Global {
 			table += ", with its versions within the retention"
+		} else if s.Plan.Expires() {
+			table = "a table's rows, and its deletes for " + strict.FormatDuration(s.Plan.Life())
 		}
 		keeps = append(keeps, table)
 	}

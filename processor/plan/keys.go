@@ -14,6 +14,8 @@ type Keys struct {
 	// Grouped says that the slots of a key make their rows together, as with `unique` and in a join. Otherwise a slot with a name is a
 	// row, and the name is that row's RowMember.
 	Grouped bool
+	// Dated says that a key has a cell of aggregates for each slice of the job's ttl. Its name has the slice's beginning.
+	Dated bool
 	// Parts says that the stage is fed by shards.
 	Parts bool
 	// Mixed says that it is a join which reads a topic too. The slots of that have no part.
@@ -31,6 +33,7 @@ func (s *Stage) Keys() Keys {
 	case *Windows:
 		k.Named = HasUnique(s.Inputs)
 		k.Grouped = k.Named
+		k.Dated = s.TTL > 0 && !k.Named && !k.Parts
 	}
 	return k
 }
@@ -57,7 +60,7 @@ func (k Keys) WithoutPart(slotKey []byte) []byte {
 // select's has its RowMember. Only in a join it is less: the key that both inputs have.
 func (k Keys) UserKey(slotKey []byte) []byte {
 	slotKey = k.WithoutPart(slotKey)
-	if k.Grouped {
+	if k.Grouped || k.Dated {
 		slotKey, _ = record.Cut(slotKey)
 	}
 	return slotKey

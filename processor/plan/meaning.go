@@ -44,6 +44,7 @@ func (p *Plan) describe() description {
 		d.meaning("nulls", "sql")
 	}
 	p.Start.describe(&d)
+	p.describeExpiry(&d)
 	if p.Last().Body.Needs().Shards {
 		d.inPlace("retention", "%d", p.Retention)
 		if len(p.Stages) > 1 && p.SessionGap() > 0 { // longer sessions feed nothing
@@ -151,6 +152,7 @@ func (p *Plan) SameCells(other *Plan) bool {
 			d.meaning("parameters", "%v", w.Schema().Params)
 		}
 		p.Start.describe(&d)
+		p.describeExpiry(&d)
 		for _, s := range p.TopicStages() {
 			d.meaning("prefix", "%q", s.Prefix)
 			s.Body.describe(&d, s)

@@ -44,7 +44,7 @@ func (p *Plan) clone() *Plan {
 func (p *Plan) Needs() Needs { return p.needs }
 
 // Revises reports whether the job's rows can shrink and vanish. Their revisions then count no records, and sinks get sweeps.
-func (p *Plan) Revises() bool { return len(p.Stages) > 1 }
+func (p *Plan) Revises() bool { return len(p.Stages) > 1 || p.Expires() }
 
 // prepared is what NewStage works out.
 type prepared struct {

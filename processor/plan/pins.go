@@ -19,6 +19,8 @@ func (p *Plan) Pins() map[string]uint16 {
 	all.use("expression")
 	all.useIf(p.SQLNulls, "nulls")
 	all.useIf(p.Start.Kind != Earliest, StartPin)
+	all.useIf(p.TTL > 0, TTLPin)
+	all.useIf(p.ForgetsDeletes, DeletesPin)
 	sends := false
 	for _, o := range p.Outputs {
 		switch {

@@ -21,6 +21,10 @@ type Plan struct {
 	SQLNulls bool  // see expr.Checker
 	Start    Start // as the file says it
 
+	// TTL is how long an event counts, or 0. ForgetsDeletes says of a job without one that its tables keep deletes only for Retention.
+	TTL            int64
+	ForgetsDeletes bool
+
 	// How long shards keep cells, and how rows are sent. None of these changes a result, but MaxSession does if a stage reads sessions.
 	Retention, MaxSession int64
 	Emit                  Emit
@@ -65,6 +69,7 @@ type Stage struct {
 	ClosedBy *keyspace.Window
 	// Total says that the stage is global and has no key, and that its row exists also without any slot.
 	Total bool
+	TTL   int64 // the job's
 
 	// What every kind of Body has.
 	Window   keyspace.Window

@@ -80,9 +80,10 @@ func (j *Join) Reach() int64 {
 
 // Bundles reports whether small records of an input share slots (record.Bundle). They do in a join, unless repeats or versions have to meet
 // in a slot.
+// With a ttl they expire one by one.
 func (s *Stage) Bundles(input int) bool {
 	in := &s.Inputs[input]
-	return s.Body.Needs().Pairs && in.Unique == nil && !in.Table && !in.Staged
+	return s.Body.Needs().Pairs && in.Unique == nil && !in.Table && !in.Staged && s.TTL == 0
 }
 
 // OnlyGrows reports whether a join's records of an input never change or go, and have their offsets in their names.

@@ -20,6 +20,8 @@ func (m *Maker) Cells(stored Stream) Stream {
 		return &byClass{from: stripped{stored}}
 	case m.Slots.Parts:
 		return stripped{stored}
+	case m.Slots.Dated:
+		return undated{stored}
 	case m.Slots.Grouped:
 		f := &folded{inputs: m.Inputs, schema: m.Schema()}
 		f.records.Reset(stored)

@@ -26,7 +26,7 @@ const costlyBytes, slotWeight = 16 << 10, 64
 // KeepsTotals reports whether the stage's slots only grow, and the cost of reading a row grows with them for ever.
 func (m *Maker) KeepsTotals() bool {
 	distinct := slices.ContainsFunc(m.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpDistinct })
-	return m.Window.Kind == keyspace.Global && !m.Slots.Parts && len(m.Aggregates) > 0 && (m.Slots.Grouped || distinct)
+	return m.Window.Kind == keyspace.Global && !m.Slots.Parts && !m.Slots.Dated && len(m.Aggregates) > 0 && (m.Slots.Grouped || distinct)
 }
 
 // RowsWithTotals is Rows for a stage that KeepsTotals. It skips the slots of the keys that have one.

@@ -12,7 +12,7 @@ import (
 func OldestLookup(p *plan.Plan, horizon int64) (time int64, ok bool) {
 	time = horizon
 	for _, s := range p.Stages {
-		if s.Needs().Versions && horizon != crdt.MinTime {
+		if s.Needs().Versions && horizon != crdt.MinTime && !p.Expires() {
 			time = min(time, s.Window.LastEnd(horizon))
 			ok = true
 		}
@@ -87,6 +87,9 @@ func (h *History) Err() error {
 // Trimmed returns a cursor over one origin of a job as if all versions were deleted that are obsolete at a horizon. So two copies
 // with the same points look alike above both their horizons, however far each has trimmed.
 func Trimmed(p *plan.Plan, horizon int64, c Cursor) Cursor {
+	if p.Expires() {
+		return &unexpired{Cursor: c, plan: p, horizon: horizon}
+	}
 	if oldest, ok := OldestLookup(p, horizon); ok {
 		return trimmed{NewHistory(c, oldest)}
 	}

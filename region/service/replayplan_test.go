@@ -156,7 +156,8 @@ func TestAReplayThatWouldMisleadOrCallAgainIsRefused(t *testing.T) {
 	newReplayWorld(t, global).refuses(global, &watershedv1.ReplayRequest{FromMs: new(int64)}, "give its file a start")
 
 	fold := *faresJob(t, "fares", "count()", hourly)
-	fold.Fold = &job.Fold{}
+	fold.First().Body = &plan.Fold{}
+	fold = *plan.New(fold)
 	w := newReplayWorld(t, &fold)
 	w.refuses(global, &watershedv1.ReplayRequest{RepeatCalls: true}, "only one of job fares and the file has a fold")
 	w.refuses(&fold, &watershedv1.ReplayRequest{}, "give --yes")

@@ -24,6 +24,10 @@ func withSharedSinks(newest []job.Pinned, serving registry.Entry, replay *plan.P
 	}
 	pins := slices.Clone(newest)
 	for _, sink := range replay.Emit.Sinks {
+		if !before.Revises() && slices.ContainsFunc(before.Emit.Sinks, func(s job.Sink) bool { return s.Target() == sink.Target() }) {
+			// Its revisions count a row's versions, so deletes must stay.
+			pins = slices.DeleteFunc(pins, func(p job.Pinned) bool { return p.Name == plan.DeletesPin })
+		}
 		ofKind := func(p job.Pinned) bool { return p.Name == job.SinkPin+sink.Kind() }
 		if kept, ok := lists.Find(serving.Pinned, ofKind); ok && slices.Contains(before.Emit.Outlets(), job.OutletOf(sink)) {
 			pins = append(slices.DeleteFunc(pins, ofKind), kept)

@@ -131,6 +131,9 @@ func (a *applier) add(g *Generation, c *Advance) {
 	for len(keep) > 0 && keep[0].Slot.Time <= g.Horizon {
 		keep = keep[1:]
 	}
+	if g.Plan.TTL > 0 && slices.ContainsFunc(keep, g.passed) {
+		keep = slices.DeleteFunc(slices.Clone(keep), g.passed)
+	}
 	if len(keep) == 0 {
 		return
 	}

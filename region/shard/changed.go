@@ -16,7 +16,7 @@ import (
 // ChangedKeys finds all that has changed, however many dirty rows its outboxes have forgotten.
 func (g *StageView) GrewFrom(before *StageView) bool {
 	replaced := func(origin crdt.RegionID) bool { return g.Copy(origin) != before.Copy(origin) }
-	return !g.Spec.IsFed() && g.Spec.Window.Kind == keyspace.Global && g.Spec == before.Spec &&
+	return !g.Spec.IsFed() && g.Spec.Window.Kind == keyspace.Global && g.Spec == before.Spec && !g.Plan.Expires() &&
 		!slices.ContainsFunc(slices.Concat(g.Origins(), before.Origins()), replaced)
 }
 

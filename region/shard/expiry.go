@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -78,6 +79,9 @@ func ForPeers(command []byte) []byte {
 func expiredInFlight(g *Generation, c *Advance) bool {
 	if c.Expiry == nil || c.Expiry.Horizon >= g.Horizon {
 		return false
+	}
+	if g.Plan.TTL > 0 {
+		return slices.ContainsFunc(c.Deltas, func(d crdt.Delta) bool { return g.passed(d) && rows.ExpiryOf(g.Plan, d.Slot) > c.Expiry.Horizon })
 	}
 	i, _ := slices.BinarySearchFunc(c.Deltas, c.Expiry.Horizon+1, func(d crdt.Delta, t int64) int { return cmp.Compare(d.Slot.Time, t) })
 	return i < len(c.Deltas) && c.Deltas[i].Slot.Time <= g.Horizon

@@ -13,6 +13,9 @@ import (
 // no higher than the least floor of all regions, so that none loses rows that it has not sent. A floor may lie below the
 // present horizon.
 func (s *Snapshot) Floor(g *Generation) (int64, error) {
+	if g.Plan.Expires() {
+		return s.expiryFloor(g), nil
+	}
 	least := int64(crdt.MaxTime)
 	for _, stage := range g.Plan.TopicStages() {
 		floor, err := s.stageFloor(g.Stage(stage.Number))

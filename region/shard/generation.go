@@ -36,7 +36,9 @@ func (a *applier) addGeneration(c *AddGeneration) {
 		Watermark: crdt.MinTime, Partial: crdt.MinTime, origins: map[crdt.RegionID]*originState{},
 		outboxes: outbox.NewSet()}
 	g.setPlan(j, a.cfg.Shards)
-	g.Horizon = a.st.Started(g).FirstHorizon()
+	if !j.Expires() {
+		g.Horizon = a.st.Started(g).FirstHorizon()
+	}
 	a.fitOutlets(g)
 	a.enterGeneration(g)
 	a.followTimelines()

@@ -28,6 +28,9 @@ func (a *applier) raiseHorizon(g *Generation, h int64) {
 		return
 	}
 	g.Horizon = h
+	if g.Plan.Expires() { // Expire removes that, a stretch at a time
+		return
+	}
 	for _, region := range g.Origins() {
 		origin := g.origins[region]
 		a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: region, Copy: origin.copy, UpTo: h})

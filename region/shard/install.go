@@ -53,7 +53,7 @@ func (a *applier) stageChunk(c *StageChunk) {
 		a.end(Refused, "chunk %d is missing", origin.staged.chunks)
 	default:
 		origin.staged.chunks++
-		keep := slices.DeleteFunc(slices.Clone(c.Deltas), func(d crdt.Delta) bool { return d.Slot.Time <= g.Horizon })
+		keep := slices.DeleteFunc(slices.Clone(c.Deltas), g.passed)
 		if len(keep) > 0 {
 			a.Adds = append(a.Adds, Add{g.ID, c.Origin, c.Copy, keep, a.inParts(g)})
 		}

@@ -25,7 +25,7 @@ func (g *StageView) keyStream(it *keyspace.Iter, keys [][]byte, from, to int64) 
 	}
 	suffixes := g.Spec.Keys()
 	return &keyStream{Iter: it, window: g.Spec.Window, keys: keys, left: keys, from: from, to: to,
-		several: g.Spec.Window.Sliced() || suffixes.Named || suffixes.Parts}
+		several: g.Spec.Window.Sliced() || suffixes.Named || suffixes.Dated || suffixes.Parts}
 }
 
 // endAfter ends a walk over a global window after the last of some sorted keys, and reports whether it did.

@@ -110,6 +110,7 @@ var rules = [Kinds]rule{
 	KindPinMarks:         ruleFor(format.PinnedMarks, "pin_marks", (*applier).pinMarks),
 	KindPinEras:          ruleFor(format.Eras, "pin_eras", (*applier).pinEras),
 	KindAdoptTime:        ruleFor(format.Repair, "adopt_time", (*applier).adoptTime),
+	KindExpire:           ruleFor(format.TTL, "expire", (*applier).expire),
 	KindTrim:             ruleFor(format.Stages, "trim", (*applier).trim),
 	KindFeed:             ruleFor(format.Stages, "feed", (*applier).feed),
 	KindFeeds:            ruleFor(format.Feeds, "feeds", (*applier).feeds),

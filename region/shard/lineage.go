@@ -52,6 +52,8 @@ func (g *Generation) Keeps(at *SourceState) bool {
 		return false
 	case g.Plan.Sources()[at.Source.Input].Table || needs.Owner || g.Horizon == crdt.MinTime:
 		return true
+	case g.Plan.TTL > 0:
+		return until > g.Horizon
 	default:
 		stage, _ := g.Plan.ReaderOf(int(at.Source.Input))
 		return until > stage.Window.Start(g.Horizon)

@@ -373,7 +373,12 @@ func (w *Writes) into(k *keyspace.Writes) {
 		k.DeleteRange(c.From, c.To)
 	}
 	for _, r := range w.Replaces {
-		k.Replace(keyspace.Copy{Generation: r.Generation, Origin: r.Origin, Number: r.Copy}, r.Deltas)
+		c := keyspace.Copy{Generation: r.Generation, Origin: r.Origin, Number: r.Copy}
+		if w.Purges {
+			k.Purge(c, r.Deltas)
+		} else {
+			k.Replace(c, r.Deltas)
+		}
 	}
 	for _, a := range w.Adds {
 		c := keyspace.Copy{Generation: a.Generation, Origin: a.Origin, Number: a.Copy}

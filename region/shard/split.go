@@ -37,7 +37,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 	}
 	for _, g := range st.Generations() {
 		for outlet, box := range g.Outboxes() {
-			if g.Stages() > 1 && !box.Compares(st.Format) {
+			if g.Plan.Revises() && !box.Compares(st.Format) {
 				return nil, fmt.Errorf("%w: job %s has stages and sinks, and its rows in %s name shards that would never sweep them: "+
 					"apply it without that sink", ErrUnsplittable, g.Name, outlet)
 			}

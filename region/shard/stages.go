@@ -244,7 +244,7 @@ func (g *Generation) FedBy(edge int) keyspace.Copy {
 // hold rows that its input no longer has.
 func (a *applier) dropFed() {
 	for _, g := range a.st.Generations() {
-		if len(g.edges) == 0 {
+		if !g.Plan.Revises() {
 			continue
 		}
 		g = a.edit(g.ID)

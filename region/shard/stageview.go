@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -30,9 +31,17 @@ func (g *Generation) Stage(number int) *StageView {
 	}
 	spec, sum := g.Plan.Stages[number], g.fedTo(number)
 	if spec.ReadsTopics() {
-		sum = sum.least(progress{watermark: g.Watermark, partial: g.Partial, horizon: g.Horizon})
+		sum = sum.least(progress{watermark: g.Watermark, partial: g.Partial, horizon: g.horizonOf(spec)})
 	}
 	return &StageView{Generation: g, Spec: spec, Horizon: sum.horizon, Watermark: sum.watermark, Partial: sum.partial}
+}
+
+// horizonOf returns the horizon of the windows that topics give to a stage. A ttl empties windows, and hides none.
+func (g *Generation) horizonOf(stage *plan.Stage) int64 {
+	if g.Plan.Expires() && stage.Window.Kind != keyspace.Global {
+		return stage.FirstHorizon()
+	}
+	return g.Horizon
 }
 
 // First returns the view of the first stage. It is nil if g is.

@@ -19,6 +19,7 @@ type Writes struct {
 	Replaces []Replace
 	Adds     []Add
 	Sets     []Set
+	Purges   bool // the Replaces delete slots for good
 }
 
 // Drop removes slots of a generation.

@@ -280,7 +280,7 @@ func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 	}
 	for _, g := range s.State.Generations() {
 		h, ok := s.Floors[g.ID]
-		if !ok || s.Now.Sub(d.horizons[g.ID]) < horizonEvery || !s.sender(g) {
+		if !ok || s.Now.Sub(d.horizons[g.ID]) < horizonEvery || !(s.sender(g) || g.Plan.Expires()) {
 			continue
 		}
 		for i := range s.Peers {

@@ -3,6 +3,7 @@ package upkeep
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -72,11 +73,12 @@ func Run(ctx context.Context, o Options) {
 	pins, pinned := &pinner{replica: o.Replica}, time.Time{}
 	defer clock.Beside(ctx, func(ctx context.Context) { // it may read for long, and the rounds below must not pause
 		failures := 0
-		for t := (&trimmer{replica: o.Replica}); clock.Sleep(ctx, clock.Next(pinRounds*o.Every)); {
-			if err := t.round(ctx); err == nil || ctx.Err() != nil {
+		t, e := &trimmer{replica: o.Replica}, &expirer{replica: o.Replica}
+		for clock.Sleep(ctx, clock.Next(pinRounds*o.Every)) {
+			if err := errors.Join(t.round(ctx), e.round(ctx)); err == nil || ctx.Err() != nil {
 				failures = 0
 			} else if failures++; failures%warnEvery == 0 {
-				logger.Warn("old versions of a table's rows can't be deleted, and take up disk", "error", err)
+				logger.Warn("expired events or old versions of a table's rows can't be deleted, and take up disk", "error", err)
 			}
 		}
 	})()

@@ -139,6 +139,9 @@ func after(t, d int64) int64 { return min(t, crdt.MaxTime-d) + d }
 func (c *recount) lacks(in *plan.Input, eventTime int64, why string) {
 	stage, _ := c.spec.Plan.ReaderOf(in.Index)
 	slot := slotOf(stage, eventTime)
+	if stage.TTL > 0 {
+		slot = eventTime
+	}
 	if in.Table { // every later window may read its rows
 		slot = rows.VersionsTime
 	}

@@ -26,6 +26,8 @@ func (s *subject) comparableStages(in *watershedv1.AuditRequest, out *report) (l
 		case in.GetOrigin() != "": // a later stage has none
 		case later.cells.Window.Kind == keyspace.Global:
 			out.gap(&watershedv1.AuditGap{Generation: later.name, Reason: "a later stage is compared where its windows are final, and the global window never is"})
+		case stage.TTL > 0:
+			out.gap(&watershedv1.AuditGap{Generation: later.name, Reason: "a later stage is compared where its windows are final, and with a ttl none is"})
 		default:
 			later.narrow(in)
 			list = append(list, later)

@@ -342,10 +342,13 @@ func (f *feed) changedRows() (t *changes, err error) {
 	copies := copiesOf(g)
 	for region, n := range copies { // an installed copy may differ anywhere
 		all = all || f.copies[region] != n
+		if was, known := f.copies[region]; known && was != n && g.Plan.Expires() { // and it may lack rows
+			return nil, errMissedRetractions
+		}
 	}
 	closed := f.watermark
 	f.watermark, f.copies = g.Watermark, copies
-	if all && (len(emptied) > 0 || restored && f.stage > 0) {
+	if all && (len(emptied) > 0 || (restored && (f.stage > 0 || g.Plan.Expires()))) {
 		return nil, errMissedRetractions
 	}
 	if all {

@@ -63,7 +63,7 @@ func compareSent(a, b sentKey) int {
 
 // revise gives a row of a later stage the revision that it has in watches: the applied index, since the number of its rows may fall.
 func revise(r *job.Row, snap *shard.Snapshot, g *shard.StageView) {
-	if g.Number() > 0 {
+	if g.Number() > 0 || g.Plan.Expires() {
 		r.Revision = snap.Index
 	}
 }

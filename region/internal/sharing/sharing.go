@@ -149,7 +149,8 @@ func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 		return fmt.Sprintf("has rows of %s, and the file gives rows of %s: name another target", theirs, mine)
 	}
 	if staged := j.Revises(); staged != other.Revises() {
-		return "would get rows of a job with stages or a join, and of one without: only the first have a shard, and sweeps; name another target"
+		return "would get rows of a job with stages or a join, and of one without: only the first have a shard, and sweeps; name another target. " +
+			"A ttl counts as a stage here, and so does the retention of a table"
 	}
 	sink := j.Emit.SinksOf(outlet)[0]
 	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.Last().Key, other.Last().Key); why != "" {

@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Sweeps reports whether the outboxes of a stage send to sinks, and need sweeps: it is the last of several. Regions feed it at different
-// moments, so no owner can tell which rows another one has sent.
+// Sweeps reports whether the outboxes of a stage send to sinks, and need sweeps: it is the last of a job that Revises. Regions feed
+// it, or let it expire, at different moments, so no owner can tell which rows another one has sent.
 func Sweeps(stage *plan.Stage) bool { return stage.IsLast() && stage.Plan.Revises() }
 
 // Swept yields the stretches that the open plan has to sweep, each as (after, upTo]: its windows beyond the cursors, if the sink may have

@@ -99,7 +99,7 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 // byUserKey returns deltas under the keys that dirty rows name. It gives each such slot once, except to sessions, which need every time.
 func byUserKey(stage *plan.Stage, deltas []crdt.Delta) []crdt.Delta {
 	keys := stage.Keys()
-	if !keys.Grouped && !keys.Parts {
+	if !keys.Grouped && !keys.Dated && !keys.Parts {
 		return deltas
 	}
 	out := make([]crdt.Delta, 0, len(deltas))

@@ -1,0 +1,43 @@
+package bounded
+
+import (
+	"maps"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+	plans "github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+// living returns the slots that a region would hold in the end: its time then stands at the greatest watermark.
+func (r *Run) living(p *plans.Plan, all job.Stream) job.Stream {
+	if p.TTL == 0 {
+		return all
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	points := maps.Clone(r.mu.points)
+	for source, at := range points {
+		if at.Watermark != crdt.MinTime { // a run in any order has held it back by more than the file says
+			at.Watermark += r.sources[source.Input].Bound - r.declared[source.Input].Bound
+			points[source] = at
+		}
+	}
+	return unexpired{all, p, p.ExpiredAt(crdt.MaxTime, points)}
+}
+
+type unexpired struct {
+	job.Stream
+	plan    *plans.Plan
+	horizon int64
+}
+
+// Next implements job.Stream.
+func (u unexpired) Next() bool {
+	for u.Stream.Next() {
+		if rows.ExpiryOf(u.plan, u.Slot()) > u.horizon {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,82 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+const minTTL = 1000 // ms
+
+// revises is plan.Plan.Revises, asked of the last stage.
+func (j *Job) revises() bool { return j.number > 0 || j.ttl > 0 || j.forgetsDeletes }
+
+// orTTL ends the advice to a job that would grow for ever.
+func (j *Job) orTTL() string {
+	if !j.versions.has(plan.TTLPin) {
+		return ""
+	}
+	return "; or a ttl in place of the retention, after which an event counts no more"
+}
+
+// expiry checks that ttl and retention free something. It follows all stages.
+func (p *parser) expiry(m map[string]strict.Pair) {
+	switch j := p.job; {
+	case len(p.Errs) > 0:
+	case j.ttl > 0:
+		p.checkTTL(m)
+	case m["retention"].Given() && j.Retention != plan.Forever && j.Window.Kind == keyspace.Global:
+		why := j.keepsDeletes(m["emit"])
+		j.forgetsDeletes = why == ""
+		if why != "" {
+			j.idleRetention = []string{"retention frees nothing here: " + why}
+		}
+	}
+}
+
+func (p *parser) checkTTL(m map[string]strict.Pair) {
+	j, at := p.job, m["ttl"].Key
+	overlapping, overlaps := lists.Find(j.Stages(), func(s *Job) bool {
+		return s.readsEvents() && s.selects == nil && (s.Window.Sliced() || s.Window.Kind == keyspace.Session)
+	})
+	switch {
+	case j.Fold != nil:
+		p.Fail(at, "fold.forget_after", "ttl would free nothing: a fold keeps states, and no events")
+	case j.Window.Kind != keyspace.Global:
+		p.Fail(at, "retention, which says how long they are kept", "ttl would free nothing: the job's rows have windows that end")
+	case !slices.ContainsFunc(j.Stages(), (*Job).readsEvents):
+		p.Fail(at, "retention, which says how long deletes are kept", "ttl would free nothing: a table's rows stay until they are deleted")
+	case m["retention"].Given():
+		p.Fail(m["retention"].Key, "only one of them", "the job has both ttl and retention")
+	case overlaps:
+		p.Fail(at, "tumbling or global windows over topics", "ttl can't take events out of %s windows", overlapping.Window.Kind)
+	}
+}
+
+// keepsDeletes says why the retention of a job with a global window can't end the deletes of its tables, or returns "".
+func (j *Job) keepsDeletes(emit strict.Pair) string {
+	tables := lists.Filter(j.Sources(), func(in Input) bool { return in.Table })
+	switch {
+	case len(tables) == 0:
+		return "a global window never ends. A ttl in its place lets old events go"
+	case !j.versions.has(plan.DeletesPin):
+		return "the job keeps its tables' deletes, as it did when it began. A new job drops them, and so does a replay into other sinks"
+	case !slices.ContainsFunc(tables, func(in Input) bool { return plan.HasOwnTimes(&in) }):
+		return "the retractions of another job have no time, and are kept"
+	case j.number > 0:
+		return ""
+	}
+	// Sinks then get the rows as those of a later stage, which not every file allows.
+	if name, taken := lists.Find(slices.Concat(j.KeyNames, j.valueNames()), func(name string) bool { return slices.Contains(stagedMembers, name) }); taken {
+		return "deletes are kept while a column is named " + name
+	}
+	if emit.Given() {
+		if from := memberOf(emit.Value, "from"); from != nil && from.Value == "every-region" {
+			return "deletes are kept while every region sends rows"
+		}
+	}
+	return ""
+}

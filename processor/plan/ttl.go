@@ -1,0 +1,59 @@
+package plan
+
+import (
+	"cmp"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+// Pins of the jobs whose state expires.
+const (
+	TTLPin     = "ttl"
+	DeletesPin = "table_deletes"
+)
+
+// ttlSlices is the number of slices in a ttl. More would free state sooner, and cost a busy key more cells and a shard more walks.
+const ttlSlices = 12
+
+// SliceOf returns the length of the slices in which state with a time to live expires.
+func SliceOf(ttl int64) int64 { return max(ttl/ttlSlices, 1) }
+
+// SliceStart returns the beginning of the slice that has a time.
+func SliceStart(ttl, time int64) int64 {
+	slice := SliceOf(ttl)
+	return time - (time%slice+slice)%slice
+}
+
+// Expires reports whether single slots leave the job. Its last stage is then global, and its horizon drops no window: it is the time
+// up to which events, or only the deletes of tables, are forgotten.
+func (p *Plan) Expires() bool { return p.TTL > 0 || p.ForgetsDeletes }
+
+// Life returns how long a job that Expires keeps what does.
+func (p *Plan) Life() int64 { return cmp.Or(p.TTL, p.Retention) }
+
+// ExpiredAt returns the horizon that a watermark allows a job that Expires: the last millisecond of a slice. Only events make events old,
+// so a ttl goes no further than they have come at some points. Infinite times give crdt.MinTime.
+func (p *Plan) ExpiredAt(watermark int64, points crdt.Frontier) int64 {
+	if p.TTL > 0 {
+		latest := int64(crdt.MinTime)
+		for source, at := range points {
+			if !p.Sources()[source.Input].Table && at.Watermark != crdt.MaxTime {
+				latest = max(latest, at.Watermark)
+			}
+		}
+		watermark = min(watermark, latest)
+	}
+	if watermark == crdt.MinTime || watermark == crdt.MaxTime {
+		return crdt.MinTime
+	}
+	return SliceStart(p.Life(), watermark-p.Life()) - 1
+}
+
+func (p *Plan) describeExpiry(d *description) {
+	if p.TTL > 0 {
+		d.meaning("ttl", "%d", p.TTL)
+	}
+	if p.ForgetsDeletes {
+		d.meaning("whether retention ends a table's deletes", "true")
+	}
+}

@@ -1,0 +1,147 @@
+package feeding
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// age raises every horizon as far as it may go, and deletes what it passes. It returns the horizon.
+func (r *region) age() (horizon int64) {
+	for _, id := range keyspace.Shards(len(r.machines)) {
+		propose := func(c shard.Command, err error) error {
+			r.must(err)
+			_, err = r.machines[id].Propose(r.t.Context(), c)
+			return err
+		}
+		r.view(id, 0, func(snap *shard.Snapshot, g *shard.StageView) (err error) {
+			horizon, err = snap.Floor(g.Generation)
+			return propose(&shard.Horizon{Generation: r.id, H: horizon}, err)
+		})
+		r.view(id, 0, func(snap *shard.Snapshot, g *shard.StageView) error {
+			c, _, err := snap.NextExpire(g.Generation, crdt.Slot{Time: crdt.MinTime})
+			return propose(c, err)
+		})
+	}
+	return horizon
+}
+
+// outcome returns the values of the job's rows, sorted, and the number of slots in all stages.
+func (r *region) outcome() (list []string, slots int) {
+	for _, id := range keyspace.Shards(len(r.machines)) {
+		for stage := range r.job.Stages() {
+			r.view(id, stage, func(snap *shard.Snapshot, g *shard.StageView) error {
+				r.must(snap.Cells(g, crdt.MinTime, crdt.MaxTime, func(crdt.Slot, []byte) (bool, error) {
+					slots++
+					return true, nil
+				}))
+				if !g.Spec.IsLast() {
+					return nil
+				}
+				return snap.Rows(g, rows.Everything(), func(row *rows.Row) error {
+					list = append(list, fmt.Sprintf("%s", lists.Map(row.Values, func(v crdt.Value) []byte { return v.AppendJSON(nil) })))
+					return nil
+				})
+			})
+		}
+	}
+	slices.Sort(list)
+	return list, slots
+}
+
+func TestAJobWithATTLHoldsWhatItWouldIfOldEventsHadNeverCome(t *testing.T) {
+	const (
+		pairs  = `select: {v: a.v, w: b.v}, sources: [{as: a, topic: a, IN}, {as: b, topic: b, IN`
+		sums   = `sources: [{topic: a, IN, aggregates: {v: sum(v), w: distinct(g)}`
+		ranked = `}}, window: {global: true}, sources: [{stage: s, key: [], aggregates: {n: count(), top: "topn(v, v, 3)", w: max(w)}}]`
+		table  = `, table: true, envelope: upsert`
+	)
+	for name, body := range map[string]string{
+		"aggregates":  `window: {global: true}, ` + sums + `}]`,
+		"unique":      `window: {global: true}, ` + sums + `, unique: ts}]`,
+		"a ranking":   `stages: {s: {window: {global: true}, ` + sums + `}]` + ranked,
+		"windows":     `stages: {s: {window: {tumbling: 5s}, ` + sums + `}]` + ranked,
+		"a full join": `window: {global: true}, join: {type: full}, ` + pairs + `}]`,
+		"a table":     `join: {type: left}, ` + pairs + table + `}]`,
+		"a lookup":    `stages: {s: {join: {lookup: b}, ` + pairs + table + `}]` + ranked,
+		"an interval": `stages: {s: {join: {type: left, between: [-3s, 3s]}, ` + pairs + `}]` + ranked,
+		"a graph": `stages: {s: {window: {global: true}, ` + sums + `}]}}, join: {type: inner}, select: {v: a.v, w: b.v},
+  sources: [{as: a, stage: s, key: [k]}, {as: b, topic: b, IN}]`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := "{name: a, ttl: 24s, " + strings.ReplaceAll(body, "IN", "format: json, time: {field: ts, unit: ms}, key: [k]") + "}"
+			play := func(after int64, each func(*region, int)) ([]string, int) {
+				r, random := newRegion(t, 2, file, usualLimits), rand.New(rand.NewPCG(1, 2))
+				sources := r.job.Sources()
+				for i := range 150 {
+					input, at, k, v := i%len(sources), int64(1e12+500*i), i/20+random.IntN(3), random.IntN(100)
+					if at > after || sources[input].Table {
+						r.put(input, at, k, v%7, v)
+					} else {
+						r.offsets[r.source(input)]++ // records keep their names
+					}
+					each(r, i)
+				}
+				r.pass(time.Minute)
+				r.check()
+				return r.outcome()
+			}
+			var horizon int64
+			got, slots := play(crdt.MinTime, func(r *region, i int) {
+				if i%10 == 9 {
+					r.pass(2 * time.Second)
+					horizon = r.age()
+				}
+				if i == 99 {
+					r.elect(0)
+				}
+			})
+			want, wantSlots := play(horizon, func(*region, int) {})
+			if horizon < 1e12+40_000 || len(want) == 0 || !slices.Equal(got, want) || slots != wantSlots {
+				t.Errorf("at the horizon %d, %d slots give\n%s\nwant %d, and\n%s", horizon, slots, got, wantSlots, want)
+			}
+		})
+	}
+}
+
+func TestARowThatComesAgainLooksAlikeToAuditsWhetherItsDeleteHadGoneOrNot(t *testing.T) {
+	const file = `{name: a, retention: 1h, select: {v: v}, sources: [{topic: a, format: json, table: true, envelope: upsert, key: [k]}]}`
+	play := func(expires bool) (audited []string, slots int) {
+		r := newRegion(t, 1, file, usualLimits)
+		for k := range 2 {
+			r.put(0, 1000, k, 0, 1)
+			r.write(0, 2000, fmt.Sprintf(`{"k":%d}`, k), "")
+		}
+		r.put(0, 3000, 2, 0, 1) // every log has passed the deletes, so they don't wait for the retention
+		r.flush()
+		if expires {
+			r.age()
+		}
+		r.put(0, 4000, 0, 0, 2)
+		r.flush()
+		r.view(0, 0, func(snap *shard.Snapshot, g *shard.StageView) error {
+			it, err := snap.Iter(g.Current("a"), crdt.MinTime, crdt.MaxTime)
+			r.must(err)
+			for c := rows.Trimmed(g.Plan, 2999, it); c.Next(); {
+				audited = append(audited, fmt.Sprintf("%x %x", c.Slot().Key, c.Cell()))
+			}
+			return it.Close()
+		})
+		_, slots = r.outcome()
+		return audited, slots
+	}
+	early, few := play(true)
+	late, all := play(false)
+	if len(early) != 2 || !slices.Equal(early, late) || few != 2 || all != 3 {
+		t.Errorf("%d slots look like\n%s\nand %d like\n%s", few, early, all, late)
+	}
+}

@@ -1,0 +1,137 @@
+package upkeep_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/peer/peertest"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// expiring is a job of one topic in the regions a and b.
+type expiring struct {
+	*peertest.World
+	t     *testing.T
+	job   *peertest.Job
+	feeds map[string]*processor.Feed
+}
+
+func newExpiring(t *testing.T, file string) *expiring {
+	x := &expiring{newWorld(t, "a", "b"), t, peertest.NewJob(t, 1, []byte(file)), map[string]*processor.Feed{}}
+	p, err := job.LoadJob("count", []byte(file))
+	x.must(err)
+	x.job.Add.Pinned = job.BuiltinsOf(p)
+	for _, r := range x.Regions {
+		r.Must(&shard.Raise{Format: format.TTL})
+	}
+	for _, r := range x.Regions {
+		name := string(r.Name)
+		r.Must(x.job.Add, x.job.Sources(name, 1))
+		source := peertest.Source(name, 0)
+		x.feeds[name] = processor.NewFeed(p, x.job.ID, r.Name, 1)
+		_, err := x.feeds[name].Add(source, decode.Layout{}, []crdt.Point{crdt.FirstPoint(source, 0)})
+		x.must(err)
+	}
+	return x
+}
+
+func (x *expiring) must(err error) {
+	x.t.Helper()
+	if err != nil {
+		x.t.Fatal(err)
+	}
+}
+
+// write has a region take a record, and reports whether that has expired.
+func (x *expiring) write(region, format string, args ...any) bool {
+	x.t.Helper()
+	r, feed, source := x.Region(region), x.feeds[region], peertest.Source(region, 0)
+	feed.Expire(0, x.horizon(region), false)
+	reader, err := feed.Reader(source)
+	x.must(err)
+	d, err := reader.Read(&log.Record{Offset: r.Offset(x.job, source), Value: fmt.Appendf(nil, format, args...)})
+	if x.must(err); d.Outcome != crdt.Counted {
+		x.t.Fatalf("%+v", d)
+	}
+	r.Must(&shard.Advance{Advance: *feed.Flush(0)})
+	return d.Expired
+}
+
+func (x *expiring) horizon(region string) int64 {
+	return x.Region(region).Replica.State().Generation(x.job.ID).Horizon
+}
+
+// await waits until regions have exactly some rows, in a number of slots.
+func (x *expiring) await(want string, slots int, regions ...string) {
+	x.t.Helper()
+	for _, region := range regions {
+		x.Await(fmt.Sprintf("%s in %d slots of %s", want, slots, region), func() bool {
+			snap, err := x.Region(region).Replica.Snapshot()
+			x.must(err)
+			defer snap.Close()
+			var got []string
+			x.must(snap.Rows(snap.Generation(x.job.ID).Result(), rows.Everything(), func(r *rows.Row) error {
+				got = append(got, fmt.Sprintf("%s=%s", r.KeyValues[0].Text(), r.Values[0].AppendJSON(nil)))
+				return nil
+			}))
+			return strings.Join(got, " ") == want && strings.Count(x.Region(region).Dump(x.job), " = ") == slots
+		})
+	}
+}
+
+func TestAnEventAtTheEndOfItsKeysTTLCountsAlikeInRegionsThatWereCutOff(t *testing.T) {
+	t.Parallel()
+	x := newExpiring(t, `{name: count, ttl: 12s, window: {global: true},
+  sources: [{topic: events, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}]}`)
+	const event = `{"k":%q,"ts":%d}`
+	x.write("a", event, "ann", 100_000)
+	x.write("b", event, "bob", 100_999)
+	x.await("ann=1 bob=1", 2, "a", "b")
+
+	x.Between("a", "b", (*peertest.Proxy).Cut)
+	x.write("a", event, "cat", 113_000) // by a's own time, ann is gone
+	x.write("b", event, "ann", 112_999)
+	x.write("b", event, "ann", 101_000)
+	x.write("b", event, "ann", 100_999)
+	x.write("b", event, "cat", 113_000)
+	x.await("ann=1 bob=1 cat=1", 3, "a")
+	x.await("ann=4 bob=1 cat=1", 6, "b")
+
+	x.Between("a", "b", (*peertest.Proxy).Heal)
+	x.await("ann=2 cat=2", 4, "a", "b")
+	if !x.write("b", event, "bob", 100_999) || x.write("b", event, "dan", 101_000) {
+		t.Errorf("the horizon %d does not part these events", x.horizon("b"))
+	}
+	x.await("ann=2 cat=2 dan=1", 5, "a", "b")
+	x.AwaitAlike(x.job)
+}
+
+func TestADeleteStaysWhileAnyRegionHasOrMayBringAnOlderVersion(t *testing.T) {
+	t.Parallel()
+	x := newExpiring(t, `{name: count, retention: 12s, select: {n: n},
+  sources: [{topic: events, format: json, table: true, envelope: debezium, time: {field: $envelope.source.ts_ms, unit: ms}, key: [k]}]}`)
+	const put, remove = `{"op":"c","after":{"k":%q,"n":1},"source":{"ts_ms":%d}}`, `{"op":"d","before":{"k":%q},"source":{"ts_ms":%d}}`
+	x.write("a", put, "ann", 100_000)
+	x.write("b", put, "old", 100_000)
+	x.await("ann=1 old=1", 2, "a", "b")
+
+	x.Between("a", "b", (*peertest.Proxy).Cut)
+	x.write("b", put, "bob", 101_000)
+	x.write("a", remove, "ann", 102_000)
+	x.write("a", remove, "bob", 102_000)
+	x.write("a", remove, "new", 200_000)
+	x.write("b", remove, "new", 200_000)
+
+	x.Between("a", "b", (*peertest.Proxy).Heal)
+	x.await("old=1", 5, "a", "b") // only ann has left
+	x.write("a", put, "ann", 201_000)
+	x.await("ann=1 old=1", 6, "a", "b")
+}
