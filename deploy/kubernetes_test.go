@@ -11,11 +11,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/leftout"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // TestTheManifestsAreValid needs kustomize and kubeconform on the PATH, and in WATERSHED_KUBERNETES_API the file api/openapi-spec/swagger.json
 // of Kubernetes' source. .ci/tools shows how to get them.
 func TestTheManifestsAreValid(t *testing.T) {
+	long.Test(t, "it reads the schemas of Kubernetes ten times")
 	api := os.Getenv("WATERSHED_KUBERNETES_API")
 	if api == "" {
 		leftout.Skip(t, "the manifests for Kubernetes", "WATERSHED_KUBERNETES_API is not set")

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 const (
@@ -103,6 +104,7 @@ var changes = [][2]string{
 }
 
 func TestWindowsInTimeZonesAgreeWithTheirDefinition(t *testing.T) {
+	long.Test(t, "it tries many random cases")
 	windows := []Window{{Kind: Tumbling, Size: Day}, {Kind: Tumbling, Size: 2 * Day}, {Kind: Hopping, Size: 2 * Day, Every: Day},
 		{Kind: Hopping, Size: 3 * Day, Every: 2 * Day}, {Kind: Cumulative, Size: Day, Every: hour}, {Kind: Cumulative, Size: Day, Every: 30 * minute},
 		{Kind: Cumulative, Size: 2 * Day, Every: Day}}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/leftout"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/nexmark"
 )
 
@@ -49,6 +50,7 @@ func nexmarkFiles(t *testing.T, events []nexmark.Event, regions []string, delay 
 }
 
 func TestEveryNexmarkQueryGivesTheRowsOfSQLite(t *testing.T) {
+	long.Test(t, "it runs every query three times")
 	if _, err := exec.LookPath(nexmark.SQLite); err != nil {
 		leftout.Skip(t, "NEXMark", err)
 	}

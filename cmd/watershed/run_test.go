@@ -55,6 +55,9 @@ func TestRunAgreesWithTheOracle(t *testing.T) {
 			}
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
+				if strings.HasPrefix(c.Name, "rides-") && c.Name != "rides-poisoned" {
+					long.Test(t, "the oracle takes a second for each case of rides")
+				}
 				c := c
 				if split {
 					long.Test(t, "the oracle works the case out a second time")

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -46,6 +47,7 @@ func TestARunTakesTheLeastOfAllLimitsOnItsMemory(t *testing.T) {
 
 // Each run has a process of its own, since the heap that counts is the process's.
 func TestARunStaysWithinItsMemoryOrSaysWhyNot(t *testing.T) {
+	long.Test(t, "it fills the memory of several processes")
 	const source = "{name: j, sources: [{topic: t, format: json, time: {field: ts, unit: ms}, "
 	var records strings.Builder
 	for i := range 60_000 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 var (
@@ -18,6 +19,7 @@ var (
 // This test lets three regions take, lose and take over one log at random, with clients that try again wherever they
 // like, and holds every region to the model after every command.
 func TestRegionsMatchTheModelThroughSimulatedTakeovers(t *testing.T) {
+	long.Test(t, "it plays many random histories")
 	for i := range *schedules {
 		seed := *firstSeed + uint64(i)
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {

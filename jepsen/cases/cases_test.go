@@ -104,6 +104,7 @@ func checkRows(t *testing.T, rows []byte, n int64, member string, want float64) 
 }
 
 func TestTheCasesCoverEveryOutcomeOfARecord(t *testing.T) {
+	long.Test(t, "the oracle takes seconds over recorded data")
 	for name, met := range map[string]func(s oracle.Stats) bool{
 		"rides-surge":             func(s oracle.Stats) bool { return s.Filtered > 0 && s.Late > 0 && s.Invalid == 0 },
 		"rides-poisoned":          func(s oracle.Stats) bool { return min(s.Filtered, s.Late, s.Implausible, s.Invalid) > 9 },

@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/leftout"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
@@ -36,6 +37,7 @@ func prometheusProgram(t *testing.T, name string) string {
 
 // This test plays the alerts' own tests.
 func TestTheAlertRulesPassTheirOwnTests(t *testing.T) {
+	long.Test(t, "promtool plays hours of samples")
 	promtool := prometheusProgram(t, "promtool")
 	for _, args := range [][]string{{"check", "config", "prometheus.yaml"}, {"test", "rules", "alerts_test.yaml"}} {
 		cmd := exec.Command(promtool, args...)

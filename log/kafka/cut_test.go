@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
@@ -42,6 +43,7 @@ type restartable struct {
 }
 
 func TestATruncatedLogIsDetectedOnTheEmbeddedBroker(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	dir := t.TempDir()
 	config := embedded.Config{DataDir: dir, Ports: []int{port.For(t)}}

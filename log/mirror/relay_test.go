@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -57,6 +58,7 @@ func stateOf(m *Mirror) State {
 // begun. All get the same content, whichever mirrors are killed meanwhile, and continue with the origin when it is back. None
 // of the records returns to the origin as a new one.
 func TestACopyGoesOnFromAnother(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	a, b, c, d := newRegion(t, "us-east"), newRegion(t, "eu-west"), newRegion(t, "ap-south"), newRegion(t, "af-north")
 	const partitions = 2

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/borrowed"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
@@ -214,6 +215,7 @@ func TestARunSaysWhenALimitHasCutAList(t *testing.T) {
 }
 
 func TestAJoinWithATableHasNoLimitOnPairs(t *testing.T) {
+	long.Test(t, "it joins over a million pairs")
 	one := record(1, "", 1, 1)
 	j := inSQL(t, "", "SELECT count(*) AS c FROM e JOIN p ON e.k = p.k AND e.n > p.n")
 	if got := valuesOf(t, over(t, j, "e", strings.Repeat(one, 1_000_000)+record(1, "", 2, 1), "p", one)); got != "[][1]" {

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -73,6 +74,7 @@ sources:
 window: `
 
 func TestAggregatesOfRealEditsAreExactOrWithinTheirError(t *testing.T) {
+	long.Test(t, "it reads a day of recorded edits")
 	lines, byChannel := wikiEdits(t)
 	for window, batch := range map[string]int{"{global: true}": 0, "{tumbling: 6h}": 97, "{hopping: 6h, every: 3h}": 1000,
 		"{cumulative: 1d, every: 8h}": 5000, "{session: 20m}": 300} {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -54,6 +55,7 @@ func rowsFrom(t *testing.T, j *job.Job, lines [][]byte, from int64) (rows []stri
 }
 
 func TestRowsFromAStartAreThoseOfAFullRead(t *testing.T) {
+	long.Test(t, "it tries many random cases")
 	const day = 24 * 3600_000
 	first := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 	for window, step := range map[string]int64{

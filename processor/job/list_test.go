@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 func ids(n int, format string) string {
@@ -42,6 +43,7 @@ func TestALongListIsReadAndPinned(t *testing.T) {
 }
 
 func TestOnlyListsAreFreeOfAnExpressionsLimits(t *testing.T) {
+	long.Test(t, "it parses expressions of half a megabyte")
 	for where, want := range map[string]string{
 		"id in " + ids(MaxListItems+2000, "%d"):               "100000 numbers and texts",
 		strings.Repeat("(", 500_000) + "id in [1]":            "at most 4096",

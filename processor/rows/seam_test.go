@@ -7,11 +7,13 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
 func TestAcrossASeamARecordHasPairsOrElseOneRowAlone(t *testing.T) {
+	long.Test(t, "it tries many random cases")
 	for seed := range uint64(400) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		kind := []string{"left", "full"}[rng.IntN(2)]

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -253,6 +254,7 @@ func (f failing) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*s
 }
 
 func TestAPipeWaitsWhileAllRecordsFailAndGoesOnWhenALaterOneSucceeds(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b, _ := newPipeBench(t, 2)
 	f := failing{new(atomic.Int64)}

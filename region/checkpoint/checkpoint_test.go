@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/objects"
 )
 
@@ -180,6 +181,7 @@ func TestCheckpointsStayCompleteWhicheverCallFails(t *testing.T) {
 // TestNothingThatIsNeededIsRemoved: after random writes, compactions, faults, hand-overs and sweeps, every listed cut is
 // complete, and retention works.
 func TestNothingThatIsNeededIsRemoved(t *testing.T) {
+	long.Test(t, "it plays many random histories")
 	rapid.Check(t, func(rt *rapid.T) {
 		w := newWorld(t, new(objects.Memory), 2, "n1", "n2")
 		keepers := []*Keeper{w.keeper("n1", Policy{Keep: 2}), w.keeper("n2", Policy{Keep: 2})}

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // Workers grow from 100 to 200, one of them is lost and comes back, and 50 leave. Little more than the share of those that come or go may move.
 func TestFiveThousandPartitionsFollowTwoHundredWorkers(t *testing.T) {
+	long.Test(t, "it simulates 200 nodes")
 	for _, x := range []struct{ topics, jobs int }{{1, 1}, {100, 1}, {50, 3}} { // jobs of each topic
 		t.Run(fmt.Sprint(x.topics, " topics with ", x.jobs, " jobs"), func(t *testing.T) {
 			var tasks []Task

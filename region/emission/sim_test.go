@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -63,6 +64,7 @@ var simJobs = map[string]simJob{
 // end a consumer that goes by rank has what a query returns. Without takeovers so has one that goes by order. If all switches are at the
 // next window, no version comes twice or from the wrong generation, and revisions stay counts.
 func TestSinksFollowTheTimelineThroughSimulatedSwitches(t *testing.T) {
+	long.Test(t, "it plays many random histories")
 	simulate(t, oldTopics, *simSeeds)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 	"github.com/watershed-db/watershed/region/group/internal/store"
@@ -230,6 +231,7 @@ type crash struct {
 // It stops a member at the operations of its file systems, one after the other, with some of what was not synced
 // on the disk and some not: it opens, with all that was acknowledged, in a state that the commands make.
 func TestACrashAtAnyDiskOperationLosesNothingAcknowledged(t *testing.T) {
+	long.Test(t, "it crashes and recovers many times")
 	t.Parallel() // after those that look for goroutines that are left
 	chains, other := oracle(t)
 	mem := vfs.NewCrashableMem()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/peer/peertest"
@@ -16,6 +17,7 @@ import (
 
 // A region that another one takes over from tells it what it has sent, however much has changed since.
 func TestAFormerOwnerTellsItsSuccessorWhatItHasSent(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j := begin(t, w, "emit: {sinks: [{kafka: {topic: out}}]}")

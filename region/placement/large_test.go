@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // large is a region of many nodes in three zones, whose groups do as they are told. A new replica catches up at the second look.
@@ -158,6 +160,7 @@ func (w *large) check(what string, most work) {
 
 // A node of 200 holds 15 of the 3,000 replicas, and leads 5 shards.
 func TestTwoHundredNodesStayBalancedWithFewMoves(t *testing.T) {
+	long.Test(t, "it simulates 200 nodes")
 	w := foundLarge(t, 63)
 	w.check("founding", work{looks: 1})
 	for w.next < 199 {

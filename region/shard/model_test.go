@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -131,6 +132,7 @@ type fuzzer struct {
 // any moment, with any part of what was not synced lost, opening the store and replaying the log from its own index must
 // come to the same bytes, those of a replica that never crashed.
 func TestReplayAfterACrashGivesTheBytesOfAReplicaThatNeverCrashed(t *testing.T) {
+	long.Test(t, "it crashes and recovers many times")
 	file := jobFile("{tumbling: 10ms}", "retention: 50ms", withSink)
 	j, err := job.Load("model", file, nil)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -25,6 +26,7 @@ import (
 // that it never took an entry of. Then versions are repeated, and the last one is still what the shard holds.
 // In half of the runs the job has two more sinks, which are down from beginning to end.
 func TestSinksEndWithTheShardsRowsThroughSimulatedOwnerChanges(t *testing.T) {
+	long.Test(t, "it plays many random histories")
 	for _, takeovers := range []bool{false, true} {
 		for seed := range uint64(40) {
 			t.Run(fmt.Sprintf("takeovers=%v/%d", takeovers, seed), func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
@@ -22,6 +23,7 @@ var sealSeeds = flag.String("sim.seal.seeds", "0:150", "first and one past the l
 // log it is. In the end every record that is still there is absorbed once, or lies where the seal says that some are given up, what a region
 // had taken when it agreed is there, and all regions hold the same.
 func TestSurvivingRecordsCountOnceThroughSimulatedSeals(t *testing.T) {
+	long.Test(t, "it plays many random histories")
 	lo, hi, _ := strings.Cut(*sealSeeds, ":")
 	from, err1 := strconv.Atoi(lo)
 	to, err2 := strconv.Atoi(hi)

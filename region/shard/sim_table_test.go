@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -29,6 +30,7 @@ import (
 //
 //	go test ./region/shard -run TestTablesReadAsTheirOperationsUnderSimulatedFaults -sim.seeds 0:1000
 func TestTablesReadAsTheirOperationsUnderSimulatedFaults(t *testing.T) {
+	long.Test(t, "it plays many random histories")
 	lo, hi, _ := strings.Cut(*simSeeds, ":")
 	from, err1 := strconv.Atoi(lo)
 	to, err2 := strconv.Atoi(hi)

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
@@ -153,6 +154,7 @@ func checkParts(t *testing.T, whole *Snapshot, parts []*Snapshot) {
 
 // A kind of stored value that a scenario writes fails here until a split has a rule for it.
 func TestTheStatesOfAllScenariosSplitIntoPartsThatAddUp(t *testing.T) {
+	long.Test(t, "it plays every scenario again")
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -16,6 +17,7 @@ import (
 
 // Neither the Raft log nor Kafka reaches back to a cut, and the ring of marks has turned over several times.
 func TestARegionComesBackAfterCutsOfAnyLength(t *testing.T) {
+	long.Test(t, "it plays many random histories")
 	for name, formats := range map[string][2]uint32{"marks": {format.PinnedMarks, format.PinnedMarks}, "eras": {format.Eras, format.Eras},
 		"raised in the cut": {format.PinnedMarks, format.Eras}} {
 		t.Run(name, func(t *testing.T) { cutForLong(t, formats[0], formats[1]) })

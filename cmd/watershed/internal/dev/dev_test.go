@@ -23,6 +23,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log/embedded"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -323,6 +324,7 @@ func TestANodeThatExitsEarlyFailsTheStartWithItsLastLogLine(t *testing.T) {
 
 // If a node is not ready in time, the start fails and says what the node is waiting for.
 func TestANodeThatIsNotReadyFailsTheStartWithWhatItWaitsFor(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "eu-west", "eu-west-1"), 0o755); err != nil {
 		t.Fatal(err)

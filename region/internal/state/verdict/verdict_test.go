@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -161,6 +162,7 @@ func (m *model) takeOver() {
 
 // TestARecordHasOneFateEverywhere, whoever is late and whichever entries are taken back.
 func TestARecordHasOneFateEverywhere(t *testing.T) {
+	long.Test(t, "it plays many random histories")
 	findings := map[registry.Finding]int{}
 	for seed := range uint64(4000) {
 		r, id := withAJob()
