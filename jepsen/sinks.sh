@@ -36,7 +36,7 @@ for n in "$kills" "$seed"; do
 done
 
 servers=kafka
-victims=(node owner/leader owner/kafka)
+victims=(node owner/leader)
 for sink in ${sinks//,/ }; do
   case $sink in
     kafka | folder | webhook) continue ;;
@@ -48,6 +48,7 @@ for sink in ${sinks//,/ }; do
   [[ $servers == *$server* ]] || servers+=", $server"
   victims+=("$server")
 done
+victims+=(owner/kafka) # last, since it takes longest to come back
 
 schedule() {
   printf '%s\n' "seed: $seed" "topology: 1x3" "servers: [$servers]" "workloads: [sinks]" "size: {shards: 3, rate: 20}" "steps:"
