@@ -148,14 +148,12 @@ func KeepsCells(change string) bool {
 func (p *Plan) SameCells(other *Plan) bool {
 	describe := func(p *Plan) (d description) {
 		d.meaning("nulls", "%t", p.SQLNulls)
-		if w, ok := p.First().Body.(*Windows); ok {
-			d.meaning("parameters", "%v", w.Schema().Params)
-		}
 		p.Start.describe(&d)
 		p.describeExpiry(&d)
 		for _, s := range p.TopicStages() {
 			d.meaning("prefix", "%q", s.Prefix)
 			s.Body.describe(&d, s)
+			d.meaning("parameters", "%v", s.Schema().Params) // a later stage may give a ranking more room
 			s.Start.describe(&d)
 			if s.ClosedBy != nil {
 				d.slots(nil, &Windows{Window: *s.ClosedBy})
