@@ -1,6 +1,7 @@
 package crdt
 
 import (
+	"encoding/binary"
 	"math"
 	"strconv"
 	"unicode/utf8"
@@ -47,7 +48,7 @@ func AppendQuoted(b []byte, s string) []byte {
 	const hex = "0123456789abcdef"
 	b = append(b, '"')
 	start := 0
-	for i := 0; i < len(s); {
+	for i := plainWords(s); i < len(s); {
 		c := s[i]
 		if c >= utf8.RuneSelf {
 			if r, n := utf8.DecodeRuneInString(s[i:]); r != utf8.RuneError || n > 1 {
@@ -83,4 +84,20 @@ func AppendQuoted(b []byte, s string) []byte {
 		start = i
 	}
 	return append(append(b, s[start:]...), '"')
+}
+
+// plainWords returns the length of the words of eight bytes at the start of s that are ASCII and need no escape.
+func plainWords(s string) (n int) {
+	const each = 0x0101010101010101
+	for b := sharedBytes(s); n+8 <= len(b); n += 8 {
+		word := binary.LittleEndian.Uint64(b[n:])
+		// A subtraction sets the high bit of each byte that is too small for it.
+		control := word - each*0x20
+		quote := (word ^ (each * '"')) - each
+		backslash := (word ^ (each * '\\')) - each
+		if (word|control|quote|backslash)&(each*0x80) != 0 {
+			break
+		}
+	}
+	return n
 }

@@ -26,6 +26,9 @@ func AppendList(b []byte, items ...Value) (Value, []byte) {
 // textOf returns a text that shares the bytes of b.
 func textOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
+// sharedBytes undoes textOf. The bytes must not be changed.
+func sharedBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
 // appendItem is appendValue for a value that may be null.
 func appendItem(b []byte, v Value) []byte {
 	if v.kind == KindNull {
@@ -35,12 +38,15 @@ func appendItem(b []byte, v Value) []byte {
 }
 
 // items returns a reader of a list's items.
-func (v Value) items() reader { return open(unsafe.Slice(unsafe.StringData(v.text), len(v.text))) }
+func (v Value) items() reader { return open(sharedBytes(v.text)) }
 
 // item takes what appendItem wrote. It does not look into a list.
 func (r *reader) item() Value {
 	switch {
 	case len(r.B) == 0:
+	case Kind(r.B[0]) == KindInt:
+		r.B = r.B[1:]
+		return Int(r.Varint())
 	case Kind(r.B[0]) == KindNull:
 		r.Byte()
 		return Null()
@@ -67,12 +73,63 @@ func (v Value) isList(depth int) bool {
 		return false
 	}
 	r := v.items()
-	for len(r.B) > 0 {
+	for r.skipPlain(); len(r.B) > 0; r.skipPlain() {
 		if item := r.item(); item.kind == KindList && !item.isList(depth-1) {
 			return false
 		}
 	}
 	return !r.Failed()
+}
+
+// plainSize returns the size of the item that b begins with, if it is valid and of the commonest forms: a short text, or an integer
+// of up to nine bytes. Else it returns 0.
+func plainSize(b []byte) int {
+	switch {
+	case len(b) < 2:
+	case Kind(b[0]) == KindText && b[1] < 0x80 && 2+int(b[1]) <= len(b):
+		return 2 + int(b[1])
+	case Kind(b[0]) == KindInt:
+		last := 1
+		for b[last] >= 0x80 && last < min(len(b)-1, 9) {
+			last++
+		}
+		if b[last] < 0x80 && (b[last] != 0 || last == 1) {
+			return last + 1
+		}
+	}
+	return 0
+}
+
+// skipPlain passes over the items that have a plainSize, without making their values.
+func (r *reader) skipPlain() {
+	b := r.B
+	for size := plainSize(b); size > 0; size = plainSize(b) {
+		b = b[size:]
+	}
+	r.B = b
+}
+
+// Depth returns how deep a value of KindList nests. A list without lists has depth 1.
+func (v Value) Depth() (depth int) {
+	r := v.items()
+	for r.skipPlain(); len(r.B) > 0; r.skipPlain() {
+		if item := r.item(); item.kind == KindList {
+			depth = max(depth, item.Depth())
+		}
+	}
+	return depth + 1
+}
+
+// Item returns an item of a value of KindList, from 0, or null if there is no such item. It shares the list's bytes.
+func (v Value) Item(i int64) Value {
+	for r := v.items(); len(r.B) > 0; i-- {
+		if size := plainSize(r.B); size > 0 && i != 0 {
+			r.B = r.B[size:]
+		} else if item := r.item(); i == 0 {
+			return item
+		}
+	}
+	return Null()
 }
 
 // Items returns the items of a value of KindList, which share its bytes.
@@ -88,7 +145,7 @@ func (v Value) Items() iter.Seq[Value] {
 func compareLists(a, b Value) int {
 	r, s := a.items(), b.items()
 	for len(r.B) > 0 && len(s.B) > 0 {
-		if c := Compare(r.item(), s.item()); c != 0 {
+		if c := compareQuickly(r.item(), s.item()); c != 0 {
 			return c
 		}
 	}

@@ -2,6 +2,7 @@ package crdt
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -41,8 +42,35 @@ func (setStreamer) skip(r reader) reader {
 		if key = r.keyAfter(key); !r.Failed() && !isMember(key) {
 			r.Fail("set of no keys")
 		}
+		if len(key) == numberKeySize && key[0] == tagNumber {
+			left -= r.skipNumbers((*[numberKeySize]byte)(key), left-1)
+		}
 	}
 	return r
+}
+
+// skipNumbers passes over up to most keys of a set, as long as they are valid and floats alone, as ids are. key is the one before them, and
+// becomes the last. It returns how many there were.
+func (r *reader) skipNumbers(key *[numberKeySize]byte, most int) (n int) {
+	b, last := r.B, binary.BigEndian.Uint64(key[1:])
+	for ; n < most && len(b) >= 2+numberKeySize; n++ {
+		shared, own := int(b[0]), int(b[1])
+		if shared < 1 || shared > 8 || shared+own != numberKeySize || b[own]|b[own+1] != 0 {
+			break
+		}
+		kept := 8 * (shared - 1) // bits of the float
+		next := last&^(math.MaxUint64>>kept) | binary.BigEndian.Uint64(b[2:])>>kept
+		if b[2] <= byte(last>>(56-kept)) || !isKeyFloat(fromOrderedBits(next)) {
+			break
+		}
+		b, last = b[2+own:], next
+	}
+	if n > 0 {
+		binary.BigEndian.PutUint64(key[1:], last)
+		clear(key[9:])
+		r.B = b
+	}
+	return n
 }
 
 func (setStreamer) merge(dst []byte, r, s reader) ([]byte, reader, reader) {

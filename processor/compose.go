@@ -14,6 +14,19 @@ type composed struct {
 	plan.Aggregate
 	takes aggregate.Argument
 	arg   int // its place among the input's aggregates
+	// condition has the bit of the first composed aggregate with the same Where, so that a record is tested once. It is 0 from the 65th on.
+	condition uint64
+}
+
+// addComposed adds the aggregate that comes next among the looker's.
+func (k *looker) addComposed(a plan.Aggregate) {
+	c := composed{Aggregate: a, takes: a.Op.Spec().Takes, arg: len(k.ops), condition: 1 << len(k.composed)}
+	for _, earlier := range k.composed {
+		if a.Where != nil && earlier.Where != nil && a.Where.String() == earlier.Where.String() {
+			c.condition = earlier.condition
+		}
+	}
+	k.composed = append(k.composed, c)
 }
 
 func isComposed(a plan.Aggregate) bool {
@@ -22,9 +35,20 @@ func isComposed(a plan.Aggregate) bool {
 
 // compose evaluates the arguments of the composed aggregates. It returns why the record is invalid, or nothing.
 func (k *looker) compose(l *look) (reason string) {
+	var tested, held uint64
 	for i := range k.composed {
 		a := &k.composed[i]
-		v, err := k.argument(a)
+		var err error
+		passes := held&a.condition != 0
+		if tested&a.condition == 0 {
+			passes, err = k.holds(a.Where)
+			tested |= a.condition
+		}
+		v := crdt.Null()
+		if passes {
+			held |= a.condition
+			v, err = k.argument(a)
+		}
 		if err != nil {
 			return k.because(err)
 		}
@@ -36,9 +60,6 @@ func (k *looker) compose(l *look) (reason string) {
 
 // argument returns what an aggregate takes of the looker's row, or null. The bytes of a list are appended to k.lists.
 func (k *looker) argument(a *composed) (v crdt.Value, err error) {
-	if passes, err := k.holds(a.Where); !passes {
-		return crdt.Null(), err
-	}
 	if a.takes.Ranks() {
 		return k.entry(a)
 	}

@@ -75,7 +75,8 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 	case *plan.Windows:
 		for _, a := range body.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
 			if isComposed(a) {
-				k.composed, a.Arg = append(k.composed, composed{a, a.Op.Spec().Takes, len(k.ops)}), nil
+				k.addComposed(a)
+				a.Arg = nil
 			}
 			k.ops, k.takes, k.programs = append(k.ops, a.Op), append(k.takes, a.Op.Spec().Takes), append(k.programs, a.Arg)
 		}

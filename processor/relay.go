@@ -311,7 +311,7 @@ func (r *Relay) weigh() (why string) {
 	}
 	for _, v := range r.look.args {
 		r.made += len(v.Text())
-		if v.Kind() == crdt.KindList && expr.DepthOf(v) > room {
+		if v.Kind() == crdt.KindList && v.Depth() > room {
 			return fmt.Sprintf("lists would nest more than %d deep", maxListDepth)
 		}
 	}

@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -134,6 +135,8 @@ func equality(l, r evalFn, equal func(x, y crdt.Value) bool, negate bool) evalFn
 // order compares two numbers or two texts.
 func order(x, y crdt.Value) (int, bool) {
 	switch {
+	case x.Kind() == crdt.KindInt && y.Kind() == crdt.KindInt:
+		return cmp.Compare(x.Int(), y.Int()), true
 	case isNumber(x) && isNumber(y):
 		return crdt.Compare(x, y), true
 	case isText(x) && isText(y):
@@ -173,18 +176,7 @@ func (c *compiler) order() func(x, y crdt.Value) (int, bool) {
 }
 
 func ordering(l, r evalFn, order func(x, y crdt.Value) (int, bool), op string, f *EvalError) evalFn {
-	// The result of a comparison by c + 1, where c is -1, 0 or 1.
-	var holds [3]bool
-	switch op {
-	case "<":
-		holds[0] = true
-	case "<=":
-		holds[0], holds[1] = true, true
-	case ">":
-		holds[2] = true
-	case ">=":
-		holds[1], holds[2] = true, true
-	}
+	holds := outcomes[op]
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		x, err := l(rec)
 		if err != nil {

@@ -71,7 +71,7 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 		}
 		return c.sign(n, args[0])
 	case Binary:
-		return c.binary(n, args[0], args[1])
+		return againstInteger(n, c.binary(n, args[0], args[1]))
 	case In:
 		return c.in(n, args[0], args[1:])
 	case Coalesce:

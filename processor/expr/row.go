@@ -80,19 +80,8 @@ func index(list, number evalFn, f *EvalError) evalFn {
 		if i, _ = argument(i, Number); v.Kind() != crdt.KindList || i.Canonical().Kind() != crdt.KindInt {
 			return crdt.Value{}, f
 		}
-		return itemAt(v, i.Canonical().Int()), nil
+		return v.Item(i.Canonical().Int()), nil
 	}
-}
-
-// itemAt is a function of its own, since the loop would allocate within a closure.
-func itemAt(list crdt.Value, skip int64) crdt.Value {
-	for item := range list.Items() {
-		if skip == 0 {
-			return item
-		}
-		skip--
-	}
-	return crdt.Null()
 }
 
 // fnIndexOf is the position of a list's first item that equals x, or -1.
@@ -153,7 +142,7 @@ type rowMaker struct {
 func (c *compiler) row(n *Node) *rowMaker {
 	m := &rowMaker{tooLarge: c.fault(n, BadValue, "a row of more than %d bytes, or more than %d lists deep,", maxRowBytes, maxRowDepth)}
 	for _, arg := range n.Args {
-		var item Program
+		item := Program{bare: -1}
 		switch {
 		case arg.Op == Row:
 			item.row = c.row(arg)
@@ -161,6 +150,9 @@ func (c *compiler) row(n *Node) *rowMaker {
 			item.eval = c.Scope.bareField(arg.Slot, arg.Path, c.Scope.place(arg.At))
 		default:
 			item.eval = c.compile(arg)
+		}
+		if arg.Op == Field && !c.Scope.Digits && arg.Texts == nil {
+			item.bare = arg.Slot
 		}
 		m.items = append(m.items, item)
 	}
@@ -185,10 +177,12 @@ func (m *rowMaker) evalInto(b []byte, rec []crdt.Value) (v crdt.Value, _ []byte,
 	items := make([]crdt.Value, 0, MaxArguments)
 	size := 0
 	for i := range m.items {
-		if v, b, err = EvalInto(b, &m.items[i], rec); err != nil {
+		if slot := m.items[i].bare; slot >= 0 && rec[slot].Kind() != crdt.KindBig {
+			v = rec[slot]
+		} else if v, b, err = EvalInto(b, &m.items[i], rec); err != nil {
 			return v, b, err
 		}
-		if size += len(v.Text()); size > maxRowBytes || v.Kind() == crdt.KindList && DepthOf(v) >= maxRowDepth {
+		if size += len(v.Text()); size > maxRowBytes || v.Kind() == crdt.KindList && v.Depth() >= maxRowDepth {
 			return crdt.Value{}, b, m.tooLarge
 		}
 		if m.whole && Item(v).IsNull() {
@@ -198,16 +192,6 @@ func (m *rowMaker) evalInto(b []byte, rec []crdt.Value) (v crdt.Value, _ []byte,
 	}
 	v, b = crdt.AppendList(b, items...)
 	return v, b, nil
-}
-
-// DepthOf returns how deep a list nests. A list without lists has depth 1.
-func DepthOf(list crdt.Value) (depth int) {
-	for item := range list.Items() {
-		if item.Kind() == crdt.KindList {
-			depth = max(depth, DepthOf(item))
-		}
-	}
-	return depth + 1
 }
 
 // Item returns a value of an expression as a list holds it: an untyped text is a text, or null if it is empty.

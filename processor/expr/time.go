@@ -66,7 +66,7 @@ func (c *compiler) call(n *Node, args []evalFn) evalFn {
 			args[i] = c.micros(n, arg, args[i])
 		}
 	}
-	eval := once(n, call(n, args, c.fault(n, BadValue, "")))
+	eval := once(n, ofMillis(n, call(n, args, c.fault(n, BadValue, ""))))
 	if !f.time {
 		return eval
 	}
