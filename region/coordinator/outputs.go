@@ -51,8 +51,9 @@ func topicsOf(j *plan.Plan) (list []string) {
 func tooFewPartitions(j *plan.Plan, known map[string]log.Topic, shards int, region crdt.RegionID) (out []string) {
 	for _, topic := range j.Emit.TopicsByShard() {
 		if n := int(known[topic].Partitions); n > 0 && n < shards {
-			out = append(out, fmt.Sprintf("topic %s of emit.sinks has too few partitions in %s: %d, and partition_by: shard needs %d, one for each shard: "+
-				"the rows of the other shards wait until it has them", topic, region, n, shards))
+			out = append(out, fmt.Sprintf("topic %s of %s has too few partitions in %s: %d, and %s needs %d, one for each shard: "+
+				"the rows of the other shards wait until it has them",
+				topic, j.SourceMap().Name("emit.sinks"), region, n, j.SourceMap().Say("partition_by: shard"), shards))
 		}
 	}
 	return out

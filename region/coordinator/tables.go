@@ -28,7 +28,7 @@ func copies(j *plan.Plan) bool { return j.Needs().Verbatim }
 func compacted(in *job.Input, where crdt.RegionID) string {
 	why := fmt.Sprintf("topic %s is compacted in %s and cannot be a source", in.Topic, where)
 	if in.Table && in.CopyOf == "" {
-		why += fmt.Sprintf(" (a table reads a copy of it, if its source says copy: %s.copy)", in.Topic)
+		why += fmt.Sprintf(" (a table reads a copy of it, if its source says %s)", in.SourceMap.Say(strict.Setting("copy: "+in.Topic+".copy")))
 	}
 	return why
 }
@@ -111,7 +111,7 @@ func (c *Coordinator) tableWarnings(ctx context.Context, j *plan.Plan, known map
 	for _, in := range j.Sources() {
 		if writer := writerOf(c.o.Shards.State(0), in.Topic); writer != "" && writer != j.Name && in.Envelope != plan.JobRows && j.Needs().Shards {
 			warnings = append(warnings, fmt.Sprintf("topic %s has the rows of job %s, and each version of a row counts as a record: "+
-				"with table: true and envelope: rows only the current one does", in.Topic, writer))
+				"with %s only the current one does", in.Topic, writer, in.SourceMap.Either("table: true and envelope: rows", "envelope = 'rows'")))
 		}
 		topic := in.Topic
 		if in.CopyOf != "" && known[topic].Partitions == 0 {
