@@ -66,14 +66,16 @@ func TestAJobWithATTLHoldsWhatItWouldIfOldEventsHadNeverCome(t *testing.T) {
 		table  = `, table: true, envelope: upsert`
 	)
 	for name, body := range map[string]string{
-		"aggregates":  `window: {global: true}, ` + sums + `}]`,
-		"unique":      `window: {global: true}, ` + sums + `, unique: ts}]`,
-		"a ranking":   `stages: {s: {window: {global: true}, ` + sums + `}]` + ranked,
-		"windows":     `stages: {s: {window: {tumbling: 5s}, ` + sums + `}]` + ranked,
-		"a full join": `window: {global: true}, join: {type: full}, ` + pairs + `}]`,
-		"a table":     `join: {type: left}, ` + pairs + table + `}]`,
-		"a lookup":    `stages: {s: {join: {lookup: b}, ` + pairs + table + `}]` + ranked,
-		"an interval": `stages: {s: {join: {type: left, between: [-3s, 3s]}, ` + pairs + `}]` + ranked,
+		"aggregates":   `window: {global: true}, ` + sums + `}]`,
+		"unique":       `window: {global: true}, ` + sums + `, unique: ts}]`,
+		"a ranking":    `stages: {s: {window: {global: true}, ` + sums + `}]` + ranked,
+		"windows":      `stages: {s: {window: {tumbling: 5s}, ` + sums + `}]` + ranked,
+		"a full join":  `window: {global: true}, join: {type: full}, ` + pairs + `}]`,
+		"a table":      `join: {type: left}, ` + pairs + table + `}]`,
+		"a lookup":     `stages: {s: {join: {lookup: b}, ` + pairs + table + `}]` + ranked,
+		"an interval":  `stages: {s: {join: {type: left, between: [-3s, 3s]}, ` + pairs + `}]` + ranked,
+		"an anti join": `window: {global: true}, join: {type: anti, on: b.v > a.v}, ` + strings.Replace(pairs, "b.v", "a.g", 1) + `}]`,
+		"frames":       `sources: [{topic: a, IN}], over: {values: {before: lag(v), total: sum(v)}}, select: {v: before, w: total}`,
 		"a graph": `stages: {s: {window: {global: true}, ` + sums + `}]}}, join: {type: inner}, select: {v: a.v, w: b.v},
   sources: [{as: a, stage: s, key: [k]}, {as: b, topic: b, IN}]`,
 	} {
