@@ -52,6 +52,9 @@ type Relay struct {
 
 	sorter *sorter // nil unless the next stage Sorts
 
+	holdsKey  bool       // see plan.Stage.NamesHoldKeys
+	projector *Projector // if set, it takes what is evaluated, and no slot is made
+
 	added, withdrawn batches
 	old              oldRows
 
@@ -111,6 +114,7 @@ func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int)
 	for _, f := range k.input.Fields {
 		r.fields = append(r.fields, relayFieldOf(from, f))
 	}
+	r.holdsKey = to.NamesHoldKeys()
 	r.byItem = from.TellsEventsOf(k.input.Explode) && !slices.Contains(k.ops, crdt.OpCollect) // a list that is collected again keeps its order
 	r.inverse = to.Sorts || !slices.ContainsFunc(k.ops, func(op crdt.Op) bool { return !op.Spec().Subtracts })
 	for i, op := range k.ops {
@@ -270,6 +274,9 @@ func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 		return
 	case !passes:
 		return
+	case r.projector != nil:
+		r.projector.give(row, rank)
+		return
 	}
 	shard := r.place(row, rank)
 	if r.sorter == nil && r.Wants != nil && !r.Wants(shard, r.given.slot) { // a sorter asks for each of its slots
@@ -349,6 +356,8 @@ func (r *Relay) appendName(key []byte, row *rows.Row) []byte {
 	switch {
 	case r.meets:
 		key = record.AppendHead(key, r.input.Index, r.timeOf(row))
+	case r.holdsKey:
+		return record.AppendOfKey(key, row.Key)
 	case r.named:
 		_, name := record.Cut(row.Key)
 		return append(key, name...)

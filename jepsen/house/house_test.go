@@ -100,7 +100,7 @@ var may = map[string][]string{
 	"region/staging":                 {"region/shard"},
 	"region/internal/state/registry": {"processor/plan", "crdt", "crdt/wire", "keyspace", "keyspace/table", "processor/job"},
 	"region/internal/totals":         {"crdt"},
-	"region/shard": {"region/internal/totals", "processor/plan", "processor/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job",
+	"region/shard": {"region/internal/totals", "processor", "processor/record", "processor/plan", "processor/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job",
 		"region/internal/state/foldlog", "region/internal/state/ownedlog", "region/internal/state/outbox", "region/internal/state/registry",
 		"region/internal/state/tables", "region/internal/state/members", "region/internal/state/seals", "region/internal/state/verdict"},
 	"region/internal/state/members":  {"crdt", "crdt/wire", "keyspace", "region/internal/state/registry"},

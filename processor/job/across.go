@@ -25,6 +25,9 @@ func (j *Job) settleChain() {
 	if j.joinsGlobally() {
 		j.join().Lopsided = j.versions.has("busy_key")
 	}
+	if j.versions.has(computedPin) {
+		j.computed = j.computable()
+	}
 	j.total = j.versions.has("empty_total") && j.totalsTable()
 }
 

@@ -66,7 +66,8 @@ type Job struct {
 	byEvent     bool             // the order of events shows in the rows of this fed stage, or of one after it
 	tellsEvents bool             // as in plan.Stage
 	closedBy    *keyspace.Window // the same
-	total       bool             // as in rows.Maker
+	computed    *plan.Computed
+	total       bool // as in rows.Maker
 
 	selects        *plan.Select     // nil without; with one, Window, Trigger and Lateness repeat its own, and there are no Aggregates
 	show           []int            // as in plan.Windows

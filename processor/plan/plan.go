@@ -70,6 +70,8 @@ type Stage struct {
 	// Total says that the stage is global and has no key, and that its row exists also without any slot.
 	Total bool
 	TTL   int64 // the job's
+	// Computed is nil unless the stage is not stored.
+	Computed *Computed
 
 	// What every kind of Body has.
 	Window   keyspace.Window

@@ -221,3 +221,27 @@ func TestALongReachInShortSlicesCostsAsMuchAsAShortOne(t *testing.T) {
 		t.Errorf("cursors move %v times", moves)
 	}
 }
+
+func TestPairsComeInOrderWithinAnyRoom(t *testing.T) {
+	for seed := range uint64(20) {
+		rng := rand.New(rand.NewPCG(seed, 2))
+		stage, arrivals := joinOf(t, anyJoin(rng), 0), anyArrivals(rng)
+		origins := deltasOf(stage, arrivals[:min(len(arrivals), 120)])
+		reader, _ := readerOf(stage, origins, crdt.MinTime)
+		reader.InOrder(1 + rng.IntN(1000))
+		last := crdt.Slot{Time: crdt.MinTime}
+		got := joinRows(t, func(emit func(*rows.Row) error) error {
+			return reader.Rows(rows.Everything(), func(r *rows.Row) error {
+				next := crdt.Slot{Time: r.End, Key: bytes.Clone(r.Key)}
+				if crdt.CompareSlots(last, next) >= 0 {
+					return fmt.Errorf("seed %d: %q follows %q", seed, next.Key, last.Key)
+				}
+				last = next
+				return emit(r)
+			})
+		})
+		if !maps.Equal(got, allRows(t, stage, origins)) {
+			t.Errorf("seed %d: the rows differ", seed)
+		}
+	}
+}

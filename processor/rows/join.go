@@ -70,6 +70,8 @@ type JoinReader struct {
 	row   Row
 	texts textBlocks
 
+	wanted func(key []byte) bool // nil for all rows
+	sorter sorter
 	comparison
 }
 
@@ -156,7 +158,7 @@ func (r *JoinReader) Rows(span Span, emit func(*Row) error) error {
 	r.span, r.emit = span, emit
 	for r.end = max(span.From, span.Horizon); r.nextWindow(nil); {
 		for r.after = r.after[:0]; r.nextKey(); {
-			r.join()
+			r.joinKey()
 		}
 	}
 	return r.err
@@ -168,7 +170,7 @@ func (r *JoinReader) RowsOf(keys [][]byte, span Span, emit func(*Row) error) err
 	for r.end = max(span.From, span.Horizon); len(keys) > 0 && r.nextWindow(keys[0]); {
 		for i := 0; i < len(keys) && r.err == nil; i++ {
 			r.key = append(r.key[:0], keys[i]...)
-			r.join()
+			r.joinKey()
 		}
 	}
 	return r.err
@@ -447,7 +449,7 @@ func (r *JoinReader) openKey() []byte { return record.Open(append(r.row.Key[:0],
 
 // give completes the row of the pair, whose key ends with its name, and hands it on. second is nil unless two records make it.
 func (r *JoinReader) give(first, second *kept) {
-	if r.err != nil {
+	if r.err != nil || r.skips() {
 		return
 	}
 	row := &r.row

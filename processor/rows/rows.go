@@ -34,6 +34,8 @@ type Span struct {
 	Horizon int64
 	// Hidden asks for the rows that having hides too, with Row.Hidden set.
 	Hidden bool
+	// AnyOrder says that the rows of a key and window need not be sorted by their names.
+	AnyOrder bool
 	// Derived, if set, is told of each row that has derive or having. failure is nil, or a Failure. It must not keep the key.
 	Derived func(key []byte, end int64, failure error)
 	// Lost, if set, is told of each session that is left out because it may have lost its first cells. It may keep the key.

@@ -18,9 +18,9 @@ type Batch struct {
 }
 
 // reportBatch reports the open batch to Config.Sent, if it was delivered.
-func (r *runner) reportBatch(w *writer, index uint64, began time.Time) {
+func (r *runner) reportBatch(w *writer, began time.Time) {
 	o := w.g.Outbox
-	if r.e.c.Sent != nil && r.outlet.IsOpen() && r.cursor.N == o.Last && r.cursor.Index == index {
-		r.e.c.Sent(Batch{Generation: w.g, Index: index, End: max(o.Open.To, o.Full), Rows: w.sent, Sinks: r.spec.Sinks, Began: began})
+	if r.e.c.Sent != nil && r.outlet.IsOpen() && r.cursor.N == o.Last && r.cursor.Index == w.index {
+		r.e.c.Sent(Batch{Generation: w.g, Index: w.index, End: max(o.Open.To, o.Full), Rows: w.sent, Sinks: r.spec.Sinks, Began: began})
 	}
 }

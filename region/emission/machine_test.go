@@ -39,7 +39,8 @@ const beforeRepairs = format.Repair - 1
 
 // machine is a shard without Raft: what is proposed is applied.
 type machine struct {
-	t *testing.T
+	copies int // of its store
+	t      *testing.T
 	*shard.Machine
 	mu sync.Mutex
 	id crdt.GenerationID
@@ -95,12 +96,13 @@ func newMachineOf(t *testing.T, file string) *machine {
 	if len(m.j.Stages()) > 1 {
 		m.must(&shard.Raise{Format: format.Stages})
 	}
+	if m.j.Stage().Computed != nil {
+		m.must(&shard.Raise{Format: format.Marks})
+	}
 	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})
 	m.j = m.j.First()
 	for _, r := range []crdt.RegionID{"a", "b"} {
-		s := source(r)
-		m.must(&shard.AddSources{Generation: m.id, Origin: r, Sources: []crdt.SourcePoint{{Source: s,
-			Point: crdt.FirstPoint(s, 0)}}})
+		m.must(&shard.AddSources{Generation: m.id, Origin: r, Sources: sourcesOf(m.j, r)})
 	}
 	return m
 }

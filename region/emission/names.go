@@ -46,6 +46,15 @@ func (s *nameSet) has(n *repair.Name) bool {
 
 // addDirty adds the rows that a batch is about to send.
 func (s *nameSet) addDirty(snap *shard.Snapshot, g *shard.OutletView) error {
+	if g.Spec.Computed != nil {
+		if g.Outbox.Open == nil {
+			return nil
+		}
+		return corrections(snap, g, func(row *rows.Row) error {
+			s.add(nameOf(row))
+			return nil
+		})
+	}
 	return snap.Marks(g, outbox.GlobalEnd, func(marks []rows.Mark) error {
 		for _, m := range marks {
 			n := repair.Name{End: m.End, Key: m.Key}

@@ -119,7 +119,7 @@ func (r *runner) dryRun(ctx context.Context, x *order) Report {
 	defer s.close()
 	s.dry = true
 	r.orders.set(x, Report{State: Running, of: s})
-	err := r.withSnapshot(s.sent.addDirty)
+	err := r.withExpected(s.sent.addDirty)
 	if err == nil {
 		err = s.run(ctx)
 	}

@@ -94,9 +94,16 @@ func cut(snap *shard.Snapshot, g *shard.OutletView, plan *outbox.Plan, slots int
 	if from > to || !divisible(g, plan) || from == to && w.Kind == keyspace.Session { // plans are cut between slot times
 		return nil
 	}
-	for _, stored := range g.Holders() {
+	ahead := int64(0) // of a slice's end, the time of its slots is
+	if source := g.Spec.Source(); source.Join() != nil && source.Window.Sliced() {
+		ahead = source.Window.Size - source.Window.Every
+	}
+	for _, stored := range g.Source().Holders() {
 		c := &cutter{window: w, suffixes: g.Spec.Keys(), most: slots, from: max(span.From, span.Horizon), to: plan.To}
-		if err := snap.Walk(stored, from, to, func(it *keyspace.Iter) bool { return c.see(it.Slot()) }); err != nil {
+		see := func(it *keyspace.Iter) bool {
+			return c.see(crdt.Slot{Time: it.Slot().Time - ahead, Key: it.Slot().Key})
+		}
+		if err := snap.Walk(stored, from+ahead, to+ahead, see); err != nil {
 			return err
 		}
 		plan.To = c.end()

@@ -99,9 +99,14 @@ func (r *runner) batch(ctx context.Context) error {
 		w.rowBuffer, w.steps = spareRows.Get().(*rowBuffer), &r.steps
 		defer w.rowBuffer.free()
 		began := time.Now()
-		defer r.reportBatch(w, snap.Index, began)
+		w.index = snap.Index
+		defer r.reportBatch(w, began)
 		w.exposed, w.has = r.exposed == g.Outbox.Last, r.sinkHas(snap.State, g)
-		if err := w.send(snap); err != nil {
+		send := w.send
+		if g.Spec.Computed != nil {
+			send = w.sendComputed
+		}
+		if err := send(snap); err != nil {
 			r.retracted = nil // it has those of this batch
 			r.outlet.Close()
 			return err
@@ -207,6 +212,7 @@ type writer struct {
 	steps  emit.Steps
 	g      *shard.OutletView
 	cursor cursor // of the batch; before send, of the last one
+	index  uint64 // for that cursor: of the view that the batch reads
 	// settled is the window end up to which everything was sent for good under the current epoch, as this leader knows.
 	settled             int64
 	contents, retracted *sinkContents
@@ -240,7 +246,7 @@ func (w *writer) send(snap *shard.Snapshot) error {
 		return err
 	}
 	before := w.cursor
-	w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, snap.Index, !all
+	w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, w.index, !all
 	if snap.Format >= format.Repair {
 		w.cursor.tell(w.g, o.Planned())
 	}

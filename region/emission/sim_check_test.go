@@ -22,7 +22,11 @@ type simRow struct {
 }
 
 func idOfRow(row *job.Row) simRow {
-	return simRow{row.Start, row.End, string(row.KeyValues[0].AppendJSON(nil))}
+	var key []byte
+	for _, v := range row.KeyValues {
+		key = v.AppendJSON(key)
+	}
+	return simRow{row.Start, row.End, string(key)}
 }
 
 func (a simRow) overlaps(b simRow) bool { return a.key == b.key && a.start < b.end && b.start < a.end }

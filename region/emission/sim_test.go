@@ -38,7 +38,8 @@ const (
 type simJob struct {
 	windows      []string
 	having, emit string
-	staged       bool // these are of a second stage; see stagedFile
+	staged       bool   // these are of a second stage; see stagedFile
+	computed     string // or else the job; see computedFile. Some of its generations store their last select
 }
 
 var simJobs = map[string]simJob{
@@ -58,6 +59,11 @@ var simJobs = map[string]simJob{
 	"stages having":       {staged: true, windows: []string{"{hopping: 20ms, every: 10ms}"}, having: "n != 2", emit: ", unreachable: {partial: 1ms}"},
 	"stages global":       {staged: true, windows: []string{"{global: true}"}, emit: ", unreachable: {partial: 1ms}"},
 	"stages every region": {staged: true, windows: []string{"{tumbling: 20ms}"}, emit: ", from: every-region"},
+
+	"join global":    {computed: globalJoin},
+	"interval":       {computed: intervalJoin, emit: ", unreachable: {partial: 1ms}"},
+	"lookup":         {computed: lookupJoin},
+	"ranking global": {computed: ranking},
 }
 
 // Two regions run two or three generations of a job, which share a sink. Each generation counts other records, at its own pace. In the
@@ -84,6 +90,9 @@ func simulate(t *testing.T, sink simSink, seeds uint64) {
 			if strings.HasSuffix(name, "global") && day == forward { // it has no next window
 				continue
 			}
+			if simJobs[name].computed != "" && sink == oldTopics {
+				continue
+			}
 			if name == "stages every region" && sink == oneTable || name == "having global" && day == takeovers && !sink.readable() {
 				continue // the first is refused, and in the second a lost owner's row may stay
 			}
@@ -107,6 +116,7 @@ type simWorld struct {
 	t        *testing.T
 	rng      *rand.Rand
 	day      simDay
+	computed bool
 	versions []*simVersion
 	regions  [2]*simRegion
 	owner    *simRegion        // behind a cut: the one before
@@ -132,9 +142,12 @@ type simVersion struct {
 const simRecords = 30
 
 func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) *simWorld {
-	w := &simWorld{t: t, rng: rand.New(rand.NewPCG(seed, 4)), day: day, sink: sink, outlet: job.KafkaKind, now: time.Now()}
+	w := &simWorld{t: t, rng: rand.New(rand.NewPCG(seed, 4)), day: day, computed: j.computed != "", sink: sink, outlet: job.KafkaKind, now: time.Now()}
 	for i := range 2 + w.rng.IntN(2) {
-		file := withWindow(j.windows[i%len(j.windows)], "n > 0 and "+j.having)
+		file := computedFile(j.computed)
+		if j.computed == "" {
+			file = withWindow(j.windows[i%len(j.windows)], "n > 0 and "+j.having)
+		}
 		if j.staged {
 			file = stagedFile(j.windows[i%len(j.windows)], "n > 0 and "+j.having)
 		}
@@ -142,11 +155,19 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 		if sink == oneTable {
 			file, w.outlet = strings.Replace(file, kafkaSink, tableSink, 1), table
 		}
-		w.versions = append(w.versions, newSimVersion(t, i+1, file))
+		var lacks []string
+		if j.computed != "" && w.rng.IntN(4) == 0 {
+			lacks = []string{"computed_select"}
+		}
+		w.versions = append(w.versions, newSimVersion(t, i+1, file, lacks...))
 	}
 	w.entries = uint64(len(w.versions))
 	for i, name := range []crdt.RegionID{"a", "b"} {
-		w.write(name)
+		if w.computed {
+			w.writeSides(name)
+		} else {
+			w.write(name)
+		}
 		r := &simRegion{w: w, name: name, fs: vfs.NewMem(), lineage: lineageOf(w.versions...),
 			opened: map[crdt.GenerationID]uint64{}, flying: map[crdt.GenerationID]*simOutlet{}}
 		r.lineage.Sinks[0].Outlet = w.outlet
@@ -163,8 +184,8 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 	return w
 }
 
-func newSimVersion(t *testing.T, number int, file string) *simVersion {
-	j, err := job.Parse("job", []byte(file))
+func newSimVersion(t *testing.T, number int, file string, lacks ...string) *simVersion {
+	j, err := job.ParsePinned("job", []byte(file), slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(lacks, p.Name) }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,8 +212,7 @@ func (v *simVersion) name() string {
 func (m *machine) add(v *simVersion) {
 	m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: v.job.Builtins()})
 	for _, r := range []crdt.RegionID{"a", "b"} {
-		s := source(r)
-		m.must(&shard.AddSources{Generation: v.id, Origin: r, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
+		m.must(&shard.AddSources{Generation: v.id, Origin: r, Sources: sourcesOf(v.job, r)})
 	}
 }
 
@@ -249,6 +269,9 @@ func (w *simWorld) run() {
 	}
 	if w.staged() {
 		moves = append(moves, simMove{15, func(r *simRegion, v *simVersion) { r.feed(v.id) }})
+	}
+	if w.computed {
+		moves = append(moves, simMove{1, func(r *simRegion, _ *simVersion) { r.restart() }})
 	}
 	if w.sink != oldTopics {
 		moves = append(moves, simMove{12, func(r *simRegion, _ *simVersion) { r.survey() }})
@@ -322,8 +345,10 @@ func (w *simWorld) hurry(r *simRegion, v *simVersion) {
 		r.must(&shard.Reach{Unreachable: other, Excluded: []shard.Exclusion{{Generation: v.id, Regions: other}}})
 		return
 	}
-	p, _ := r.State().Generation(v.id).Point(source(r.other.name))
-	r.try(&shard.Idle{Generation: v.id, Idle: true, Sources: []shard.SourceMark{{Source: source(r.other.name), Mark: p.Mark()}}})
+	for _, s := range sourcesOf(v.job, r.other.name) {
+		p, _ := r.State().Generation(v.id).Point(s.Source)
+		r.try(&shard.Idle{Generation: v.id, Idle: true, Sources: []shard.SourceMark{{Source: s.Source, Mark: p.Mark()}}})
+	}
 }
 
 // enter adds a Lineage to the registry of a region that owns it.

@@ -19,13 +19,15 @@ import (
 func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 	o := &w.g.Outbox
 	w.cursor.Shown = max(w.cursor.Shown, o.MayHaveShown())
-	if w.exposed { // an earlier try may have had other values: what changed since stays dirty
+	if w.exposed && w.g.Spec.Computed == nil { // an earlier try may have had other values: what changed since stays dirty
 		w.cursor.Index = o.Open.Index
 	}
 	from := begin(w.g, o.Open.Partial)
 	if from < o.Open.To {
 		end := from
-		err := snap.Rows(w.g.StageView, outbox.SpanOf(from, o.Open.To), func(row *job.Row) error {
+		span := outbox.SpanOf(from, o.Open.To)
+		span.AnyOrder = true
+		err := snap.Rows(w.g.StageView, span, func(row *job.Row) error {
 			w.lastWindow++
 			if row.End != end {
 				end, w.lastWindow = row.End, 1
@@ -36,7 +38,19 @@ func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 			return fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
 		}
 	}
-	err := snap.Marks(w.g, o.Planned(), func(marks []rows.Mark) error {
+	if err := w.correctAll(snap, from, full); err != nil {
+		return err
+	}
+	return w.sweep()
+}
+
+// correctAll sends what the marks name. The batch has just sent the windows after from whole.
+func (w *writer) correctAll(snap *shard.Snapshot, from, full int64) error {
+	if w.g.Spec.Computed != nil {
+		return w.correctComputed(snap, from)
+	}
+	o := &w.g.Outbox
+	return snap.Marks(w.g, o.Planned(), func(marks []rows.Mark) error {
 		end, keys := marks[0].End, lists.Map(marks, func(m rows.Mark) []byte { return m.Key })
 		scanned := end > from && end <= o.Open.To
 		if scanned && end > o.Partial {
@@ -47,10 +61,6 @@ func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return w.sweep()
 }
 
 // correct sends the rows of some keys of a window as they are now, and retracts those that are gone. keys are sorted. If a scan has just sent

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -57,7 +58,12 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	}
 	before := m.State().Generation(id).Result()
 	plan := &outbox.Plan{Generation: id, N: g.Outbox.Last + 1, To: g.Spec.Window.LastEnd(g.Partial)}
-	if before.Fed() && g.Outbox.Pending == 0 && g.Outbox.Full == plan.To && before.Partial == plan.To && before.Watermark == g.WatermarkOf(1, g.Watermark) &&
+	global := g.Spec.Window.Kind == keyspace.Global
+	if global {
+		plan.To = outbox.GlobalEnd
+	}
+	if before.Fed() && g.Outbox.Pending == 0 && g.Outbox.Full == plan.To && (global || before.Partial == plan.To) &&
+		before.Watermark == g.WatermarkOf(1, g.Watermark) &&
 		before.Horizon == m.State().HorizonOf(m.State().Generation(id), 1) {
 		return false
 	}
@@ -69,7 +75,7 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	defer snap.Close()
 	g = snap.Generation(id).For(outlet)
 	relay, feed := processor.NewRelay(g.Plan, g.Edge(1), 0, 1), snap.NewFeed(g)
-	if err := snap.Rows(g.StageView, job.Span{From: crdt.MinTime, To: plan.To}, func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
+	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
 		m.t.Fatal(err)
 	}
 	asked, _ := m.Propose(context.Background(), &shard.Feed{Generation: id, Stage: 1})

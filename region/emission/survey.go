@@ -179,7 +179,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 	}
 	defer end()
 	var c *repair.Comparison
-	err = s.r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
+	err = s.r.withExpected(func(snap *shard.Snapshot, g *shard.OutletView) error {
 		if !g.Fed() {
 			return nil
 		}
@@ -272,6 +272,7 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Outl
 		return err
 	}
 	span.Hidden = rules.Counts
+	span.AnyOrder = true
 	if rules.Sessions { // an open one may have swallowed some that were sent
 		span.To = crdt.MaxTime
 	}

@@ -151,7 +151,7 @@ func (a *applier) inParts(g *Generation) bool {
 
 // touch marks the rows of a stage that deltas change.
 func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
-	a.change.touched = append(a.change.touched, touched{stageID{g.ID, stage}, deltas})
+	a.change.touched = append(a.change.touched, touched{stage: stageID{g.ID, stage}, deltas: deltas})
 	for box := range a.outboxesOf(g, stage) {
 		if !tracksDirtyRows(box) {
 			continue

@@ -38,7 +38,9 @@ type heldView struct {
 }
 
 // comparesViews reports whether an outlet finds its rows by comparing views.
-func (g *Generation) comparesViews(box *outbox.State) bool { return box.Feeds > 0 }
+func (g *Generation) comparesViews(box *outbox.State) bool {
+	return box.Feeds > 0 || g.Plan.Last().Computed != nil
+}
 
 // wantedViews lists the views that a command calls for: of the state before it where it is the first to mark a row, or of the
 // state after it where it is a plan.

@@ -121,7 +121,7 @@ func (s *Snapshot) shardSpan(g *StageView, span job.Span) job.Span {
 func (s *Snapshot) Found(g *StageView) Caveats {
 	s.found.mu.Lock()
 	defer s.found.mu.Unlock()
-	return s.found.of[stageID{g.ID, g.Spec.Number}]
+	return s.found.of[stageID{g.ID, g.Spec.Source().Number}]
 }
 
 // FeedCaveats is Found, if the format in force lets a Feed carry that.

@@ -34,9 +34,12 @@ func (s *Snapshot) Marks(g *OutletView, upTo int64, each func([]rows.Mark) error
 			})
 		}
 	}
-	pages := outbox.Pages{Stage: g.Spec, Seams: s.seams(g.StageView), Windows: outbox.Stretch{After: g.Horizon, UpTo: upTo}, Each: each}
-	err := pages.Read(s.view, g.ID, &g.Outbox, swept)
+	err := s.pagesOf(g.StageView, upTo, each).Read(s.view, g.ID, &g.Outbox, swept)
 	return cmp.Or(err, failed)
+}
+
+func (s *State) pagesOf(g *StageView, upTo int64, each func([]rows.Mark) error) *outbox.Pages {
+	return &outbox.Pages{Stage: g.Spec.Source(), Seams: s.seams(g.Source()), Windows: outbox.Stretch{After: g.Horizon, UpTo: upTo}, Each: each}
 }
 
 // Past is a stage as it was. It must be closed.
@@ -75,20 +78,20 @@ func (g *StageView) at(points []crdt.SourcePoint) *StageView {
 	earlier := *g
 	earlier.upTo = new(rows.Prefix)
 	for _, p := range points {
-		if stage, input := g.Plan.ReaderOf(int(p.Source.Input)); stage == g.Spec {
+		if stage, input := g.Plan.ReaderOf(int(p.Source.Input)); stage == g.Spec.Source() {
 			earlier.upTo.Add(input, p.Source, p.Point.Offset)
 		}
 	}
 	return &earlier
 }
 
-// Changes tells how the rows of a page of marks differ from those of the past.
+// Changes tells how the rows of a page of marks differ from those of the past. That must be exact, unless the stage is a Source.
 func (s *Snapshot) Changes(past Past, g *StageView, marks []rows.Mark, to rows.Changes) error {
 	if g.Spec.Needs().Pairs {
 		return s.joinChanges(past, g, marks, to)
 	}
 	for some := range slices.Chunk(marks, comparedKeys) {
-		if err := past.markedRows(past.Stage, some, to.Withdraw); err != nil {
+		if err := past.withdraw(some, to.Withdraw); err != nil {
 			return err
 		}
 		if err := s.markedRows(g, some, to.Add); err != nil {
@@ -99,6 +102,13 @@ func (s *Snapshot) Changes(past Past, g *StageView, marks []rows.Mark, to rows.C
 		}
 	}
 	return nil
+}
+
+func (p Past) withdraw(marks []rows.Mark, each func(*rows.Row) error) error {
+	if !p.Exact {
+		return p.Stage.doubt(marks, each)
+	}
+	return p.markedRows(p.Stage, marks, each)
 }
 
 func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.Mark, to rows.Changes) (err error) {

@@ -133,7 +133,7 @@ func (a *applier) feed(c *Feed) {
 		a.unknown()
 		return
 	}
-	if c.Stage > len(g.edges) || int(c.From) >= a.cfg.Shards {
+	if c.Stage > len(g.edges) || g.Plan.Last().Computed != nil || int(c.From) >= a.cfg.Shards {
 		a.end(Malformed, "there is no stage %d, or no shard %d", c.Stage, c.From)
 		return
 	}

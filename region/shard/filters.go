@@ -19,6 +19,7 @@ type joinFilters struct {
 type touched struct {
 	stage  stageID
 	deltas []crdt.Delta
+	all    bool // any row may have changed
 }
 
 // note takes a command's change, before any snapshot has it.

@@ -72,8 +72,10 @@ func (a *applier) followSeams(before *State) {
 	for _, g := range a.st.Generations() {
 		for _, join := range g.Plan.SlicedJoins() {
 			view, fed := g.Stage(join.Number), int64(crdt.MinTime)
-			for _, box := range view.readers() {
-				fed = max(fed, box.Planned(), box.Shown)
+			for i := range g.outboxes {
+				if box := &g.outboxes[i]; g.follows(box, join.Number) {
+					fed = max(fed, box.Planned(), box.Shown)
+				}
 			}
 			was, now := before.seams(view), a.st.seams(view)
 			changes := func(s plan.Seam) bool { return slices.Contains(was, s) != slices.Contains(now, s) && s.At < fed }

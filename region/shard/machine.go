@@ -59,6 +59,7 @@ type Machine struct {
 		sync.Mutex
 		changed chan struct{}
 		closed  bool
+		taps    []*Tap
 	}
 }
 
@@ -84,7 +85,7 @@ func (m *Machine) reload() error {
 		return err
 	}
 	st, err := load(&m.o.Config, v)
-	if err = errors.Join(err, v.Close(), m.views.close()); err != nil {
+	if err = errors.Join(err, v.Close(), m.views.close(), m.missTaps()); err != nil {
 		return err
 	}
 	m.chains, m.endings = chains{}, newEndings(st)
@@ -156,6 +157,11 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	defer m.mu.Unlock()
 	if err := m.takeViews(wantedViews(st, next, false)); err != nil {
 		return Result{}, Change{}, err
+	}
+	for _, t := range m.mu.taps {
+		if err := t.note(st, &change); err != nil {
+			return Result{}, Change{}, err
+		}
 	}
 	if err := m.o.Store.Apply(&batch); err != nil {
 		return Result{}, Change{}, err
@@ -249,7 +255,7 @@ func (m *Machine) snapshot() (*Snapshot, error) {
 		m.reading.Done()
 	})
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, leftOut: &m.leftOut, chainAt: m.ChainAt,
-		everFound: &m.everFound, endings: m.endings, views: m.views, filters: m.filters,
+		everFound: &m.everFound, endings: m.endings, machine: m, views: m.views, filters: m.filters,
 		memory: m.o.Memory, totals: m.totals, closed: closed}, nil
 }
 
@@ -327,8 +333,8 @@ func (m *Machine) restore(dir string) error {
 func (m *Machine) Close() error {
 	m.mu.Lock()
 	m.mu.closed = true
+	err := errors.Join(m.views.close(), m.missTaps())
 	m.mu.Unlock()
-	err := m.views.close()
 	m.reading.Wait()
 	m.totals.Close()
 	return errors.Join(err, m.o.Store.Close())

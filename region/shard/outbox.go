@@ -2,6 +2,7 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
@@ -16,7 +17,7 @@ func (g *Generation) Sends() bool { return len(g.Plan.Emit.Sinks) > 0 && g.Plan.
 // outbox returns this command's Step on an outbox of a generation.
 func (a *applier) outbox(whole *Generation, box *outbox.State) *outbox.Step {
 	g := whole.Stage(whole.readBy(box))
-	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Stage: g.Spec, Seams: a.st.seams(g), Sources: g, Index: a.index, Horizon: g.Horizon,
+	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Stage: g.Spec, Seams: a.st.seams(g.Source()), Sources: g, Index: a.index, Horizon: g.Horizon,
 		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.Emits(g.Generation) && !box.Unused, Epoch: a.st.Epoch(),
 		Format: a.st.Format}
 }
@@ -46,6 +47,12 @@ func tracksDirtyRows(box *outbox.Step) bool {
 // Settled returns the window end up to which rows are final, given a shard at the points at that has sent everything up to
 // sent. Every source had passed those windows by more than the job's allowed lateness, so none of their rows is sent again.
 func (g *StageView) Settled(sent int64, at crdt.Frontier) int64 {
+	if g.Spec.Computed != nil && g.Spec.Window.Kind == keyspace.Global {
+		return crdt.MinTime
+	}
+	if g.Spec.Computed != nil {
+		return min(sent, g.edges[0].link.watermark(g.Source().Settled(g.Source().Partial, g.Points())))
+	}
 	sent = min(sent, g.fedTo(g.Number()).settled)
 	if !g.Spec.ReadsTopics() { // the shard's own sources tell nothing
 		return sent

@@ -81,7 +81,7 @@ func (a *applier) outboxes(g *Generation) iter.Seq[*outbox.Step] {
 func (a *applier) outboxesOf(g *Generation, stage int) iter.Seq[*outbox.Step] {
 	return func(yield func(*outbox.Step) bool) {
 		for i := range g.outboxes {
-			if box := &g.outboxes[i]; g.readBy(box) == stage && !yield(a.outbox(g, box)) {
+			if box := &g.outboxes[i]; g.follows(box, stage) && !yield(a.outbox(g, box)) {
 				return
 			}
 		}
@@ -90,6 +90,7 @@ func (a *applier) outboxesOf(g *Generation, stage int) iter.Seq[*outbox.Step] {
 
 // rewind schedules every row of a stage above its horizon to be repaired or sent again.
 func (a *applier) rewind(g *Generation, stage int) {
+	a.change.touched = append(a.change.touched, touched{stage: stageID{g.ID, stage}, all: true})
 	for box := range a.outboxesOf(g, stage) {
 		box.Revise()
 	}

@@ -16,6 +16,9 @@ import (
 // overrides the span's. Rows are complete where the watermark has passed their window. each must not keep the row; its
 // error ends the walk and is returned as it is.
 func (s *Snapshot) Rows(g *StageView, span job.Span, each func(*job.Row) error) error {
+	if g.Spec.Computed != nil {
+		return s.computedRows(g, nil, span, each)
+	}
 	if g.Spec.Needs().Pairs {
 		return s.joined(g, nil, span, func(r *rows.JoinReader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
 	}
@@ -39,6 +42,9 @@ func (s *Snapshot) RowsOf(g *StageView, key []byte, span job.Span, each func(*jo
 
 // RowsOfKeys is RowsOf for several keys, in one walk. They must be sorted, and none may be the beginning of another.
 func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span job.Span, each func(*job.Row) error) error {
+	if g.Spec.Computed != nil && len(keys) > 0 {
+		return s.computedRows(g, keys, span, each)
+	}
 	if rows.NewMaker(g.Spec).KeepsTotals() {
 		return s.totalRowsOf(g, keys, span, each)
 	}

@@ -28,6 +28,7 @@ type Snapshot struct {
 	everFound *foundCaveats // the machine's
 	leftOut   *leftOut
 	endings   *endings
+	machine   *Machine
 	views     *batchViews
 	filters   *joinFilters
 	totals    *totals.Cache

@@ -108,7 +108,7 @@ func rowsIn(deltas []crdt.Delta, sorts bool) (rows uint64) {
 // edgesInto returns those by which a stage is fed.
 func (g *Generation) edgesInto(stage int) []edge {
 	into := g.Plan.Stages[stage].Edges
-	if len(into) == 0 {
+	if len(into) == 0 || g.Plan.Stages[stage].Computed != nil {
 		return nil
 	}
 	return g.edges[into[0].Number-1:][:len(into)]
@@ -117,6 +117,12 @@ func (g *Generation) edgesInto(stage int) []edge {
 // fedTo returns how far all edges have fed a stage. Nothing holds back one without any.
 func (g *Generation) fedTo(stage int) progress {
 	sum := progress{fed: true, watermark: crdt.MaxTime, partial: crdt.MaxTime, settled: crdt.MaxTime, horizon: crdt.MinTime}
+	if g.Plan.Stages[stage].Computed != nil { // it is as far as its source
+		l := &g.edges[0].link
+		sum.watermark = l.watermark(g.Watermark)
+		sum.partial = l.watermark(g.Partial)
+		sum.horizon = l.down(g.Horizon)
+	}
 	into := g.edgesInto(stage)
 	for i := range into {
 		sum = sum.least(into[i].sum)
@@ -202,6 +208,9 @@ func (g *StageView) readers() iter.Seq2[*edge, *outbox.State] {
 // outlets returns the names of the sinks' outlets, and then those of the feeders.
 func (g *Generation) outlets() []string {
 	names := g.Plan.Emit.Outlets()
+	if g.Plan.Last().Computed != nil {
+		return names
+	}
 	for i := range g.edges {
 		names = append(names, FeederOutlet(i+1))
 	}
@@ -214,6 +223,12 @@ func (g *Generation) readBy(box *outbox.State) int {
 		return g.Edge(box.Feeds).From
 	}
 	return g.Stages() - 1
+}
+
+// follows reports whether the rows of an outbox are a stage's, or are computed from it.
+func (g *Generation) follows(box *outbox.State, stage int) bool {
+	read := g.Plan.Stages[g.readBy(box)]
+	return read.Number == stage || read.Source().Number == stage
 }
 
 // copies names the copies that hold the stage's slots: one for each origin if it reads topics, and one for each edge.

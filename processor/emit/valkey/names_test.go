@@ -2,6 +2,7 @@ package valkey
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -93,4 +94,22 @@ func TestARankingsPlacesAreReplacedAndRetractedAcrossShards(t *testing.T) {
 			t.Errorf("%s outlives its rows", name)
 		}
 	}
+}
+
+func TestASwitchMovesAPlaceToAShardWithALowerEpoch(t *testing.T) {
+	s := valkey.Serve(t)
+	opener := openerOf(t, limitedURL(t, s, "p"))
+	heir := pinnedSpec(t, format.Repair, regexp.MustCompile(`tumbling: \w+`).ReplaceAllString(places, "global: true"))
+	former := heir
+	former.Shard++
+	former.Epoch++
+	first := func(name int, revision uint64, hidden bool) job.Row {
+		row := place(name, 1, revision)
+		row.Start, row.End, row.Hidden = crdt.MinTime, crdt.MaxTime, hidden
+		return row
+	}
+	must(t, emittest.Send(t, opener, former, "1", first(0, 5, false)))
+	must(t, emittest.Send(t, opener, heir, "1", first(1, 1007, false)))
+	must(t, emittest.Send(t, opener, former, "2", first(0, 6, false), first(0, 1009, true)))
+	want(t, s, "p:rome:1=1007")
 }

@@ -18,6 +18,7 @@ call('HINCRBY', head, 'serial ' .. region, 1)
 local function generation(rank) return sub(rank, 1, 10) end
 local function finish(rank) return sub(rank, 11, 25) end
 local function version(rank) return sub(rank, 26, 65) end
+local function revision(rank) return sub(rank, 46, 65) end
 local function start(rank) return sub(rank, 67, 81) end
 local function expires(rank) return byte(rank, 82) == 48 end
 
@@ -124,7 +125,18 @@ local function retract(name, rank)
   if old and sameWindow(rank, old) and replaces(rank, old) then remove(name, old) end
 end
 
+-- A switch may give a global row's name to a row of another shard. Their epochs can't be compared, but the switch has raised revisions.
+local function takesOver(name, rank, alias)
+  local old = rankAt(name)
+  local links = old and call('HMGET', name, 'alias', 'index')
+  if not old or not links[1] or links[1] == alias or links[2] == swept or generation(old) ~= generation(rank) then return true end
+  if revision(rank) < revision(old) then return false end
+  forget(nil, name)
+  return true
+end
+
 local function add(name, rank, row, alias)
+  if global and alias ~= '' and not takesOver(name, rank, alias) then return end
   if not put(name, rank, row) then return end
   if alias ~= '' then link(alias, name, rank) end
   if swept ~= '' then list(swept, name, rank) end

@@ -30,7 +30,9 @@ func stageStates(st *shard.State, g *shard.Generation) (all []*watershedv1.Stage
 			rows, watermark := g.Passed(e.Number)
 			in.From = uint32(e.From)
 			in.WatermarkMs = watermark
-			if st.Format >= format.Graphs {
+			if s.Spec.Computed != nil { // no rows pass until they are read
+				in.WatermarkMs = s.Watermark
+			} else if st.Format >= format.Graphs {
 				in.Rows = &rows
 			}
 		}

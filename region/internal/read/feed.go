@@ -87,7 +87,7 @@ func (fs *feeds) join(s *Server, w *watch) (leave func()) {
 			fs.of = map[feedKey]*feed{}
 		}
 		fs.of[k] = f
-		deaf := f.replica.Observe(f.observe)
+		deaf := f.listen()
 		f.stop = clock.Beside(context.Background(), func(ctx context.Context) {
 			defer deaf()
 			defer clock.Beside(ctx, func(ctx context.Context) {
@@ -125,6 +125,8 @@ type feed struct {
 	stop       func()        // ends the goroutine, and waits for it
 	pace       *pacer        // shared by all feeds
 
+	computed  bool                     // the stage is not stored
+	tap       *shard.Tap               // then nil only while the replica is away
 	index     uint64                   // of the last state that was read and had the generation
 	watermark int64                    // rows up to here were sent as complete
 	copies    map[crdt.RegionID]uint32 // the copies that the rows were read from
@@ -200,7 +202,7 @@ func (t *changes) message(omitPoints bool) (encoded, error) {
 
 func newFeed(s *Server, w *watch) *feed {
 	f := &feed{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
-		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.feeds.pace, index: w.since, stage: w.segment.stage}
+		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.feeds.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Computed != nil}
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
@@ -302,6 +304,9 @@ func (f *feed) observe(c shard.Change) {
 func (f *feed) moved() bool {
 	st := f.replica.State()
 	g := st.Generation(f.generation).Stage(f.stage)
+	if f.computed && (f.tap == nil || f.tap.Moved()) {
+		return true
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return g == nil || st.Lineage(g.Generation) != f.lineage || len(f.mu.dirty) > 0 || f.mu.all || f.mu.look || g.Watermark > f.watermark
@@ -319,6 +324,9 @@ func (f *feed) flush(ctx context.Context) error {
 // changedRows reads the rows that changed since the last flush. It returns nil if there are none, or if all watchers have to read all
 // rows.
 func (f *feed) changedRows() (t *changes, err error) {
+	if f.computed {
+		return f.tappedRows()
+	}
 	f.mu.Lock()
 	dirty, emptied, all, restored := f.mu.dirty, f.mu.emptied, f.mu.all, f.mu.restored
 	f.mu.dirty, f.mu.emptied, f.mu.all, f.mu.look, f.mu.restored = map[string]ends{}, map[sentKey]struct{}{}, false, false, false
@@ -355,8 +363,7 @@ func (f *feed) changedRows() (t *changes, err error) {
 		f.each(func(w *watch) { w.rescanAll() })
 		return nil, nil
 	}
-	t = &changes{g: g, name: generationName(snap.State, g),
-		state: toAnswerState(f.replica, f.region, snap.State, g, false), bare: toAnswerState(f.replica, f.region, snap.State, g, true)}
+	t = f.newChanges(snap, g)
 	t.rows, err = f.changed(snap, g, dirty, closed)
 	if err != nil {
 		return nil, err
@@ -370,6 +377,11 @@ func (f *feed) changedRows() (t *changes, err error) {
 		revise(r, snap, g)
 	}
 	return t, nil
+}
+
+func (f *feed) newChanges(snap *shard.Snapshot, g *shard.StageView) *changes {
+	return &changes{g: g, name: generationName(snap.State, g),
+		state: toAnswerState(f.replica, f.region, snap.State, g, false), bare: toAnswerState(f.replica, f.region, snap.State, g, true)}
 }
 
 // endOutdated ends the watches whose timeline a state has left behind, before they get any row of that state. g may be nil.

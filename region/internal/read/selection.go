@@ -142,9 +142,17 @@ func (s *selection) shards(of int) []keyspace.ShardID {
 	if s.keys == nil {
 		return keyspace.Shards(of)
 	}
-	out := lists.Map(s.keys, func(k []byte) keyspace.ShardID { return keyspace.ShardOf(k, of) })
+	out := lists.Map(s.keys, func(k []byte) keyspace.ShardID { return keyspace.ShardOf(s.homeOf(k), of) })
 	slices.Sort(out)
 	return slices.Compact(out)
+}
+
+// homeOf returns what chooses the shard of one of the keys.
+func (s *selection) homeOf(key []byte) []byte {
+	if len(s.allowed) > 1 { // it lacks a select's `row`
+		return key
+	}
+	return s.spec.Keys().HomeOf(key)
 }
 
 // span returns the window ends to read in a shard.

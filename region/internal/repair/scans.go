@@ -172,7 +172,7 @@ func (s *Scans) read(ctx context.Context, x *scan) error {
 		case emit.IsSweep(&h.Row):
 			x.passSweep(h, global)
 		case h.Global() == global && len(h.Key) <= keyspace.MaxUserKey:
-			for _, r := range x.readers[keyspace.ShardOf(keys.ShardKeyOfUser(h.Key), x.spec.Shards)] {
+			for _, r := range x.readers[keyspace.ShardOf(keys.HomeOf(h.Key), x.spec.Shards)] {
 				r.passVersion(h)
 			}
 		}

@@ -114,6 +114,10 @@ func (s *Step) Follow(share *Share, e Edit) {
 
 // rewindAbove is like Rewind, but keeps the dirty rows that the cursors still cover.
 func (s *Step) rewindAbove(t int64) {
+	if s.Stage.Computed != nil && s.Open != nil && s.Pending > 0 && s.Oldest <= t {
+		s.overflow(below(s.Oldest)) // the sink may or may not get the open batch, and no mark names its rows
+		return
+	}
 	s.retreat(t)
 	if s.Oldest > s.Partial { // else readers leave out the marks beyond the cursors
 		s.wipeMarks(true)

@@ -13,7 +13,7 @@ func marksSlots(stage *plan.Stage) bool { return stage.Needs().Pairs }
 
 // markSlots is Touch for such a stage.
 func (s *Step) markSlots(deltas []crdt.Delta) {
-	stage := s.Stage
+	stage := s.Stage.Source()
 	for i := range deltas {
 		slot := deltas[i].Slot
 		first, last := windowsOf(stage, s.Seams, slot)

@@ -66,6 +66,9 @@ func (o *State) LastView() uint64 {
 // OnlyGrown reports whether all that has changed since the last batch is records that the points tell from the earlier ones.
 func (o *State) OnlyGrown() bool { return o.marks.altered <= o.marks.sent && o.Dirty() == 0 }
 
+// OnlyGrownSincePlan is OnlyGrown for what has changed since the open plan.
+func (o *State) OnlyGrownSincePlan() bool { return o.marks.altered <= o.Open.Index }
+
 // SweptAfter reports whether a table has got a sweep since the last batch, and so after which index.
 func (o *State) SweptAfter() (index uint64, swept bool) {
 	return o.marks.sent, o.Pending > 0 && o.marks.swept > o.marks.sent
@@ -112,7 +115,7 @@ func (s *Step) sealMarks() {
 		m.sealed, m.open = m.open, tally{}
 		m.half ^= 1
 	}
-	if s.Stage.Needs().Pairs && s.Stage.ReadsTopics() {
+	if source := s.Stage.Source(); source.Needs().Pairs && source.ReadsTopics() {
 		value := registry.AppendSourcePoints(binary.AppendUvarint(nil, s.Index), s.Sources.SourcePoints())
 		s.Set(s.records(s.Generation, pointsRecords+(m.points^1)), value)
 	}
@@ -146,6 +149,12 @@ func (s *Step) wipeMarks(all bool) {
 // SentPoints returns the points at which the last batch has read a join, if they are known.
 func (o *State) SentPoints(view *keyspace.View, id crdt.GenerationID) ([]crdt.SourcePoint, bool, error) {
 	return readPoints(view, o.records(id, pointsRecords+o.marks.points), o.marks.sent)
+}
+
+// PlannedPoints returns the points of the open plan, if it reads a join.
+func (o *State) PlannedPoints(view *keyspace.View, id crdt.GenerationID) ([]crdt.SourcePoint, error) {
+	points, _, err := readPoints(view, o.records(id, pointsRecords+(o.marks.points^1)), o.Open.Index)
+	return points, err
 }
 
 // readPoints returns the points in a record, if they are those of an index.

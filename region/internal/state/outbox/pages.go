@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
@@ -73,6 +74,43 @@ func (p *Pages) Read(view *keyspace.View, id crdt.GenerationID, o *State, more i
 	}
 	if failed != nil {
 		return failed
+	}
+	return p.flush()
+}
+
+// MarkList holds the marks of a join or of a global window in memory. Its zero value is empty.
+type MarkList struct {
+	list []stored
+	size int
+}
+
+// Size returns about how many bytes the list takes.
+func (l *MarkList) Size() int { return l.size }
+
+// Add marks what deltas change in the windows up to an end.
+func (l *MarkList) Add(stage *plan.Stage, deltas []crdt.Delta, upTo int64) {
+	const overhead = 64
+	for _, d := range deltas {
+		if first, _ := windowsOf(stage, nil, d.Slot); first > upTo {
+			continue
+		}
+		k := window{GlobalEnd, string(stage.Keys().UserKey(d.Slot.Key))}
+		if marksSlots(stage) {
+			k = slotMark(stage, d.Slot)
+		}
+		l.list = append(l.list, stored{end: k.end, key: []byte(k.key), slot: marksSlots(stage)})
+		l.size += len(k.key) + overhead
+	}
+}
+
+// ReadList is Read for a list.
+func (p *Pages) ReadList(l *MarkList) error {
+	slices.SortFunc(l.list, stored.compare)
+	l.list = slices.CompactFunc(l.list, func(a, b stored) bool { return a.compare(b) == 0 })
+	for _, m := range l.list {
+		if err := p.add(m); err != nil {
+			return err
+		}
 	}
 	return p.flush()
 }

@@ -81,6 +81,7 @@ func (s *Step) markDirty(k window) {
 		return
 	}
 	if s.marking() {
+		s.marks.altered = s.Index
 		s.mark(k, k.end)
 		return
 	}
@@ -221,7 +222,11 @@ func (s *Step) Done(c *Done) {
 		s.Written = c.N
 	}
 	if c.All {
-		s.clearMarks(c.Index, c.Index)
+		sent := c.Index
+		if s.Stage.Computed != nil { // its batches end at their plans
+			sent = open.Index
+		}
+		s.clearMarks(sent, c.Index)
 		s.cleanUpTo(c.Index)
 	}
 	for _, m := range c.Dirty {

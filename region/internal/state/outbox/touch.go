@@ -70,7 +70,7 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 		s.touchSweep()
 		return nil
 	}
-	if marksSlots(s.Stage) && s.marking() {
+	if marksSlots(s.Stage.Source()) && s.marking() {
 		s.markSlots(deltas)
 		return nil
 	}
@@ -78,7 +78,7 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 		s.touchJoin(deltas)
 		return nil
 	}
-	deltas = byUserKey(s.Stage, deltas)
+	deltas = byUserKey(s.Stage.Source(), deltas)
 	switch {
 	case s.Stage.Window.Kind == keyspace.Session:
 		return s.touchSessions(deltas, stored)

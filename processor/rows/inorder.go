@@ -1,0 +1,113 @@
+package rows
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// sortBytes bounds the rows of one key and window that are sorted at once.
+const sortBytes = 8 << 20
+
+// sorter holds rows of the present key and window, since pairs are not made in the order of their names.
+type sorter struct {
+	room int // bytes; 0 if rows are not sorted
+	// A pass takes the rows whose keys are in [from, to). An empty to bounds none.
+	from, to []byte
+	held     []heldRow
+	bytes    []byte
+	spare    []byte
+}
+
+// heldRow has its key in the sorter's bytes, followed by its values.
+type heldRow struct {
+	key, values, end int32
+	time             int64
+}
+
+const heldRowSize = 24
+
+// InOrder makes the reader give the rows of a key in the order of their names, without their events. A key whose rows take more than room
+// bytes is read several times; 0 stands for the usual room.
+func (r *JoinReader) InOrder(room int) { r.sorter.room = cmp.Or(room, sortBytes) }
+
+// Only makes the reader give no rows but those whose keys pass a test.
+func (r *JoinReader) Only(wanted func(key []byte) bool) { r.wanted = wanted }
+
+// skips reports whether nobody wants the row whose key was just made, and is not closed yet.
+func (r *JoinReader) skips() bool {
+	s := &r.sorter
+	if r.wanted == nil && len(s.from)+len(s.to) == 0 {
+		return false
+	}
+	key := record.Close(r.row.Key)
+	return bytes.Compare(key, s.from) < 0 || (len(s.to) > 0 && bytes.Compare(key, s.to) >= 0) || (r.wanted != nil && !r.wanted(key))
+}
+
+// joinKey is join, in order if that is wanted.
+func (r *JoinReader) joinKey() {
+	s, emit := &r.sorter, r.emit
+	if s.room == 0 {
+		r.join()
+		return
+	}
+	r.emit = s.hold
+	for more := true; more && r.err == nil; more = len(s.from) > 0 {
+		r.join()
+		s.sort()
+		for i := 0; i < len(s.held) && r.err == nil; i++ {
+			if r.restore(s.held[i]); r.err == nil {
+				r.err = emit(&r.row)
+			}
+		}
+		s.held, s.bytes = s.held[:0], s.bytes[:0]
+		s.from, s.to = s.to, s.from[:0]
+	}
+	r.emit = emit
+}
+
+func (s *sorter) hold(row *Row) error {
+	start := len(s.bytes)
+	s.bytes = crdt.AppendValues(append(s.bytes, row.Key...), row.Values...)
+	s.held = append(s.held, heldRow{int32(start), int32(start + len(row.Key)), int32(len(s.bytes)), row.Time})
+	if len(s.held) > 1 && len(s.bytes)+heldRowSize*len(s.held) > s.room {
+		s.shrink()
+	}
+	return nil
+}
+
+func (s *sorter) keyOf(h heldRow) []byte { return s.bytes[h.key:h.values] }
+
+func (s *sorter) sort() {
+	slices.SortFunc(s.held, func(a, b heldRow) int { return bytes.Compare(s.keyOf(a), s.keyOf(b)) })
+}
+
+// shrink leaves the last third of the rows to a later pass.
+func (s *sorter) shrink() {
+	s.sort()
+	n := 2 * len(s.held) / 3
+	s.to = append(s.to[:0], s.keyOf(s.held[n])...)
+	s.held = s.held[:n]
+	kept := s.spare[:0]
+	for i, h := range s.held {
+		shift := int32(len(kept)) - h.key
+		kept = append(kept, s.bytes[h.key:h.end]...)
+		s.held[i] = heldRow{h.key + shift, h.values + shift, h.end + shift, h.time}
+	}
+	s.bytes, s.spare = kept, s.bytes
+}
+
+// restore makes a held row the reader's.
+func (r *JoinReader) restore(h heldRow) {
+	row, s := &r.row, &r.sorter
+	row.Key = append(row.Key[:0], s.keyOf(h)...)
+	row.Time = h.time
+	_, name := record.Cut(row.Key)
+	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.texts.keep(name))
+	var err error
+	row.Values, err = crdt.DecodeValues(row.Values[:0], r.texts.keep(s.bytes[h.values:h.end]))
+	r.fail(err)
+}

@@ -1,0 +1,83 @@
+package emission
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// sendComputed is send for a select that is not stored. No mark names its rows, so the sink must hold those of a state that the next
+// batch knows. That is the state at the plan, for every try and every leader.
+//
+// The cursor has the plan's index if that is sure. Otherwise no replica takes its view of the plan for what the sink has.
+func (w *writer) sendComputed(snap *shard.Snapshot) (err error) {
+	planned, err := snap.AtPlan(w.g)
+	if err != nil {
+		return fmt.Errorf("read the shard as it was planned: %w", err)
+	}
+	defer func() { err = errors.Join(err, planned.Close()) }()
+	if o := &w.g.Outbox; w.exposed && !o.OnlyGrownSincePlan() {
+		w.index = snap.Index
+	} else {
+		w.index = planned.Index
+	}
+	w.g = asOf(w.g, planned)
+	return w.send(planned.Snapshot)
+}
+
+// asOf returns an outlet with its stage's rows as they were. They are complete only where they were planned so.
+func asOf(g *shard.OutletView, past shard.Past) *shard.OutletView {
+	stage, o := *past.Stage, &g.Outbox
+	stage.Horizon = g.Horizon
+	stage.Watermark = o.Full
+	if o.Open != nil && !o.Open.Partial {
+		stage.Watermark = max(o.Full, o.Open.To)
+	}
+	return &shard.OutletView{StageView: &stage, Outbox: *o}
+}
+
+// corrections calls each with what has changed behind the cursors of a select that is not stored; see shard.Snapshot.Corrections.
+func corrections(snap *shard.Snapshot, g *shard.OutletView, each func(*rows.Row) error) (err error) {
+	then := snap.Generation(g.ID).For(g.Outbox.Outlet) // with the marks of that view
+	sent, err := snap.Sent(then)
+	if err != nil {
+		return fmt.Errorf("read the shard as it was sent: %w", err)
+	}
+	defer func() { err = errors.Join(err, sent.Close()) }()
+	return snap.Marks(then, g.Outbox.Partial, func(marks []rows.Mark) error { return snap.Corrections(sent, g.StageView, marks, each) })
+}
+
+// correctComputed sends them. The batch has just sent the windows after a time whole, so there only retractions are left to do.
+func (w *writer) correctComputed(snap *shard.Snapshot, scanned int64) error {
+	return corrections(snap, w.g, func(row *rows.Row) error {
+		if end := min(row.End, outbox.GlobalEnd); !row.Hidden && end > scanned && end <= w.g.Outbox.Open.To {
+			return nil
+		}
+		return w.putStaged(*row)
+	})
+}
+
+// withExpected calls do with a view of the rows that the sink is to have. For a select that is not stored that is a batch's. A row of any
+// other moment could come and go between two batches, and nobody would retract it. do is not called while that view is lost.
+func (r *runner) withExpected(do func(snap *shard.Snapshot, g *shard.OutletView) error) error {
+	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
+		if g.Spec.Computed == nil {
+			return do(snap, g)
+		}
+		find := snap.Sent
+		if g.Outbox.Open != nil && !g.Outbox.Void {
+			find = snap.AtPlan
+		}
+		batch, err := find(g)
+		if err != nil {
+			return err
+		}
+		if batch.Exact {
+			err = do(batch.Snapshot, asOf(g, batch))
+		}
+		return errors.Join(err, batch.Close())
+	})
+}

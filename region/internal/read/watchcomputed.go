@@ -1,0 +1,74 @@
+package read
+
+import (
+	"cmp"
+	"errors"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// listen makes the feed hear of the replica's changes, until stop is called.
+func (f *feed) listen() (stop func()) {
+	if !f.computed {
+		return f.replica.Observe(f.observe)
+	}
+	_ = f.openTap() // the first flush tries again, and tells the watchers
+	return func() {
+		if f.tap != nil {
+			_ = f.tap.Close() // no watcher is left to tell
+		}
+	}
+}
+
+// openTap makes the feed follow a select that is not stored. No slot tells of its rows, so the replica compares views for it.
+func (f *feed) openTap() error {
+	snap, err := f.replica.Snapshot()
+	if err != nil {
+		return err
+	}
+	f.tap = snap.Tap(f.generation)
+	return snap.Close()
+}
+
+// tappedRows is changedRows for such a select.
+func (f *feed) tappedRows() (t *changes, err error) {
+	if f.tap == nil { // its watchers have missed changes, and later ones won't
+		return nil, cmp.Or(f.openTap(), errMissedRetractions)
+	}
+	news, err := f.tap.Look()
+	if err != nil { // the replica is being rebuilt
+		f.tap = nil
+		return nil, errMissedRetractions
+	}
+	defer func() { err = errors.Join(err, news.Close()) }()
+	g := news.Generation(f.generation).Stage(f.stage)
+	if f.endOutdated(news.State, g); g == nil {
+		return nil, status.Error(codes.NotFound, "the job was deleted")
+	}
+	t = f.newChanges(news.Snapshot, g)
+	err = news.Changed(g, f.watermark, func(r *job.Row) error {
+		t.vanish = t.vanish || r.Hidden
+		if len(t.rows) <= maxDirty {
+			r = r.Clone()
+			revise(r, news.Snapshot, g)
+			t.rows = append(t.rows, r)
+		}
+		return nil
+	})
+	f.watermark = g.Watermark
+	missed := errors.Is(err, shard.ErrMissed)
+	switch {
+	case (missed && g.Spec.Computed.Vanishes) || (len(t.rows) > maxDirty && t.vanish):
+		return nil, errMissedRetractions
+	case missed || (err == nil && len(t.rows) > maxDirty):
+		f.each(func(w *watch) { w.rescanAll() })
+		return nil, nil
+	case err != nil || len(t.rows) == 0:
+		return nil, err
+	}
+	return t, nil
+}

@@ -1,0 +1,149 @@
+package shard
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+)
+
+// tapBytes bounds the marks that wait in a Tap.
+const tapBytes = 8 << 20
+
+// ErrMissed says that a Tap can't tell what has changed: too much has, or cells were replaced. The Tap goes on from there.
+var ErrMissed = errors.New("changes were missed")
+
+// Tap follows a select that is not stored, for watchers. It is to them what marks and views are to an outlet, in memory.
+// One goroutine uses it, and must close it.
+type Tap struct {
+	m          *Machine
+	generation crdt.GenerationID
+	// The rest is guarded by m.mu.
+	shown  int64     // the end of the last window that was closed at the last look
+	before *Snapshot // from before the first change since then; else nil
+	marks  outbox.MarkList
+	missed bool
+}
+
+// Tap returns one for the last stage of a generation, from now on.
+func (s *Snapshot) Tap(id crdt.GenerationID) *Tap {
+	m := s.machine
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	t := &Tap{m: m, generation: id, shown: lastShown(m.State().Generation(id).Result())}
+	m.mu.taps = append(m.mu.taps, t)
+	return t
+}
+
+func lastShown(g *StageView) int64 {
+	switch {
+	case g == nil:
+		return crdt.MinTime
+	case g.Spec.Window.Kind == keyspace.Global:
+		return outbox.GlobalEnd
+	}
+	return min(g.Partial, outbox.GlobalEnd-1)
+}
+
+// Close ends the Tap.
+func (t *Tap) Close() error {
+	t.m.mu.Lock()
+	defer t.m.mu.Unlock()
+	t.m.mu.taps = slices.DeleteFunc(t.m.mu.taps, func(other *Tap) bool { return other == t })
+	return t.miss()
+}
+
+func (t *Tap) miss() (err error) {
+	if t.before != nil {
+		err = t.before.Close()
+	}
+	t.before, t.marks, t.missed = nil, outbox.MarkList{}, true
+	return err
+}
+
+// missTaps is for a state that commands have not led to. m.mu is held.
+func (m *Machine) missTaps() (err error) {
+	for _, t := range m.mu.taps {
+		err = errors.Join(err, t.miss())
+	}
+	return err
+}
+
+// note takes a command's change, before the store has it. m.mu is held.
+func (t *Tap) note(st *State, change *Change) (err error) {
+	for _, x := range change.touched {
+		g := st.Generation(t.generation).First()
+		if t.missed || g == nil || x.stage != (stageID{t.generation, 0}) {
+			continue
+		}
+		if t.marks.Add(g.Spec, x.deltas, t.shown); x.all || t.marks.Size() > tapBytes {
+			return t.miss()
+		}
+	}
+	if t.before == nil && t.marks.Size() > 0 {
+		t.before, err = t.m.snapshot()
+	}
+	return err
+}
+
+// Moved reports whether Look has anything to tell.
+func (t *Tap) Moved() bool {
+	t.m.mu.Lock()
+	defer t.m.mu.Unlock()
+	return t.missed || t.before != nil || lastShown(t.m.State().Generation(t.generation).Result()) > t.shown
+}
+
+// News is the present state, with what a Tap has gathered. It must be closed.
+type News struct {
+	*Snapshot
+	of Tap
+}
+
+// Look returns the news since the last call. It fails with ErrClosed.
+func (t *Tap) Look() (*News, error) {
+	t.m.mu.Lock()
+	defer t.m.mu.Unlock()
+	now, err := t.m.snapshot()
+	if err != nil {
+		return nil, err
+	}
+	news := &News{now, *t}
+	*t = Tap{m: t.m, generation: t.generation, shown: lastShown(now.Generation(t.generation).Result())}
+	return news, nil
+}
+
+// Close releases the views.
+func (n *News) Close() error { return errors.Join(n.of.miss(), n.Snapshot.Close()) }
+
+// Changed calls each with the rows that have changed or closed, or have become complete after a watermark, and with those that are gone
+// as Hidden ones. It fails with ErrMissed.
+func (n *News) Changed(g *StageView, watermark int64, each func(*rows.Row) error) error {
+	t := &n.of
+	if t.missed {
+		return ErrMissed
+	}
+	if t.before != nil {
+		past := Past{Snapshot: t.before, Stage: t.before.Generation(g.ID).Result(), Exact: true}
+		pages := n.pagesOf(g, t.shown, func(marks []rows.Mark) error {
+			return n.Corrections(past, g, marks, func(row *rows.Row) error {
+				if !row.Hidden && !row.Global() && row.End > watermark && row.Complete { // it comes with its window
+					return nil
+				}
+				return each(row)
+			})
+		})
+		if err := pages.ReadList(&t.marks); err != nil {
+			return err
+		}
+	}
+	if g.Spec.Window.Kind == keyspace.Global {
+		return nil
+	}
+	if err := n.Rows(g, rows.Span{From: watermark, To: min(g.Watermark, t.shown)}, each); err != nil {
+		return err
+	}
+	return n.Rows(g, rows.Span{From: t.shown, To: g.Partial}, each)
+}
