@@ -3,16 +3,13 @@ CREATE SOURCE bid (auction BIGINT, date_time TIMESTAMP,
   WATERMARK FOR date_time AS date_time - INTERVAL '4' SECOND) WITH (format = 'json', time.unit = 'ms');
 
 CREATE MATERIALIZED VIEW q5 WITH (retention = '1h') AS
-SELECT window_start, window_end, auction, num
-FROM (
-  SELECT window_start, window_end, auction, num,
-    RANK() OVER (PARTITION BY window_start, window_end ORDER BY num DESC) AS place
-  FROM (
-    SELECT window_start, window_end, auction, count(*) AS num
-    FROM HOP(bid, date_time, INTERVAL '2' SECOND, INTERVAL '10' SECOND)
-    GROUP BY window_start, window_end, auction
-  ) AS counted
-) AS ranked
-WHERE place = 1;
+WITH counted AS (
+  SELECT window_start, window_end, auction, count(*) AS num
+  FROM HOP(bid, date_time, INTERVAL '2' SECOND, INTERVAL '10' SECOND)
+  GROUP BY window_start, window_end, auction
+)
+SELECT c.window_start, c.window_end, c.auction, c.num
+FROM counted c JOIN (SELECT window_start, window_end, max(num) AS num FROM counted GROUP BY window_start, window_end) m
+  ON c.window_start = m.window_start AND c.window_end = m.window_end AND c.num >= m.num;
 
 CREATE SINK FROM q5 WITH (kafka.topic = 'q5');
