@@ -90,6 +90,8 @@ func refuseClauses(q *sql.Select) error {
 	switch {
 	case q.From == nil:
 		return sql.Errorf(q, sql.Syntax, "FROM and the name of a source", "the view reads nothing")
+	case joinsGroups(q) && (rankingOf(q) != nil || slices.ContainsFunc(q.Items, hasWindowFunction)):
+		return sql.Errorf(q, sql.Unsupported, "the aggregates in a view, and OVER in a query of it", "OVER beside both aggregates and a subquery is not supported")
 	case q.Distinct && (groups(q) || rankingOf(q) != nil):
 		return sql.Errorf(q, sql.Unsupported, "SELECT DISTINCT from a subquery that has them", "DISTINCT beside aggregates or a ranking is not supported")
 	case q.Distinct && slices.ContainsFunc(q.Items, hasWindowFunction):

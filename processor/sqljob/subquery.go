@@ -146,9 +146,14 @@ func followsGroups(e sql.Expr) (found bool) {
 	return found
 }
 
-// groupsFirst splits a query whose subqueries are joined to its groups: one query makes those, and another reads them. Other queries stay.
+// joinsGroups reports whether a query has a subquery that is joined to its groups, and not to the rows that it reads.
+func joinsGroups(q *sql.Select) bool {
+	return groups(q) && slices.ContainsFunc(append(expressions(q.Items), q.Having), followsGroups)
+}
+
+// groupsFirst splits such a query: one makes the groups, and another reads them. Other queries stay.
 func groupsFirst(q *sql.Select) *sql.Select {
-	if !groups(q) || !slices.ContainsFunc(append(expressions(q.Items), q.Having), followsGroups) {
+	if !joinsGroups(q) {
 		return q
 	}
 	inner := *q
