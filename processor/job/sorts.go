@@ -24,6 +24,6 @@ func (j *Job) needsSorting() bool {
 // time, and make no row wrong.
 func (j *Job) readsGrowingRows() bool {
 	return j.ttl == 0 && lists.All(j.upstream()[1:], func(s *Job) bool {
-		return s.selects != nil && (s.join() == nil || s.join().Type == plan.Inner || s.join().Type == plan.Semi) && !readsTable(s)
+		return s.selects != nil && (s.join() == nil || s.join().Type == plan.Inner || s.join().Type == plan.Semi) && !readsTable(s) && !s.hasOver()
 	})
 }

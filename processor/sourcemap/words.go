@@ -43,7 +43,7 @@ var (
 var clauses = map[string]string{
 	"where": "WHERE", "having": "HAVING", "join": "JOIN", "join.type": "JOIN", "join.on": "ON", "join.between": "ON",
 	"join.lookup": "FOR SYSTEM_TIME", "out_of_orderness": "WATERMARK", "not_null": "NOT NULL", "table": "PRIMARY KEY",
-	"over.values": "OVER", "over.order": "ORDER BY after OVER", "over.micros": "TIMESTAMP(6)",
+	"over.values": "OVER", "over.order": "ORDER BY", "over.micros": "ORDER BY",
 	"stage": "FROM", "as": "FROM", "emit.sinks": "CREATE SINK", "to.topic": "kafka.topic", "window.inherited": "window",
 	"$fields": "the source's columns", "key": "the key", "columns": "the source's columns", "select": selectList, "show": selectList,
 	"the order of aggregates": selectList, "the order of derive": selectList, "the order of select": selectList,

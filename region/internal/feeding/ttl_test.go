@@ -76,6 +76,7 @@ func TestAJobWithATTLHoldsWhatItWouldIfOldEventsHadNeverCome(t *testing.T) {
 		"an interval":  `stages: {s: {join: {type: left, between: [-3s, 3s]}, ` + pairs + `}]` + ranked,
 		"an anti join": `window: {global: true}, join: {type: anti, on: b.v > a.v}, ` + strings.Replace(pairs, "b.v", "a.g", 1) + `}]`,
 		"frames":       `sources: [{topic: a, IN}], over: {values: {before: lag(v), total: sum(v)}}, select: {v: before, w: total}`,
+		"a range":      `stages: {s: {sources: [{topic: a, IN}], over: {values: {s: {of: sum(v), range: [-3s, 0s]}}}, select: {v: s, w: s}` + ranked,
 		"a graph": `stages: {s: {window: {global: true}, ` + sums + `}]}}, join: {type: inner}, select: {v: a.v, w: b.v},
   sources: [{as: a, stage: s, key: [k]}, {as: b, topic: b, IN}]`,
 	} {
