@@ -102,7 +102,7 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 	reg := c.router.State(0).Registry()
 	for _, source := range furthest.Sources() {
 		// No record before a point is later than its watermark and the bound.
-		in, at := &c.spec.Inputs[source.Input], furthest[source]
+		in, at := &c.spec.Plan.Sources()[source.Input], furthest[source]
 		latest := after(at.Watermark, in.Bound)
 		first, decided := lists.Find(reg.Decided(c.id), func(d registry.Decided) bool { return d.Source == source })
 		if !decided || reg.Seal(registry.LogOf(source)) != nil {
