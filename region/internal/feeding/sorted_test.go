@@ -133,7 +133,7 @@ func (r *region) rowsFed() (n int) {
 	return n
 }
 
-func TestAChangeAmongManySortedRowsCostsThatRow(t *testing.T) {
+func TestAChangeAmongManySortedRowsCostsThatRowUnderAnyLeader(t *testing.T) {
 	r := newRegion(t, 3, fileOf(table, strings.Replace(leaders, "topk(v", "topk(g", 1)), usualLimits)
 	for k := range 500 {
 		r.put(0, 1000, k, 0, k)
@@ -142,6 +142,10 @@ func TestAChangeAmongManySortedRowsCostsThatRow(t *testing.T) {
 	for i, k := range []int{499, 0, 250} {
 		before := r.rowsFed()
 		r.put(0, 2000, k, 0, 100+i)
+		r.flush()
+		if i > 0 {
+			r.elect(keyspace.ShardOf(crdt.Int(int64(k)).AppendKey(nil), 3))
+		}
 		if sent := r.pass(2 * time.Second); sent.replaced != 0 || r.rowsFed()-before != 1 {
 			t.Errorf("a change of row %d reads %d rows, and sends %+v", k, r.rowsFed()-before, sent)
 		}
@@ -194,4 +198,14 @@ func TestAJobWithoutThePinKeepsItsCellsAndHasTheSameRows(t *testing.T) {
 	if len(old.held(1)) != 3 || !slices.Equal(old.rowsIn(1), sorted.rowsIn(1)) {
 		t.Errorf("its %d slots give\n%s\nin place of\n%s", len(old.held(1)), old.rowsIn(1), sorted.rowsIn(1))
 	}
+}
+
+// A feeder withdraws the rows of an older view, so a total that is not of that view leaves a wrong slot behind.
+func TestRunningTotalsAreRankedThroughFaults(t *testing.T) {
+	totals := `{sources: [{topic: a, ` + events + `, unique: g, aggregates: {g: distinct(g), v: count()}}], window: {global: true}}`
+	r := newRegion(t, 3, fileOf(totals, top), usualLimits)
+	for i := range 1200 {
+		r.put(0, 1000, i%4, i, 0)
+	}
+	playAtRandom(r, 1)
 }
