@@ -23,10 +23,10 @@ type Totals interface {
 // costlyBytes is how much the cells of a costly key weigh, with slotWeight more for each.
 const costlyBytes, slotWeight = 16 << 10, 64
 
-// KeepsTotals reports whether the stage's slots only grow, and the cost of reading a row grows with them for ever.
+// KeepsTotals reports whether the stage's slots only grow until they expire, and the cost of reading a row grows with them.
 func (m *Maker) KeepsTotals() bool {
 	distinct := slices.ContainsFunc(m.Aggregates, func(a plan.Aggregate) bool { return a.Op == crdt.OpDistinct })
-	return m.Window.Kind == keyspace.Global && !m.Slots.Parts && !m.Slots.Dated && len(m.Aggregates) > 0 && (m.Slots.Grouped || distinct)
+	return m.Window.Kind == keyspace.Global && !m.Slots.Parts && len(m.Aggregates) > 0 && (m.Slots.Grouped || distinct)
 }
 
 // RowsWithTotals is Rows for a stage that KeepsTotals. It skips the slots of the keys that have one.
@@ -52,7 +52,7 @@ func (m *Maker) RowsWithTotals(span Span, stored Stream, totals Totals, emit fun
 		if err := m.RowOfTotal(span, s.key, s.total, emit); err != nil {
 			return err
 		}
-		if m.Slots.Grouped {
+		if m.Slots.Grouped || m.Slots.Dated {
 			skipTo(stored, crdt.Slot{Time: crdt.MaxTime, Key: record.AppendEnd(s.key)})
 		}
 		s.stopped = false

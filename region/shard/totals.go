@@ -142,8 +142,12 @@ type gainFinder struct {
 
 // of returns the cell that the deltas of one key add, as rows.Gains does.
 func (f *gainFinder) of(deltas []crdt.Delta) (cell []byte, err error) {
-	if !f.unique { // the key has one slot
-		return bytes.Clone(deltas[0].Cell), nil
+	if !f.unique {
+		cell = bytes.Clone(deltas[0].Cell)
+		for i := 1; i < len(deltas) && err == nil; i++ { // further slices of a ttl
+			cell, err = crdt.MergeCells(nil, cell, deltas[i].Cell)
+		}
+		return cell, err
 	}
 	if f.gains == nil {
 		f.gains, err = rows.NewMaker(f.g.Spec).NewGains(f.open)

@@ -14,13 +14,13 @@ import (
 )
 
 // totalled returns a shard with a global job, and three of its keys.
-func totalled(t *testing.T, source string) (w *workedShard, keys []int64) {
+func totalled(t *testing.T, source, life string) (w *workedShard, keys []int64) {
 	for k := int64(0); len(keys) < 3; k++ {
 		if keyspace.ShardOf(crdt.Int(k).AppendKey(nil), 2) == 0 {
 			keys = append(keys, k)
 		}
 	}
-	return newWorkedShard(t, `{name: j, window: {global: true}, retention: forever,
+	return newWorkedShard(t, `{name: j, window: {global: true}, `+life+`,
 		sources: [{topic: in0, format: json, time: {field: ts, unit: ms}, key: [k], `+source+`}]}`), keys
 }
 
@@ -59,7 +59,7 @@ func TestTotalsGiveTheRowsOfTheSlotsInEveryOpenView(t *testing.T) {
 		"unique: id, aggregates: {n: count(), s: sum(v), ids: distinct(id)}",
 		"unique: id, aggregates: {l: last(id), f: first(id)}",
 	} {
-		w, keys := totalled(t, source)
+		w, keys := totalled(t, source, "retention: forever")
 		random := rand.New(rand.NewPCG(uint64(seed), 1))
 		for id := range 250 {
 			w.visit("b", keys[id%2*2], id, 1)
@@ -86,7 +86,7 @@ func TestTotalsGiveTheRowsOfTheSlotsInEveryOpenView(t *testing.T) {
 
 func TestOneMoreRecordOfACostlyKeyReadsNoneOfItsSlots(t *testing.T) {
 	for _, source := range []string{"aggregates: {n: distinct(id)}", "unique: id, aggregates: {n: count()}"} {
-		w, keys := totalled(t, source)
+		w, keys := totalled(t, source, "retention: forever")
 		for id := range 500 {
 			w.visit("b", keys[0], id, 1)
 		}
@@ -122,5 +122,34 @@ func TestAnInstallEndsTheTotalOfASetInParts(t *testing.T) {
 	s.install("b", 0, nil)
 	if got, _ := s.visitors(); got[0] != "k 10 10 10 20" {
 		t.Errorf("%q", got)
+	}
+}
+
+func TestATotalFollowsTheSlicesOfATTL(t *testing.T) {
+	for _, source := range []string{"aggregates: {n: distinct(id)}", "unique: id, aggregates: {n: count()}"} {
+		w, keys := totalled(t, source, "ttl: 12s")
+		expect := func(n int) {
+			t.Helper()
+			if got := w.totalRows(w.open()); len(got) != 1 || !strings.Contains(got[0], fmt.Sprintf("[%d]", n)) {
+				t.Errorf("%s: %q, want %d", source, got, n)
+			}
+		}
+		for id := range 200 {
+			w.visit("a", keys[0], id, 1)
+		}
+		w.flush()
+		expect(200)
+		w.visit("a", keys[0], 1_000_000, 1) // in the second slice
+		w.visit("a", keys[0], 2_000_000, 1)
+		w.flush()
+		if expect(202); !w.m.totals.Watches(totals.Stage{Generation: w.id}, crdt.Int(keys[0]).AppendKey(nil)) {
+			t.Errorf("%s: the key has no total", source)
+		}
+		w.apply(&Horizon{Generation: w.id, H: 999})
+		snap := w.open()
+		expire, _, err := snap.NextExpire(snap.Generation(w.id), crdt.Slot{Time: crdt.MinTime})
+		w.must(err)
+		w.apply(expire)
+		expect(2)
 	}
 }
