@@ -59,7 +59,7 @@ func newKeeper(stage *plan.Stage, source crdt.Source, selects *plan.Select) *kee
 	switch {
 	case selects.Join != nil && selects.Join.Kind == plan.Interval:
 		k.late = lateBySlice
-	case selects.Join == nil && in.Unique == nil: // copies must meet in one slot
+	case selects.Join == nil && in.Unique == nil && !stage.Timed: // copies must meet in one slot
 		k.late = neverLate
 	}
 	return k

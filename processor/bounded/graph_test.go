@@ -148,3 +148,14 @@ sources: [{stage: j, aggregates: {n: count()}}]`))
 		t.Errorf("it counts %s", got)
 	}
 }
+
+func TestALateRecordOfAUnionCountsInItsOwnWindowOrInNone(t *testing.T) {
+	j := parse(t, inGraphs.Replace(`name: late
+stages: {all: {sources: [{ORDERS}, {PAYMENTS}], select: {t: t}}}
+sources: [{stage: all, aggregates: {times: "collect(t, 9)"}}]
+window: {tumbling: 10s}`))
+	got := valuesOf(t, over(t, j, "orders", strings.ReplaceAll(`{"t":8} {"t":2} {"t":15} {"t":3}`, " ", "\n"), "payments", `{"t":4}`))
+	if !strings.HasPrefix(got, "[][[2,4,8]]\n[][[15]]\n1 late") {
+		t.Errorf("it gives\n%s", got)
+	}
+}

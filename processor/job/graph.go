@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -184,17 +185,30 @@ func (p *parser) checkGraph(root *yaml.Node) {
 		}
 		read = append(read, p.graph.reads(e.Value)...)
 	}
-	chained := func(s *Job) bool { return s.stage().Chained() }
-	if len(p.Errs) == 0 && !p.job.versions.has(plan.GraphPin) && !lists.All(p.job.Stages(), chained) {
+	if len(p.Errs) == 0 && !p.job.versions.has(plan.GraphPin) && !p.job.isChain() {
 		p.Fail(root, "a new job or a replay, after watershed upgrade", "the stages are no chain of at most %d, which needs format %d", MaxStages, format.Graphs)
 	}
 }
 
-// givePrefixes tells the stages' slots apart, if several read topics.
-func (j *Job) givePrefixes() {
-	if sharing := lists.Filter(j.Stages(), (*Job).readsTopics); len(sharing) > 1 {
-		for _, s := range sharing {
+func (j *Job) isChain() bool {
+	return lists.All(j.Stages(), func(s *Job) bool { return s.stage().Chained() })
+}
+
+// finishWiring sets what only the whole graph tells of each stage.
+func (j *Job) finishWiring() {
+	if j.isChain() {
+		return
+	}
+	shared := lists.Count(j.Stages(), (*Job).readsTopics) > 1
+	for _, s := range slices.Backward(j.Stages()) {
+		s.wiring.Timed = slices.ContainsFunc(s.readers(), (*Job).goesByTime)
+		if shared && s.readsTopics() {
 			s.wiring.Prefix = plan.PrefixOf(s.number)
 		}
 	}
+}
+
+// goesByTime reports whether the times of the rows that a stage reads decide any values, there or later.
+func (j *Job) goesByTime() bool {
+	return j.Window.Kind != keyspace.Global && (j.selects == nil || j.join() != nil || j.wiring.Timed)
 }

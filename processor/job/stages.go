@@ -133,7 +133,7 @@ func (p *parser) share() {
 		}
 		s.prepareRows()
 	}
-	last.givePrefixes()
+	last.finishWiring()
 	for _, s := range slices.Backward(last.Stages()) {
 		s.settleChain()
 	}

@@ -37,6 +37,9 @@ type Wiring struct {
 	// Prefix begins the stored keys of the slots that topics give to the stage. All stages keep those in one copy for each origin, so that
 	// a job has one frontier and one horizon. It is empty if only one stage reads topics, and it never chooses a shard.
 	Prefix string
+	// Timed says that the job is no chain, and that a later stage goes by the times of this one's rows. A select then can't give a late
+	// record a later time.
+	Timed bool
 }
 
 // PrefixOf returns the Prefix of a stage. It is a value of a key, and prefixes sort as the stages' numbers do.

@@ -151,7 +151,7 @@ func (p *Plan) SameCells(other *Plan) bool {
 		p.Start.describe(&d)
 		p.describeExpiry(&d)
 		for _, s := range p.TopicStages() {
-			d.meaning("prefix", "%q", s.Prefix)
+			d.meaning("wiring", "%q %t", s.Prefix, s.Timed)
 			s.Body.describe(&d, s)
 			d.meaning("parameters", "%v", s.Schema().Params) // a later stage may give a ranking more room
 			s.Start.describe(&d)
