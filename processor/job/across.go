@@ -22,7 +22,7 @@ func (j *Job) settleChain() {
 	if j.versions.has("late_by_result") {
 		j.closedBy = j.countingWindow()
 	}
-	if j.joinsGlobally() {
+	if j.mayBeLopsided() {
 		j.join().Lopsided = j.versions.has("busy_key")
 	}
 	if j.versions.has(computedPin) {
@@ -31,8 +31,10 @@ func (j *Job) settleChain() {
 	j.total = j.versions.has("empty_total") && j.totalsTable()
 }
 
-// joinsGlobally reports whether the stage is a join whose pairs no window bounds.
-func (j *Job) joinsGlobally() bool { return j.join() != nil && j.Window.Kind == keyspace.Global }
+// mayBeLopsided reports whether the stage is a join whose pairs no window bounds, or in which all rows of a window may meet one total.
+func (j *Job) mayBeLopsided() bool {
+	return j.join() != nil && j.join().Kind == plan.InWindow && (j.Window.Kind == keyspace.Global || j.wiring.IsFed())
+}
 
 // picksRecords reports whether the stage's aggregates only choose among records, and all in one way, as those of a ranking do.
 func (j *Job) picksRecords() bool {

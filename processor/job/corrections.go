@@ -34,7 +34,7 @@ var corrections = []correction{
 	{builtinRow{"empty_total", 1, format.Repair}, "the total of an empty table has no row", (*Job).totalsTable},
 	{builtinRow{"table", 2, format.Repair}, "a table may date a change wrongly, miss a delete or an update, take null for a primary key, " +
 		"leave Kafka Connect's payload unread, and lose a key with over a million pairs", readsTable},
-	{builtinRow{"busy_key", 1, format.Repair}, "", (*Job).joinsGlobally},
+	{builtinRow{"busy_key", 1, format.Repair}, "", (*Job).mayBeLopsided},
 	{builtinRow{computedPin, 1, format.Marks}, "", func(j *Job) bool { return j.computable() != nil }},
 	{builtinRow{"format.csv", 3, format.Repair}, "a whole number that CSV writes as 5.0 is invalid", readsCSVIntegers},
 	{builtinRow{"function.decimal", 2, format.Repair}, "a decimal beyond 64 bits fails in a cast, a CASE or a ranking", castsLargeDecimals},

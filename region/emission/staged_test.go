@@ -78,10 +78,10 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
 		m.t.Fatal(err)
 	}
-	asked, _ := m.Propose(context.Background(), &shard.Feed{Generation: id, Stage: 1})
+	asked, _ := m.Propose(context.Background(), &shard.Feed{Generation: id, Edge: 1})
 	feed.After, feed.Replace, feed.Deltas = asked.Cursor, []shard.SlotRange{shard.AllSlots()}, relay.Drain(0)
 	m.must(&feed)
-	m.must(&shard.FeedDone{Generation: id, Stage: 1, N: plan.N, Cursor: feed.Cursor, Floor: crdt.MinTime})
+	m.must(&shard.FeedDone{Generation: id, Edge: 1, N: plan.N, Cursor: feed.Cursor, Floor: crdt.MinTime})
 	return true
 }
 

@@ -52,7 +52,7 @@ func TestAnExtentCountsAsClosedWhatTheFirstStageHasYetToFeed(t *testing.T) {
 
 	// The generation after its Feed stands for the serving one.
 	unfed := []*shard.State{m.State(), nil}
-	feed := &shard.Feed{Generation: id, Stage: 1, Cursor: shard.FeedCursor{Index: 1, To: 5000}, Watermark: 5500, Settled: crdt.MinTime, Horizon: crdt.MinTime}
+	feed := &shard.Feed{Generation: id, Edge: 1, Cursor: shard.FeedCursor{Index: 1, To: 5000}, Watermark: 5500, Settled: crdt.MinTime, Horizon: crdt.MinTime}
 	if res := m.Apply(m.State().Index+1, shard.Encode(feed)).(shard.Result); res.Code != shard.Applied {
 		t.Fatalf("the Feed: %+v", res)
 	}

@@ -33,7 +33,7 @@ type FeedCursor = outbox.Cursor
 // without it, and a shard may lose what it was fed.
 type Feed struct {
 	Generation    crdt.GenerationID
-	Stage         int // the number of the edge
+	Edge          int // its number
 	From          keyspace.ShardID
 	After, Cursor FeedCursor
 	// More says that this is a chunk, and another one follows. That one's After is the Cursor of this one's Result.
@@ -71,7 +71,7 @@ const (
 // dirty rows that the view had. If that plan is not open, it only records the floor.
 type FeedDone struct {
 	Generation crdt.GenerationID
-	Stage      int // the number of the edge
+	Edge       int // its number
 	N          uint64
 	Cursor     FeedCursor
 	Floor      int64
@@ -82,7 +82,7 @@ func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
 
 // NewFeed returns the Feed of a feeder's open plan, yet without After and without slots. g is from Generation.For.
 func (s *Snapshot) NewFeed(g *OutletView) Feed {
-	return Feed{Generation: g.ID, Stage: g.Outbox.Feeds, From: s.cfg.Shard, Watermark: g.Watermark, Horizon: g.Horizon,
+	return Feed{Generation: g.ID, Edge: g.Outbox.Feeds, From: s.cfg.Shard, Watermark: g.Watermark, Horizon: g.Horizon,
 		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To),
 		Partial: s.Format >= format.Repair && g.FeedsPartial(g.Outbox.Open.To)}
 }
@@ -133,11 +133,11 @@ func (a *applier) feed(c *Feed) {
 		a.unknown()
 		return
 	}
-	if c.Stage > len(g.edges) || g.Plan.Last().Computed != nil || int(c.From) >= a.cfg.Shards {
-		a.end(Malformed, "there is no stage %d, or no shard %d", c.Stage, c.From)
+	if c.Edge > len(g.edges) || g.Plan.Last().Computed != nil || int(c.From) >= a.cfg.Shards {
+		a.end(Malformed, "there is no edge %d, or no shard %d", c.Edge, c.From)
 		return
 	}
-	p, next := g.edges[c.Stage-1].parts[c.From], c.next(a.raw)
+	p, next := g.edges[c.Edge-1].parts[c.From], c.next(a.raw)
 	switch {
 	case c.Cursor == FeedCursor{} || p.cursor == c.Cursor || p.cursor == next:
 		a.end(Duplicate, "")
@@ -149,19 +149,19 @@ func (a *applier) feed(c *Feed) {
 		g = a.edit(g.ID)
 		a.takeFeed(g, c, next)
 	}
-	a.res.Cursor, a.res.Floor = g.edges[c.Stage-1].parts[c.From].cursor, a.st.laterFloor(a.cfg, g.Stage(g.Edge(c.Stage).To))
+	a.res.Cursor, a.res.Floor = g.edges[c.Edge-1].parts[c.From].cursor, a.st.laterFloor(a.cfg, g.Stage(g.Edge(c.Edge).To))
 }
 
 // takeFeed applies a Feed that fits, to an edited generation.
 func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
-	before := g.edges[c.Stage-1]
+	before := g.edges[c.Edge-1]
 	p, l := before.parts[c.From], before.link
-	p.cursor, p.horizon = next, max(p.horizon, a.st.horizonAfter(g, c.Stage, c.Horizon))
+	p.cursor, p.horizon = next, max(p.horizon, a.st.horizonAfter(g, c.Edge, c.Horizon))
 	horizon := max(g.fedTo(before.To).horizon, p.horizon)
 	replaced, added, err := a.editSlots(g.Stage(before.To), c, horizon)
 	if fed := g.Stage(before.To); err == nil && fed.Spec.Sorts {
 		var counters []crdt.Delta
-		counters, err = a.recount(g.FedBy(c.Stage), fed.Spec.Schema(), replaced, added)
+		counters, err = a.recount(g.FedBy(c.Edge), fed.Spec.Schema(), replaced, added)
 		replaced = append(replaced, counters...)
 	}
 	switch a.end(Applied, ""); {
@@ -183,12 +183,12 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 	if err == nil && a.st.Format >= format.Graphs {
 		p.rows += rowsIn(c.Deltas, g.Plan.Stages[before.To].Sorts)
 	}
-	a.setPart(g, c.Stage, c.From, p)
+	a.setPart(g, c.Edge, c.From, p)
 	if len(replaced) > 0 {
-		a.Replaces = append(a.Replaces, Replace{g.ID, fedOrigin, uint32(c.Stage), replaced})
+		a.Replaces = append(a.Replaces, Replace{g.ID, fedOrigin, uint32(c.Edge), replaced})
 	}
 	if len(added) > 0 {
-		a.Adds = append(a.Adds, Add{g.ID, fedOrigin, uint32(c.Stage), added, false})
+		a.Adds = append(a.Adds, Add{g.ID, fedOrigin, uint32(c.Edge), added, false})
 	}
 	a.change.Added = added
 	if len(replaced) > 0 {
@@ -235,5 +235,5 @@ func (a *applier) feedDone(c *FeedDone) {
 		a.end(Malformed, "it names a shard that does not exist")
 		return
 	}
-	a.onOutbox(c.Generation, FeederOutlet(c.Stage), func(_ *Generation, s *outbox.Step) { s.FeedDone(c.N, c.Cursor, c.Behind, c.Floor) })
+	a.onOutbox(c.Generation, FeederOutlet(c.Edge), func(_ *Generation, s *outbox.Step) { s.FeedDone(c.N, c.Cursor, c.Behind, c.Floor) })
 }

@@ -67,12 +67,12 @@ func unpack(r *registry.Reader) {
 	}
 }
 
-func readStage(r *registry.Reader) int {
-	stage := int(r.UvarintTo(plan.MaxEdges))
-	if stage == 0 {
-		r.Fail("the first stage is not fed")
+func readEdge(r *registry.Reader) int {
+	number := int(r.UvarintTo(plan.MaxEdges))
+	if number == 0 {
+		r.Fail("edges are numbered from 1")
 	}
-	return stage
+	return number
 }
 
 // The flags of an encoded Feed.
@@ -84,7 +84,7 @@ const (
 )
 
 func (c *Feed) AppendBody(b []byte) []byte {
-	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Stage)), uint64(c.From))
+	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Edge)), uint64(c.From))
 	b = wire.AppendBool(wire.AppendBool(c.Cursor.AppendTo(c.After.AppendTo(b)), c.More), c.Back)
 	b = appendVarint(appendVarint(appendVarint(b, c.Watermark), c.Settled), c.Horizon)
 	b = append(b, wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial)|wire.Flag(c.Caveats != Caveats{}, feedCaveats)|
@@ -99,7 +99,7 @@ func (c *Feed) AppendBody(b []byte) []byte {
 }
 
 func (c *Feed) ReadBody(r *registry.Reader) {
-	c.Generation, c.Stage, c.From = r.Take16(), readStage(r), keyspace.ShardID(r.Uint32())
+	c.Generation, c.Edge, c.From = r.Take16(), readEdge(r), keyspace.ShardID(r.Uint32())
 	c.After, c.Cursor, c.More, c.Back = outbox.ReadCursor(r), outbox.ReadCursor(r), r.Bool(), r.Bool()
 	c.Watermark, c.Settled, c.Horizon = r.Varint(), r.Varint(), r.Varint()
 	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats | feedTorn)
@@ -125,12 +125,12 @@ func (c *Feed) ReadBody(r *registry.Reader) {
 }
 
 func (c *FeedDone) AppendBody(b []byte) []byte {
-	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Stage)), c.N)
+	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Edge)), c.N)
 	return outbox.AppendBehind(appendVarint(c.Cursor.AppendTo(b), c.Floor), c.Behind)
 }
 
 func (c *FeedDone) ReadBody(r *registry.Reader) {
-	c.Generation, c.Stage, c.N, c.Cursor, c.Floor = r.Take16(), readStage(r), r.Uvarint(), outbox.ReadCursor(r), r.Varint()
+	c.Generation, c.Edge, c.N, c.Cursor, c.Floor = r.Take16(), readEdge(r), r.Uvarint(), outbox.ReadCursor(r), r.Varint()
 	c.Behind = outbox.ReadBehind(r)
 }
 
@@ -180,10 +180,10 @@ func (x SlotRange) endsAfter(s crdt.Slot) bool {
 // validateFeed is Validate for a Feed.
 func (c *Config) validateFeed(s *State, f *Feed) error {
 	whole := s.generations[f.Generation]
-	if whole == nil || f.Stage < 1 || f.Stage > len(whole.edges) {
+	if whole == nil || f.Edge < 1 || f.Edge > len(whole.edges) {
 		return nil // applying it says so
 	}
-	g := whole.Stage(whole.Edge(f.Stage).To)
+	g := whole.Stage(whole.Edge(f.Edge).To)
 	keys := g.Spec.Keys()
 	for _, deltas := range [...][]crdt.Delta{f.Deltas, f.Subtract} {
 		ofRows := make([]crdt.Delta, len(deltas))

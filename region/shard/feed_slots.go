@@ -34,7 +34,7 @@ type slotEdit struct {
 func (a *applier) editSlots(g *StageView, c *Feed, horizon int64) (replaced, added []crdt.Delta, err error) {
 	e := slotEdit{from: c.From, deltas: above(c.Deltas, horizon), subtract: above(c.Subtract, horizon), room: cmp.Or(a.cfg.Replaced, maxReplaced)}
 	e.grace = e.room
-	if len(c.Replace) == 0 && g.Spec.Keys().Named && g.edges[c.Stage-1].link.from.Kind == keyspace.Global {
+	if len(c.Replace) == 0 && g.Spec.Keys().Named && g.edges[c.Edge-1].link.from.Kind == keyspace.Global {
 		return exchangeRows(e.deltas, e.subtract), nil, nil
 	}
 	if len(c.Replace) == 0 && len(e.subtract) == 0 {
@@ -44,7 +44,7 @@ func (a *applier) editSlots(g *StageView, c *Feed, horizon int64) (replaced, add
 	if err != nil {
 		return nil, nil, err
 	}
-	e.stored, err = view.Iter(g.FedBy(c.Stage), horizon+1, crdt.MaxTime)
+	e.stored, err = view.Iter(g.FedBy(c.Edge), horizon+1, crdt.MaxTime)
 	if err != nil {
 		return nil, nil, err
 	}

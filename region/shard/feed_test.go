@@ -35,7 +35,7 @@ var twoStages = chainFile("retention: 10ms, "+withSink, "{tumbling: 5ms}", "{tum
 func feedExamples(tb testing.TB) []Command {
 	id, j, at := registry.GenerationOf(1, 1), chainJob(tb, twoStages), FeedCursor{Index: 9, Chain: 1 << 63, To: 20}
 	return []Command{
-		&Feed{Generation: id, Stage: 1},
+		&Feed{Generation: id, Edge: 1},
 		&Feed{id, 2, 300, FeedCursor{Index: 4, Chunk: 7}, at, true, true, 15, 10, crdt.MinTime,
 			[]SlotRange{{crdt.MinTime, nil, 10, keyOf("k")}, {10, keyOf("k"), 10, nil}},
 			[]crdt.Delta{fedDelta(j.Last(), 300, 10, 1, 2), fedDelta(j.Last(), 300, 20, 1, 1)}, []crdt.Delta{fedDelta(j.Last(), 300, 20, 2, 1)}, true, false, false, Caveats{}},
@@ -57,11 +57,11 @@ func TestFeedsDecodeToThemselvesAndMalformedOnesDoNot(t *testing.T) {
 	}
 	for name, c := range map[string]Feed{
 		"the first stage":     {},
-		"a stage too many":    {Stage: plan.MaxEdges + 1},
-		"a chunk's cursor":    {Stage: 1, Cursor: FeedCursor{Chunk: 1}},
-		"an infinite horizon": {Stage: 1, Horizon: crdt.MaxTime},
-		"an empty range":      {Stage: 1, Replace: []SlotRange{{From: 2, To: 1}}},
-		"overlapping ranges":  {Stage: 1, Replace: []SlotRange{{From: 1, To: 2}, {From: 2, To: 3}}},
+		"a stage too many":    {Edge: plan.MaxEdges + 1},
+		"a chunk's cursor":    {Edge: 1, Cursor: FeedCursor{Chunk: 1}},
+		"an infinite horizon": {Edge: 1, Horizon: crdt.MaxTime},
+		"an empty range":      {Edge: 1, Replace: []SlotRange{{From: 2, To: 1}}},
+		"overlapping ranges":  {Edge: 1, Replace: []SlotRange{{From: 1, To: 2}, {From: 2, To: 3}}},
 	} {
 		if _, err := Decode(Encode(&c)); !errors.Is(err, ErrCommand) {
 			t.Errorf("%s: %v", name, err)
@@ -70,7 +70,7 @@ func TestFeedsDecodeToThemselvesAndMalformedOnesDoNot(t *testing.T) {
 }
 
 func TestALargeFeedIsCompressedUpToALimit(t *testing.T) {
-	j, c := chainJob(t, twoStages), &Feed{Stage: 1}
+	j, c := chainJob(t, twoStages), &Feed{Edge: 1}
 	for count := range int64(2000) {
 		c.Deltas = append(c.Deltas, fedDelta(j.Last(), 0, 10, count, 1))
 	}
@@ -121,7 +121,7 @@ func (x *fedShard) do(want Code, c Command) Result {
 // feed returns the next Feed of a shard, whose windows up to a time are complete.
 func (x *fedShard) feed(from keyspace.ShardID, to int64, deltas ...crdt.Delta) *Feed {
 	at := x.cursors[from]
-	return &Feed{Generation: x.id, Stage: 1, From: from, After: at, Cursor: FeedCursor{Index: at.Index + 1, To: to}, Watermark: to,
+	return &Feed{Generation: x.id, Edge: 1, From: from, After: at, Cursor: FeedCursor{Index: at.Index + 1, To: to}, Watermark: to,
 		Settled: crdt.MinTime, Horizon: crdt.MinTime, Deltas: deltas}
 }
 
@@ -165,7 +165,7 @@ func TestAFeedAppliesOnceAndNeverGoesBackUnasked(t *testing.T) {
 	second, rival := x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1)), x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1))
 	rival.Cursor.Index++
 	x.take(second)
-	if res := x.do(Refused, rival); res.Cursor != second.Cursor || x.do(Duplicate, &Feed{Generation: x.id, Stage: 1}).Cursor != second.Cursor {
+	if res := x.do(Refused, rival); res.Cursor != second.Cursor || x.do(Duplicate, &Feed{Generation: x.id, Edge: 1}).Cursor != second.Cursor {
 		t.Errorf("the answer has the cursor %+v", res.Cursor)
 	}
 	x.want("10/1=1 20/1=1")
@@ -260,9 +260,9 @@ func TestValidateRefusesAFeedsForeignSlots(t *testing.T) {
 			t.Errorf("a slot %s passes", name)
 		}
 	}
-	x.do(Malformed, &Feed{Generation: x.id, Stage: 2})
-	x.do(Malformed, &Feed{Generation: x.id, Stage: 1, From: 2})
-	x.do(Unknown, &Feed{Stage: 1})
+	x.do(Malformed, &Feed{Generation: x.id, Edge: 2})
+	x.do(Malformed, &Feed{Generation: x.id, Edge: 1, From: 2})
+	x.do(Unknown, &Feed{Edge: 1})
 }
 
 func TestAnOutboxAccountsOnlyForWholeViewsOfItsOwnSinceTheLastDone(t *testing.T) {

@@ -11,7 +11,7 @@ const KindFeeds Kind = 143
 // MaxFeeds bounds the list of Feeds.
 const MaxFeeds = 1024
 
-// Feeds applies several Feeds of one generation and stage in turn, all of which are Bare. Result.Each has their results.
+// Feeds applies several Feeds of one generation and edge in turn, all of which are Bare. Result.Each has their results.
 type Feeds struct{ List []*Feed }
 
 // Bare reports whether the Feed changes no slot: it only asks, or tells of progress.
@@ -37,8 +37,8 @@ func (c *Feeds) ReadBody(r *registry.Reader) {
 		return f
 	}, nil)
 	for _, f := range c.List {
-		if f.Generation != c.List[0].Generation || f.Stage != c.List[0].Stage {
-			r.Fail("Feeds of several stages")
+		if f.Generation != c.List[0].Generation || f.Edge != c.List[0].Edge {
+			r.Fail("Feeds of several edges")
 		}
 	}
 }

@@ -7,14 +7,14 @@ import (
 )
 
 func bareFeeds() *Feeds {
-	return &Feeds{List: []*Feed{{Stage: 1}, {Stage: 1, From: 7, Cursor: FeedCursor{Index: 9, To: 20}, Watermark: 21, Partial: true}}}
+	return &Feeds{List: []*Feed{{Edge: 1}, {Edge: 1, From: 7, Cursor: FeedCursor{Index: 9, To: 20}, Watermark: 21, Partial: true}}}
 }
 
 func TestOnlyBareFeedsOfOneStageShareACommand(t *testing.T) {
 	if got, err := Decode(Encode(bareFeeds())); err != nil || !reflect.DeepEqual(got, bareFeeds()) {
 		t.Errorf("they came back as %+v, %v", got, err)
 	}
-	for _, other := range []*Feed{{Stage: 2}, {Stage: 1, More: true}, {Stage: 1, Replace: []SlotRange{AllSlots()}}} {
+	for _, other := range []*Feed{{Edge: 2}, {Edge: 1, More: true}, {Edge: 1, Replace: []SlotRange{AllSlots()}}} {
 		if _, err := Decode(Encode(&Feeds{List: append(bareFeeds().List, other)})); !errors.Is(err, ErrCommand) {
 			t.Errorf("with %+v: %v", other, err)
 		}

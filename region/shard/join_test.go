@@ -161,7 +161,7 @@ func (r *joinRig) feed() (dirty int) {
 		dirty += len(marks)
 		return snap.Changes(past, g.StageView, marks, rows.Changes{Withdraw: withdraw, Add: into(r.fed), Settle: func() error { return nil }})
 	}))
-	r.apply(&FeedDone{Generation: r.id, Stage: 1, N: next.N, Cursor: snap.NewFeed(g).Cursor, Floor: crdt.MinTime})
+	r.apply(&FeedDone{Generation: r.id, Edge: 1, N: next.N, Cursor: snap.NewFeed(g).Cursor, Floor: crdt.MinTime})
 	return dirty
 }
 

@@ -64,7 +64,7 @@ func (w *chainWorld) depose(f *chainFeeder) {
 func (w *chainWorld) deliver(to *chainShard, c *Feed) Result {
 	res := w.propose(to, c)
 	w.stats["feeds "+res.Code.String()]++
-	if res.Code == Applied && c.Stage == len(w.stages)-1 {
+	if res.Code == Applied && c.Edge == len(w.stages)-1 {
 		w.checkSettled(to)
 	}
 	return res

@@ -26,13 +26,13 @@ func TestALastStageThatAnotherRegionSendsKeepsWhatItsPresentOwnerHasNotSent(t *t
 	j.Add.Pinned = job.BuiltinsOf(parsed)
 	epoch := election.EpochOf(3, 2)
 	b.apply(&shard.Raise{Format: format.Stages}, j.Add, &ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: epoch}},
-		&shard.Feed{Generation: j.ID, Stage: 1, Cursor: shard.FeedCursor{Index: 1, To: 9000}, Watermark: 9000, Settled: crdt.MinTime, Horizon: crdt.MinTime})
+		&shard.Feed{Generation: j.ID, Edge: 1, Cursor: shard.FeedCursor{Index: 1, To: 9000}, Watermark: 9000, Settled: crdt.MinTime, Horizon: crdt.MinTime})
 	wantFloor := func(want int64) {
 		t.Helper()
 		b.pass(horizonEvery, 0, 1)
 		b.settle()
 		b.index++
-		if got := b.machine.Apply(b.index, shard.Encode(&shard.Feed{Generation: j.ID, Stage: 1})).(shard.Result).Floor; got != want {
+		if got := b.machine.Apply(b.index, shard.Encode(&shard.Feed{Generation: j.ID, Edge: 1})).(shard.Result).Floor; got != want {
 			t.Errorf("the stage allows a horizon of %d, want %d", got, want)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 const perBareFeed = perCommand / 6
 
 // Courier is the Shards of all of a node's feeders. Every shard tells every other of its progress, mostly at the same moment. The
-// Courier puts such bare Feeds into one command for each stage and shard.
+// Courier puts such bare Feeds into one command for each edge and shard.
 type Courier struct {
 	shards  Shards
 	count   int // of shards
@@ -29,7 +29,7 @@ type Courier struct {
 
 type address struct {
 	generation crdt.GenerationID
-	stage      int
+	edge       int
 	to         keyspace.ShardID
 }
 
@@ -55,7 +55,7 @@ func (c *Courier) Propose(ctx context.Context, to keyspace.ShardID, command shar
 	}
 	gathering, full := context.WithCancel(ctx)
 	defer full()
-	at := address{f.Generation, f.Stage, to}
+	at := address{f.Generation, f.Edge, to}
 	p, place := c.put(at, f, full)
 	if place == 0 {
 		clock.Sleep(gathering, c.linger)

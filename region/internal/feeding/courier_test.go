@@ -69,7 +69,7 @@ func TestEachFeederGetsItsOwnAnswerOrTheParcelsFailure(t *testing.T) {
 			var feeders sync.WaitGroup
 			for _, from := range keyspace.Shards(6) {
 				feeders.Go(func() {
-					res, err := courier.Propose(t.Context(), 0, &shard.Feed{Stage: 1 + int(from)%2, From: from})
+					res, err := courier.Propose(t.Context(), 0, &shard.Feed{Edge: 1 + int(from)%2, From: from})
 					if !errors.Is(err, failure) || (err == nil && res.Floor != int64(from)) {
 						t.Errorf("shard %d gets %+v, %v", from, res, err)
 					}

@@ -34,11 +34,11 @@ const (
 	maxIdle = 5 * time.Minute
 )
 
-// feeder feeds one stage from this shard.
+// feeder feeds along one edge from this shard.
 type feeder struct {
 	*Feeding
 	feederID
-	stage  int // that it feeds
+	edge   int // its number
 	logger hclog.Logger
 	series series
 
@@ -62,9 +62,9 @@ type target struct {
 }
 
 func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
-	shards, stage := e.c.Replica.Config().Shards, g.Outbox.Feeds
-	name := stageName(g.Stage(g.Edge(stage).To))
-	return &feeder{Feeding: e, feederID: id, stage: stage, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
+	shards, edge := e.c.Replica.Config().Shards, g.Outbox.Feeds
+	name := stageName(g.Stage(g.Edge(edge).To))
+	return &feeder{Feeding: e, feederID: id, edge: edge, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
 		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards), targets: make([]target, shards)}
 }
 
@@ -152,7 +152,7 @@ func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.
 		asks.Go(func() {
 			t := &f.targets[i]
 			before := t.at
-			errs[i] = f.send(ctx, keyspace.ShardID(i), &shard.Feed{Generation: f.generation, Stage: f.stage, From: f.c.Replica.Config().Shard})
+			errs[i] = f.send(ctx, keyspace.ShardID(i), &shard.Feed{Generation: f.generation, Edge: f.edge, From: f.c.Replica.Config().Shard})
 			lost[i] = t.at != before
 		})
 	}
@@ -171,7 +171,7 @@ func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.
 	if f.schedule.heard(now(), news); !news {
 		return nil
 	}
-	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Stage: f.stage, Floor: f.floor()})
+	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Edge: f.edge, Floor: f.floor()})
 }
 
 // floor returns the least floor of all shards.
@@ -224,7 +224,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now f
 	if err := errors.Join(snap.KeepPlanned(g), snap.Close()); err != nil {
 		return err
 	}
-	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Stage: f.stage, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(),
+	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Edge: f.edge, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(),
 		Behind: r.behind()})
 }
 

@@ -1,6 +1,6 @@
-// Package feeding takes a shard's rows of each stage to the shards of the next one: a task of the shard's leader, in every region.
+// Package feeding takes a shard's rows of each stage to the shards of its readers: a task of the shard's leader, in every region.
 //
-// Each stage but the last has a feeder on each shard, which works in rounds. A round plans how far it goes, takes a view, sends each
+// Each edge has a feeder on each shard, which works in rounds. A round plans how far it goes, takes a view, sends each
 // shard the Feeds that bring it from its cursor to that view, and records that all have them. DESIGN.md has the reasons.
 package feeding
 

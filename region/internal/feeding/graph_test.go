@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	dto "github.com/prometheus/client_model/go"
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -116,6 +117,37 @@ func TestAGraphHasTheRowsOfARunThroughFaults(t *testing.T) {
 	}
 }
 
+// A thousand rows share one row of a table, by a foreign key.
+func TestAChangeInAGraphCostsTheRowsThatItChanges(t *testing.T) {
+	r := newRegion(t, 3, inGraphs.Replace(`name: a
+stages:
+  x: {sources: [{topic: a, TABLE}], select: {g: g, v: v}}
+  y: {sources: [{as: a, stage: x, key: {k: g}}, {as: b, topic: b, TABLE}], join: {}, BOTH}
+sources: [{stage: y, key: [g], aggregates: {v: sum(v)}}]`), usualLimits)
+	for k := range 1000 {
+		r.put(0, 1000, k, 1, 1)
+	}
+	r.put(1, 1000, 1, 0, 0)
+	r.pass(time.Minute)
+	for input, most := range []float64{4, 2000} {
+		r.put(input, 2000, 1, 1, 2)
+		r.flush()
+		for _, id := range keyspace.Shards(3) {
+			r.elect(id)
+		}
+		sent, read := r.pass(time.Minute), 0.0
+		for _, f := range slices.Concat(r.feeders...) {
+			var m dto.Metric
+			r.must(f.series.rows.Write(&m))
+			read += m.GetCounter().GetValue()
+		}
+		if read == 0 || read > most || sent.replaced > 0 {
+			t.Errorf("a change of input %d reads %v rows, and sends %+v", input, read, sent)
+		}
+		r.check()
+	}
+}
+
 type graphWorld struct {
 	*region
 	rng   *rand.Rand
@@ -189,7 +221,10 @@ func (w *graphWorld) disturb(id keyspace.ShardID) {
 			w.apply(id, &shard.Advance{Advance: *a})
 		}
 	}
-	if w.rng.IntN(15) == 0 {
+	switch w.rng.IntN(20) {
+	case 0:
+		w.restart(id)
+	case 1:
 		w.elect(id)
 	}
 	for _, f := range w.feeders[id] {

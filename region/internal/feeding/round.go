@@ -58,7 +58,7 @@ type round struct {
 }
 
 func (f *feeder) newRound(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, now func() time.Time) *round {
-	return &round{feeder: f, ctx: ctx, now: now, snap: snap, g: g, link: newLink(g.Plan, g.Edge(f.stage)), feed: snap.NewFeed(g),
+	return &round{feeder: f, ctx: ctx, now: now, snap: snap, g: g, link: newLink(g.Plan, g.Edge(f.edge)), feed: snap.NewFeed(g),
 		retraced: make([]*shard.FeedCursor, len(f.targets)), errs: make([]error, len(f.targets))}
 }
 
@@ -143,7 +143,7 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 }
 
 func (r *round) newRelay() *processor.Relay {
-	relay := processor.NewRelay(r.g.Plan, r.g.Edge(r.stage), r.feed.From, len(r.targets))
+	relay := processor.NewRelay(r.g.Plan, r.g.Edge(r.edge), r.feed.From, len(r.targets))
 	relay.MaxSession = r.g.Plan.MaxSession
 	relay.LeftOut = func(row *job.Row, why string) { r.snap.NoteLeftOut(r.g.StageView, row.Key, row.End, errors.New(why)) }
 	relay.Cut = func(row *job.Row) { r.snap.NoteCaveat(r.g.StageView, rows.RowCut, row.End) }
