@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -129,18 +128,15 @@ sources: [{stage: y, key: [g], aggregates: {v: sum(v)}}]`), usualLimits)
 	}
 	r.put(1, 1000, 1, 0, 0)
 	r.pass(time.Minute)
-	for input, most := range []float64{4, 2000} {
+	for input, most := range []int{4, 2000} {
 		r.put(input, 2000, 1, 1, 2)
 		r.flush()
 		for _, id := range keyspace.Shards(3) {
 			r.elect(id)
 		}
-		sent, read := r.pass(time.Minute), 0.0
-		for _, f := range slices.Concat(r.feeders...) {
-			var m dto.Metric
-			r.must(f.series.rows.Write(&m))
-			read += m.GetCounter().GetValue()
-		}
+		before := r.rowsFed()
+		sent := r.pass(time.Minute)
+		read := r.rowsFed() - before
 		if read == 0 || read > most || sent.replaced > 0 {
 			t.Errorf("a change of input %d reads %v rows, and sends %+v", input, read, sent)
 		}
