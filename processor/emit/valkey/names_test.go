@@ -27,12 +27,12 @@ const (
 func pinnedSpec(t *testing.T, under uint32, body string) emit.Spec {
 	t.Helper()
 	file := "{name: p, " + strings.ReplaceAll(body, "\t", " ") + ", emit: {sinks: [{valkey: {target: cache}}]}}"
-	j, err := job.ParsePinned("test.yaml", []byte(file), job.BuiltinsAt(under))
+	j, err := job.Load("test.yaml", []byte(file), job.BuiltinsAt(under))
 	must(t, err)
-	j, err = job.ParsePinned("test.yaml", []byte(file), j.Builtins())
+	j, err = job.Load("test.yaml", []byte(file), job.BuiltinsOf(j))
 	must(t, err)
 	spec := specOf(t, minutes, "")
-	spec.Stage, spec.Sinks, spec.Shards = j.Stage(), j.Emit.Sinks, 2
+	spec.Stage, spec.Sinks, spec.Shards = j.Last(), j.Emit.Sinks, 2
 	return spec
 }
 
