@@ -155,7 +155,8 @@ func subtractsExactly(t *rapid.T, s *Schema, records []record) {
 	cut := rapid.IntRange(0, len(records)).Draw(t, "cut")
 	c, gone := mustDecode(t, fold(s, records).AppendTo(nil)), fold(s, records[cut:]).AppendTo(nil)
 	err := c.Subtract(gone)
-	if !s.Ops[0].Spec().Subtracts {
+	hasValues := slices.ContainsFunc(mustDecode(t, gone).cols, func(c column) bool { return !c.isEmpty() })
+	if hasValues && !s.Ops[0].Spec().Subtracts {
 		if !errors.Is(err, ErrEncoding) {
 			t.Fatalf("subtracting says %v", err)
 		}
