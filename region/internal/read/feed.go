@@ -490,14 +490,3 @@ func (f *feed) each(do func(*watch)) {
 		do(w)
 	}
 }
-
-func copiesOf(g *shard.StageView) map[crdt.RegionID]uint32 {
-	if g.Spec.IsFed() { // Feeds bring what an installed copy changes
-		return nil
-	}
-	out := map[crdt.RegionID]uint32{}
-	for _, region := range g.Origins() {
-		out[region] = g.Copy(region)
-	}
-	return out
-}

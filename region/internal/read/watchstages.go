@@ -73,3 +73,14 @@ func revise(r *job.Row, snap *shard.Snapshot, g *shard.StageView) {
 func (x *segment) retractsUnsent() bool {
 	return x.spec.Aggregation().Having == nil && x.spec.Window.Kind != keyspace.Session
 }
+
+func copiesOf(g *shard.StageView) map[crdt.RegionID]uint32 {
+	if g.Spec.IsFed() { // Feeds bring what an installed copy changes
+		return nil
+	}
+	out := map[crdt.RegionID]uint32{}
+	for _, region := range g.Origins() {
+		out[region] = g.Copy(region)
+	}
+	return out
+}
