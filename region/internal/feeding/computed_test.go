@@ -114,3 +114,23 @@ func TestThePlacesOfARankingWithoutAKeyLieOnTheShardThatTheirNamesTell(t *testin
 		t.Errorf("it has %d rows, and stores %d", n, len(r.held(1)))
 	}
 }
+
+func TestAJoinThatIsNotStoredHasTheFloorOfOneThatIsAndWaitsForItsSink(t *testing.T) {
+	floor := func(emit string, lacks ...string) (floor int64) {
+		r := newRegion(t, 1, "{name: a, retention: 10s, "+emit+joining+"join: {between: [0s, 2s]}}", usualLimits, lacks...)
+		r.put(0, 100_000, 1, 0, 0)
+		r.put(1, 100_000, 1, 0, 0)
+		r.pass(time.Minute)
+		r.view(0, 0, func(snap *shard.Snapshot, g *shard.StageView) (err error) {
+			floor, err = snap.Floor(g.Generation)
+			return err
+		})
+		return floor
+	}
+	if got, want := floor(""), floor("", "computed_select"); got != want || got <= 0 {
+		t.Errorf("the floor is %d, want %d", got, want)
+	}
+	if got := floor("emit: {sinks: [{kafka: {topic: out}}]}, "); got != crdt.MinTime {
+		t.Errorf("before anything is sent the floor is %d", got)
+	}
+}

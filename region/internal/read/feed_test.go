@@ -29,7 +29,7 @@ func watcher(keys ...string) *watch {
 }
 
 func testFeed(ws ...*watch) *feed {
-	f := &feed{pace: &pacer{}}
+	f := &feed{pace: &pacer{}, spec: new(plan.Stage)}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
 	for _, w := range ws {
