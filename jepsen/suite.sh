@@ -16,13 +16,15 @@ case "${1:-}" in
 *) echo "usage: jepsen/suite.sh [--quick | --long]" >&2 && exit 2 ;;
 esac
 export WATERSHED_LONG=1
+failed=0
 
 # What starts processes by the dozen, or builds a release, has the machine to itself: beside other packages it would only show how slow it is.
 alone='/(deploy|jepsen|jepsen/e2e|jepsen/kafka|log/kafka)$'
 # Tests of regions mostly wait for elections, leases and each other: six at once keep one core busy. The longest package begins first.
 # shellcheck disable=SC2046 # lists of packages
-go test -p 3 -parallel 6 -timeout 20m ./region $(grep -vE "$alone" <<<"$packages")
+go test -p 3 -parallel 6 -timeout 20m ./region $(grep -vE "$alone" <<<"$packages") || failed=1
 # Every wait in them has a bound of its own; that of the whole is for a machine that does other things too. They build the
 # binary that they try, which the cache of results does not see: so they run anew.
 # shellcheck disable=SC2046
-go test -count=1 -p 1 -parallel 3 -timeout 40m $(grep -E "$alone" <<<"$packages")
+go test -count=1 -p 1 -parallel 3 -timeout 40m $(grep -E "$alone" <<<"$packages") || failed=1
+exit $failed
