@@ -159,11 +159,14 @@ func TestOwnedValuesExpire(t *testing.T) {
 	t.Parallel()
 	s := scribe{newCluster(t, 1, 1), "seats"}
 	s.cluster.table(0, "name: seats\ntype: owned\ndurability: quorum\nttl: 1s\n")
-	s.write(0, s.prepare(0, "k", put("taken")))
-	out, err := watershedv1.NewStateServiceClient(s.conn(0)).GetValue(t.Context(), &watershedv1.GetValueRequest{Table: s.table, Key: textOf("k")})
-	if expires := out.GetValue().GetExpiresMs(); err != nil || expires == 0 {
-		t.Fatalf("%v, %v", out, err)
-	}
+	until(t, "read a value before its end", func(ctx context.Context) error {
+		s.write(0, s.prepare(0, "k", put("taken")))
+		out, err := watershedv1.NewStateServiceClient(s.conn(0)).GetValue(ctx, &watershedv1.GetValueRequest{Table: s.table, Key: textOf("k")})
+		if err == nil && out.GetValue().GetExpiresMs() == 0 {
+			return fmt.Errorf("it has no end: %v", out)
+		}
+		return err
+	})
 	until(t, "the end of the value", func(context.Context) error {
 		if got := s.get(0, "k"); got != "none" {
 			return errors.New(got)

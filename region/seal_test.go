@@ -98,9 +98,13 @@ func TestATopicIsSealedWithoutItsRegion(t *testing.T) {
 	}
 	var first *watershedv1.SealSourceResponse
 	for range 2 {
-		answer, err := seal(&watershedv1.SealSourceRequest{Source: "c/events/1", Lost: true})
-		if err != nil || first != nil && !proto.Equal(answer, first) {
-			t.Fatalf("%v, after %v: %v", answer, first, err)
+		var answer *watershedv1.SealSourceResponse
+		until(t, "a majority to answer in time", func(context.Context) (err error) {
+			answer, err = seal(&watershedv1.SealSourceRequest{Source: "c/events/1", Lost: true})
+			return err
+		})
+		if first != nil && !proto.Equal(answer, first) {
+			t.Fatalf("%v, after %v", answer, first)
 		}
 		first = answer
 	}

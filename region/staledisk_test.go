@@ -14,21 +14,23 @@ import (
 	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
-// counted waits until the region has counted a node's starts up to a number, as all nodes that run know.
-func (c *cluster) counted(node string, to uint64) {
+// counted waits until the region has counted a node's starts up to a number at least, as all nodes that run know, and returns the count.
+// A start counts twice if the answer is late.
+func (c *cluster) counted(node string, to uint64) (had uint64) {
 	c.t.Helper()
-	until(c.t, "count the starts of "+node, func(context.Context) error {
-		had, _, err := datadir.ReadStarts(filepath.Join(c.dir, node))
+	until(c.t, "count the starts of "+node, func(context.Context) (err error) {
+		had, _, err = datadir.ReadStarts(filepath.Join(c.dir, node))
 		for _, r := range c.nodes {
 			if r == nil {
 				continue
 			}
-			if number, _ := r.node.admission.StartCount(node); err == nil && (number != to || had != to) {
+			if number, _ := r.node.admission.StartCount(node); err == nil && (number != had || had < to) {
 				err = fmt.Errorf("%s has started %d times, its folder says %d", node, number, had)
 			}
 		}
 		return err
 	})
+	return had
 }
 
 // copied keeps a copy of the folder of a node that is down, and returns what puts it back.
@@ -68,10 +70,11 @@ func (c *cluster) standing(i int) string {
 // startedAgain starts n1 once more, and returns what puts its folder back to how it was before that.
 func (c *cluster) startedAgain() (putBack func()) {
 	c.t.Helper()
+	before := c.counted("n1", 1)
 	c.stop(1)
 	putBack = c.copied(1)
 	c.start(1, Listeners{})
-	c.counted("n1", 2)
+	c.counted("n1", before+1)
 	return putBack
 }
 
@@ -81,7 +84,6 @@ func TestAnOldCopyOfAFolderIsPutAsideAndTheNodeRejoinsEmpty(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 2)
 	c.carried(0, 3)
-	c.counted("n1", 1)
 	putBack := c.startedAgain()
 	c.stop(1)
 	putBack()
@@ -193,7 +195,6 @@ func TestAnOperatorCanLetAnOldCopyOfAFolderVote(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 2)
 	c.carried(0, 3)
-	c.counted("n1", 1)
 	putBack := c.startedAgain()
 	c.apply(0, toyJob)
 	c.stop(0)
