@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -65,14 +64,5 @@ func TestANodeSpeaksOfAJobInTheSQLThatItWasWrittenIn(t *testing.T) {
 	_, err = jobs.Apply(t.Context(), &watershedv1.ApplyJobRequest{File: open(text + "1").Text})
 	if router.Detail(err).GetReason() != "another meaning" || !strings.Contains(err.Error(), "WHERE (v.sql:2:69) changed") {
 		t.Errorf("another condition: %v", err)
-	}
-
-	conn, err := pgx.Connect(t.Context(), "postgres://anybody@"+c.nodes[0].node.sql.Addr().String()+"/anything")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close(t.Context())
-	if read, err := conn.Prepare(t.Context(), "", "SELECT total FROM v"); err != nil || read.Fields[0].DataTypeOID != pgtype.Int8OID {
-		t.Errorf("a sum of INT is read as %+v, %v", read, err)
 	}
 }

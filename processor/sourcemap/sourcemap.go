@@ -18,8 +18,6 @@ type Map struct {
 	SQL   string `json:"sql"`  // as its author wrote it; "" if the job file has no room for it
 	Pipe  bool   `json:"pipe,omitempty"`
 	Marks []Mark `json:"marks"` // in the order of the job file; at least one
-	// Types has SQL's types, by column of the job's rows, where the job file can't tell them. Only reads in SQL go by them.
-	Types map[string]string `json:"types,omitempty"`
 }
 
 // Place is a line and a column, both from 1.

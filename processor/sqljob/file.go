@@ -47,7 +47,6 @@ func open(v scalar.Version, name string, written []byte, beside func(name string
 	}
 	translation, marks := write(root)
 	source.Marks = marks
-	source.Types = root.types
 	source.Pipe = root.part("sources") == nil
 	return &File{Name: name, Text: source.Attach(job.Bundle(translation, beside), job.MaxFileBytes)}, nil
 }

@@ -48,7 +48,7 @@ func (s *stage) writeGroups(items []sql.Item) error {
 		case i >= 0:
 			groups = slices.Delete(groups, i, i+1)
 			err = addMember(r.version, &r.keys, item, s.in.scope)
-		case isAggregate(item.Expr) && !s.derivesMean(item.Expr.(*sql.Call)):
+		case isAggregate(item.Expr):
 			err = r.addAggregate(item.Expr.(*sql.Call), item.As)
 		default:
 			rest = append(rest, item)
@@ -73,12 +73,6 @@ func (s *stage) writeGroups(items []sql.Item) error {
 		return err
 	}
 	return r.write()
-}
-
-// derivesMean reports whether a column that is one call of an aggregate is computed from others.
-func (s *stage) derivesMean(call *sql.Call) bool {
-	_, ok, _ := s.version.ExactMean(call, true, s.in.scope, s.typesIn(call))
-	return ok
 }
 
 // addKeys adds the members of the key that no item names.
@@ -160,7 +154,7 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 	if alias, ok := e.(*sql.Column); ok {
 		members, is = slices.Concat(r.keys, r.aggregates, r.derived), func(m member) bool { return m.shown && len(alias.Path) == 1 && m.name == alias.Path[0].Text }
 	} else if isAggregate(e) {
-		if x, ok, err := r.version.ExactMean(e.(*sql.Call), false, r.in.scope, r.scope); ok {
+		if x, ok, err := r.version.ExactMean(e.(*sql.Call), r.in.scope, r.scope); ok {
 			return x, true, err
 		}
 		if !slices.ContainsFunc(r.aggregates, is) {

@@ -2,7 +2,6 @@ package sqljob
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -21,7 +20,7 @@ func TestTheSQLTravelsOutsideTheMeaning(t *testing.T) {
 	if with.Meaning() != without.Meaning() || without.Plan().SourceMap() != nil {
 		t.Error("the translation alone is another job, or has a map")
 	}
-	if m := with.Plan().SourceMap(); m.Text() != text || m.File != "x.sql" || fmt.Sprint(m.Types) != "map[most:integer total:bigint]" {
+	if m := with.Plan().SourceMap(); m.Text() != text || m.File != "x.sql" {
 		t.Errorf("the job has %+v", m)
 	}
 	if edited := bytes.Replace(f.Text, []byte("n > 0"), []byte("n > 1"), 1); sourcemap.Of(edited) != nil {

@@ -169,7 +169,7 @@ func (s *stage) typesIn(whole sql.Expr) scalar.Scope {
 		if !isAggregate(e) {
 			return record(e, want)
 		}
-		if x, ok, err := s.version.ExactMean(e.(*sql.Call), e == whole, record, s.typesIn(nil)); ok {
+		if x, ok, err := s.version.ExactMean(e.(*sql.Call), record, s.typesIn(nil)); ok && e != whole {
 			return x, true, err
 		}
 		a, err := s.version.TranslateAggregate(e.(*sql.Call), record)

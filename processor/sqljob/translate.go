@@ -111,28 +111,12 @@ func (s *script) jobFile() (*node, error) {
 	}
 	if s.version >= scalar.Corrected {
 		followZone(stages)
-		root.types = last.integers()
 	}
 	for _, s := range stages {
 		s.placeByStart()
 		s.node.order("name", "nulls", "stages", "sources", "join", "over", "window", "select", "*", "derive", "having", "show", "emit", "side_outputs")
 	}
 	return root, nil
-}
-
-// integers returns SQL's type for each item that is an integer. A job file knows only one such type, and has none for a sum.
-func (s *stage) integers() map[string]string {
-	types := map[string]string{}
-	for _, item := range s.items {
-		aliased := first(item.Expr, func(e sql.Expr) bool { _, is := e.(*sql.Column); return is }) != nil
-		if aliased {
-			continue
-		}
-		if typ, err := s.typeOf(item.Expr); err == nil && typ.Integer() != "" {
-			types[item.As.Text] = typ.Integer()
-		}
-	}
-	return types
 }
 
 func (s *script) pipeFile() (*node, error) {

@@ -23,8 +23,6 @@ type node struct {
 	expr    scalar.Expr // of a formula, in place of value
 	parts   []*node
 	tall    bool // each part gets a line, however short they are
-
-	types map[string]string // of a job's root: as in sourcemap.Map
 }
 
 type kind uint8

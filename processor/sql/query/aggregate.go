@@ -26,7 +26,7 @@ type aggregation struct {
 // aggregate returns the field that holds the result of a call.
 func (g *grouping) aggregate(c *sql.Call) (scalar.Expr, error) {
 	if !g.standsAlone(c) { // a column keeps the type that clients know
-		if x, ok, err := scalar.Newest.ExactMean(c, false, g.rows, g.scope); ok {
+		if x, ok, err := scalar.Newest.ExactMean(c, g.rows, g.scope); ok {
 			return x, err
 		}
 	}
@@ -55,7 +55,7 @@ func (g *grouping) standsAlone(e sql.Expr) bool {
 
 // add adds an aggregate unless the query has it already, and returns its field.
 func (g *grouping) add(c *sql.Call, call scalar.Aggregate) (_ scalar.Expr, err error) {
-	if call.Name == "sum" && call.Type.Kind == scalar.Int && call.Type.Integer() == "" { // as in PostgreSQL, so that it can't overflow
+	if call.Name == "sum" && call.Type.Kind == scalar.Int { // as in PostgreSQL, so that it can't overflow
 		call.Type = scalar.Type{Kind: scalar.Decimal}
 	}
 	i := slices.IndexFunc(g.aggregates, func(a *aggregation) bool { return a.Call().Equal(call.Call()) && a.Where.Equal(call.Where) })

@@ -16,9 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/apivalue"
-	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -57,8 +55,8 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 	}
 	j.columns = slices.Concat(
 		[]query.Column{{Name: "window_start", Type: timeType}, {Name: "window_end", Type: timeType}},
-		j.columnsOf(j.listed.GetKey(), j.listed.GetKeyTypes(), true),
-		j.columnsOf(j.listed.GetValues(), j.listed.GetValueTypes(), false),
+		columnsOf(j.listed.GetKey(), j.listed.GetKeyTypes(), true),
+		columnsOf(j.listed.GetValues(), j.listed.GetValueTypes(), false),
 		[]query.Column{{Name: "revision", Type: intType}, {Name: "complete", Type: boolType}})
 	return query.Relation{Name: j.name, Columns: j.columns, Scan: j.scan}, nil
 }
@@ -85,13 +83,10 @@ func (j *job) nothing() *watershedv1.Selection {
 	}
 }
 
-func (j *job) columnsOf(names []string, types []*watershedv1.ColumnType, key bool) []query.Column {
+func columnsOf(names []string, types []*watershedv1.ColumnType, key bool) []query.Column {
 	columns := make([]query.Column, len(names))
 	for i, name := range names {
 		columns[i] = query.Column{Name: name, Type: typeOf(typeAt(types, i), key)}
-		if declared := j.listed.GetSqlTypes()[name]; declared == "integer" || declared == "bigint" {
-			columns[i].Type, _ = scalar.TypeOf(sql.Type{Name: declared})
-		}
 	}
 	return columns
 }

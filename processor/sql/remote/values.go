@@ -1,9 +1,6 @@
 package remote
 
 import (
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	"github.com/watershed-db/watershed/processor/sql/query"
@@ -53,9 +50,6 @@ func read(m *watershedv1.Value, t scalar.Type) (crdt.Value, error) {
 	v, err := apivalue.Read(m)
 	if err != nil {
 		return v, err
-	}
-	if v.Kind() == crdt.KindBig && t.Kind == scalar.Int {
-		return v, status.Errorf(codes.OutOfRange, "the sum %s is beyond a bigint: declare what the job adds as BIGINT, and not as INT", v.Text())
 	}
 	v, ok := query.Conform(v, t)
 	if !ok {

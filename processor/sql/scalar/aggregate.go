@@ -11,6 +11,8 @@ type Aggregate struct {
 	Args  []Expr // as in a job file
 	Where Expr   // the condition of FILTER; zero without
 	Type  Type
+
+	wide bool // an avg of bigints
 }
 
 // Call returns the call, without its condition.
@@ -134,7 +136,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 		a.Type = of.places(aggregate.QuotientPlaces)
 	case a.Name == "avg" && (of.Kind == Int || of.exact):
 		a.Type.exact = t.corrected()
-		a.Type.wide = t.corrected() && of.Kind == Int && !of.narrow && !of.tally && !of.fraction
+		a.wide = t.corrected() && of.Kind == Int && !of.narrow && !of.tally && !of.fraction
 	case a.Name == "avg" && of.Kind == Any: // that of decimals would be a decimal
 		a.Args[0] = convert(a.Args[0], a.Type)
 	case a.Name == "quantile":
@@ -145,20 +147,22 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	return a
 }
 
-// ExactMean translates a call of avg as its sum by its count, and reports whether it is one whose aggregate would lose digits. That of
-// bigints would. That of decimals has fixed places, which suit it only if it is alone, as a column. records is the scope of its argument.
-func (v Version) ExactMean(c *sql.Call, alone bool, records, groups Scope) (_ Expr, ok bool, _ error) {
+// ExactMean translates a call of avg as its sum by its count, and reports whether it is one whose aggregate would lose digits, as those
+// of bigints and decimals would. It is for calls within expressions: a column keeps the type that sinks know. records is the scope of
+// the argument.
+func (v Version) ExactMean(c *sql.Call, records, groups Scope) (_ Expr, ok bool, _ error) {
 	if c.Name != "avg" || c.Over != nil || v < Corrected {
 		return Expr{}, false, nil
 	}
 	a, err := v.TranslateAggregate(c, records)
-	if err != nil || (!a.Type.wide && (alone || a.Type.Kind != Decimal)) {
+	if err != nil || (!a.wide && a.Type.Kind != Decimal) {
 		return Expr{}, false, nil // the call's own translation reports the error
 	}
 	t := &translator{version: v, scope: groups}
 	sum := t.expr(&sql.Call{Pos: c.Pos, Name: "sum", Args: c.Args, Filter: c.Filter}, Type{})
 	count := t.expr(&sql.Call{Pos: c.Pos, Name: "count", Args: c.Args, Filter: c.Filter}, Type{})
-	if a.Type.wide {
+	if a.wide {
+		a.Type.wide = true
 		return Call("mean", a.Type, sum, count), true, t.err
 	}
 	return Call("quotient", Type{Kind: Decimal, Scale: -1}, sum, count), true, t.err

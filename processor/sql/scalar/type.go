@@ -46,17 +46,6 @@ var boolean = Type{Kind: Bool}
 // maxDigits bounds the digits of a column of decimals.
 const maxDigits = 18
 
-// Integer returns "integer" or "bigint" if PostgreSQL has that type for the values, and else "".
-func (t Type) Integer() string {
-	switch {
-	case t.Kind != Int || t.total || t.fraction:
-		return ""
-	case t.narrow:
-		return "integer"
-	}
-	return "bigint"
-}
-
 // String returns the type's name in SQL.
 func (t Type) String() string {
 	return [...]string{"unknown", "boolean", "bigint", "double precision", "numeric", "text", "timestamp", "a list", "of any type"}[t.Kind]

@@ -449,11 +449,10 @@ type Columns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []string               `protobuf:"bytes,1,rep,name=key,proto3" json:"key,omitempty"`
 	Values        []string               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`
-	KeyTypes      []*ColumnType          `protobuf:"bytes,3,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`                                                                            // one for each name in key
-	ValueTypes    []*ColumnType          `protobuf:"bytes,4,rep,name=value_types,json=valueTypes,proto3" json:"value_types,omitempty"`                                                                      // one for each name in values
-	Global        bool                   `protobuf:"varint,5,opt,name=global,proto3" json:"global,omitempty"`                                                                                               // the window is global: rows have no bounds
-	Selected      bool                   `protobuf:"varint,6,opt,name=selected,proto3" json:"selected,omitempty"`                                                                                           // the rows come from a select: the key's last member is `row`, which Get does not need
-	SqlTypes      map[string]string      `protobuf:"bytes,10,rep,name=sql_types,json=sqlTypes,proto3" json:"sql_types,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by name, where a job's SQL says more than those types: integer or bigint. Only JobService fills it
+	KeyTypes      []*ColumnType          `protobuf:"bytes,3,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`       // one for each name in key
+	ValueTypes    []*ColumnType          `protobuf:"bytes,4,rep,name=value_types,json=valueTypes,proto3" json:"value_types,omitempty"` // one for each name in values
+	Global        bool                   `protobuf:"varint,5,opt,name=global,proto3" json:"global,omitempty"`                          // the window is global: rows have no bounds
+	Selected      bool                   `protobuf:"varint,6,opt,name=selected,proto3" json:"selected,omitempty"`                      // the rows come from a select: the key's last member is `row`, which Get does not need
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -528,13 +527,6 @@ func (x *Columns) GetSelected() bool {
 		return x.Selected
 	}
 	return false
-}
-
-func (x *Columns) GetSqlTypes() map[string]string {
-	if x != nil {
-		return x.SqlTypes
-	}
-	return nil
 }
 
 // ColumnType says what a column holds, besides null.
@@ -3184,7 +3176,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"generation\x18\t \x01(\tR\n" +
 	"generationB\x12\n" +
 	"\x10_window_start_msB\x10\n" +
-	"\x0e_window_end_ms\"\xd8\x02\n" +
+	"\x0e_window_end_ms\"\xd9\x01\n" +
 	"\aColumns\x12\x10\n" +
 	"\x03key\x18\x01 \x03(\tR\x03key\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\tR\x06values\x125\n" +
@@ -3192,12 +3184,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\vvalue_types\x18\x04 \x03(\v2\x18.watershed.v1.ColumnTypeR\n" +
 	"valueTypes\x12\x16\n" +
 	"\x06global\x18\x05 \x01(\bR\x06global\x12\x1a\n" +
-	"\bselected\x18\x06 \x01(\bR\bselected\x12@\n" +
-	"\tsql_types\x18\n" +
-	" \x03(\v2#.watershed.v1.Columns.SqlTypesEntryR\bsqlTypes\x1a;\n" +
-	"\rSqlTypesEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe9\x01\n" +
+	"\bselected\x18\x06 \x01(\bR\bselected\"\xe9\x01\n" +
 	"\n" +
 	"ColumnType\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1d.watershed.v1.ColumnType.KindR\x04kind\x12\x14\n" +
@@ -3451,7 +3438,7 @@ func file_watershed_v1_state_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_watershed_v1_state_proto_goTypes = []any{
 	(Consistency)(0),            // 0: watershed.v1.Consistency
 	(ColumnType_Kind)(0),        // 1: watershed.v1.ColumnType.Kind
@@ -3492,7 +3479,6 @@ var file_watershed_v1_state_proto_goTypes = []any{
 	(*Elements)(nil),            // 36: watershed.v1.Elements
 	(*ScanTableRequest)(nil),    // 37: watershed.v1.ScanTableRequest
 	(*ScanTableResponse)(nil),   // 38: watershed.v1.ScanTableResponse
-	nil,                         // 39: watershed.v1.Columns.SqlTypesEntry
 }
 var file_watershed_v1_state_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.Value.list:type_name -> watershed.v1.List
@@ -3501,74 +3487,73 @@ var file_watershed_v1_state_proto_depIdxs = []int32{
 	2,  // 3: watershed.v1.Row.values:type_name -> watershed.v1.Value
 	6,  // 4: watershed.v1.Columns.key_types:type_name -> watershed.v1.ColumnType
 	6,  // 5: watershed.v1.Columns.value_types:type_name -> watershed.v1.ColumnType
-	39, // 6: watershed.v1.Columns.sql_types:type_name -> watershed.v1.Columns.SqlTypesEntry
-	1,  // 7: watershed.v1.ColumnType.kind:type_name -> watershed.v1.ColumnType.Kind
-	7,  // 8: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
-	11, // 9: watershed.v1.ShardState.segments:type_name -> watershed.v1.SegmentState
-	9,  // 10: watershed.v1.ShardState.stages:type_name -> watershed.v1.StageState
-	12, // 11: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
-	10, // 12: watershed.v1.StageState.inputs:type_name -> watershed.v1.StageInput
-	8,  // 13: watershed.v1.SegmentState.state:type_name -> watershed.v1.ShardState
-	15, // 14: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
-	0,  // 15: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
-	7,  // 16: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
-	14, // 17: watershed.v1.Selection.complete:type_name -> watershed.v1.Completeness
-	2,  // 18: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
-	13, // 19: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 20: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 21: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
-	8,  // 22: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
-	8,  // 23: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
-	13, // 24: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 25: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
-	20, // 26: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
-	21, // 27: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
-	8,  // 28: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
-	4,  // 29: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
-	8,  // 30: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
-	13, // 31: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
-	5,  // 32: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
-	4,  // 33: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
-	8,  // 34: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	24, // 35: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	24, // 36: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	2,  // 37: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	24, // 38: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	30, // 39: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	31, // 40: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	27, // 41: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	28, // 42: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	28, // 43: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	2,  // 44: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 45: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	35, // 46: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	27, // 47: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	2,  // 48: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	2,  // 49: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	36, // 50: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	28, // 51: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	2,  // 52: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 53: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	35, // 54: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	16, // 55: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	18, // 56: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	22, // 57: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	25, // 58: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	29, // 59: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	33, // 60: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	37, // 61: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	17, // 62: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	19, // 63: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	23, // 64: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	26, // 65: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	32, // 66: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	34, // 67: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	38, // 68: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	62, // [62:69] is the sub-list for method output_type
-	55, // [55:62] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	1,  // 6: watershed.v1.ColumnType.kind:type_name -> watershed.v1.ColumnType.Kind
+	7,  // 7: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
+	11, // 8: watershed.v1.ShardState.segments:type_name -> watershed.v1.SegmentState
+	9,  // 9: watershed.v1.ShardState.stages:type_name -> watershed.v1.StageState
+	12, // 10: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
+	10, // 11: watershed.v1.StageState.inputs:type_name -> watershed.v1.StageInput
+	8,  // 12: watershed.v1.SegmentState.state:type_name -> watershed.v1.ShardState
+	15, // 13: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
+	0,  // 14: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
+	7,  // 15: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
+	14, // 16: watershed.v1.Selection.complete:type_name -> watershed.v1.Completeness
+	2,  // 17: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
+	13, // 18: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 19: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 20: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
+	8,  // 21: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
+	8,  // 22: watershed.v1.GetResponse.other_shards:type_name -> watershed.v1.ShardState
+	13, // 23: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 24: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
+	20, // 25: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
+	21, // 26: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
+	8,  // 27: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
+	4,  // 28: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
+	8,  // 29: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
+	13, // 30: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
+	5,  // 31: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
+	4,  // 32: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
+	8,  // 33: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
+	24, // 34: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	24, // 35: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	2,  // 36: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	24, // 37: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	30, // 38: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	31, // 39: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	27, // 40: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	28, // 41: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	28, // 42: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	2,  // 43: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 44: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	35, // 45: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	27, // 46: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	2,  // 47: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	2,  // 48: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	36, // 49: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	28, // 50: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	2,  // 51: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 52: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	35, // 53: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	16, // 54: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	18, // 55: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	22, // 56: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	25, // 57: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	29, // 58: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	33, // 59: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	37, // 60: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	17, // 61: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	19, // 62: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	23, // 63: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	26, // 64: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	32, // 65: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	34, // 66: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	38, // 67: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	61, // [61:68] is the sub-list for method output_type
+	54, // [54:61] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }
@@ -3617,7 +3602,7 @@ func file_watershed_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_state_proto_rawDesc), len(file_watershed_v1_state_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   38,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

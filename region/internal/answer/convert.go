@@ -96,11 +96,7 @@ func ColumnsOf(g *shard.Generation) *watershedv1.Columns {
 	if g == nil || !g.Plan.Needs().Queries {
 		return nil
 	}
-	columns := Columns(g.Plan.Last())
-	if m := g.Plan.SourceMap(); m != nil && g.Plan.Versions["nulls"] > 1 { // the readers of an older job keep the types that they know
-		columns.SqlTypes = m.Types
-	}
-	return columns
+	return Columns(g.Plan.Last())
 }
 
 // ShownState is ShardState for a whole generation: with the times of its rows, and with its stages.

@@ -180,33 +180,12 @@ class Columns(_message.Message):
 
     DESCRIPTOR: _descriptor.Descriptor
 
-    @_typing.final
-    class SqlTypesEntry(_message.Message):
-        DESCRIPTOR: _descriptor.Descriptor
-
-        KEY_FIELD_NUMBER: _builtins.int
-        VALUE_FIELD_NUMBER: _builtins.int
-        key: _builtins.str
-        value: _builtins.str
-        def __init__(
-            self,
-            *,
-            key: _builtins.str = ...,
-            value: _builtins.str = ...,
-        ) -> None: ...
-        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
-        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
-        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-        def WhichOneof(self, oneof_group: _Never) -> None: ...
-
     KEY_FIELD_NUMBER: _builtins.int
     VALUES_FIELD_NUMBER: _builtins.int
     KEY_TYPES_FIELD_NUMBER: _builtins.int
     VALUE_TYPES_FIELD_NUMBER: _builtins.int
     GLOBAL_FIELD_NUMBER: _builtins.int
     SELECTED_FIELD_NUMBER: _builtins.int
-    SQL_TYPES_FIELD_NUMBER: _builtins.int
     selected: _builtins.bool
     """the rows come from a select: the key's last member is `row`, which Get does not need"""
     @_builtins.property
@@ -221,10 +200,6 @@ class Columns(_message.Message):
     def value_types(self) -> _containers.RepeatedCompositeFieldContainer[Global___ColumnType]:
         """one for each name in values"""
 
-    @_builtins.property
-    def sql_types(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
-        """by name, where a job's SQL says more than those types: integer or bigint. Only JobService fills it"""
-
     def __init__(
         self,
         *,
@@ -233,11 +208,10 @@ class Columns(_message.Message):
         key_types: _abc.Iterable[Global___ColumnType] | None = ...,
         value_types: _abc.Iterable[Global___ColumnType] | None = ...,
         selected: _builtins.bool = ...,
-        sql_types: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["global", b"global", "key", b"key", "key_types", b"key_types", "selected", b"selected", "sql_types", b"sql_types", "value_types", b"value_types", "values", b"values"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["global", b"global", "key", b"key", "key_types", b"key_types", "selected", b"selected", "value_types", b"value_types", "values", b"values"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
