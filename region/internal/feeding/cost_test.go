@@ -181,3 +181,42 @@ func TestDirtyRowsFromBeforeTheRaiseAreFedWithTheMarks(t *testing.T) {
 		r.check()
 	}
 }
+
+func TestARoundThatIsOpenAtTheRaiseIsFinishedByAnyLeader(t *testing.T) {
+	for seed, first := range []string{table, joinOf(events, events, "join: {type: full, between: [-2s, 3s]}"),
+		joinOf(events, upserts, "join: {type: left, lookup: b}"), joinOf(events, upserts, "join: {type: full}")} {
+		for _, lead := range []func(*region, keyspace.ShardID){(*region).elect, (*region).restart} {
+			r := newRegionAt(t, format.Marks-1, 2, fileOf(first, byKey), usualLimits)
+			playAtRandom(r, uint64(seed))
+			late := func(v int) {
+				for k := range 48 {
+					r.put(k/24%len(r.offsets), 110_000+int64(v), k%24, 0, v)
+				}
+				r.flush()
+			}
+			late(1)
+			r.carry = func(to keyspace.ShardID, f *shard.Feed, apply func()) error {
+				if to == 1 && f.Cursor != (shard.FeedCursor{}) {
+					return errLost
+				}
+				apply()
+				return nil
+			}
+			for try := 0; r.generation(0).For(shard.FeederOutlet(1)).Outbox.Open == nil; try++ {
+				r.clock = r.clock.Add(time.Minute)
+				if _, err := r.step(r.feeders[0][0]); try == 10 {
+					t.Fatalf("no round of %s stays open: %v", first, err)
+				}
+			}
+			r.carry = nil
+			late(2)
+			for _, id := range keyspace.Shards(2) {
+				r.apply(id, &shard.Raise{Format: format.Marks})
+			}
+			late(3)
+			lead(r, 0)
+			r.pass(time.Minute)
+			r.check()
+		}
+	}
+}

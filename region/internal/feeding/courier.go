@@ -2,6 +2,7 @@ package feeding
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -65,6 +66,9 @@ func (c *Courier) Propose(ctx context.Context, to keyspace.ShardID, command shar
 	case <-ctx.Done():
 		return shard.Result{}, ctx.Err()
 	case <-p.sent:
+	}
+	if errors.Is(p.err, shard.ErrInvalid) { // shards are raised one by one, and allowed may have gone by another one
+		return c.shards.Propose(ctx, to, command)
 	}
 	if p.err != nil {
 		return shard.Result{}, p.err

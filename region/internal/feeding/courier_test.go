@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -77,5 +78,21 @@ func TestEachFeederGetsItsOwnAnswerOrTheParcelsFailure(t *testing.T) {
 			}
 			feeders.Wait()
 		})
+	}
+}
+
+func TestAShardThatIsNotRaisedYetGetsItsFeedsOneByOne(t *testing.T) {
+	r := newRegionAt(t, format.Feeds-1, 2, fileOf(table, byKey), usualLimits)
+	r.apply(0, &shard.Raise{Format: format.Feeds})
+	courier := NewCourier(shardsFunc(func(ctx context.Context, to keyspace.ShardID, c shard.Command) (shard.Result, error) {
+		return r.machines[to].Propose(ctx, c)
+	}), 2, always)
+	for _, feeders := range r.feeders {
+		feeders[0].c.Shards = courier
+	}
+	r.put(0, 1000, 0, 3, 0)
+	r.pass(time.Second)
+	if r.check() == 0 {
+		t.Error("nothing is fed")
 	}
 }
