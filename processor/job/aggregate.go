@@ -45,7 +45,7 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 		switch {
 		case claimed && ok:
 			p.job.Aggregates = append(p.job.Aggregates, a)
-			if a.Op == crdt.OpSum && !p.job.sqlNulls && p.job.versions.has(TotalsPin) {
+			if a.Op == crdt.OpSum && !p.job.sqlNulls && p.job.versions.has(totalsPin) {
 				p.expressions.Totals = append(p.expressions.Totals, name)
 			}
 		case claimed:

@@ -41,7 +41,7 @@ var corrections = []correction{
 	{builtinRow{"aggregate.quantile", 2, format.Repair}, "a quantile can lie outside min and max", func(j *Job) bool { return plan.Clamps(j.Aggregates) != nil }},
 	{builtinRow{"unique", 2, format.Repair}, "records whose id for unique has a null part count as one", hasCompositeID},
 	{builtinRow{"quotients", 1, format.Repair}, "a quotient of decimals is rounded before it is used", usesQuotient},
-	{builtinRow{TotalsPin, 1, format.Repair}, "", computesWithSums},
+	{builtinRow{totalsPin, 1, format.Repair}, "", computesWithSums},
 	{builtinRow{"long_rankings", 1, format.Repair}, "", func(j *Job) bool { return slices.ContainsFunc(j.Aggregates, j.needsRoom) }},
 	{sqlCorrected, "a computed number loses its type, and a sum beyond 64 bits its digits", computesNumbers},
 	{sqlCorrected, "a quotient loses places", cutsQuotient},

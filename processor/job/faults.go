@@ -57,8 +57,8 @@ func castsLargeDecimals(j *Job) bool {
 
 func usesQuotient(j *Job) bool { return j.hasPart((*expr.Node).UsesQuotient) }
 
-// TotalsPin brings expr.Checker.Totals. It changes no cell of a stage that reads topics.
-const TotalsPin = "totals"
+// totalsPin brings expr.Checker.Totals.
+const totalsPin = "totals"
 
 func computesWithSums(j *Job) bool {
 	reads := func(p *Program) bool { return p != nil && expr.Tree(p).Has(j.namesSum) }

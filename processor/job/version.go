@@ -93,6 +93,12 @@ func (p Pinned) KeepsResults() bool {
 	return strings.HasPrefix(p.Name, SinkPin) || strings.HasPrefix(p.Name, syntaxPin)
 }
 
+// KeepsCells reports whether the pin is known to change only what is made of the cells that topics give. A replay that gains it may
+// begin with a copy of those.
+func (p Pinned) KeepsCells() bool {
+	return slices.Contains([]string{totalsPin, computedPin, "sorted_slots", "busy_key"}, p.Name)
+}
+
 func sortedPins(versions map[string]uint16) []Pinned {
 	return lists.Map(slices.Sorted(maps.Keys(versions)), func(name string) Pinned { return Pinned{name, versions[name]} })
 }

@@ -92,7 +92,7 @@ func (a replayAsk) copies(start int64) bool {
 }
 
 func pinsOfCells(p *plan.Plan) []job.Pinned {
-	return lists.Filter(job.BuiltinsOf(p), func(pin job.Pinned) bool { return pin.Name != job.TotalsPin })
+	return slices.DeleteFunc(job.BuiltinsOf(p), job.Pinned.KeepsCells)
 }
 
 // differs names what sets a running replay apart from the one that is asked for, or returns "".

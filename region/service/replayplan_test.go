@@ -190,3 +190,31 @@ func TestOnlyAChangeThatKeepsTheCellsCopiesThem(t *testing.T) {
 		t.Errorf("a job that reads its records by older versions: %+v, %v", p, err)
 	}
 }
+
+func TestVersionsThatChangeNoCellsOfTopicsAllowACopy(t *testing.T) {
+	const events = "format: json, time: ts, key: [k]"
+	const joined = "sources: [{as: a, topic: a, " + events + "}, {as: b, topic: b, " + events + "}], join: {type: inner}, " +
+		"window: {global: true}, select: {n: a.n}"
+	staged := func(first string) string {
+		return "stages: {s: {" + first + "}}, sources: [{stage: s, key: [k], aggregates: {most: max(n)}}]"
+	}
+	counted := staged("sources: [{topic: a, " + events + ", aggregates: {n: count()}}], window: {global: true}")
+	load := func(file string, format uint32) *plan.Plan {
+		j, err := job.Load("job.yaml", []byte("{name: fares, retention: forever, "+file+"}"), job.BuiltinsAt(format))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return j
+	}
+	for before, after := range map[string]string{
+		counted:        counted + ", having: most > 1",
+		staged(joined): staged(joined) + ", having: most > 1",
+		joined:         staged(joined),
+	} {
+		w := newReplayWorld(t, load(before, 12))
+		ask := replayAsk{in: &watershedv1.ReplayRequest{}, job: load(after, 13), serving: w.serving, reg: w.reg, inherits: before == joined}
+		if !ask.copies(crdt.MinTime) {
+			t.Errorf("%s reads the log again for %v", before, job.BuiltinsOf(load(before, 13)))
+		}
+	}
+}
