@@ -12,7 +12,9 @@ import (
 )
 
 func TestOnlyVersionsThatNoLookupCanReadAreHiddenWhereverAWalkBegins(t *testing.T) {
-	stage := &plan.Stage{Body: &plan.Select{Window: keyspace.Window{Kind: keyspace.Tumbling, Size: 4}, Join: &plan.Join{Kind: plan.Lookup}}}
+	window := keyspace.Window{Kind: keyspace.Tumbling, Size: 4}
+	stage := &plan.Stage{Window: window, Body: &plan.Select{Window: window, Join: &plan.Join{Kind: plan.Lookup}}}
+	job := plan.New(plan.Plan{Stages: []*plan.Stage{stage}})
 	type version struct{ key, time, class int64 }
 	slotOf := func(v version) crdt.Slot {
 		return crdt.Slot{Time: VersionsTime, Key: AppendVersionKey(crdt.Int(v.key).AppendKey(nil), v.time), Class: uint16(v.class)}
@@ -33,7 +35,7 @@ func TestOnlyVersionsThatNoLookupCanReadAreHiddenWhereverAWalkBegins(t *testing.
 				needed = append(needed, slotOf(v))
 			}
 		}
-		c := Trimmed(stage.Plan, horizon, NewSorted(stored))
+		c := Trimmed(job, horizon, NewSorted(stored))
 		for _, from := range []crdt.Slot{slotOf(some.Draw(t, "from")), {}, slotOf(some.Draw(t, "again"))} {
 			var got []crdt.Slot
 			for ok := c.SeekGE(from); ok; ok = c.Next() {
