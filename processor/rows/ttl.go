@@ -47,6 +47,12 @@ func Expired(p *plan.Plan, horizon int64, stored crdt.Slot, cell []byte) bool {
 	return plan.HasOwnTimes(in) && c.Read(cell) == nil && Deletes(&c) && max(c.Since, ^c.Time) <= horizon
 }
 
+// HoldsDelete is Deletes for a table's encoded cell.
+func HoldsDelete(cell []byte) bool {
+	var c record.Cell
+	return c.Read(cell) == nil && Deletes(&c)
+}
+
 // undated gives the slices of a key under that key. They follow each other, as the cells of origins do.
 type undated struct{ Stream }
 

@@ -274,7 +274,8 @@ func (f *feed) observe(c shard.Change) {
 	defer f.mu.Unlock()
 	f.mu.look, f.mu.all, f.mu.restored = f.mu.look || c.Whole, f.mu.all || c.Restored, f.mu.restored || c.Restored
 	for i := range added {
-		slot, deleted := added[i].Slot, added[i].Cell == nil
+		slot := added[i].Slot
+		deleted := added[i].Cell == nil || (f.dropsDeletes() && rows.HoldsDelete(added[i].Cell))
 		f.mu.all = f.mu.all || slot.Time == rows.SweepsTime // it may void any row
 		if f.mu.all && !deleted {
 			continue
@@ -368,8 +369,10 @@ func (f *feed) changedRows() (t *changes, err error) {
 	if err != nil {
 		return nil, err
 	}
+	deletes := len(emptied) > 0 && f.dropsDeletes()
 	gone, err := vanished(g, emptied, t.rows)
-	t.rows, t.vanish = append(t.rows, gone...), len(gone) > 0
+	t.rows = append(t.rows, gone...)
+	t.vanish = deletes || len(gone) > 0
 	if err != nil || len(t.rows) == 0 {
 		return nil, err
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -59,6 +61,27 @@ func TestAWatchThatFallsBehindEndsOnlyIfItMissesARetraction(t *testing.T) {
 		w.enqueue(&changes{rows: make([]*job.Row, maxQueued)})
 		if !w.mu.all || errors.Is(w.mu.err, errMissedRetractions) != vanish {
 			t.Errorf("with vanished rows %t: %v", vanish, w.mu.err)
+		}
+	}
+}
+
+func TestAWatchRemembersADeleteThatMayGoBeforeItIsRead(t *testing.T) {
+	for retention, want := range map[string]int{"forever": 0, "1h": 1} {
+		p, err := job.LoadJob("a", []byte(`{name: a, retention: `+retention+`, select: {v: v},
+			sources: [{topic: a, format: json, table: true, envelope: upsert, key: [k]}]}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := &feed{spec: p.First(), window: p.First().Window, slots: p.First().Keys()}
+		f.mu.dirty = map[string]ends{}
+		f.mu.emptied = map[sentKey]struct{}{}
+		for key, deletes := range map[string]bool{"stays": false, "goes": true} {
+			cell := rows.VersionCell(1, 1, deletes, nil)
+			slot := crdt.Slot{Time: crdt.MaxTime, Key: []byte(key)}
+			f.observe(shard.Change{Added: []crdt.Delta{{Slot: slot, Cell: cell.AppendTo(nil, record.Schema(true))}}})
+		}
+		if _, goes := f.mu.emptied[sentKey{crdt.MaxTime, "goes"}]; len(f.mu.emptied) != want || goes != (want > 0) {
+			t.Errorf("with the retention %s, these rows may vanish: %v", retention, f.mu.emptied)
 		}
 	}
 }
