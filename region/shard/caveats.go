@@ -108,7 +108,7 @@ func (s *Snapshot) NoteCaveat(g *StageView, kind rows.Caveat, end int64) {
 // shardSpan returns a span as the shard sees it: with its horizon, and with what notes the rows' flaws.
 func (s *Snapshot) shardSpan(g *StageView, span job.Span) job.Span {
 	span.Horizon = g.Horizon
-	if g.Spec.Prefix != "" { // it shares its horizon with stages that may start earlier
+	if g.Spec.Prefix != "" || g.Plan.TTL > 0 { // the horizon is shared with stages that may start earlier, or knows no start
 		span.Horizon = max(span.Horizon, s.Started(g.Generation).Stages[g.Number()].FirstHorizon())
 	}
 	span.Overflowed = s.noteOverflow(g)

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -146,5 +147,43 @@ func TestARowThatComesAgainLooksAlikeToAuditsWhetherItsDeleteHadGoneOrNot(t *tes
 	late, all := play(false)
 	if len(early) != 2 || !slices.Equal(early, late) || few != 2 || all != 3 {
 		t.Errorf("%d slots look like\n%s\nand %d like\n%s", few, early, all, late)
+	}
+}
+
+func TestADeleteThatCameWithASweepIsFedAlthoughItHasGone(t *testing.T) {
+	const file = `{name: a, retention: 1s, join: {type: left}, select: {v: a.v, w: b.v}, sources: [
+  {as: a, topic: a, format: json, table: true, envelope: upsert, key: [k]},
+  {as: b, topic: b, format: json, table: true, envelope: rows, key: {k: key.k}}]}`
+	r := newRegion(t, 1, file, usualLimits)
+	r.put(0, 1000, 1, 0, 1)
+	r.pass(time.Minute)
+	r.write(0, 2000, `{"k":1}`, "")
+	r.put(0, 1e6, 2, 0, 2)
+	r.write(1, 1e6, "9", sentRow{9, 1, 0, 1, 2}.json(`"complete":true,"key":{"k":9},"v":9`))
+	r.write(1, 1e6, "{}", sentRow{0, 9, 0, 1, 1}.json(`"retracted":true,"sweep":"2026-03-01T00:00:00Z"`))
+	r.flush()
+	horizon := r.age()
+	r.pass(time.Minute)
+	if got, _ := r.outcome(); horizon < 2000 || !slices.Equal(got, []string{"[2 null]"}) {
+		t.Errorf("at the horizon %d the rows are %s", horizon, got)
+	}
+}
+
+// Such events are read only for the frames of later ones.
+func TestAJobWithATTLHasNoRowsFromBeforeItWasApplied(t *testing.T) {
+	const file = `{name: a, ttl: 1h, start: latest, window: {global: true}, sources: [{stage: s, key: [], aggregates: {n: count(), v: sum(v)}}],
+  stages: {s: {sources: [{topic: a, format: json, time: {field: ts, unit: ms}, key: [k]}],
+    over: {values: {s: {of: sum(v), range: [-3s, 0s]}}}, select: {v: s}}}}`
+	const start = 1e12
+	r := newRegion(t, 1, file, usualLimits)
+	l := registry.PlainLineage("a", r.id)
+	l.Generations[0].Start = start
+	r.apply(0, &registry.TellLineages{At: r.id, Lineages: []registry.Lineage{l}})
+	r.put(0, start-1500, 1, 0, 1)
+	r.put(0, start+500, 1, 0, 10)
+	r.put(0, start+600_000, 2, 0, 100) // its slice stays open
+	r.pass(time.Minute)
+	if got, _ := r.outcome(); !slices.Equal(got, []string{"[1 11]"}) {
+		t.Errorf("the rows are %s", got)
 	}
 }

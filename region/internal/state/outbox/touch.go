@@ -66,9 +66,11 @@ func (m DirtyRow) Session() (key []byte, start int64, ok bool) {
 // Touch marks the rows that deltas change and that were planned or sent already. stored finds the cells before the change; only
 // sessions and global windows ask it, and its errors are the only ones.
 func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
-	if len(deltas) > 0 && deltas[0].Slot.Time == rows.SweepsTime {
+	for ; len(deltas) > 0 && deltas[0].Slot.Time == rows.SweepsTime; deltas = deltas[1:] {
 		s.touchSweep()
-		return nil
+		if !s.Stage.Plan.Expires() { // the walk after a sweep finds the other slots too, unless they may be gone by then
+			return nil
+		}
 	}
 	if marksSlots(s.Stage.Source()) && s.marking() {
 		s.markSlots(deltas)
