@@ -86,7 +86,8 @@ func (k *loadedDeployment) logSink(job, topic string) {
 		shown.stdout, shown.stderr)
 }
 
-// checkSink reads what the owner region emitted: every version of a row ranks above the one before, so that none is there
+// checkSink reads the topic in all regions, since an owner whose broker is down flips. In each, every
+// version of a row ranks above the one before, so that none is there
 // twice; of every row of a closed window the last one is what a query gives, and no complete row is there beside. More windows may close meanwhile, when a source turns idle; and rows
 // of open ones may be there that are not complete, when a region was out of reach.
 func (k *loadedDeployment) checkSink(job, topic string) {
@@ -101,13 +102,17 @@ func (k *loadedDeployment) checkSink(job, topic string) {
 			k.logSink(job, topic)
 		}
 	}()
-	k.consume(east, settleWithin, "all closed rows in "+topic, func(rec *kgo.Record) (bool, string) {
+	inRegion := map[[2]string]emitted{} // the last version, by region and identity
+	k.consumeAll(k.regions(), settleWithin, "all closed rows in "+topic, func(region string, rec *kgo.Record) (bool, string) {
 		records++
 		e := k.parseEmitted(rec, job)
 		id := identity(e.row)
+		if before, ok := inRegion[[2]string{region, id}]; ok && !e.follows(before) {
+			k.t.Errorf("%s (epoch %d) comes after %s (epoch %d)", e.value, e.epoch, before.value, before.epoch)
+		}
+		inRegion[[2]string{region, id}] = e
 		before, ok := last[id]
 		if ok && !e.follows(before) {
-			k.t.Errorf("%s (epoch %d) comes after %s (epoch %d)", e.value, e.epoch, before.value, before.epoch)
 			return matching == len(want), fmt.Sprintf("%d of %d rows are there", matching, len(want))
 		}
 		if ok && before.value == want[id] {

@@ -210,26 +210,42 @@ func (tr *traffic) beside(i, n int, fault func()) {
 // or within has passed. done also gets the records that were fetched with that one.
 func (tr *traffic) consume(region string, within time.Duration, what string, done func(*kgo.Record) (bool, string), topics ...string) {
 	tr.t.Helper()
-	seeds := tr.clients[region].OptValue(kgo.SeedBrokers).([]string)
-	cl, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.ConsumeTopics(topics...),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	if err != nil {
-		tr.t.Fatal(err)
+	tr.consumeAll([]string{region}, within, what, func(_ string, rec *kgo.Record) (bool, string) { return done(rec) }, topics...)
+}
+
+// consumeAll is consume for several regions, which it polls in turn.
+func (tr *traffic) consumeAll(regions []string, within time.Duration, what string, done func(region string, rec *kgo.Record) (bool, string),
+	topics ...string) {
+	tr.t.Helper()
+	consumers := map[string]*kgo.Client{}
+	for _, region := range regions {
+		seeds := tr.clients[region].OptValue(kgo.SeedBrokers).([]string)
+		cl, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.ConsumeTopics(topics...),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		if err != nil {
+			tr.t.Fatal(err)
+		}
+		defer cl.Close()
+		consumers[region] = cl
 	}
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), within)
-	defer cancel()
+	deadline := time.Now().Add(within)
 	why := "nothing was read"
-	for {
-		fetches := cl.PollFetches(ctx)
-		if ctx.Err() != nil {
+	for turn := 0; ; turn++ {
+		if time.Now().After(deadline) {
 			tr.t.Fatalf("waited %s for %s: %s", within, what, why)
+		}
+		region := regions[turn%len(regions)]
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+		fetches := consumers[region].PollFetches(ctx)
+		cancel()
+		if errors.Is(fetches.Err0(), context.DeadlineExceeded) {
+			continue
 		}
 		fetches.EachError(func(topic string, p int32, err error) { tr.t.Errorf("read %s/%d: %v", topic, p, err) })
 		ended := false
 		for rec := range fetches.RecordsAll() {
 			var ok bool
-			ok, why = done(rec)
+			ok, why = done(region, rec)
 			ended = ended || ok
 		}
 		if ended {
