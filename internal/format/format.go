@@ -49,4 +49,5 @@ var Commits = map[int]string{
 	10: "5651b3b",
 	11: "ca37fa0",
 	12: "037a23a",
+	13: "ca25dc2",
 }
