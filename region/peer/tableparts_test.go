@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/format"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -58,7 +59,7 @@ func TestOperationsOnPartsWaitForTheirFormatAndNotForTheirTable(t *testing.T) {
 	ra, rb := w.Region("a"), w.Region("b")
 	o := newSession(1).op(table.Insert, "e")
 	key := largeSet.Def.RowKey(crdt.Text("k").AppendKey(nil), o.Data)
-	rb.Must(&shard.Raise{Format: shard.Format - 1})
+	rb.Must(&shard.Raise{Format: format.TableParts - 1})
 	ra.Must(&shard.Raise{Format: shard.Format}, &tables.Forward{Actor: 1, Tip: table.Tip{Position: 1}},
 		&tables.Forward{Actor: 1, Tip: table.Tip{Position: 2}, Op: &tables.Op{Table: largeSet.ID, Type: table.TypeSet, Key: key, Op: o}},
 		&tables.Forward{Actor: 7, Tip: table.Tip{Position: 1}})
