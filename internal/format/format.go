@@ -1,12 +1,12 @@
 // Package format numbers the formats of a shard's log and store, and names what each one brings.
 //
 // A format rises whenever a log or a store may contain something new. A build writes nothing above the format that is in
-// force, so two builds work side by side. A format that has landed never changes, and a release adds at most one.
+// force, so two builds work side by side. A format that has landed never changes, so a release adds few.
 // The versions that jobs pin have their formats in processor/job/builtins.go.
 package format
 
 // Newest is the format that this code introduces.
-const Newest = 13
+const Newest = 14
 
 // Each constant is the first format that has a feature.
 const (
@@ -32,6 +32,8 @@ const (
 	Graphs      = 13 // any stage reads topics and any earlier stages
 	Marks       = 13 // the outboxes of a job with stages have marks in place of dirty rows
 	Repair      = 13 // sinks are repaired, sources are left out one by one, and switches keep history
+	Imports     = 14 // jobs have the types, functions and sinks that scripts of other engines need
+	Scopes      = 14 // a job's state may stay in its region
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.
