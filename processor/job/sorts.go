@@ -20,8 +20,8 @@ func (j *Job) needsSorting() bool {
 	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpDistinct || (a.Op.Spec().Sorts && !grows) })
 }
 
-// readsGrowingRows reports whether the stage's input only gets more rows, but for mishaps such as repeats that differ. These cost
-// time, and make no row wrong.
+// readsGrowingRows reports whether the stage's input normally only gains rows. A rare withdrawal, as when two duplicates
+// differ, makes the stage read its rows again: that is slow, but right.
 func (j *Job) readsGrowingRows() bool {
 	return j.ttl == 0 && lists.All(j.upstream()[1:], func(s *Job) bool {
 		return s.selects != nil && (s.join() == nil || s.join().Type == plan.Inner || s.join().Type == plan.Semi) && !readsTable(s) && !s.hasOver()

@@ -372,9 +372,9 @@ func (s *survey) found(n *repair.Name, v repair.Verdict) error {
 	return s.keep(&repair.Entry{Name: *n})
 }
 
-// describe names a row for a person.
+// describe returns a row's key and window as text for a report.
 func describe(stage *plan.Stage, n *repair.Name) string {
-	values, _ := stage.DecodeKey(n.Key) // a key that is none is shown empty
+	values, _ := stage.DecodeKey(n.Key) // an invalid key is shown empty
 	text := fmt.Sprintf("%.200s", rows.NewJSON(stage).AppendKey(nil, values))
 	if n.End == crdt.MaxTime {
 		return text

@@ -68,7 +68,7 @@ type region struct {
 // traffic counts Feeds, and what they have carried.
 type traffic struct{ asks, feeds, added, subtracted, replaced int }
 
-// newRegion returns a region whose job has the newest pins, but for some that it lacks.
+// newRegion returns a region whose job has the newest pins, except those named in lacks.
 func newRegion(t testing.TB, shards int, file string, l limits, lacks ...string) *region {
 	t.Helper()
 	return newRegionAt(t, format.Newest, shards, file, l, lacks...)
