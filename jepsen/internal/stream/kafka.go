@@ -49,6 +49,7 @@ func (l kafkaLog) tail(ctx context.Context, take func(Record, bool)) {
 		fetches := l.client.PollFetches(ctx)
 		for r := range fetches.RecordsAll() {
 			record := Record{Partition: int(r.Partition), Offset: r.Offset, Key: r.Key, Value: r.Value, Time: r.Timestamp}
+			record.Producer = Producer{r.ProducerID, r.ProducerEpoch}
 			if len(r.Headers) > 0 {
 				record.Headers = map[string]string{}
 			}

@@ -114,7 +114,8 @@ func CheckCopies(got []Record, want map[string][]byte) (int, error) {
 		case !wanted:
 			return 0, Violates(verdict.Output, "it has a record that does not belong there", r.String())
 		case twice:
-			return 0, Violates(verdict.Output, "it has a record twice", first.String(), r.String())
+			return 0, Violates(verdict.Output, "it has a record twice", first.String(), r.String(),
+				fmt.Sprintf("written by %+v and %+v", first.Producer, r.Producer))
 		case !bytes.Equal(r.Value, value) || r.Headers["reason"] == "":
 			return 0, Violates(verdict.Output, "a record is changed, or has no reason", "got  "+r.String(), "want "+string(value))
 		}

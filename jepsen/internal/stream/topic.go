@@ -29,6 +29,13 @@ type Record struct {
 	Headers    map[string]string
 	Time       time.Time     // its timestamp in the log
 	Arrived    time.Duration // at the tail, in the journal's time
+	Producer   Producer
+}
+
+// Producer is who wrote a record to Kafka. It tells whether a duplicate came from a retry or from a successor.
+type Producer struct {
+	ID    int64
+	Epoch int16
 }
 
 func (r Record) String() string {
