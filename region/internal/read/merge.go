@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -123,21 +122,17 @@ const MaxTop = 10_000
 
 // topN passes on the n rows of each window with the greatest values, in their order. Keys decide between equal values.
 type topN struct {
-	n, by int
-	out   func(sortedRow) error
-	rows  []ranked // of the current window, greatest first
+	n    int
+	out  func(sortedRow) error
+	rows []sortedRow // of the current window, greatest first
 }
 
-type ranked struct {
-	sortedRow
-	rank crdt.Value // null is below everything
-}
-
-func (r ranked) compare(o ranked) int {
-	if c := crdt.Compare(o.rank, r.rank); c != 0 {
+// byRank puts the greatest first. Null is below everything.
+func byRank(a, b sortedRow) int {
+	if c := crdt.Compare(b.rank, a.rank); c != 0 {
 		return c
 	}
-	return r.sortedRow.compare(o.sortedRow)
+	return a.compare(b)
 }
 
 func (t *topN) add(e sortedRow) error {
@@ -146,24 +141,21 @@ func (t *topN) add(e sortedRow) error {
 			return err
 		}
 	}
-	rank, err := apivalue.Read(e.row.GetValues()[t.by])
-	if err != nil {
-		return err
-	}
-	r := ranked{e, rank}
-	i, _ := slices.BinarySearchFunc(t.rows, r, ranked.compare)
+	i, _ := slices.BinarySearchFunc(t.rows, e, byRank)
 	if i == t.n {
 		return nil
 	}
-	t.rows = slices.Insert(t.rows, i, r)
+	e.key = slices.Clone(e.key) // or each row would keep its whole block
+	e.row = slices.Clone(e.row)
+	t.rows = slices.Insert(t.rows, i, e)
 	t.rows = t.rows[:min(len(t.rows), t.n)]
 	return nil
 }
 
 func (t *topN) flush() error {
-	slices.SortFunc(t.rows, func(a, b ranked) int { return a.sortedRow.compare(b.sortedRow) })
+	slices.SortFunc(t.rows, sortedRow.compare)
 	for _, r := range t.rows {
-		if err := t.out(r.sortedRow); err != nil {
+		if err := t.out(r); err != nil {
 			return err
 		}
 	}

@@ -107,7 +107,7 @@ func (q *query) rank(out func(sortedRow) error) (each func(sortedRow) error, don
 	if q.scan.GetTop() == 0 {
 		return out, func() error { return nil }
 	}
-	t := &topN{n: int(q.scan.GetTop()), by: q.by, out: out}
+	t := &topN{n: int(q.scan.GetTop()), out: out}
 	return t.add, t.flush
 }
 

@@ -1,7 +1,6 @@
 package read
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -43,25 +41,6 @@ const (
 	scanRows       = 2048
 	leastBatchRows = 16
 )
-
-// sortedRow is a row on its way to a client, with what it is sorted by.
-type sortedRow struct {
-	end, start int64
-	key        []byte
-	row        *watershedv1.Row
-}
-
-func (e sortedRow) compare(o sortedRow) int {
-	return cmp.Or(cmp.Compare(e.end, o.end), cmp.Compare(e.start, o.start), bytes.Compare(e.key, o.key))
-}
-
-func toSortedRow(r *watershedv1.Row, key []byte) sortedRow {
-	e := sortedRow{start: crdt.MinTime, end: crdt.MaxTime, key: key, row: r}
-	if r.WindowEndMs != nil {
-		e.start, e.end = r.GetWindowStartMs(), r.GetWindowEndMs()
-	}
-	return e
-}
 
 // part is a piece of one shard's answer. The first part says what the answer reflects, the others hold rows in order. If a limit has
 // cut these, a last one has the state again.
@@ -189,11 +168,13 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 	var size answer.Page
 	add := func(e sortedRow) error {
 		rows = append(rows, e)
-		if size.Add(e.row); len(rows) < most && !size.Full() {
+		size.Bytes += len(e.row)
+		if len(rows) < most && !size.Full() {
 			return ctx.Err()
 		}
 		full := rows
-		rows, size = nil, answer.Page{}
+		rows = make([]sortedRow, 0, len(full))
+		size = answer.Page{}
 		meter.Stop()
 		if err := out(part{rows: full}); err != nil {
 			return err
@@ -201,11 +182,16 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 		return meter.Check()
 	}
 	each, done := q.rank(add)
+	encoder := encoder{query: q, shard: id}
 	for _, x := range q.segments {
 		g := x.in(snap.State)
 		name := generationName(snap.State, g)
 		err := x.rows(snap, g, func(row *job.Row) error {
-			return each(toSortedRow(answer.Row(row, uint32(id), name), bytes.Clone(row.Key)))
+			e, err := encoder.encode(row, name)
+			if err != nil {
+				return err
+			}
+			return each(e)
 		})
 		if err != nil {
 			return err
@@ -235,7 +221,7 @@ func (s *Server) readShard(ctx context.Context, id keyspace.ShardID, q *query, o
 	case err != nil:
 		return s.o.Router.Status(err)
 	case remote != nil:
-		return relay(remote, first, out)
+		return q.relay(remote, first, out)
 	}
 	if here := s.o.Router.Replica(id); here != nil {
 		return s.readHere(ctx, here, q, out)
@@ -278,14 +264,18 @@ func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) 
 }
 
 // relay passes on what another node reads. m is the first message.
-func relay(from grpc.ServerStreamingClient[regionv1.ReadResponse], m *regionv1.ReadResponse, out func(part) error) error {
+func (q *query) relay(from grpc.ServerStreamingClient[regionv1.ReadResponse], m *regionv1.ReadResponse, out func(part) error) error {
 	for !m.GetEnd() {
 		if len(m.GetKeys()) != len(m.GetRows()) {
 			return status.Error(codes.Internal, "a node of this region sent rows without keys")
 		}
-		p := part{state: m.GetState()}
+		p := part{state: m.GetState(), rows: make([]sortedRow, 0, len(m.GetRows()))}
 		for i, r := range m.GetRows() {
-			p.rows = append(p.rows, toSortedRow(r, m.GetKeys()[i]))
+			e, err := q.received(m.GetKeys()[i], r)
+			if err != nil {
+				return err
+			}
+			p.rows = append(p.rows, e)
 		}
 		if err := out(p); err != nil {
 			return err

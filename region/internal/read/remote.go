@@ -38,7 +38,7 @@ func (s *Server) readRemote(ctx context.Context, id keyspace.ShardID, q *query, 
 	if err != nil {
 		return s.o.Router.Status(err)
 	}
-	return relay(stream, first, out)
+	return q.relay(stream, first, out)
 }
 
 // onlyShards is the header of a watch that another node of this region relays. It lists the shards to watch.

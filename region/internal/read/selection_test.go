@@ -153,7 +153,7 @@ func TestTopKeepsTheGreatestOfEachWindowInKeyOrder(t *testing.T) {
 		{1, "a", crdt.Int(5)}, {1, "b", crdt.Null()}, {1, "c", crdt.Float(5)}, {1, "d", crdt.Big("99999999999999999999")},
 		{2, "e", crdt.Null()}, {2, "f", crdt.Null()}, {2, "g", crdt.Int(-1)},
 	} {
-		if err := best.add(sortedRow{end: r.end, key: []byte(r.key), row: &watershedv1.Row{Values: []*watershedv1.Value{apivalue.Of(r.value)}}}); err != nil {
+		if err := best.add(sortedRow{end: r.end, key: []byte(r.key), rank: r.value}); err != nil {
 			t.Fatal(err)
 		}
 	}

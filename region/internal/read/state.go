@@ -44,16 +44,18 @@ func (s *Server) get(ctx context.Context, q *query, by time.Time) (*watershedv1.
 		return nil, err
 	}
 	out := &watershedv1.GetResponse{Columns: answer.Columns(q.sel.spec), Complete: q.scan.GetSelection().GetComplete() != nil}
-	var size answer.Page
+	size := 0
 	states, err := s.merge(ctx, q, func(e sortedRow) error {
 		if len(out.Rows) == MaxGet {
 			return status.Errorf(codes.ResourceExhausted, "the key has more than %d rows: bound the windows, or scan", MaxGet)
 		}
-		if size.Add(e.row); size.Bytes > maxGetBytes {
+		size += len(e.row)
+		if size > maxGetBytes {
 			return status.Errorf(codes.ResourceExhausted, "the key has more than %d MiB of rows: bound the windows, or scan", maxGetBytes>>20)
 		}
-		out.Rows = append(out.Rows, e.row)
-		return nil
+		row, err := e.message()
+		out.Rows = append(out.Rows, row)
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -102,21 +104,19 @@ func (s *Server) scan(ctx context.Context, q *query, stream watershedv1.StateSer
 		return err
 	}
 	defer place.Release()
-	var batch []*watershedv1.Row
-	var size answer.Page
+	var batch answer.Batch
 	flush := func() error {
-		if len(batch) == 0 {
+		if batch.Rows == 0 {
 			return nil
 		}
-		rows := &watershedv1.Rows{Rows: batch}
-		batch, size = nil, answer.Page{}
+		rows := batch.Take()
 		return place.Send(func() error {
 			return stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Rows{Rows: rows}})
 		})
 	}
 	each, done := q.rank(func(e sortedRow) error {
-		batch = append(batch, e.row)
-		if size.Add(e.row); len(batch) < BatchRows && !size.Full() {
+		batch.AddRow(e.row)
+		if batch.Rows < BatchRows && !batch.Full() {
 			return nil
 		}
 		return flush()

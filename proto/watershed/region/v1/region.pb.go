@@ -1255,7 +1255,7 @@ func (x *ReadRequest) GetScan() *v1.ScanRequest {
 type ReadResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         *v1.ShardState         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	Rows          []*v1.Row              `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
+	Rows          [][]byte               `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"` // each a watershed.v1.Row, which the receiver passes on without decoding it
 	Keys          [][]byte               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"` // encoded keys of the rows
 	End           bool                   `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`  // last; a stream without it was cut short
 	unknownFields protoimpl.UnknownFields
@@ -1299,7 +1299,7 @@ func (x *ReadResponse) GetState() *v1.ShardState {
 	return nil
 }
 
-func (x *ReadResponse) GetRows() []*v1.Row {
+func (x *ReadResponse) GetRows() [][]byte {
 	if x != nil {
 		return x.Rows
 	}
@@ -3630,10 +3630,10 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12-\n" +
-	"\x04scan\x18\x03 \x01(\v2\x19.watershed.v1.ScanRequestR\x04scan\"\x8b\x01\n" +
+	"\x04scan\x18\x03 \x01(\v2\x19.watershed.v1.ScanRequestR\x04scan\"x\n" +
 	"\fReadResponse\x12.\n" +
-	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12%\n" +
-	"\x04rows\x18\x02 \x03(\v2\x11.watershed.v1.RowR\x04rows\x12\x12\n" +
+	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x12\n" +
+	"\x04rows\x18\x02 \x03(\fR\x04rows\x12\x12\n" +
 	"\x04keys\x18\x03 \x03(\fR\x04keys\x12\x10\n" +
 	"\x03end\x18\x04 \x01(\bR\x03end\"\xd9\x01\n" +
 	"\x10ReadTableRequest\x12\x1e\n" +
@@ -3932,14 +3932,13 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*UnflushedResponse_Flush)(nil), // 49: watershed.region.v1.UnflushedResponse.Flush
 	(*v1.ScanRequest)(nil),          // 50: watershed.v1.ScanRequest
 	(*v1.ShardState)(nil),           // 51: watershed.v1.ShardState
-	(*v1.Row)(nil),                  // 52: watershed.v1.Row
-	(*v1.TableValue)(nil),           // 53: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil),     // 54: watershed.v1.GetValueResponse
-	(*v11.RepairOrder)(nil),         // 55: watershed.peer.v1.RepairOrder
-	(*v1.Stall)(nil),                // 56: watershed.v1.Stall
-	(*v11.Extent)(nil),              // 57: watershed.peer.v1.Extent
-	(*v1.SinkRepair)(nil),           // 58: watershed.v1.SinkRepair
-	(*v1.LeftOut)(nil),              // 59: watershed.v1.LeftOut
+	(*v1.TableValue)(nil),           // 52: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil),     // 53: watershed.v1.GetValueResponse
+	(*v11.RepairOrder)(nil),         // 54: watershed.peer.v1.RepairOrder
+	(*v1.Stall)(nil),                // 55: watershed.v1.Stall
+	(*v11.Extent)(nil),              // 56: watershed.peer.v1.Extent
+	(*v1.SinkRepair)(nil),           // 57: watershed.v1.SinkRepair
+	(*v1.LeftOut)(nil),              // 58: watershed.v1.LeftOut
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	48, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
@@ -3952,64 +3951,63 @@ var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	18, // 7: watershed.region.v1.Result.each:type_name -> watershed.region.v1.Result
 	50, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
 	51, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	52, // 10: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
-	53, // 11: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	54, // 12: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	55, // 13: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	51, // 14: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	56, // 15: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	57, // 16: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
-	25, // 17: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
-	58, // 18: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
-	28, // 19: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	29, // 20: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	36, // 21: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	35, // 22: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	59, // 23: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	37, // 24: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
-	38, // 25: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
-	40, // 26: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	42, // 27: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	41, // 28: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	43, // 29: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 30: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 31: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 32: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 33: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 34: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 35: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 36: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 37: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	23, // 38: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	26, // 39: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	30, // 40: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 41: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 42: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	32, // 43: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	34, // 44: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	44, // 45: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	46, // 46: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 47: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 48: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 49: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 50: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 51: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 52: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 53: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	24, // 54: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	27, // 55: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	31, // 56: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 57: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 58: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	33, // 59: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	39, // 60: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	45, // 61: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	47, // 62: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	47, // [47:63] is the sub-list for method output_type
-	31, // [31:47] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	52, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	53, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	54, // 12: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	51, // 13: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	55, // 14: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	56, // 15: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	25, // 16: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
+	57, // 17: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
+	28, // 18: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	29, // 19: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	36, // 20: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	35, // 21: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	58, // 22: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	37, // 23: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
+	38, // 24: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	40, // 25: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	42, // 26: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	41, // 27: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	43, // 28: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 29: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 30: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 31: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 32: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 33: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 34: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 35: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 36: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	23, // 37: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	26, // 38: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	30, // 39: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 40: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 41: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	32, // 42: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	34, // 43: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	44, // 44: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	46, // 45: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 46: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 47: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 48: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 49: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 50: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 51: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 52: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	24, // 53: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	27, // 54: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	31, // 55: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 56: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 57: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	33, // 58: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	39, // 59: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	45, // 60: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	47, // 61: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	46, // [46:62] is the sub-list for method output_type
+	30, // [30:46] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }
