@@ -30,9 +30,11 @@ func (p *parser) create(at Pos) Statement {
 			s.Name = name("the name of the sink")
 		}
 		return p.sink(s)
+	case p.take("function"):
+		return p.createFunction(&CreateFunction{Pos: at, Name: name("the name of the function")})
 	case p.sees("or", "replace"):
 		refuse(t, "OR REPLACE", "CREATE alone: `watershed job apply` changes a job that runs")
-	case p.seesAny("function", "index", "schema", "database", "catalog", "role", "user", "type", "stream", "extension"):
+	case p.seesAny("index", "schema", "database", "catalog", "role", "user", "type", "stream", "extension"):
 		refuse(t, "CREATE "+strings.ToUpper(t.text), "CREATE SOURCE, CREATE MATERIALIZED VIEW or CREATE SINK")
 	}
 	p.unexpected("SOURCE, TABLE, VIEW, MATERIALIZED VIEW or SINK")
@@ -116,19 +118,20 @@ func (p *parser) columnDef() ColumnDef {
 	if !p.take("null") {
 		c.NotNull = p.take("not", "null")
 	}
-	if p.sees("metadata") {
-		refuse(p.next(), "METADATA", `a computed column such as written AS "$timestamp"`)
+	if p.take("metadata") {
+		c.Metadata = &Literal{c.Name.Pos, String, c.Name.Text}
+		if p.take("from") {
+			c.Metadata = p.constant()
+		}
+		p.take("virtual")
 	}
 	return c
 }
 
-func (p *parser) typeName() Type {
+func (p *parser) scalarType() Type {
 	p.take("pg_catalog", ".")
 	n := p.name("a type such as BIGINT, DECIMAL(12,2), TEXT or TIMESTAMP")
 	t := Type{Pos: n.Pos, Name: n.Text}
-	if t.Name == "row" || t.Name == "array" || t.Name == "map" || t.Name == "struct" {
-		refuse(t, "the type "+strings.ToUpper(t.Name), `a column for each nested field, such as "user.id" BIGINT`)
-	}
 	if t.Name == "double" && p.sees("precision") || t.Name == "character" && p.sees("varying") {
 		t.Name += " " + p.advance().text
 	}
@@ -146,8 +149,6 @@ func (p *parser) typeName() Type {
 	case p.take("with", "time", "zone") || p.take("with", "local", "time", "zone"):
 		t.Name += " with time zone"
 	case p.take("without", "time", "zone"):
-	case p.sees("[", "]"):
-		refuse(t, "a type of arrays", "IN (a, b) to compare with several values")
 	}
 	return t
 }

@@ -147,13 +147,17 @@ func (p *parser) signed() Expr {
 
 func (p *parser) suffixed() Expr {
 	x := p.operand()
-	for p.seesAny("::", "[") {
+	for p.seesAny("::", ".", "[") {
 		t := p.operator()
 		if t.is("::") {
 			x = cast(t.Pos, x, p.typeName())
 			continue
 		}
-		x = &Index{t.Pos, x, p.expr()}
+		if t.is(".") {
+			x = MemberOf(x, p.label("a name after the dot"))
+			continue
+		}
+		x = &Index{Pos: t.Pos, X: x, At: p.expr()}
 		p.expect("]")
 	}
 	return x
@@ -200,8 +204,8 @@ func (p *parser) operand() Expr {
 		return items[0]
 	case p.sees("case"):
 		return p.choice()
-	case p.sees("array", "["):
-		refuse(t, "ARRAY", "ROW(a, b), or IN (a, b)")
+	case p.sees("array", "[") || p.sees("map", "["):
+		return p.collection()
 	case p.sees("interval") && (p.peek(1).kind == text || p.peek(1).kind == number):
 		return p.interval()
 	case t.kind == word && typed[t.text] && (p.peek(1).kind == text || p.peek(2).is("time") && p.peek(3).is("zone") && !p.peek(1).is("at")):

@@ -78,8 +78,9 @@ var afterQuery = strings.Fields(") union intersect except order limit offset fet
 func (p *parser) from() *From {
 	f := new(From)
 	switch t := p.next(); {
-	case p.sees("lateral") && (p.peek(1).is("(") || p.peek(1).is("table")) || p.sees("unnest", "("):
-		refuse(t, strings.ToUpper(t.text), "a JOIN with ON; or the source's option explode = 'items' for the elements of an array")
+	case p.seesLateral():
+		p.requireCreate(strings.ToUpper(t.text))
+		p.lateral(f)
 	case p.creating && p.sees("(") && !p.seesSubquery():
 		p.expect("(")
 		p.nested(func() Expr {
@@ -98,6 +99,9 @@ func (p *parser) from() *From {
 	}
 	p.asOf(f)
 	f.As = p.alias()
+	if p.creating && f.As.Text != "" && p.sees("(") {
+		f.Columns = enclosed(p, func() Name { return p.label("the name of a column") })
+	}
 	p.asOf(f)
 	return f
 }

@@ -2,7 +2,7 @@
 // neither names nor types. What the grammar lacks is refused by name. The package is pure.
 package sql
 
-// Statement is *Select, *CreateSource, *CreateView, *CreateSink, *Set, *Show or *Control.
+// Statement is *Select, *CreateSource, *CreateView, *CreateSink, *CreateFunction, *Set, *Show or *Control.
 type Statement interface{ Node }
 
 // Node is a part of a text.
@@ -61,7 +61,11 @@ type From struct {
 	Query            *Select // in place of Name, which then has only its place
 	Join             *Join   // the same
 	Window           *Window
-	AsOf             Expr // of FOR SYSTEM_TIME; nil without
+	AsOf             Expr   // of FOR SYSTEM_TIME; nil without
+	Call             *Call  // UNNEST or a table function, in place of Name
+	Ordinality       bool   // of a Call
+	Lateral          bool   // its Call or Query may name the columns of the relations before it
+	Columns          []Name // after its alias
 }
 
 // Join is a join of two relations. After a comma or CROSS JOIN it is an inner one without a condition.
@@ -95,10 +99,11 @@ type CreateSource struct {
 
 // ColumnDef declares a column of a source.
 type ColumnDef struct {
-	Name    Name
-	Type    Type // its Name is "" for a computed column
-	NotNull bool
-	As      Expr // of a computed column: `net AS gross - tax`; else nil
+	Name     Name
+	Type     Type // its Name is "" for a computed column
+	NotNull  bool
+	As       Expr     // of a computed column: `net AS gross - tax`; else nil
+	Metadata *Literal // what follows METADATA FROM, or else the name; nil without METADATA
 }
 
 // Type is a type as it is written.
@@ -106,6 +111,8 @@ type Type struct {
 	Pos
 	Name string // in lower case, with one space between words: bigint, double precision, timestamp with time zone
 	Args []int  // precision and scale, or a length
+	// Parts are the members of a row, the element of an array, or the key and value of a map. Only members have names.
+	Parts []ColumnDef
 }
 
 // Watermark is WATERMARK FOR Column AS As.
@@ -259,6 +266,7 @@ type Cast struct {
 type Index struct {
 	Pos
 	X, At Expr
+	Dot   bool // it is written (X).name, and At is that name as a text
 }
 
 // Call is a call of a function or an aggregate. Those with a syntax of their own are given as PostgreSQL's plain forms:

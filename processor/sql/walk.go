@@ -33,7 +33,7 @@ func parts(e Expr) (label any, list []Expr) {
 	case *Case:
 		return "case", slices.Concat(e.When, e.Then, []Expr{e.Else})
 	case *Cast:
-		return fmt.Sprint("cast ", e.To.Name, e.To.Args), []Expr{e.X}
+		return fmt.Sprint("cast ", e.To), []Expr{e.X}
 	case *Index:
 		return "index", []Expr{e.X, e.At}
 	case *Call:
@@ -85,7 +85,7 @@ func Rewrite(e Expr, replace func(Expr) Expr) Expr {
 	case *Cast:
 		return &Cast{e.Pos, one(e.X), e.To}
 	case *Index:
-		return &Index{e.Pos, one(e.X), one(e.At)}
+		return &Index{e.Pos, one(e.X), one(e.At), e.Dot}
 	case *Call:
 		c := *e
 		c.Args, c.Filter, c.OrderBy = lists.Map(e.Args, one), one(e.Filter), slices.Clone(e.OrderBy)

@@ -132,6 +132,9 @@ func (p *planner) with(views []*sql.CreateView, sees []*definition) ([]*definiti
 
 // from returns the rows of one relation after FROM.
 func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, err error) {
+	if f.Lateral || f.Columns != nil {
+		return nil, nil, sql.Errorf(f.Name, sql.Unsupported, "a JOIN with ON; or the source's option explode = 'items' for the elements of an array", "LATERAL is not supported")
+	}
 	p.reads++
 	if p.reads > maxReads {
 		return nil, nil, sql.Errorf(f.Name, sql.TooComplex, "", "sources and views are read more than %d times", maxReads)

@@ -155,6 +155,9 @@ func (s *source) computed(def sql.ColumnDef) (*column, error) {
 }
 
 func (s *source) stored(def sql.ColumnDef) (*column, error) {
+	if def.Metadata != nil {
+		return nil, sql.Errorf(def.Metadata, sql.Unsupported, "", "METADATA is not supported")
+	}
 	field := def.Name.Written
 	t, err := scalar.TypeOf(def.Type)
 	if err != nil {
