@@ -41,14 +41,25 @@ type registered struct {
 
 var ofJobs = registered{"job", job.Parse, (*client.Client).ValidateJob, (*client.Client).ApplyJob, (*client.Client).DeleteJob}
 
-// openText returns a file as nodes get it: translated if it is SQL, and with the schemas that it names.
-func openText(name string, text []byte) (*sqljob.File, error) {
-	return sqljob.Open(name, text, dump.SchemaFilesBeside(name))
+// openText returns the jobs of a file as nodes get them: translated if it is SQL, and with the schemas that they name.
+func openText(name string, text []byte) ([]*sqljob.File, error) {
+	return sqljob.OpenAll(name, text, dump.SchemaFilesBeside(name))
 }
 
 // openAt is openText for a file that goes to a deployment.
-func openAt(d sqljob.Deployment, name string, text []byte) (*sqljob.File, error) {
+func openAt(d sqljob.Deployment, name string, text []byte) ([]*sqljob.File, error) {
 	return sqljob.OpenAt(d, name, text, dump.SchemaFilesBeside(name))
+}
+
+// of returns the kind of a file. SQL with several results may have both, and the commands of either take it.
+func (k registered) of(f *sqljob.File) registered {
+	switch {
+	case !f.Several:
+		return k
+	case f.Pipe:
+		return ofPipes
+	}
+	return ofJobs
 }
 
 // named returns a name as the value of the member "job" or "pipe" of the output.
@@ -67,7 +78,7 @@ type named struct {
 
 func (n named) name() string { return n.Job + n.Pipe }
 
-// validation is the result for one job file.
+// validation is the result for one job, or for a file that is too wrong to have any.
 type validation struct {
 	File string `json:"file"`
 	named
@@ -75,6 +86,9 @@ type validation struct {
 	Problems []string               `json:"problems"` // file:line:column: what; expected ...
 	Warnings []string               `json:"warnings"`
 	Stages   []jobview.PlannedStage `json:"stages,omitempty"`
+
+	file    *sqljob.File
+	refusal string // why it can't be applied, although it is valid
 }
 
 func newJobValidate() *cobra.Command {
@@ -136,62 +150,86 @@ func readFiles(what string, files []string) ([][]byte, error) {
 	return texts, nil
 }
 
-func (k registered) validateHere(files []string, texts [][]byte) []validation {
-	out := make([]validation, len(files))
+func (k registered) validateHere(files []string, texts [][]byte) (out []validation) {
 	for i, name := range files {
-		f, err := openText(name, texts[i])
+		opened, err := openText(name, texts[i])
 		if err != nil {
-			out[i] = invalid(name, err)
-			continue
+			out = append(out, invalid(name, err))
 		}
-		j, err := k.parse(name, f.Text)
-		if err != nil {
-			out[i] = invalid(name, err)
-			continue
+		for _, f := range opened {
+			out = append(out, k.of(f).checkHere(f))
 		}
-		out[i] = validation{File: name, Valid: true, Problems: []string{}, Warnings: orEmpty(j.Warnings()), Stages: plannedStages(j)}
-		if err := errors.Join(j.RequireTopics(name), j.RequireNames(name)); err != nil {
-			out[i] = invalid(name, err)
-		}
-		out[i].named = k.named(j.Name)
 	}
 	return out
 }
 
+func (k registered) checkHere(f *sqljob.File) validation {
+	j, err := k.parse(f.Name, f.Text)
+	if err != nil {
+		return invalid(f.Name, err)
+	}
+	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: append(orEmpty(j.Warnings()), f.Warnings...), Stages: plannedStages(j)}
+	if err := errors.Join(j.RequireTopics(f.Name), j.RequireNames(f.Name)); err != nil {
+		v = invalid(f.Name, err)
+	}
+	v.named = k.named(j.Name)
+	return v
+}
+
 // invalid returns the result for a file with an error, which has a line for each problem.
 func invalid(name string, err error) validation {
-	return validation{File: name, Problems: strings.Split(err.Error(), "\n"), Warnings: []string{}}
+	return validation{File: name, file: &sqljob.File{Name: name}, Problems: strings.Split(err.Error(), "\n"), Warnings: []string{}}
 }
 
 // orEmpty returns a copy of some messages that is a list in JSON, also if there are none.
 func orEmpty(messages []string) []string { return append([]string{}, messages...) }
 
-func (k registered) validateThere(ctx context.Context, c *client.Client, files []string, texts [][]byte) ([]validation, error) {
-	out := make([]validation, len(files))
+func (k registered) validateThere(ctx context.Context, c *client.Client, files []string, texts [][]byte) (out []validation, _ error) {
 	for i, name := range files {
-		f, err := openAt(replays.Deployment(ctx, c), name, texts[i])
+		opened, err := openAt(replays.Deployment(ctx, c), name, texts[i])
 		if _, wrong := errors.AsType[job.ErrorList](err); wrong {
-			out[i] = invalid(name, err)
-			continue
+			out = append(out, invalid(name, err))
 		} else if err != nil {
 			return nil, fmt.Errorf("validate %s: %w", name, err)
 		}
-		answer, err := k.validate(c, ctx, name, f.Text)
-		if err != nil {
-			return nil, fmt.Errorf("validate %s: %w", name, err)
-		}
-		out[i] = validation{
-			File: name, named: k.named(answer.GetName()), Valid: len(answer.GetProblems()) == 0,
-			Problems: orEmpty(answer.GetProblems()), Warnings: append(orEmpty(answer.GetWarnings()), f.Warnings...),
-		}
-		if answer.GetFindings() == nil {
-			out[i].Problems = orEmpty(lists.Map(out[i].Problems, f.FromOlderNode))
-		}
-		if j, err := k.parse(name, f.Text); err == nil && out[i].Valid { // the node's build may know more
-			out[i].Stages = plannedStages(j)
+		for _, f := range opened {
+			v, err := k.of(f).checkThere(ctx, c, f)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, v)
 		}
 	}
 	return out, nil
+}
+
+func (k registered) checkThere(ctx context.Context, c *client.Client, f *sqljob.File) (validation, error) {
+	answer, err := k.validate(c, ctx, f.Name, f.Text)
+	if err != nil {
+		return validation{}, fmt.Errorf("validate %s: %w", f.Label(), err)
+	}
+	v := validation{
+		File: f.Name, file: f, named: k.named(answer.GetName()), Valid: len(answer.GetProblems()) == 0, refusal: answer.GetFindings().GetRefusal(),
+		Problems: orEmpty(answer.GetProblems()), Warnings: append(orEmpty(answer.GetWarnings()), f.Warnings...),
+	}
+	if answer.GetFindings() == nil {
+		v.Problems = orEmpty(lists.Map(v.Problems, f.FromOlderNode))
+	}
+	if j, err := k.parse(f.Name, f.Text); err == nil && v.Valid { // the node's build may know more
+		v.Stages = plannedStages(j)
+	}
+	return v, nil
+}
+
+// errRefused is errInvalid for files that are to be applied. The jobs of one file belong together, so one that is sure to be refused stops all.
+func errRefused(found ...validation) error {
+	all := []error{errInvalid(found)}
+	for _, v := range found {
+		if v.file.Several && v.refusal != "" {
+			all = append(all, fmt.Errorf("%s: %s", v.File, v.refusal))
+		}
+	}
+	return errors.Join(all...)
 }
 
 // errInvalid lists all problems that were found. It is nil if there are none.
@@ -208,16 +246,19 @@ func errInvalid(found []validation) error {
 
 // errCounted gives the number of problems, which have been printed already.
 func errCounted(found []validation) error {
-	problems, files := 0, 0
+	problems := 0
+	files, wrong := map[string]bool{}, map[string]bool{}
 	for _, v := range found {
-		if problems += len(v.Problems); len(v.Problems) > 0 {
-			files++
+		problems += len(v.Problems)
+		files[v.File] = true
+		if len(v.Problems) > 0 {
+			wrong[v.File] = true
 		}
 	}
 	if problems == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d %s in %d of %d files", problems, plural(problems, "problem"), files, len(found))
+	return fmt.Errorf("%d %s in %d of %d files", problems, plural(problems, "problem"), len(wrong), len(files))
 }
 
 func plural(n int, noun string) string {
@@ -232,10 +273,10 @@ func printValidations(cmd *cobra.Command, f output.Format, found []validation) e
 		return errors.Join(output.Objects(cmd.OutOrStdout(), f, found), errInvalid(found))
 	}
 	for _, v := range found {
-		warn(cmd, v.File, v.Warnings)
+		warn(cmd, v.file.Label(), v.Warnings)
 		lines := v.Problems
 		if v.Valid {
-			lines = append([]string{v.File + ": ok"}, lists.Map(v.Stages, jobview.PlannedStage.Line)...)
+			lines = append([]string{v.file.Label() + ": ok"}, lists.Map(v.Stages, jobview.PlannedStage.Line)...)
 		}
 		if err := output.Text(cmd.OutOrStdout(), lines...); err != nil {
 			return err
@@ -312,21 +353,25 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 	if err != nil {
 		return err
 	}
-	if err := errInvalid(found); err != nil {
+	if err := errRefused(found...); err != nil {
 		return fmt.Errorf("nothing was applied: %w", err)
 	}
-	var done []applyResult
-	for i, name := range files {
-		file, err := openAt(replays.Deployment(ctx, c), name, texts[i])
-		var a applyResult
-		if err == nil {
-			a, err = k.applyOne(ctx, c, file)
-		}
-		if err != nil {
-			return errors.Join(k.printApplications(cmd, f, done), err)
-		}
+	return k.applyEach(cmd, f, lists.Map(found, func(v validation) *sqljob.File { return v.file }), func(file *sqljob.File) (applyResult, error) {
+		a, err := k.applyOne(ctx, c, file)
 		if f == output.Table {
 			warn(cmd, a.name(), a.Warnings)
+		}
+		return a, err
+	})
+}
+
+// applyEach applies files up to the first that fails, and says how far it has come.
+func (k registered) applyEach(cmd *cobra.Command, f output.Format, files []*sqljob.File, apply func(*sqljob.File) (applyResult, error)) error {
+	var done []applyResult
+	for i, file := range files {
+		a, err := apply(file)
+		if err != nil {
+			return errors.Join(k.printApplications(cmd, f, done), fmt.Errorf("%w%s", err, sqljob.Stopped(files, i)))
 		}
 		done = append(done, a)
 	}
@@ -334,9 +379,10 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 }
 
 func (k registered) applyOne(ctx context.Context, c *client.Client, file *sqljob.File) (applyResult, error) {
+	k = k.of(file)
 	answer, err := k.apply(c, ctx, file.Name, file.Text)
 	if err != nil {
-		return applyResult{}, fmt.Errorf("apply %s: %w", file.Name, err)
+		return applyResult{}, fmt.Errorf("apply %s: %w", file.Label(), err)
 	}
 	return applyResult{
 		named: k.named(answer.GetJob().GetName()), Generation: jobview.ID(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),

@@ -23,6 +23,7 @@ import (
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 // initOptions are the flags of `watershed job init`.
@@ -79,7 +80,7 @@ func (o *initOptions) init(cmd *cobra.Command, sample string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.text.Name, err)
 	}
-	f, err := openText(o.path, j.Text)
+	f, err := sqljob.Open(o.path, j.Text, dump.SchemaFilesBeside(o.path))
 	if err == nil {
 		_, err = f.ParseEither()
 	}

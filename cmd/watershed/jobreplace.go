@@ -69,40 +69,47 @@ func (o *replaceOptions) applyAll(ctx context.Context, cmd *cobra.Command, c *cl
 	if !o.replace && !o.dryRun {
 		return ofJobs.applyAll(ctx, cmd, c, f, files, texts)
 	}
-	var changes []change
+	var opened []*sqljob.File
 	var problems []error
 	for i, name := range files {
-		x, err := o.foresee(ctx, c, name, texts[i])
-		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
+		jobs, err := openAt(replays.Deployment(ctx, c), name, texts[i])
+		if unanswered(err) {
+			return err
+		}
+		opened, problems = append(opened, jobs...), append(problems, err)
+	}
+	var changes []change
+	for _, file := range opened {
+		x, err := o.foresee(ctx, c, file)
+		if unanswered(err) {
 			return err
 		}
 		if err == nil && slices.ContainsFunc(changes, func(y change) bool { return y.Job == x.Job }) {
-			err = fmt.Errorf("%s: an earlier file is job %s too", name, x.Job)
+			err = fmt.Errorf("%s: an earlier file is job %s too", file.Name, x.Job)
 		}
 		changes, problems = append(changes, x), append(problems, err)
 	}
 	switch err := errors.Join(problems...); {
 	case err != nil:
 		return fmt.Errorf("nothing was applied: %w", err)
+	case o.replay.GetAs() != "" && len(lists.Filter(changes, func(x change) bool { return x.Replay != "" })) > 1:
+		return usagef("--as names one generation, and the file changes several jobs")
 	case o.dryRun:
 		return printChanges(cmd, f, changes)
 	}
-	var done []applyResult
-	for _, x := range changes {
-		a, err := o.apply(ctx, cmd, c, f, x.file)
-		if err != nil {
-			return errors.Join(ofJobs.printApplications(cmd, f, done), err)
-		}
-		done = append(done, a)
-	}
-	return ofJobs.printApplications(cmd, f, done)
+	return ofJobs.applyEach(cmd, f, opened, func(file *sqljob.File) (applyResult, error) { return o.apply(ctx, cmd, c, f, file) })
+}
+
+// unanswered reports whether a call has failed for want of a node.
+func unanswered(err error) bool {
+	return status.Code(err) == codes.Unavailable || status.Code(err) == codes.DeadlineExceeded
 }
 
 // change is what applying a file would do.
 type change struct {
 	File     string   `json:"file"`
 	Job      string   `json:"job"`
-	Action   string   `json:"action"`  // start, none, update or replace
+	Action   string   `json:"action"`  // start, none, update or replace; apply for a pipe
 	Changes  []string `json:"changes"` // of the job's meaning
 	Updates  []string `json:"updates"` // what else changes
 	Replay   string   `json:"replay,omitempty"`
@@ -111,12 +118,13 @@ type change struct {
 	Copies   bool     `json:"copies,omitempty"`  // it needs no log
 	Records  *int64   `json:"records,omitempty"` // that it would read in the answering region
 	Warnings []string `json:"warnings"`
-
-	file *sqljob.File
 }
 
 // ask asks for the replay that a file needs. The answer is nil if no such job runs, and names no generation if it needs none.
 func (o *replaceOptions) ask(ctx context.Context, c *client.Client, file *sqljob.File, dryRun bool) (*watershedv1.ReplayResponse, error) {
+	if file.Several && file.Pipe {
+		return nil, nil
+	}
 	in := proto.CloneOf(o.replay)
 	in.FileName, in.File, in.IfChanged, in.DryRun = file.Name, file.Text, true, dryRun
 	answer, err := c.ReplayJob(ctx, in)
@@ -126,25 +134,23 @@ func (o *replaceOptions) ask(ctx context.Context, c *client.Client, file *sqljob
 	case codes.InvalidArgument: // it names the file
 		return nil, err
 	}
-	return nil, fmt.Errorf("replay %s: %w", file.Name, err)
+	return nil, fmt.Errorf("replay %s: %w", file.Label(), err)
 }
 
 // foresee returns what applying a file would do, or why it would be refused.
-func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, name string, text []byte) (x change, err error) {
-	x.file, err = openAt(replays.Deployment(ctx, c), name, text)
+func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, file *sqljob.File) (x change, _ error) {
+	answer, err := o.ask(ctx, c, file, true)
 	if err != nil {
 		return x, err
 	}
-	answer, err := o.ask(ctx, c, x.file, true)
-	if err != nil {
-		return x, err
-	}
-	r := newReplayJSON(answer, x.file)
-	x.File, x.Job, x.Changes, x.Updates, x.Warnings = name, r.Job, r.Changes, orEmpty(answer.GetUpdates()), r.Warnings
+	r := newReplayJSON(answer, file)
+	x.File, x.Job, x.Changes, x.Updates, x.Warnings = file.Name, r.Job, r.Changes, orEmpty(answer.GetUpdates()), r.Warnings
 	switch {
 	case r.Replay != "":
 		x.Action, x.Replay, x.Running, x.From, x.Copies, x.Records = "replace", r.Replay, !r.Begun, r.From, r.Copies, answer.Records
 		return x, nil
+	case file.Pipe:
+		x.Action = "apply"
 	case answer == nil:
 		x.Action = "start"
 	case len(x.Updates) == 0:
@@ -152,12 +158,12 @@ func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, name str
 	default:
 		x.Action = "update"
 	}
-	found, err := ofJobs.validateThere(ctx, c, []string{name}, [][]byte{text})
+	found, err := ofJobs.of(file).checkThere(ctx, c, file)
 	if err != nil {
 		return x, err
 	}
-	x.Job, x.Warnings = found[0].Job, append(x.Warnings, found[0].Warnings...)
-	return x, errInvalid(found)
+	x.Job, x.Warnings = found.name(), append(x.Warnings, found.Warnings...)
+	return x, errRefused(found)
 }
 
 func printChanges(cmd *cobra.Command, f output.Format, list []change) error {
@@ -175,6 +181,8 @@ func (x change) lines() []string {
 	switch x.Action {
 	case "start":
 		return []string{head + "is new, and would start"}
+	case "apply":
+		return []string{fmt.Sprintf("%s: pipe %s would be applied", x.File, x.Job)}
 	case "none":
 		return []string{head + "would run on as it is"}
 	case "update":

@@ -107,7 +107,7 @@ func newJobReplay() *cobra.Command {
 		}
 		text, err = readFile("job", name)
 		if err == nil {
-			file, err = openText(name, text)
+			_, err = openText(name, text)
 		}
 		return err
 	}
@@ -116,7 +116,11 @@ func newJobReplay() *cobra.Command {
 	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) (err error) {
 		if name != "" {
 			anew := sqljob.Deployment{Accepts: replays.Deployment(ctx, c).Accepts}
-			if file, err = openAt(anew, name, text); err != nil {
+			files, err := openAt(anew, name, text)
+			if err == nil {
+				file, err = sqljob.Pick(files, args[0])
+			}
+			if err != nil {
 				return fmt.Errorf("replay %s: %w", args[0], err)
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
@@ -33,8 +34,8 @@ type runOptions struct {
 	strict, anyOrder, once        bool
 	flushRecords                  int
 	registry                      registryFlags
-	file                          *sqljob.File // once config has read it
-	flat                          bool         // the file is that of a pipe
+	view                          string
+	label                         string // before the messages about one of several jobs
 	bounds                        memoryFlags
 	outputFlags
 }
@@ -48,7 +49,8 @@ func newRun() *cobra.Command {
 			"Each --input is one partition of its topic, in the order given. gzip and zstd files are unpacked, and - is\n" +
 			"standard input. If any input fails, nothing is printed. If events are missing from the rows, standard error ends\n" +
 			"with a line for each reason, which says what would include them. The rows of a fold are sorted by time and key.\n" +
-			"For a pipe with select it prints the records that the pipe would write.",
+			"For a pipe with select it prints the records that the pipe would write. If a file in SQL has several jobs, it prints\n" +
+			"the rows of one after the other, with the member $job.",
 		Example: "  watershed run --job zones.yaml --input rides=rides.jsonl --processor zones.py\n" +
 			"  watershed run --job edits.yaml --input edits=wiki-edits.jsonl.gz --stats stats.json\n" +
 			"  watershed run --job rides.yaml --input us-east/rides=east.csv --input eu-west/rides=west.csv",
@@ -60,6 +62,7 @@ func newRun() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.job, "job", "", "the job file, in YAML or SQL")
+	f.StringVar(&o.view, "view", "", "run only the job of this `NAME`, if the file has several")
 	f.StringVar(&o.stage, "stage", "", rowquery.StageUsage)
 	f.StringArrayVar(&o.inputs, "input", nil, "a partition: [REGION/]TOPIC=FILE")
 	f.StringVar(&o.recordTime, "record-time", "",
@@ -88,6 +91,24 @@ func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 		return usageError{err}
 	}
 	cfg, err := o.config()
+	if err != nil {
+		return err
+	}
+	files, err := openJob(o.job)
+	switch {
+	case err != nil:
+		return err
+	case len(files) > 1:
+		return o.runViews(ctx, files, cfg, format, stdout, stderr)
+	case o.view != "" && strict.JobName(o.view) != files[0].Job:
+		return usagef("--view %q: %s has no such view", o.view, o.job)
+	}
+	return o.runFile(ctx, files[0], cfg, format, stdout, stderr)
+}
+
+// runFile runs one job.
+func (o *runOptions) runFile(ctx context.Context, file *sqljob.File, cfg bounded.Config, format output.Format, stdout, stderr io.Writer) error {
+	flat, err := o.setJob(&cfg, file)
 	if err != nil {
 		return err
 	}
@@ -134,7 +155,7 @@ func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	res.flat = o.flat
+	res.flat = flat
 	rows, err := printRows(ctx, cfg.Job, res, stdout, format)
 	if err != nil {
 		return err
@@ -154,10 +175,10 @@ func inLanguageOf(j *job.Job, err error) error {
 func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, rows uint64, took time.Duration, stderr io.Writer) error {
 	left := append(r.LeftOut(), res.left...)
 	for _, w := range append(r.Warnings(), res.warnings...) {
-		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
+		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(o.label+w))
 	}
 	for i := range left {
-		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(describeLeftOut(&left[i], stats.Events)))
+		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(o.label+describeLeftOut(&left[i], stats.Events)))
 	}
 	if err := o.writeStats(stats, left, rows, took); err != nil {
 		return err
@@ -228,32 +249,31 @@ func (o *runOptions) config() (bounded.Config, error) {
 		}
 		cfg.RecordTime = t.UnixMilli()
 	}
-	var err error
-	o.file, err = openJob(o.job)
+	return cfg, nil
+}
+
+// setJob gives a run the file's job, or the one that stands for its pipe. It returns the columns to print, if rows are flat.
+func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqljob.Column, err error) {
+	cfg.Job, err = file.ParseEither()
 	if err != nil {
-		return cfg, err
+		return nil, err
 	}
-	cfg.Job, err = o.parse()
-	if err == nil && o.stage != "" {
+	flat = file.Columns
+	if !cfg.Job.Needs().Shards {
+		cfg.Job = cfg.Job.OverFiles()
+		if cfg.Job == nil {
+			return nil, fmt.Errorf("%s: run takes a pipe only if it has select; try this one with watershed dev --pipe", o.job)
+		}
+		flat = lists.Map(cfg.Job.ValueColumns(), func(c job.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
+	}
+	if o.stage != "" {
+		flat = nil
 		cfg.Job, err = stageOf(cfg.Job, o.stage)
 	}
 	if err == nil && o.recordTime == "" && needsNoTime(cfg.Job) {
 		cfg.RecordTime = 0
 	}
-	return cfg, err
-}
-
-// parse returns the file's job, or the one that stands for its pipe.
-func (o *runOptions) parse() (*job.Job, error) {
-	j, err := o.file.ParseEither()
-	if err != nil || j.Needs().Shards {
-		return j, err
-	}
-	j, o.flat = j.OverFiles(), true
-	if j == nil {
-		return nil, fmt.Errorf("%s: run takes a pipe only if it has select; try this one with watershed dev --pipe", o.job)
-	}
-	return j, nil
+	return flat, err
 }
 
 // stageOf returns the stage of a job that --stage names.
@@ -281,8 +301,8 @@ func needsNoTime(j *job.Job) bool {
 	})
 }
 
-// openJob reads a job in YAML or SQL, with the schemas that it names.
-func openJob(name string) (*sqljob.File, error) {
+// openJob reads the jobs of a file in YAML or SQL, with the schemas that they name.
+func openJob(name string) ([]*sqljob.File, error) {
 	text, err := readFile("job", name)
 	if err != nil {
 		return nil, err

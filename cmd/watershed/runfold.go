@@ -8,12 +8,13 @@ import (
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/remote"
+	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 // runResult is a run's result once its inputs are read.
 type runResult struct {
 	rows func(emit func(*job.Row) error) error
-	flat bool // only the values of the rows are printed
+	flat []sqljob.Column // nil, unless only these are printed
 	// Besides those of the run:
 	left     []bounded.LeftOut
 	warnings []string

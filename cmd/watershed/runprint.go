@@ -11,15 +11,17 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 // printRows prints all rows of a run and returns their number.
 func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f output.Format) (rows uint64, err error) {
 	printer := jsonPrinter
-	if r.flat {
-		printer = flatPrinter
+	if r.flat != nil {
+		printer = r.flatPrinter
 	} else if f == output.Table || f == output.CSV {
 		printer = columnPrinter
 	}
@@ -64,10 +66,17 @@ func jsonPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.R
 	}
 }
 
-// flatPrinter prints rows as the records of a pipe.
-func flatPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
-	p := output.NewValues(stdout, f, lists.Map(j.ValueColumns(), func(c job.RowColumn) string { return c.Name }))
-	return func(row *job.Row) error { return p.Add(row.Values) }, p.Close
+// flatPrinter prints rows as the records of a pipe, or with the columns that a view declares.
+func (r runResult) flatPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+	p := output.NewValues(stdout, f, lists.Map(r.flat, func(c sqljob.Column) string { return c.Name }))
+	members := lists.Map(r.flat, func(c sqljob.Column) encode.Member { return encode.MemberOf(j.Stage(), c.Member) })
+	values := make([]crdt.Value, len(members))
+	return func(row *job.Row) error {
+		for i, member := range members {
+			values[i] = member(row)
+		}
+		return p.Add(values)
+	}, p.Close
 }
 
 // columnPrinter prints rows as a table or as CSV. The row of a fold has one time instead of a window.

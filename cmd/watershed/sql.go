@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"os"
@@ -58,13 +59,18 @@ func explainSQL(name string, stdout io.Writer) error {
 	if !sqljob.IsSQL(name) {
 		return usagef("--explain %s: want a file whose name ends in .sql", name)
 	}
-	f, err := openJob(name)
-	if err == nil {
-		_, err = f.ParseEither()
+	files, err := openJob(name)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = stdout.Write(f.Translation())
+	var documents [][]byte
+	for _, f := range files {
+		if _, err := f.ParseEither(); err != nil {
+			return err
+		}
+		documents = append(documents, f.Translation())
 	}
+	_, err = stdout.Write(bytes.Join(documents, []byte("---\n")))
 	return err
 }
 

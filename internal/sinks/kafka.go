@@ -1,6 +1,7 @@
 package sinks
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,7 +14,7 @@ const KafkaKind = "kafka"
 
 var kafka = &Kind{
 	Name:          KafkaKind,
-	Options:       []Pin{kafkaFormat, kafkaPartitionBy},
+	Options:       []Pin{kafkaFormat, kafkaPartitionBy, kafkaForm},
 	parse:         parseKafka,
 	Transactional: true,
 	Readable:      true,
@@ -25,6 +26,7 @@ var kafka = &Kind{
 var (
 	kafkaFormat      = Pin{Name: PinPrefix + "kafka.format", Version: 1, Format: 5}
 	kafkaPartitionBy = Pin{Name: PinPrefix + "kafka.partition_by", Version: 1, Format: 7}
+	kafkaForm        = Pin{Name: PinPrefix + "kafka.form", Version: 1, Format: 14}
 )
 
 // KafkaSink is a topic in the Kafka cluster of the region that sends.
@@ -34,6 +36,8 @@ type KafkaSink struct {
 	Format recordformat.Format `json:",omitempty"`
 	// PartitionBy says what chooses a row's partition: "key" or "shard". It is empty if the file names none: then the key does.
 	PartitionBy string `json:",omitempty"`
+	// Flat is nil, unless the file names a form.
+	Flat *Flat `json:",omitempty"`
 }
 
 // Kind implements Sink.
@@ -58,6 +62,12 @@ func (s KafkaSink) traits() Traits {
 	if s.PartitionBy != "" {
 		t.Options = append(t.Options, kafkaPartitionBy)
 	}
+	if s.Flat != nil {
+		t.Options = append(t.Options, kafkaForm)
+		t.Flat = s.Flat
+		t.TakesFold = false
+		t.NeedsRegistry = t.NeedsRegistry || s.Flat.KeyFormat == "avro"
+	}
 	return t
 }
 
@@ -69,6 +79,10 @@ func (s KafkaSink) overlap(sink Sink, _ func(Sink) string) Overlap {
 }
 
 func (s KafkaSink) nameWarnings(j *Job) (list []string) {
+	if s.Flat != nil && !s.Flat.Upsert && j.Changes {
+		return []string{"topic " + s.Topic + " has the form append, and the job's rows change: it gets each version as one more record, " +
+			"and no deletes; the form upsert has keys and tombstones"}
+	}
 	if s.Format != recordformat.Protobuf {
 		return nil
 	}
@@ -80,17 +94,61 @@ func (s KafkaSink) nameWarnings(j *Job) (list []string) {
 }
 
 func parseKafka(f Field, j *Job) described {
-	m := f.Fields("topic", "format", "partition_by")
+	m := f.Fields(append([]string{"topic", "format", "partition_by", "form"}, flatTopicFields...)...)
 	s := KafkaSink{Topic: m["topic"].Topic()}
 	s.Format = recordformat.Format(slices.Index(recordformat.Names, m["format"].Choice("json", "avro", "protobuf")))
 	s.PartitionBy = m["partition_by"].Choice("key", "shard")
-	if s.HasSchema() {
+	s.Flat = parseFlat(m, j, []string{"append", "upsert"}, flatTopicFields...)
+	if s.Flat != nil {
+		s.parseEncoding(m, j)
+	} else if s.HasSchema() {
 		s.checkSchemaNames(m["format"], j)
 	}
 	if s.Topic == "" {
 		return nil
 	}
 	return s
+}
+
+// flatTopicFields are the fields that need a form.
+var flatTopicFields = []string{"columns", "key", "key_format", "omit_key", "times", "decimals"}
+
+// parseEncoding reads how flat rows become records.
+func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
+	f := s.Flat
+	f.KeyFormat = cmp.Or(m["key_format"].Choice("json", "avro", "text"), recordformat.Names[s.Format], "json")
+	f.OmitKey = m["omit_key"].Flag()
+	f.Times = cmp.Or(m["times"].Choice("iso", "sql", "numbers"), "iso")
+	f.TextDecimals = m["decimals"].Choice("number", "text") == "text"
+	switch {
+	case s.Format == recordformat.Protobuf:
+		m["format"].Fail("json or avro", "flat rows can't be Protobuf")
+	case f.Upsert && !j.EveryRegion:
+		m["form"].Fail("every-region as emit.from", "upserts can't come from the owner alone: the topics of two regions have no last record in common")
+	case f.Upsert && s.ByShard():
+		m["partition_by"].Fail("key", "upserts can't be partitioned by shard: a split would move keys")
+	case f.KeyFormat == "text" && f.Columns != nil && len(f.Key) != 1:
+		m["key_format"].Fail("a key of one column", "a key of %d columns can't be one text", len(f.Key))
+	}
+	if s.HasSchema() {
+		checkAvro(m["form"], f.Values())
+	}
+	if f.KeyFormat == "avro" && (f.OmitKey || !s.HasSchema()) {
+		checkAvro(m["form"], f.Key)
+	}
+}
+
+// checkAvro checks that columns can be the fields of a record in Avro.
+func checkAvro(at Field, columns []FlatColumn) {
+	for name, earlier := range alike(namesOf(columns), SchemaName) {
+		at.Fail("names that differ in their letters or digits", "%q and %q are both %s in a schema", earlier, name, SchemaName(name))
+	}
+	for _, c := range columns {
+		if c.Type == "any" || (c.Type == "decimal" && c.Digits == 0) {
+			at.Fail("a declared one, such as bigint or decimal(12,2)", "Avro needs to know the type of the column %q", c.Name)
+		}
+		checkAvro(at, c.Parts)
+	}
 }
 
 func (s KafkaSink) checkSchemaNames(f Field, j *Job) {

@@ -8,7 +8,7 @@ import (
 )
 
 // Field is a member of a job file, as the parser of a kind sees it. The methods that read it report its mistakes with their line
-// and column. They are for a field that is Given, except Choice and Topic.
+// and column. They are for a field that is Given, except Choice, Flag and Topic.
 type Field interface {
 	Name() string
 	// Path names the field in messages, such as emit.sinks[0].files.path.
@@ -21,7 +21,12 @@ type Field interface {
 	Fields(known ...string) map[string]Field
 	// Members reads a mapping with any members.
 	Members(expected string) []Field
+	IsMapping() bool
 	Text(expected string) (string, bool)
+	// Texts reads a list.
+	Texts(expected string) []string
+	// Flag returns false for a field that is absent or wrong.
+	Flag() bool
 	// Choice returns "" for a field that is absent or wrong.
 	Choice(allowed ...string) string
 	Whole(least, most int64) int64
@@ -47,6 +52,12 @@ type Job struct {
 	Keys, Values, Members []string
 	// Staged says that the rows are those of a later stage, and EveryRegion that each region sends them.
 	Staged, EveryRegion bool
+	// Selects says that the last member of the key is row. It is known with Columns.
+	Selects bool
+	// Bounds has each set of bounds that tells the job's windows apart. It is nil for a global window.
+	Bounds [][]string
+	// Changes says that rows change as a rule, and not only by late records. It is set for NameWarnings.
+	Changes bool
 	// Opaque says that only the member row tells the rows of a window apart. It is set for NameWarnings.
 	Opaque bool
 	// Versions are those that the job may pin, by name.
@@ -57,8 +68,9 @@ type Job struct {
 
 // Column is a key or value of a job's rows.
 type Column struct {
-	Name string
-	Type string // any, bool, int, float, number or text
+	Name  string
+	Type  string // any, bool, int, float, number, decimal, text, time or list
+	Scale int    // of a decimal
 }
 
 // rankMembers are what a sink adds to a row, so that its readers can rank versions.

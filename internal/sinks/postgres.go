@@ -12,6 +12,7 @@ var postgres = &Kind{
 	Name:          "postgres",
 	Version:       1,
 	Format:        5,
+	Options:       []Pin{postgresForm},
 	parse:         parsePostgres,
 	Settings:      []Setting{{Name: "dsn", Form: Secret}},
 	Transactional: true,
@@ -19,13 +20,16 @@ var postgres = &Kind{
 	FailsOver:     true,
 }
 
+var postgresForm = Pin{Name: PinPrefix + "postgres.form", Version: 1, Format: 14}
+
 // PostgresSink is a table of a PostgreSQL database. Exactly one of Database and DSN is set.
 type PostgresSink struct {
 	Database string // the name of a target in the nodes' configuration
 	DSN      string // the name of a secret
 	Schema   string // "": by the connection's search path
 	Table    string
-	Append   bool // each version is a row; else the table has the current rows
+	Append   bool  // each version is a row; else the table has the current rows
+	Flat     *Flat `json:",omitempty"` // nil, unless the file names a form
 }
 
 // Kind implements Sink.
@@ -36,7 +40,12 @@ func (s PostgresSink) Target() string {
 	return s.Database + s.DSN + "/" + strings.TrimPrefix(s.Schema+"."+s.Table, ".")
 }
 
-func (PostgresSink) traits() Traits { return Traits{} }
+func (s PostgresSink) traits() Traits {
+	if s.Flat == nil {
+		return Traits{}
+	}
+	return Traits{Flat: s.Flat, Options: []Pin{postgresForm}}
+}
 
 func (PostgresSink) nameWarnings(*Job) []string { return nil }
 
@@ -76,7 +85,7 @@ var secretName = sync.OnceValue(func() *regexp.Regexp { // every start would tak
 })
 
 func parsePostgres(f Field, j *Job) described {
-	m := f.Fields("target", "dsn", "table", "mode")
+	m := f.Fields("target", "dsn", "table", "mode", "form", "columns", "key")
 	var s PostgresSink
 	ok := false
 	switch dsn := m["dsn"]; {
@@ -93,6 +102,10 @@ func parsePostgres(f Field, j *Job) described {
 		s.Database, ok = targetName(m["target"])
 	}
 	s.Append = m["mode"].Choice("upsert", "append") == "append"
+	s.Flat = parseFlat(m, j, []string{"upsert"}, "columns", "key")
+	if s.Flat != nil {
+		s.checkFlat(m)
+	}
 	const expected = "TABLE or SCHEMA.TABLE, each of at most 63 bytes"
 	table := m["table"]
 	if !table.Require(expected) {
@@ -113,6 +126,17 @@ func parsePostgres(f Field, j *Job) described {
 		return nil
 	}
 	return s
+}
+
+func (s PostgresSink) checkFlat(m map[string]Field) {
+	if s.Append {
+		m["mode"].Fail("one of them", "the sink has the mode append, and the form upsert")
+	}
+	for _, c := range s.Flat.Columns {
+		if notIdentifier(c.Name) || slices.Contains(systemColumns, c.Name) {
+			m["form"].Fail("at most 63 bytes, and none of "+strings.Join(systemColumns, ", "), "a table can't have a column %q", m["form"].Shorten(c.Name))
+		}
+	}
 }
 
 func notIdentifier(name string) bool {

@@ -31,6 +31,8 @@ type Traits struct {
 	MinInterval int64
 	// Ordered says that each shard writes a partition of its own, in time order.
 	Ordered bool
+	// Flat is nil, unless the sink gets flat rows.
+	Flat *Flat
 	// NeedsRegistry says that rows name their schema in the region's schema registry.
 	NeedsRegistry bool
 	// Topic is the topic of the region's log that gets the rows, and DeadLetters the one that gets rejected rows. Either may be empty.

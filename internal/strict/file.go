@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -15,6 +16,9 @@ var nameForm = regexp.MustCompile(`^[a-z0-9-]{1,63}$`)
 
 // IsName reports whether s is a name as NameExpected describes it.
 func IsName(s string) bool { return nameForm.MatchString(s) }
+
+// JobName returns the name of the job that a view of SQL is. SQL has no dashes in plain names, and a job's name has no underscores.
+func JobName(view string) string { return strings.ReplaceAll(view, "_", "-") }
 
 // Name reads a name as NameExpected describes it. It returns the text even if that is not a valid name.
 func (r *Reader) Name(n *yaml.Node, what string) string {

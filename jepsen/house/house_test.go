@@ -167,7 +167,7 @@ var may = map[string][]string{
 	"failover/drill":      {"internal/strict"},
 	"failover/workload":   {"failover/drill", "log", "proto", "proto/client"},
 
-	"cmd/watershed": {"processor/fold", "processor/rowquery", "log/archive", "processor/jobview", "processor/output", "processor/sqljob", "processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
+	"cmd/watershed": {"processor/fold", "processor/encode", "processor/rowquery", "log/archive", "processor/jobview", "processor/output", "processor/sqljob", "processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
 		"cmd/watershed/...", "processor/sql/query", "processor/sql/remote", "region/backup", "region/access", "internal/secure"},
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"processor/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},

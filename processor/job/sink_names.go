@@ -58,6 +58,7 @@ func (j *Job) nameWarnings() (list []string) {
 	for _, s := range j.Emit.Sinks {
 		described := j.forSinks()
 		_, addressed := j.bare().Address()
+		described.Changes = described.Bounds == nil && (!described.Selects || slices.ContainsFunc(j.Sources(), func(in Input) bool { return in.Table }))
 		described.Opaque = !addressed
 		for _, w := range sinks.NameWarnings(s, described) {
 			if !slices.Contains(list, w) {

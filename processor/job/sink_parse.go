@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
 )
 
 // maxTarget bounds the Target of a sink: it is part of the outlet's name, which shards store.
@@ -38,14 +39,28 @@ func (p *parser) sink(n *yaml.Node, what string) {
 			p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, OutletOf(s))
 		default:
 			p.job.Emit.Sinks = append(p.job.Emit.Sinks, s)
+			// A partial row comes again, and a consumer of appended rows would count both. So only the file itself can ask for those.
+			if flat := sinks.TraitsOf(s).Flat; flat != nil && !flat.Upsert {
+				p.job.Emit.Waits = !p.job.Emit.Partial
+			}
 		}
 	}
+}
+
+// boundsOf has sinks.Job.Bounds for each kind of windows.
+var boundsOf = map[keyspace.WindowKind][][]string{
+	keyspace.Tumbling:   {{sinks.WindowStart}, {sinks.WindowEnd}},
+	keyspace.Hopping:    {{sinks.WindowStart}, {sinks.WindowEnd}},
+	keyspace.Cumulative: {{sinks.WindowEnd}},
+	keyspace.Session:    {{sinks.WindowStart, sinks.WindowEnd}},
 }
 
 // forSinks returns what a kind of sink may know of the job, without Columns.
 func (j *Job) forSinks() *sinks.Job {
 	s := &sinks.Job{Name: j.Name, Keys: j.KeyNames, Values: j.valueNames(), Members: rowMembers, Staged: j.revises(), EveryRegion: j.Emit.EveryRegion,
 		Sources: lists.Map(j.Sources(), func(in Input) string { return in.Topic }), Versions: j.versions}
+	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
+	s.Bounds = boundsOf[j.Window.Kind]
 	if s.Staged {
 		s.Members = slices.Concat(rowMembers, stagedMembers)
 	}
@@ -61,7 +76,7 @@ func (p *parser) sinkColumns() []sinks.Column {
 		return nil
 	}
 	return lists.Map(slices.Concat(p.job.KeyColumns(), p.job.ValueColumns()), func(c RowColumn) sinks.Column {
-		return sinks.Column{Name: c.Name, Type: c.Type.String()}
+		return sinks.Column{Name: c.Name, Type: c.Type.String(), Scale: c.Scale}
 	})
 }
 
@@ -103,6 +118,24 @@ func (f sinkField) Members(expected string) []sinks.Field {
 func (f sinkField) Text(expected string) (string, bool) { return f.p.Text(f.Value, f.Path(), expected) }
 func (f sinkField) Choice(allowed ...string) string     { return f.p.choice(f.Pair, f.Path(), allowed...) }
 func (f sinkField) Topic() string                       { return f.p.writtenTopic(f.parent, f.alone(), f.parentPath) }
+
+func (f sinkField) IsMapping() bool { return f.Value.Kind == yaml.MappingNode }
+
+func (f sinkField) Texts(expected string) (texts []string) {
+	for _, item := range f.p.Items(f.Value, f.Path(), "a list with "+expected) {
+		if text, ok := f.p.Text(item, f.Path(), expected); ok {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+func (f sinkField) Flag() (set bool) {
+	if f.Given() && f.Value.Decode(&set) != nil {
+		f.Fail("true or false", "%s is %q", f.Path(), f.Shorten(f.Value.Value))
+	}
+	return set
+}
 
 func (f sinkField) Whole(least, most int64) int64 {
 	n, _ := f.p.Whole(f.Value, f.Path(), least, most)

@@ -20,7 +20,13 @@ func (p *parser) create(at Pos) Statement {
 		v := &CreateView{Pos: at, Materialized: p.take("materialized")}
 		p.expect("view")
 		p.take("if", "not", "exists")
-		v.Name, v.Options = p.viewName("the name of the view"), p.options()
+		if v.Materialized {
+			v.Name = p.createdName("the name of the view")
+			v.Columns, v.Key = p.declared()
+		} else {
+			v.Name = p.viewName("the name of the view")
+		}
+		v.Options = p.options()
 		p.expect("as")
 		v.Select = p.query()
 		return v

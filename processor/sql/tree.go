@@ -133,6 +133,8 @@ type CreateView struct {
 	Pos
 	Materialized bool
 	Name         Name
+	Columns      []ColumnDef // of a materialized view, by position; a Type may be left out
+	Key          []Name      // its PRIMARY KEY
 	Options      []Option
 	Select       *Select
 }

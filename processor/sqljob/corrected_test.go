@@ -111,13 +111,13 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 		{twice, first(twice), 13, []string{"parse_time", "would be refused"}},
 		{twice, nil, 12, []string{"refused: ", "month twice"}},
 	} {
-		f, err := OpenAt(Deployment{
+		f, err := only(OpenAt(Deployment{
 			Running: func(*job.Job) ([]byte, error) { return c.running, nil },
 			Accepts: func(j *job.Job) (bool, error) {
 				_, err := asPinned(j.File, c.inForce)
 				return err == nil, nil
 			},
-		}, "x.sql", file(c.item), beside)
+		}, "x.sql", file(c.item), beside))
 		got := fmt.Sprint("refused: ", err)
 		if err == nil {
 			got = fmt.Sprint(string(f.Text), f.Warnings)

@@ -17,14 +17,15 @@ type Deployment struct {
 	Accepts func(j *job.Job) (bool, error)
 }
 
-// OpenAt is Open for a file that goes to a deployment. SQL gets its first translation if that is running, or if the nodes take no other.
+// OpenAt is OpenAll for a file that goes to a deployment. SQL gets its first translation if that is running, or if the nodes take no other.
 // They are asked only if the translations differ.
-func OpenAt(d Deployment, name string, written []byte, beside func(name string) ([]byte, error)) (*File, error) {
-	newest, refusal := Open(name, written, beside)
-	if !IsSQL(name) {
-		return newest, refusal
-	}
-	first, err := open(scalar.First, name, written, beside)
+func OpenAt(d Deployment, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
+	return openEach(name, written, beside, d.open)
+}
+
+func (d Deployment) open(r result) (*File, error) {
+	newest, refusal := r.open(scalar.Newest)
+	first, err := r.open(scalar.First)
 	if err != nil || (refusal == nil && sourcemap.Same(first.Text, newest.Text)) {
 		return newest, refusal
 	}
@@ -42,7 +43,7 @@ func OpenAt(d Deployment, name string, written []byte, beside func(name string) 
 	case runs:
 		how := "apply it under a new name"
 		if old.Needs().Shards {
-			how = fmt.Sprintf("watershed job replay %s --job %s", old.Name, name)
+			how = fmt.Sprintf("watershed job replay %s --job %s", old.Name, r.file)
 		}
 		first.Warnings = []string{fmt.Sprintf("the %s keeps an earlier translation of its SQL; for the corrected one, %s", old.Kind(), how)}
 		return first, nil

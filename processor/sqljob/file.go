@@ -6,12 +6,17 @@ package sqljob
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -23,32 +28,122 @@ type File struct {
 	Name     string
 	Text     []byte   // YAML; that of SQL ends with an sourcemap.Map
 	Warnings []string // why OpenAt has chosen an earlier translation
+
+	// Only SQL has the rest.
+	Job     string // the name of the job or pipe
+	Pipe    bool
+	Several bool     // what the user wrote has other jobs or pipes too
+	Columns []Column // if the view declares them, or a primary key
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
 func IsSQL(name string) bool { return strings.EqualFold(filepath.Ext(name), ".sql") }
 
-// Open returns the job file of what a user wrote, with the schemas that it names. beside reads those, as for job.Bundle. The error
-// is a job.ErrorList; only SQL can have one here.
+// Open is OpenAll for a file that must have one job or pipe.
 func Open(name string, written []byte, beside func(name string) ([]byte, error)) (*File, error) {
-	return open(scalar.Newest, name, written, beside)
-}
-
-func open(v scalar.Version, name string, written []byte, beside func(name string) ([]byte, error)) (*File, error) {
-	if !IsSQL(name) {
-		return &File{Name: name, Text: job.Bundle(written, beside)}, nil
-	}
-	source := sourcemap.Map{File: filepath.Base(name), SQL: decode(written)}
-	root, err := translate(v, source.SQL)
-	if e, ok := errors.AsType[*sql.Error](err); ok {
-		return nil, job.ErrorList{{File: name, Line: e.Line, Column: e.Column, What: e.What, Expected: e.Expected}}
-	} else if err != nil {
+	files, err := OpenAll(name, written, beside)
+	if err != nil {
 		return nil, err
 	}
+	return Pick(files, "")
+}
+
+// OpenAll returns the job files of what a user wrote, with the schemas that they name. beside reads those, as for job.Bundle. The error
+// is a job.ErrorList; only SQL can have one here, or several files.
+func OpenAll(name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
+	return openEach(name, written, beside, func(r result) (*File, error) { return r.open(scalar.Newest) })
+}
+
+// result is one job or pipe of a file in SQL.
+type result struct {
+	file, text, name string
+	beside           func(name string) ([]byte, error)
+}
+
+// openEach returns what open makes of each result, or the first mistake of each.
+func openEach(name string, written []byte, beside func(name string) ([]byte, error), open func(result) (*File, error)) (files []*File, _ error) {
+	if !IsSQL(name) {
+		return []*File{{Name: name, Text: job.Bundle(written, beside)}}, nil
+	}
+	text := decode(written)
+	results, err := resultsOf(text)
+	if err != nil {
+		return nil, inFile(name, err)
+	}
+	var mistakes job.ErrorList
+	for _, own := range results {
+		f, err := open(result{name, text, own, beside})
+		wrong, ok := errors.AsType[job.ErrorList](err)
+		if err != nil && !ok {
+			return nil, err
+		}
+		files = append(files, f)
+		mistakes = append(mistakes, wrong...)
+	}
+	if mistakes != nil {
+		return nil, slices.Compact(mistakes.Sorted()) // results may share a source
+	}
+	return files, nil
+}
+
+func (r result) open(v scalar.Version) (*File, error) {
+	s, err := scriptOf(v, r.text, r.name)
+	if err != nil {
+		return nil, inFile(r.file, err)
+	}
+	root, err := s.translate()
+	if err != nil {
+		return nil, inFile(r.file, err)
+	}
 	translation, marks := write(root)
-	source.Marks = marks
-	source.Pipe = root.part("sources") == nil
-	return &File{Name: name, Text: source.Attach(job.Bundle(translation, beside), job.MaxFileBytes)}, nil
+	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.text, Pipe: s.pipe != nil, Marks: marks}
+	f := &File{Name: r.file, Job: r.name, Pipe: source.Pipe, Several: s.several}
+	f.Text = source.Attach(job.Bundle(translation, r.beside), job.MaxFileBytes)
+	if declares(s.view) {
+		f.Columns = lists.Map(s.outputs, func(o output) Column { return o.Column })
+	}
+	return f, nil
+}
+
+// inFile returns an *sql.Error as a job.ErrorList.
+func inFile(name string, err error) error {
+	if e, ok := errors.AsType[*sql.Error](err); ok {
+		return job.ErrorList{{File: name, Line: e.Line, Column: e.Column, What: e.What, Expected: e.Expected}}
+	}
+	return err
+}
+
+// Pick returns the only file, or of several the one of a job or view.
+func Pick(files []*File, name string) (*File, error) {
+	if f, ok := lists.Find(files, func(f *File) bool { return !f.Several || f.Job == strict.JobName(name) }); ok {
+		return f, nil
+	}
+	if name == "" {
+		return nil, fmt.Errorf("%s has several jobs: name one of %s", files[0].Name, jobsOf(files))
+	}
+	return nil, fmt.Errorf("%s has no job %q, only %s", files[0].Name, strict.Shorten(name), jobsOf(files))
+}
+
+func jobsOf(files []*File) string {
+	return strings.Join(lists.Map(files, func(f *File) string { return cmp.Or(f.Job, f.Name) }), ", ")
+}
+
+// Stopped returns the words that follow the error with which one of some files has failed, after those before it were applied.
+// They are "" if it is the only one.
+func Stopped(files []*File, failed int) string {
+	if len(files) == 1 {
+		return ""
+	}
+	return fmt.Sprintf("\napplied: %s; failed: %s; not tried: %s. Applying the same again goes on from there",
+		cmp.Or(jobsOf(files[:failed]), "none"), jobsOf(files[failed:failed+1]), cmp.Or(jobsOf(files[failed+1:]), "none"))
+}
+
+// Label names the file in messages, with its job if it has several.
+func (f *File) Label() string {
+	if f.Several {
+		return f.Name + ": " + f.Job
+	}
+	return f.Name
 }
 
 // Translation returns the file as people read it: without its source map.

@@ -44,7 +44,8 @@ type definition struct {
 	name   sql.Name
 	source *sql.CreateSource // nil for the others
 	query  *sql.Select
-	sees   []*definition // what the query can read, the nearest first
+	job    *sql.CreateView // if it is a materialized view
+	sees   []*definition   // what the query can read, the nearest first
 	open   bool
 }
 
@@ -81,15 +82,23 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 	if err := p.defineAll(file.relations); err != nil {
 		return nil, err
 	}
-	s, err := p.query(q, slices.Clone(p.defined), true, nil)
+	s, err := p.query(q, slices.Clone(p.defined), !declares(file.view), nil)
 	if err = cmp.Or(p.lost, err); err != nil {
 		return nil, err
 	}
-	if d, ok := lists.Find(p.defined, func(d *definition) bool { return !p.read[d.name] }); ok {
+	for _, d := range lists.Filter(p.defined, func(d *definition) bool { return d.job != nil && p.read[d.name] }) {
+		if err := file.checkRead(d.job); err != nil {
+			return nil, err
+		}
+	}
+	if d, ok := lists.Find(p.defined, func(d *definition) bool { return !p.read[d.name] }); ok && !file.several {
 		return nil, sql.Errorf(d.name, sql.Unsupported, "only what the job reads; CREATE SINK says where rows go", "nothing reads %s", d.name.Written)
 	}
 	if p.inPipe && (!s.readsTopic() || s.in.table) {
 		return nil, sql.Errorf(q, sql.Unsupported, sourcemap.ViewAndSink, "a sink's own query is a pipe, which has no aggregates, rankings, joins, unions, tables or OVER")
+	}
+	if s, err = file.shape(s); err != nil {
+		return nil, err
 	}
 	return s.finish()
 }
@@ -102,7 +111,9 @@ func (p *planner) defineAll(relations []sql.Statement) error {
 		case *sql.CreateSource:
 			d.name, d.source = st.Name, st
 		case *sql.CreateView:
-			if st.Options != nil {
+			if st.Materialized {
+				d.job = st
+			} else if st.Options != nil {
 				return sql.Errorf(st.Options[0], sql.Unsupported, "them after the name of the MATERIALIZED VIEW", "a plain view has no options")
 			}
 			d.name, d.query = st.Name, st.Select
@@ -210,6 +221,9 @@ func (p *planner) view(d *definition, f *sql.From) (_ *stage, err error) {
 		d.open = true
 		s, err = p.nested(d.query, d.sees, nil)
 		d.open = false
+		if err == nil {
+			s, _, err = s.declare(d.job)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -16,7 +16,7 @@ import (
 type ranking struct {
 	call      *sql.Call
 	partition []sql.Expr
-	order     []sql.Order
+	order     []sql.Order // none keeps the last event
 	n         int         // the last place that is kept; 0 until the next query's WHERE has told it
 	place     *column     // what the call gives
 	kept      []*column   // of each row
@@ -247,6 +247,8 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 	}
 	n := scalar.Whole(int64(r.n))
 	switch {
+	case r.order == nil:
+		return scalar.Aggregate{Name: "last", Args: []scalar.Expr{x}}
 	case r.ties():
 		return either("topn", "bottomn", x, by, n, scalar.Quoted("ties"))
 	case r.n > 1:
@@ -273,6 +275,9 @@ func wasEventTime(e sql.Expr) bool {
 // by returns the one value that rows are ranked by, and whether the greatest comes first. Null comes last, unless NULLS FIRST is written.
 func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	order := r.order
+	if order == nil {
+		return scalar.Expr{}, false, nil
+	}
 	// Of equal rows an aggregate keeps the earliest anyway.
 	if last := order[len(order)-1]; len(order) > 1 && !r.ties() && !last.Descending && s.in.isEventTime(last.Expr) && !hasMicros(last.Expr) {
 		order = order[:len(order)-1]

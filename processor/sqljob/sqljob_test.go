@@ -40,6 +40,18 @@ func parse(name, text string) (*File, *job.Job, error) {
 	return f, j, err
 }
 
+// open returns one version of a file's only translation.
+func open(v scalar.Version, name string, written []byte, beside func(string) ([]byte, error)) (*File, error) {
+	return only(openEach(name, written, beside, func(r result) (*File, error) { return r.open(v) }))
+}
+
+func only(files []*File, err error) (*File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return Pick(files, "")
+}
+
 func mustParse(t testing.TB, name, text string) (*File, *job.Job) {
 	t.Helper()
 	f, j, err := parse(name, text)

@@ -2,7 +2,6 @@ package sqljob
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -11,72 +10,60 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// script has the statements of a file.
+// script has the statements of a file, as one of its results sees them.
 type script struct {
 	version   scalar.Version
-	relations []sql.Statement // sources and plain views
-	view      *sql.CreateView // the materialized one
-	pipe      *sql.CreateSink // the one with a query
-	sinks     []*sql.CreateSink
+	result    string          // the name of the job or pipe
+	relations []sql.Statement // sources, and all other views
+	several   bool            // there are other results, which may read what this one does not
+	view      *sql.CreateView // nil for a pipe
+	pipe      *sql.CreateSink
+	sinks     []*sql.CreateSink // of the view
+	outputs   []output          // once the view is planned, if it declares columns or has a flat sink
 }
 
 const viewExample = "CREATE MATERIALIZED VIEW name AS SELECT ..."
 
-// translate returns the file of the job or pipe in a text. An error is an *sql.Error.
-func translate(v scalar.Version, text string) (*node, error) {
-	statements, err := sql.Parse(text)
-	if err != nil {
-		return nil, err
-	}
-	s := script{version: v}
-	for _, statement := range statements {
-		if err := s.add(statement); err != nil {
-			return nil, err
-		}
-	}
-	switch {
-	case s.pipe != nil:
+// translate returns the file of the job or pipe. An error is an *sql.Error.
+func (s *script) translate() (*node, error) {
+	if s.pipe != nil {
 		return s.pipeFile()
-	case s.view != nil:
-		return s.jobFile()
 	}
-	return nil, sql.Errorf(sql.Pos{Line: 1, Column: 1}, sql.Syntax, viewExample, "the file has no materialized view")
+	return s.jobFile()
 }
 
 func (s *script) add(statement sql.Statement) error {
-	second := s.view != nil || s.pipe != nil
 	switch st := statement.(type) {
 	case *sql.CreateSource:
 		s.relations = append(s.relations, st)
-		return nil
 	case *sql.CreateSink:
-		if st.Select == nil {
+		switch {
+		case st.Select != nil && strict.JobName(st.Name.Text) == s.result:
+			s.pipe = st
+		case st.Select != nil:
+			s.several = true
+		case strict.JobName(st.From.Text) == s.result:
 			s.sinks = append(s.sinks, st)
-			return nil
 		}
-		s.pipe = st
 	case *sql.CreateView:
-		if !st.Materialized {
+		if st.Materialized && strict.JobName(st.Name.Text) == s.result {
+			s.view = st
+		} else {
 			s.relations = append(s.relations, st)
-			return nil
+			s.several = s.several || st.Materialized
 		}
-		s.view = st
 	case *sql.Select:
 		return sql.Errorf(st, sql.Unsupported, viewExample+"; `watershed sql` reads rows", "a SELECT alone is no job")
 	default:
 		return sql.Errorf(st, sql.Unsupported, "CREATE SOURCE, CREATE MATERIALIZED VIEW or CREATE SINK, with settings in WITH (...)",
 			"this statement has no meaning in a job's file")
 	}
-	if second {
-		return sql.Errorf(statement, sql.Unsupported, "a file for each; CREATE VIEW without MATERIALIZED names a step on the way",
-			"a second job or pipe is not supported")
-	}
 	return nil
 }
 
-// nameNode returns the name of a job or pipe. SQL has no dashes in plain names, and a job's name has no underscores.
+// nameNode returns the name of a job or pipe.
 func nameNode(what string, n sql.Name) (*node, error) {
-	name := strings.ReplaceAll(n.Text, "_", "-")
+	name := strict.JobName(n.Text)
 	if !strict.IsName(name) {
 		return nil, sql.Errorf(n, sql.WrongValue, "lower-case letters, digits and _, at most 63", "the %s is named %q", what, strict.Shorten(n.Text))
 	}
@@ -88,6 +75,7 @@ func (s *script) jobFile() (*node, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.adoptKey()
 	stages, err := stagesOf(s, s.view.Select, false)
 	if err == nil && s.version >= scalar.Corrected && refineEventTimes(stages) {
 		stages, err = stagesOf(s, s.view.Select, false)
@@ -105,6 +93,7 @@ func (s *script) jobFile() (*node, error) {
 	if err := cmp.Or(s.addSinks(root), setViewOptions(stages, s.view.Options)); err != nil {
 		return nil, err
 	}
+	s.sendEverywhere(root)
 	// The job file has this default only where there are stages or a select.
 	if w := root.part("window"); len(stages) == 1 && last.grouped && last.windows == nil && len(w.parts) == 1 && s.sinks != nil {
 		w.add(text(s.view, "every", "1s"))
@@ -123,9 +112,6 @@ func (s *script) pipeFile() (*node, error) {
 	name, err := nameNode("sink", s.pipe.Name)
 	if err != nil {
 		return nil, err
-	}
-	if s.sinks != nil {
-		return nil, sql.Errorf(s.sinks[0], sql.Unsupported, sourcemap.ViewAndSink, "a second sink of a pipe is not supported")
 	}
 	stages, err := stagesOf(s, s.pipe.Select, true)
 	if err != nil {
@@ -152,9 +138,6 @@ func (s *script) addSinks(root *node) error {
 	}
 	sinks := tall(list(s.sinks[0], "sinks"))
 	for _, c := range s.sinks {
-		if c.From.Text != s.view.Name.Text {
-			return sql.Errorf(c.From, sql.UnknownTable, "FROM "+s.view.Name.Written, "%q is not the view of this file", c.From.Text)
-		}
 		sink := tall(mapping(c, ""))
 		if err := setOptions(sink, c.Options, nil); err != nil {
 			return err
@@ -162,6 +145,9 @@ func (s *script) addSinks(root *node) error {
 		if len(sink.parts) != 1 || sink.parts[0].kind != mappingKind {
 			return sql.Errorf(c, sql.WrongValue, "options that all begin with one of files, kafka, postgres, pulsar, valkey and webhook: WITH (kafka.topic = 'out')",
 				"the sink's options don't say what kind it is")
+		}
+		if err := s.flatten(sink.parts[0], c); err != nil {
+			return err
 		}
 		sinks.add(sink)
 	}

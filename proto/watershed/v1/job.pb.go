@@ -23,9 +23,9 @@ const (
 
 type ValidateJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	FileName      string                 `protobuf:"bytes,1,opt,name=file_name,json=fileName,proto3" json:"file_name,omitempty"`
-	File          []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`      // at most 1 MiB
-	Replay        bool                   `protobuf:"varint,3,opt,name=replay,proto3" json:"replay,omitempty"` // check it as the file of a new generation, which keeps nothing that the running one has pinned
+	FileName      string                 `protobuf:"bytes,1,opt,name=file_name,json=fileName,proto3" json:"file_name,omitempty"` // one that ends in .sql says that the file is SQL
+	File          []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`                         // at most 1 MiB
+	Replay        bool                   `protobuf:"varint,3,opt,name=replay,proto3" json:"replay,omitempty"`                    // check it as the file of a new generation, which keeps nothing that the running one has pinned
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -82,11 +82,13 @@ func (x *ValidateJobRequest) GetReplay() bool {
 }
 
 type ValidateJobResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Problems      []string               `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"` // file:line:col: what; expected ...
-	Warnings      []string               `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Findings      *Findings              `protobuf:"bytes,4,opt,name=findings,proto3" json:"findings,omitempty"` // unset from older builds, whose places are in the translation of SQL, and not in the SQL
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Problems []string               `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"` // file:line:col: what; expected ...
+	Warnings []string               `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Name     string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Findings *Findings              `protobuf:"bytes,4,opt,name=findings,proto3" json:"findings,omitempty"` // unset from older builds, whose places are in the translation of SQL, and not in the SQL
+	// One for each job and pipe, if SQL has several. The fields above then have the problems and warnings of all, and the first name.
+	Results       []*ValidateJobResponse `protobuf:"bytes,5,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -149,11 +151,19 @@ func (x *ValidateJobResponse) GetFindings() *Findings {
 	return nil
 }
 
+func (x *ValidateJobResponse) GetResults() []*ValidateJobResponse {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
 // Findings is what programs can tell of a file's problems and warnings.
 type Findings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uncallable    []string               `protobuf:"bytes,1,rep,name=uncallable,proto3" json:"uncallable,omitempty"` // those that say which function a node can't call
 	Starting      bool                   `protobuf:"varint,2,opt,name=starting,proto3" json:"starting,omitempty"`    // a processor that may have such a function is still starting
+	Refusal       string                 `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`       // why Apply would refuse the file although it is valid, as when its job runs with another meaning
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -202,9 +212,16 @@ func (x *Findings) GetStarting() bool {
 	return false
 }
 
+func (x *Findings) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
 type ApplyJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	FileName      string                 `protobuf:"bytes,1,opt,name=file_name,json=fileName,proto3" json:"file_name,omitempty"`
+	FileName      string                 `protobuf:"bytes,1,opt,name=file_name,json=fileName,proto3" json:"file_name,omitempty"` // as in ValidateJobRequest
 	File          []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -255,12 +272,15 @@ func (x *ApplyJobRequest) GetFile() []byte {
 }
 
 type ApplyJobResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Changed       bool                   `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	Regions       []string               `protobuf:"bytes,3,rep,name=regions,proto3" json:"regions,omitempty"` // regions that run it
-	Missing       []string               `protobuf:"bytes,4,rep,name=missing,proto3" json:"missing,omitempty"` // regions that are unreachable now and will learn of it later
-	Warnings      []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Job      *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Changed  bool                   `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	Regions  []string               `protobuf:"bytes,3,rep,name=regions,proto3" json:"regions,omitempty"` // regions that run it
+	Missing  []string               `protobuf:"bytes,4,rep,name=missing,proto3" json:"missing,omitempty"` // regions that are unreachable now and will learn of it later
+	Warnings []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// One for each job and pipe, if SQL has several. The fields above then have the first job, whether any has changed, the regions that
+	// run all, those that lack any, and all warnings.
+	Results       []*ApplyJobResponse `protobuf:"bytes,6,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -326,6 +346,13 @@ func (x *ApplyJobResponse) GetMissing() []string {
 func (x *ApplyJobResponse) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *ApplyJobResponse) GetResults() []*ApplyJobResponse {
+	if x != nil {
+		return x.Results
 	}
 	return nil
 }
@@ -1740,26 +1767,29 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x12ValidateJobRequest\x12\x1b\n" +
 	"\tfile_name\x18\x01 \x01(\tR\bfileName\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\fR\x04file\x12\x16\n" +
-	"\x06replay\x18\x03 \x01(\bR\x06replay\"\x95\x01\n" +
+	"\x06replay\x18\x03 \x01(\bR\x06replay\"\xd2\x01\n" +
 	"\x13ValidateJobResponse\x12\x1a\n" +
 	"\bproblems\x18\x01 \x03(\tR\bproblems\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x122\n" +
-	"\bfindings\x18\x04 \x01(\v2\x16.watershed.v1.FindingsR\bfindings\"F\n" +
+	"\bfindings\x18\x04 \x01(\v2\x16.watershed.v1.FindingsR\bfindings\x12;\n" +
+	"\aresults\x18\x05 \x03(\v2!.watershed.v1.ValidateJobResponseR\aresults\"`\n" +
 	"\bFindings\x12\x1e\n" +
 	"\n" +
 	"uncallable\x18\x01 \x03(\tR\n" +
 	"uncallable\x12\x1a\n" +
-	"\bstarting\x18\x02 \x01(\bR\bstarting\"B\n" +
+	"\bstarting\x18\x02 \x01(\bR\bstarting\x12\x18\n" +
+	"\arefusal\x18\x03 \x01(\tR\arefusal\"B\n" +
 	"\x0fApplyJobRequest\x12\x1b\n" +
 	"\tfile_name\x18\x01 \x01(\tR\bfileName\x12\x12\n" +
-	"\x04file\x18\x02 \x01(\fR\x04file\"\xa1\x01\n" +
+	"\x04file\x18\x02 \x01(\fR\x04file\"\xdb\x01\n" +
 	"\x10ApplyJobResponse\x12#\n" +
 	"\x03job\x18\x01 \x01(\v2\x11.watershed.v1.JobR\x03job\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xc7\x04\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
+	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xc7\x04\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1954,47 +1984,49 @@ var file_watershed_v1_job_proto_goTypes = []any{
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	2,  // 0: watershed.v1.ValidateJobResponse.findings:type_name -> watershed.v1.Findings
-	5,  // 1: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	15, // 2: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	12, // 3: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	14, // 4: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	22, // 5: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	8,  // 6: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
-	7,  // 7: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	13, // 8: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
-	6,  // 9: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
-	10, // 10: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	11, // 11: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	9,  // 12: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	23, // 13: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	5,  // 14: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	5,  // 15: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	24, // 16: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 17: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	3,  // 18: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	16, // 19: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	18, // 20: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	20, // 21: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 22: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	3,  // 23: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	16, // 24: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	18, // 25: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	20, // 26: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 27: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	4,  // 28: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	17, // 29: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	19, // 30: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	21, // 31: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 32: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	4,  // 33: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	17, // 34: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	19, // 35: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	21, // 36: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	27, // [27:37] is the sub-list for method output_type
-	17, // [17:27] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	1,  // 1: watershed.v1.ValidateJobResponse.results:type_name -> watershed.v1.ValidateJobResponse
+	5,  // 2: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
+	4,  // 3: watershed.v1.ApplyJobResponse.results:type_name -> watershed.v1.ApplyJobResponse
+	15, // 4: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	12, // 5: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	14, // 6: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	22, // 7: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	8,  // 8: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	7,  // 9: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
+	13, // 10: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	6,  // 11: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
+	10, // 12: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	11, // 13: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	9,  // 14: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	23, // 15: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	5,  // 16: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	5,  // 17: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	24, // 18: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 19: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	3,  // 20: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	16, // 21: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	18, // 22: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	20, // 23: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 24: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	3,  // 25: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	16, // 26: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	18, // 27: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	20, // 28: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 29: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	4,  // 30: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	17, // 31: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	19, // 32: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	21, // 33: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 34: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	4,  // 35: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	17, // 36: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	19, // 37: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	21, // 38: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	29, // [29:39] is the sub-list for method output_type
+	19, // [19:29] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }

@@ -31,10 +31,14 @@ type checkedJob struct {
 // only a text whose proposal was shown is applied.
 func (p *sqlPage) checkJob(v *visit, extension string) error {
 	wantsFile := false
-	file, err := sqljob.OpenAt(v.deployment(), textName+extension, []byte(p.Text), func(name string) ([]byte, error) {
+	files, err := sqljob.OpenAt(v.deployment(), textName+extension, []byte(p.Text), func(name string) ([]byte, error) {
 		wantsFile = true
 		return nil, fs.ErrNotExist
 	})
+	if err != nil {
+		return err
+	}
+	file, err := sqljob.Pick(files, "")
 	if err != nil {
 		return err
 	}

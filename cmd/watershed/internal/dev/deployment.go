@@ -123,8 +123,8 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	following.Go(func() { d.followJobs(ctx) })
 	following.Go(func() { d.tellDoubts(ctx) })
-	for _, f := range d.jobs {
-		following.Go(func() { d.followFile(ctx, f) })
+	for _, name := range slices.Concat(d.options.Pipes, d.options.Jobs) {
+		following.Go(func() { d.followFile(ctx, name) })
 	}
 	d.stopFollowing = func() { cancel(); following.Wait() }
 	d.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
@@ -37,21 +39,26 @@ func (s *saves) see(text []byte) bool {
 }
 
 // followFile applies a file whenever it is saved, until ctx ends. A save ends the work on the one before it.
-func (d *Deployment) followFile(ctx context.Context, first jobFile) {
-	seen, stop := saves{taken: first.Text}, func() {}
+func (d *Deployment) followFile(ctx context.Context, name string) {
+	first := lists.Filter(d.jobs, func(f jobFile) bool { return f.Name == name })
+	seen, stop := saves{taken: textOf(first)}, func() {}
 	defer func() { stop() }()
 	for clock.Sleep(ctx, savedEvery) {
-		f, text, err := readJob(first.Name, first.pipe)
+		jobs, text, err := readJob(name, slices.Contains(d.options.Pipes, name))
 		if !seen.see(text) {
 			continue
 		}
 		stop()
 		stop = clock.Beside(ctx, func(ctx context.Context) {
-			if err == nil {
-				err = d.applySaved(ctx, f)
+			const refused = "%s is not applied, and what ran before runs on: %v"
+			if err != nil {
+				d.event(refused, name, err)
+				return
 			}
-			if err != nil && ctx.Err() == nil {
-				d.event("%s is not applied, and what ran before runs on: %v", first.Name, err)
+			for _, f := range jobs {
+				if err := d.applySaved(ctx, f); err != nil && ctx.Err() == nil {
+					d.event(refused, f.Label(), err)
+				}
 			}
 		})
 	}
@@ -67,7 +74,7 @@ func (d *Deployment) applySaved(ctx context.Context, f jobFile) error {
 	}
 	replaced, err := d.applyJob(ctx, f, false)
 	if err == nil && !replaced {
-		d.event("%s has changed: it is applied", f.Name)
+		d.event("%s has changed: it is applied", f.Label())
 	}
 	return err
 }
@@ -94,7 +101,11 @@ func (d *Deployment) translation(ctx context.Context, f jobFile) (*sqljob.File, 
 		return nil, err
 	}
 	defer c.Close()
-	return sqljob.OpenAt(replays.Deployment(ctx, c), f.Name, f.written, dump.SchemaFilesBeside(f.Name))
+	files, err := sqljob.OpenAt(replays.Deployment(ctx, c), f.Name, f.written, dump.SchemaFilesBeside(f.Name))
+	if err != nil {
+		return nil, err
+	}
+	return sqljob.Pick(files, f.Job)
 }
 
 // replayJob replays a job with an edited file, and switches to that: for all windows if it can, and else for the next ones.

@@ -40,29 +40,49 @@ func readJobs(pipes, jobs []string) ([]jobFile, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, f)
+		out = append(out, f...)
 	}
 	return out, nil
 }
 
-// readJob reads and checks one file. text is as much as it could make of the file, also if that is wrong.
-func readJob(name string, pipe bool) (_ jobFile, text []byte, err error) {
-	what, parse := "job", job.Parse
-	if pipe {
-		what, parse = "pipe", job.ParsePipe
-	}
-	if text, err = os.ReadFile(name); err != nil {
-		return jobFile{}, nil, fmt.Errorf("%s file: %w", what, err)
-	}
-	f, err := sqljob.Open(name, text, dump.SchemaFilesBeside(name))
+// readJob reads and checks the jobs of one file. text is as much as it could make of the file, also if that is wrong.
+func readJob(name string, pipe bool) (jobs []jobFile, text []byte, _ error) {
+	written, err := os.ReadFile(name)
 	if err != nil {
-		return jobFile{}, text, err
+		return nil, nil, fmt.Errorf("%s file: %w", map[bool]string{false: "job", true: "pipe"}[pipe], err)
 	}
-	j, err := parse(name, f.Text)
-	if err == nil {
-		err = j.RequireTopics(name)
+	files, err := sqljob.OpenAll(name, written, dump.SchemaFilesBeside(name))
+	if err != nil {
+		return nil, written, err
 	}
-	return jobFile{f, text, j, pipe}, f.Text, err
+	for _, f := range files {
+		own := jobFile{File: f, written: written, pipe: pipe}
+		if f.Several {
+			own.pipe = f.Pipe
+		}
+		err = errors.Join(err, own.parse())
+		jobs = append(jobs, own)
+	}
+	return jobs, textOf(jobs), err
+}
+
+func (f *jobFile) parse() (err error) {
+	parse := job.Parse
+	if f.pipe {
+		parse = job.ParsePipe
+	}
+	if f.job, err = parse(f.Name, f.Text); err != nil {
+		return err
+	}
+	return f.job.RequireTopics(f.Name)
+}
+
+// textOf returns all that nodes get of some jobs.
+func textOf(jobs []jobFile) (text []byte) {
+	for _, f := range jobs {
+		text = append(text, f.Text...)
+	}
+	return text
 }
 
 // topics lists what jobs read and write, sorted.
@@ -151,7 +171,7 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile, anew bool) (replac
 	if replaced {
 		hint = "; `dev --replace` deletes the running one, and starts this one from the beginning"
 	}
-	return false, fmt.Errorf("apply %s: %s%s", f.Name, status.Convert(err).Message(), hint)
+	return false, fmt.Errorf("apply %s: %s%s", f.Label(), status.Convert(err).Message(), hint)
 }
 
 // tryApply applies a file in the owner region, on any node that answers.

@@ -31,6 +31,7 @@ class ValidateJobRequest(_message.Message):
     FILE_FIELD_NUMBER: _builtins.int
     REPLAY_FIELD_NUMBER: _builtins.int
     file_name: _builtins.str
+    """one that ends in .sql says that the file is SQL"""
     file: _builtins.bytes
     """at most 1 MiB"""
     replay: _builtins.bool
@@ -58,6 +59,7 @@ class ValidateJobResponse(_message.Message):
     WARNINGS_FIELD_NUMBER: _builtins.int
     NAME_FIELD_NUMBER: _builtins.int
     FINDINGS_FIELD_NUMBER: _builtins.int
+    RESULTS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     @_builtins.property
     def problems(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
@@ -69,6 +71,10 @@ class ValidateJobResponse(_message.Message):
     def findings(self) -> Global___Findings:
         """unset from older builds, whose places are in the translation of SQL, and not in the SQL"""
 
+    @_builtins.property
+    def results(self) -> _containers.RepeatedCompositeFieldContainer[Global___ValidateJobResponse]:
+        """One for each job and pipe, if SQL has several. The fields above then have the problems and warnings of all, and the first name."""
+
     def __init__(
         self,
         *,
@@ -76,10 +82,11 @@ class ValidateJobResponse(_message.Message):
         warnings: _abc.Iterable[_builtins.str] | None = ...,
         name: _builtins.str = ...,
         findings: Global___Findings | None = ...,
+        results: _abc.Iterable[Global___ValidateJobResponse] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["findings", b"findings"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["findings", b"findings", "name", b"name", "problems", b"problems", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["findings", b"findings", "name", b"name", "problems", b"problems", "results", b"results", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -93,8 +100,11 @@ class Findings(_message.Message):
 
     UNCALLABLE_FIELD_NUMBER: _builtins.int
     STARTING_FIELD_NUMBER: _builtins.int
+    REFUSAL_FIELD_NUMBER: _builtins.int
     starting: _builtins.bool
     """a processor that may have such a function is still starting"""
+    refusal: _builtins.str
+    """why Apply would refuse the file although it is valid, as when its job runs with another meaning"""
     @_builtins.property
     def uncallable(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """those that say which function a node can't call"""
@@ -104,10 +114,11 @@ class Findings(_message.Message):
         *,
         uncallable: _abc.Iterable[_builtins.str] | None = ...,
         starting: _builtins.bool = ...,
+        refusal: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["starting", b"starting", "uncallable", b"uncallable"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["refusal", b"refusal", "starting", b"starting", "uncallable", b"uncallable"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -120,6 +131,7 @@ class ApplyJobRequest(_message.Message):
     FILE_NAME_FIELD_NUMBER: _builtins.int
     FILE_FIELD_NUMBER: _builtins.int
     file_name: _builtins.str
+    """as in ValidateJobRequest"""
     file: _builtins.bytes
     def __init__(
         self,
@@ -144,6 +156,7 @@ class ApplyJobResponse(_message.Message):
     REGIONS_FIELD_NUMBER: _builtins.int
     MISSING_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    RESULTS_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def job(self) -> Global___Job: ...
@@ -157,6 +170,12 @@ class ApplyJobResponse(_message.Message):
 
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def results(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplyJobResponse]:
+        """One for each job and pipe, if SQL has several. The fields above then have the first job, whether any has changed, the regions that
+        run all, those that lack any, and all warnings.
+        """
+
     def __init__(
         self,
         *,
@@ -165,10 +184,11 @@ class ApplyJobResponse(_message.Message):
         regions: _abc.Iterable[_builtins.str] | None = ...,
         missing: _abc.Iterable[_builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        results: _abc.Iterable[Global___ApplyJobResponse] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["job", b"job"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "job", b"job", "missing", b"missing", "regions", b"regions", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "job", b"job", "missing", b"missing", "regions", b"regions", "results", b"results", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -1,0 +1,274 @@
+package sinks
+
+import (
+	"cmp"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+// The members of rows that hold their window's bounds.
+const (
+	WindowStart = "window_start"
+	WindowEnd   = "window_end"
+)
+
+// Flat describes the rows of a sink that gets some columns, and nothing else.
+type Flat struct {
+	// Upsert says that a row replaces the one with its Key. That key is then the row's name: it has all members of the row's key, the bounds
+	// that tell windows apart, and no value. So a retraction has it too, and all versions of a key come from one shard, in order.
+	Upsert  bool
+	Columns []FlatColumn
+	Key     []FlatColumn
+
+	// Only Kafka has the rest.
+	KeyFormat    string // json, avro or text
+	OmitKey      bool   // a record's value lacks the columns of its key
+	Times        string // how JSON has them: iso, sql or numbers
+	TextDecimals bool   // JSON has them in quotes
+}
+
+// FlatColumn is a column of flat rows, or a part of a nested one.
+type FlatColumn struct {
+	Name    string
+	From    string // the member of the job's rows
+	Type    string // a key of flatTypes
+	Digits  int    // of a decimal; 0 if they are not fixed
+	Places  int    // of a decimal or a timestamp
+	NotNull bool
+	Parts   []FlatColumn // the members of a row, or the one type of an array's items or a map's values
+}
+
+// flatTypes has the types of flat columns, each with the Column.Types that it takes beside any.
+var flatTypes = map[string]string{
+	"boolean": "bool", "int": "int number", "bigint": "int number", "float": anyNumber, "double": anyNumber, "decimal": anyNumber, "text": "text time",
+	"date": "time text", "timestamp": "time text", "timestamptz": "time text", "array": "list", "map": "list", "row": "list",
+	"any": anyNumber + " bool text time list",
+}
+
+const anyNumber = "int float number decimal"
+
+// Bounds of a declaration.
+const (
+	maxFlatDepth  = 16
+	maxFlatDigits = 76
+)
+
+// IsBound reports whether the column is a bound of the row's window.
+func (c FlatColumn) IsBound() bool { return c.From == WindowStart || c.From == WindowEnd }
+
+// InKey reports whether a column is one of the key's.
+func (f *Flat) InKey(c FlatColumn) bool { return slices.Contains(namesOf(f.Key), c.Name) }
+
+// Values returns the columns of a record's value.
+func (f *Flat) Values() []FlatColumn {
+	return lists.Filter(f.Columns, func(c FlatColumn) bool { return !f.OmitKey || !f.InKey(c) })
+}
+
+func namesOf(columns []FlatColumn) []string {
+	return lists.Map(columns, func(c FlatColumn) string { return c.Name })
+}
+
+// keyHas reports whether a column of the key is from a member.
+func (f *Flat) keyHas(member string) bool {
+	return slices.ContainsFunc(f.Key, func(c FlatColumn) bool { return c.From == member })
+}
+
+// parseFlat reads the fields form, columns and key of a sink, and returns nil without a form. only lists all fields that need one.
+func parseFlat(m map[string]Field, j *Job, forms []string, only ...string) *Flat {
+	form := m["form"]
+	if !form.Given() {
+		for _, name := range only {
+			if m[name].Given() {
+				m[name].FailAtName("the form "+strings.Join(forms, " or ")+" beside it", "%s is only for flat rows", m[name].Path())
+			}
+		}
+		return nil
+	}
+	f := &Flat{Upsert: form.Choice(forms...) == "upsert"}
+	if j.Columns() == nil { // a mistake is reported
+		return f
+	}
+	members := flatMembers(j)
+	if m["columns"].Given() {
+		for _, field := range m["columns"].Members("a mapping such as {zone: int, trips: bigint}") {
+			f.Columns = append(f.Columns, parseFlatColumn(field, members))
+		}
+	} else {
+		own := func(c Column) bool {
+			return !j.Selects || !slices.Contains([]string{WindowStart, WindowEnd, "row"}, c.Name)
+		}
+		f.Columns = lists.Map(lists.Filter(members, own), Column.flat)
+	}
+	if len(f.Columns) == 0 {
+		form.Fail("at least one", "the sink has no columns")
+	}
+	if m["key"].Given() {
+		f.parseKey(m["key"])
+		form = m["key"]
+	} else if f.Upsert {
+		f.Key = lists.Filter(f.Columns, func(c FlatColumn) bool { return c.IsBound() || slices.Contains(j.Keys, c.From) })
+	}
+	if f.Upsert {
+		f.checkKey(form, j)
+	}
+	return f
+}
+
+// flatMembers returns what columns can be from.
+func flatMembers(j *Job) []Column {
+	if j.Bounds == nil {
+		return j.Columns()
+	}
+	return append([]Column{{Name: WindowStart, Type: "time"}, {Name: WindowEnd, Type: "time"}}, j.Columns()...)
+}
+
+// flat returns the column that a member has without a declaration.
+func (c Column) flat() FlatColumn {
+	types := map[string]string{"bool": "boolean", "int": "bigint", "float": "double", "text": "text", "decimal": "decimal", "time": "timestamptz"}
+	flat := FlatColumn{Name: c.Name, From: c.Name, Type: cmp.Or(types[c.Type], "any")}
+	switch {
+	case c.Type == "decimal":
+		flat.Digits = max(38, c.Scale)
+		flat.Places = c.Scale
+	case flat.IsBound():
+		flat.Places = 3
+	case c.Type == "time":
+		flat.Places = 6
+	}
+	return flat
+}
+
+func parseFlatColumn(f Field, members []Column) FlatColumn {
+	c := parseFlatPart(f, 0)
+	c.From = cmp.Or(c.From, c.Name)
+	member, ok := lists.Find(members, func(m Column) bool { return m.Name == c.From })
+	switch {
+	case !ok:
+		f.Fail("one of "+strings.Join(lists.Map(members, func(m Column) string { return m.Name }), ", "), "the job's rows have no %q", f.Shorten(c.From))
+	case c.Type == "":
+		c = member.flat()
+		c.Name = f.Name()
+	case member.Type != "any" && !slices.Contains(strings.Fields(flatTypes[c.Type]), member.Type):
+		f.Fail(member.flat().Type, "the column %q is %s, and the job gives it values of the type %s", c.Name, c.Type, member.Type)
+	}
+	return c
+}
+
+// parseFlatPart reads a column or a part of one: its type, or a mapping with that.
+func parseFlatPart(f Field, depth int) FlatColumn {
+	c := FlatColumn{Name: f.Name()}
+	if !f.IsMapping() {
+		c.parseType(f)
+	} else {
+		m := f.Fields("from", "type", "of")
+		if m["from"].Given() {
+			c.From, _ = m["from"].Text("a member of the job's rows")
+		}
+		if m["type"].Given() || (depth > 0 && m["type"].Require("a type")) {
+			c.parseType(m["type"])
+		}
+		switch of := m["of"]; {
+		case !of.Given() || depth == maxFlatDepth:
+		case c.Type == "row":
+			c.Parts = lists.Map(of.Members("a mapping such as {x: int}"), func(f Field) FlatColumn { return parseFlatPart(f, depth+1) })
+		default:
+			c.Parts = []FlatColumn{parseFlatPart(of, depth+1)}
+		}
+	}
+	if nested := flatTypes[c.Type] == "list"; nested != (len(c.Parts) > 0) {
+		f.Fail("{type: array, of: int}, {type: map, of: int} or {type: row, of: {x: int}}, at most 16 deep", "%s has a type and an of that don't go together", f.Path())
+	}
+	return c
+}
+
+var flatType = regexp.MustCompile(`^([a-z]+)(?:\((\d\d?)(?:, ?(\d\d?))?\))?( not null)?$`)
+
+func (c *FlatColumn) parseType(f Field) {
+	const expected = "boolean, int, bigint, float, double, decimal(p,s), text, date, timestamp(p), timestamptz(p) or any, perhaps with not null"
+	text, ok := f.Text(expected)
+	if ok && !c.setType(flatType.FindStringSubmatch(text)) {
+		f.Fail(expected, "%s is %q", f.Path(), f.Shorten(text))
+		c.Type = ""
+	}
+}
+
+// setType takes a match of flatType, and reports whether it is a type.
+func (c *FlatColumn) setType(match []string) bool {
+	if match == nil {
+		return false
+	}
+	c.Type = match[1]
+	c.NotNull = match[4] != ""
+	switch c.Type {
+	case "decimal":
+		c.Digits, _ = strconv.Atoi(match[2]) // 0 if it is left out
+		c.Places, _ = strconv.Atoi(match[3])
+		return c.Places <= c.Digits && c.Digits <= maxFlatDigits
+	case "timestamp", "timestamptz":
+		c.Places, _ = strconv.Atoi(cmp.Or(match[2], "6"))
+		return match[3] == "" && c.Places <= 9
+	}
+	return match[2] == "" && flatTypes[c.Type] != ""
+}
+
+func (f *Flat) parseKey(key Field) {
+	expected := "some of the columns " + strings.Join(namesOf(f.Columns), ", ")
+	for _, name := range key.Texts(expected) {
+		c, ok := lists.Find(f.Columns, func(c FlatColumn) bool { return c.Name == name })
+		if !ok || f.InKey(c) {
+			key.Fail(expected+", each once", "%s has %q", key.Path(), key.Shorten(name))
+			continue
+		}
+		f.Key = append(f.Key, c)
+	}
+}
+
+// checkKey checks that the key is the name of a row.
+func (f *Flat) checkKey(at Field, j *Job) {
+	const otherwise = "in SQL, a PRIMARY KEY after the view's name, which keeps the last row of each key"
+	if j.Selects || len(f.Key) == 0 {
+		at.Fail("a last stage with a key and aggregates such as last(x); or, "+otherwise, "upserts need a key that names each row, and these rows have none")
+		return
+	}
+	name := j.Keys
+	if j.Bounds != nil {
+		bounds, ok := lists.Find(j.Bounds, func(bounds []string) bool { return lists.All(bounds, f.keyHas) })
+		if !ok {
+			bounds = j.Bounds[0]
+		}
+		name = slices.Concat(bounds, name)
+	}
+	expected := "the key (" + strings.Join(name, ", ") + "); or, " + otherwise
+	if lacking, ok := lists.Find(name, func(member string) bool { return !f.keyHas(member) }); ok {
+		at.Fail(expected, "the sink's key lacks %s, so two rows could have one key", lacking)
+	}
+	for _, c := range f.Key {
+		if !c.IsBound() && !slices.Contains(j.Keys, c.From) {
+			at.Fail(expected, "the sink's key has %s, which may change within a row", c.Name)
+		}
+	}
+}
+
+// Rekeyed says why rows could not replace those that another file has sent to the same target, or returns "". Either sink may be flat.
+// sameWindows says that both jobs have the same windows. The text follows the sink's name in a sentence.
+func Rekeyed(s, other Sink, sameWindows bool) string {
+	mine, theirs := TraitsOf(s).Flat, TraitsOf(other).Flat
+	switch {
+	case s.Kind() != other.Kind() || s.Target() != other.Target() || (mine == nil && theirs == nil):
+		return ""
+	case mine == nil || theirs == nil || mine.Upsert != theirs.Upsert:
+		return "has rows of another form: keep the form, or name another target"
+	case !mine.Upsert:
+		return ""
+	case !reflect.DeepEqual(mine.Key, theirs.Key) || mine.KeyFormat != theirs.KeyFormat || mine.Times != theirs.Times || mine.TextDecimals != theirs.TextDecimals:
+		return "has the key (" + strings.Join(namesOf(theirs.Key), ", ") + "): keep its columns, their types and how they are written, or name another target"
+	case !sameWindows && mine.keyHas(WindowStart) != mine.keyHas(WindowEnd):
+		return "has only one bound in its key, which can't tell the new windows from the old: keep the windows, or name another target"
+	}
+	return ""
+}

@@ -1,0 +1,207 @@
+package sqljob
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// This file follows the list after a materialized view's name: its columns, and its primary key.
+
+// declares reports whether a view has such a list. v may be nil.
+func declares(v *sql.CreateView) bool { return v != nil && (v.Columns != nil || v.Key != nil) }
+
+// declare returns the stage's rows as a view declares them. bounds is as for keepLast, or nil.
+func (s *stage) declare(v *sql.CreateView) (_ *stage, bounds []string, err error) {
+	switch {
+	case !declares(v):
+		return s, nil, nil
+	case s.ranking.pending():
+		return nil, nil, s.ranking.unbounded()
+	case v.Columns != nil && len(v.Columns) != len(s.items):
+		return nil, nil, sql.Errorf(v.Name, sql.Syntax, "as many in both", "%s has %d columns, and its query %d", v.Name.Written, len(v.Columns), len(s.items))
+	}
+	s.items = slices.Clone(s.items)
+	for i, def := range v.Columns {
+		s.items[i].As = def.Name
+		s.items[i].Expr, err = s.assign(s.items[i].Expr, def.Type)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	key, err := s.positions(v.Key)
+	if err != nil || key == nil || s.isKeyedBy(key) {
+		return s, nil, err
+	}
+	return s.keepLast(key, v.Key[0])
+}
+
+// assign returns an expression in a column's type. It casts only where values would change, since a cast hides a key or a bound.
+func (s *stage) assign(e sql.Expr, to sql.Type) (sql.Expr, error) {
+	if to.Name == "" {
+		return e, nil
+	}
+	have, err := s.typeOfItem(e)
+	if err != nil {
+		return nil, err
+	}
+	want, err := scalar.TypeOf(to)
+	if err != nil {
+		return nil, err
+	}
+	same := have.Kind == want.Kind
+	switch {
+	case want.Kind == scalar.Decimal:
+		same = same && (want.Scale < 0 || want.Scale == have.Scale)
+	case want.Kind == scalar.Text: // a length is not checked
+		to.Args = nil
+	case want.Kind == scalar.Time && len(to.Args) > 0 && to.Args[0] <= 3:
+		to.Args = []int{3}
+		same = same && !have.Micros
+	}
+	if same {
+		return e, nil
+	}
+	return &sql.Cast{Pos: e.Place(), X: e, To: to}, nil
+}
+
+// typeOfItem is typeOf for an expression that may have the bounds of the stage's own windows.
+func (s *stage) typeOfItem(e sql.Expr) (scalar.Type, error) {
+	return s.typeOf(s.windows.as(s.windows.next(), e))
+}
+
+// positions returns where the items of some names stand.
+func (s *stage) positions(names []sql.Name) (list []int, _ error) {
+	known := lists.Map(s.items, func(item sql.Item) string { return item.As.Text })
+	for _, name := range names {
+		i := slices.IndexFunc(s.items, func(item sql.Item) bool { return item.As.Text == name.Text || item.As.Text == name.Written })
+		switch {
+		case i < 0:
+			return nil, unknown([]sql.Name{name}, nil, known, "a column of the view")
+		case slices.Contains(list, i):
+			return nil, sql.Errorf(name, sql.WrongValue, "each column once", "the key has %s twice", name.Written)
+		}
+		list = append(list, i)
+	}
+	return list, nil
+}
+
+// isKeyedBy reports whether the items at some positions are the window and the key of the stage's rows, and no further stage is needed.
+func (s *stage) isKeyedBy(key []int) bool {
+	computes := func(item sql.Item) bool { return s.needsBounds(item.Expr) && !s.isOwnBound(item) }
+	if !s.grouped || slices.ContainsFunc(s.items, computes) {
+		return false
+	}
+	rest, apart := s.windows.apart(lists.Map(key, func(i int) sql.Expr { return s.items[i].Expr }))
+	if s.windows != nil && (!apart || (s.windows.call.Kind == "session" && len(key)-len(rest) < 2)) {
+		return false
+	}
+	return len(rest) == len(s.groups) && lists.All(s.groups, func(e sql.Expr) bool { return indexOf(rest, e) >= 0 })
+}
+
+// isOwnBound reports whether an item is window_start or window_end of the stage's rows, under that name.
+func (s *stage) isOwnBound(item sql.Item) bool {
+	return isBound(item.As.Text) && s.windows.nameOf(item.Expr) == item.As.Text && (s.grouped || s.windows.call.Kind != "session")
+}
+
+// keepLast returns the last row of each key, which is the items at some positions. So that key names a row, and a sink can retract by it.
+// If it tells windows apart, rows stay in theirs. bounds then has, for each item, the bound that it equals, or "".
+func (s *stage) keepLast(key []int, at sql.Node) (_ *stage, bounds []string, err error) {
+	if s.combines() || s.in.table {
+		if s, err = s.close(); err != nil {
+			return nil, nil, err
+		}
+	}
+	call := &sql.Call{Pos: at.Place(), Name: "row_number", Over: &sql.Over{Pos: at.Place()}}
+	r := &ranking{call: call, n: 1, place: newPlace(call), order: s.in.logOrder(at)}
+	inKey := lists.Map(key, func(i int) sql.Expr { return s.items[i].Expr })
+	_, windowed := s.windows.apart(lists.Filter(inKey, func(e sql.Expr) bool { return isBound(s.windows.nameOf(e)) }))
+	windowed = windowed && s.windows.call.Kind != "session"
+
+	bounds = make([]string, len(s.items))
+	for i, item := range s.items {
+		if name := s.windows.nameOf(item.Expr); windowed && isBound(name) {
+			bounds[i] = name
+		}
+		if bounds[i] == "" || !s.isOwnBound(item) {
+			s.items[i].Expr = s.windows.asValues(item.Expr)
+		}
+	}
+	for n, i := range key {
+		if bounds[i] == "" {
+			inKey[n] = s.items[i].Expr
+		}
+	}
+	r.partition = inKey
+	s, err = s.rank(r)
+	return s, bounds, err
+}
+
+// logOrder returns the order in which a topic's last record comes first. It is nil where the order of events is that, or must stand for it.
+func (s *source) logOrder(at sql.Node) []sql.Order {
+	if s.before != nil || s.time == recordTime || s.sharesOffsets() {
+		return nil
+	}
+	return lists.Map([]string{recordTime, "$offset"}, func(name string) sql.Order {
+		return sql.Order{Expr: s.find(sql.Name{Written: name}).at(at), Descending: true}
+	})
+}
+
+// asValues returns an expression in which the bounds of the windows are columns like others. w may be nil.
+func (w *windowing) asValues(e sql.Expr) sql.Expr {
+	return sql.Rewrite(e, func(e sql.Expr) sql.Expr {
+		if name := w.nameOf(e); name != "" {
+			return (&column{Expr: columnOf(e).Expr, name: name, notNull: true}).at(e)
+		}
+		return nil
+	})
+}
+
+// Column is a column of a view.
+type Column struct {
+	Name   string // as flat rows spell it
+	Member string // of the job's rows, which has its values
+}
+
+// output is a Column with what a sink needs to know of it.
+type output struct {
+	Column
+	def sql.ColumnDef // without a declaration it has only the name
+	typ scalar.Type
+}
+
+var memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
+
+// outputs returns the columns of a view whose rows the stage has. It renames the items whose names a job's rows can't have.
+func (s *stage) outputs(v *sql.CreateView, bounds []string) (list []output, _ error) {
+	taken := lists.Map(s.items, func(item sql.Item) string { return item.As.Text })
+	for i, item := range s.items {
+		name := item.As.Text
+		o := output{Column: Column{name, name}, def: sql.ColumnDef{Name: item.As}}
+		if v.Columns != nil {
+			o.def = v.Columns[i]
+			o.Name = o.def.Name.Written
+		}
+		if name != "" && slices.Index(taken, name) < i {
+			return nil, sql.Errorf(item.As, sql.Syntax, "a name of its own", "two columns are named %q", name)
+		}
+		unfit := !memberName.MatchString(name) || job.IsRowMember(name) || name == "epoch" || name == "generation"
+		if unfit && name != "" && declares(v) && !s.isOwnBound(item) {
+			o.Member = freeName(plainName("the_"+name), taken)
+			s.items[i].As.Text = o.Member
+			taken = append(taken, o.Member)
+		}
+		if bounds != nil && bounds[i] != "" {
+			o.Member = bounds[i]
+		} else if earlier := indexOf(expressions(s.items[:i]), item.Expr); earlier >= 0 { // only the first can be in the key
+			o.Member = list[earlier].Member
+		}
+		o.typ, _ = s.typeOfItem(item.Expr) // the job's own type stands for that of an alias; a mistake is reported later
+		list = append(list, o)
+	}
+	return list, nil
+}

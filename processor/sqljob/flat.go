@@ -1,0 +1,150 @@
+package sqljob
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// This file tells flat sinks the view's columns and key, which the job's rows have in another order and without SQL's types.
+
+// sinkOption returns an option of a sink of any kind, such as form for kafka.form. Its Text is "" if it is not set.
+func sinkOption(c *sql.CreateSink, name string) *sql.Literal {
+	o, _ := lists.Find(c.Options, func(o sql.Option) bool { return len(o.Path) == 2 && o.Path[1] == name })
+	return cmp.Or(o.Value, new(sql.Literal))
+}
+
+// hasForm reports whether any sink of the view has one of some forms.
+func (s *script) hasForm(forms ...string) bool {
+	return slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return slices.Contains(forms, sinkOption(c, "form").Text) })
+}
+
+// keyOf returns the columns of a sink's option key.
+func keyOf(c *sql.CreateSink) (names []sql.Name) {
+	key := sinkOption(c, "key")
+	for name := range strings.FieldsFuncSeq(key.Text, func(r rune) bool { return r == ',' }) {
+		name = strings.TrimSpace(name)
+		names = append(names, sql.Name{Pos: key.Pos, Text: strings.ToLower(name), Written: name})
+	}
+	return names
+}
+
+// adoptKey makes the key of a sink's upserts the primary key of a view that has none.
+func (s *script) adoptKey() {
+	for _, c := range s.sinks {
+		if s.view.Key == nil && sinkOption(c, "form").Text == "upsert" {
+			s.view.Key = keyOf(c)
+		}
+	}
+}
+
+// shape returns the last stage as the view declares it and its flat sinks need it, and notes its columns.
+func (s *script) shape(last *stage) (*stage, error) {
+	if !declares(s.view) && !s.hasForm("append", "upsert") {
+		return last, nil
+	}
+	if s.version < scalar.Corrected { // no job runs with it
+		return nil, sql.Errorf(s.view, sql.Unsupported, "", "the first translation has no flat rows")
+	}
+	last, bounds, err := last.declare(s.view)
+	if err == nil && s.hasForm("append") && !s.hasForm("upsert") && last.dropsRepeats() {
+		last, err = last.reader()
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.outputs, err = last.outputs(s.view, bounds)
+	return last, err
+}
+
+// dropsRepeats reports whether the stage keeps one of each key's records for all time. As the last stage it would send its row again
+// with each repeat. A stage after it gets only changes.
+func (s *stage) dropsRepeats() bool {
+	return s.grouped && s.windows == nil && !s.plain && lists.All(s.items, func(item sql.Item) bool { return first(item.Expr, isAggregate) == nil })
+}
+
+// flatten adds the view's columns and key to the fields of a sink, if that is flat.
+func (s *script) flatten(fields *node, c *sql.CreateSink) error {
+	form := sinkOption(c, "form")
+	if form.Text != "append" && form.Text != "upsert" {
+		return nil
+	}
+	if own := fields.part("columns"); own != nil {
+		return sql.Errorf(own.nameAt, sql.Unsupported, "a list of columns after the view's name", "%s.columns is no option", fields.name)
+	}
+	key := keyOf(c)
+	if key == nil && form.Text == "upsert" {
+		key = s.view.Key
+	}
+	if key != nil {
+		fields.parts = lists.Filter(fields.parts, func(n *node) bool { return n.name != "key" })
+		fields.add(list(key[0], "key", lists.Map(key, s.spelled)...))
+	}
+	fields.add(tall(mapping(c, "columns", lists.Map(s.outputs, output.node)...)))
+	tall(fields)
+	return nil
+}
+
+// spelled returns the name of a column as flat rows have it. The job's parser reports one that is unknown.
+func (s *script) spelled(name sql.Name) *node {
+	o, _ := lists.Find(s.outputs, func(o output) bool { return o.Name == name.Written || o.def.Name.Text == name.Text })
+	return text(name, "", cmp.Or(o.Name, name.Written))
+}
+
+// sendEverywhere gives each region its own whole topic, if the job has a flat one and its view does not say otherwise.
+func (s *script) sendEverywhere(root *node) {
+	for _, c := range s.sinks {
+		if emit := root.part("emit"); optionAt(c.Options, "kafka.form") != nil && emit.part("from") == nil {
+			emit.add(text(c, "from", "every-region"))
+			emit.order("from", "*")
+		}
+	}
+}
+
+// node returns the column's entry in a sink's columns.
+func (o output) node() *node {
+	at := cmp.Or(o.def.Name.Pos, sql.Pos{Line: 1, Column: 1})
+	n := mapping(at, o.Name)
+	if o.Member != o.Name {
+		n.add(text(at, "from", o.Member))
+	}
+	if name := flatType(o.def.Type, o.typ); name != "" {
+		if o.def.NotNull {
+			name += " not null"
+		}
+		n.add(text(at, "type", name))
+	}
+	if len(n.parts) == 1 && n.part("type") != nil {
+		return text(at, o.Name, n.parts[0].value)
+	}
+	return n
+}
+
+// flatType returns what a sink calls the type of a column, or "" if it is not known. declared may be zero.
+func flatType(declared sql.Type, t scalar.Type) string {
+	switch name := declared.Name; {
+	case slices.Contains([]string{"tinyint", "smallint", "int", "integer", "int2", "int4"}, name):
+		return "int"
+	case name == "real" || name == "float" || name == "float4":
+		return "float"
+	case name == "date":
+		return name
+	case t.Kind == scalar.Decimal && t.Scale >= 0:
+		return fmt.Sprintf("decimal(%d,%d)", slices.Concat(declared.Args, []int{max(38, t.Scale)})[0], t.Scale)
+	case t.Kind == scalar.Time:
+		places := 3
+		if t.Micros || (len(declared.Args) > 0 && declared.Args[0] > 3) {
+			places = 6
+		}
+		if name == "timestamp" {
+			return fmt.Sprintf("timestamp(%d)", places)
+		}
+		return fmt.Sprintf("timestamptz(%d)", places)
+	}
+	return map[scalar.Kind]string{scalar.Bool: "boolean", scalar.Int: "bigint", scalar.Float: "double", scalar.Decimal: "decimal", scalar.Text: "text"}[t.Kind]
+}
