@@ -6,7 +6,7 @@ var bare = setOf("current_timestamp current_date current_time localtimestamp cur
 // call reads a call, and returns nil if none comes next.
 func (p *parser) call() Expr {
 	if p.peek(3).is("(") {
-		p.take("pg_catalog", ".")
+		_ = p.take("pg_catalog", ".") || p.take("information_schema", ".")
 	}
 	t := p.next()
 	c := &Call{Pos: t.Pos, Name: t.text}

@@ -56,6 +56,9 @@ func (p *parser) comparison() Expr {
 		return x
 	}
 	t := p.operator()
+	if p.seesQuantifier() {
+		return p.anyOrAll(t.Pos, t.text, false, x)
+	}
 	if p.creating && p.seesAny("any", "some", "all") && p.peek(1).is("(") && (p.peek(2).is("select") || p.peek(2).is("with")) {
 		return p.quantified(t, x)
 	}
@@ -92,13 +95,16 @@ func (p *parser) inArray(op token, x Expr) Expr {
 // match reads BETWEEN, IN and LIKE.
 func (p *parser) match() Expr {
 	before := p.read()
-	x := p.joined()
+	x := p.otherOperators(p.joined())
 	size := p.read() - before
 	negated := (p.sees("not", "in") || p.sees("not", "between") || p.sees("not", "like") || p.sees("not", "ilike")) && p.take("not")
 	if !p.seesAny("in", "between", "like", "ilike") {
 		return x
 	}
 	t := p.operator()
+	if (t.is("like") || t.is("ilike")) && p.seesQuantifier() {
+		return p.anyOrAll(t.Pos, strings.ToUpper(t.text), negated, x)
+	}
 	switch t.text {
 	case "in":
 		if p.creating && p.seesSubquery() {
@@ -160,6 +166,7 @@ func (p *parser) suffixed() Expr {
 		x = &Index{Pos: t.Pos, X: x, At: p.expr()}
 		p.expect("]")
 	}
+	p.skipCollation()
 	return x
 }
 
@@ -202,6 +209,8 @@ func (p *parser) operand() Expr {
 			return &Call{Pos: t.Pos, Name: "row", Args: items}
 		}
 		return items[0]
+	case p.reading && p.peek(1).is("(") && p.beginsQuery(2) && p.take("array"):
+		return &Subquery{Pos: t.Pos, Array: true, Query: p.subquery()}
 	case p.sees("case"):
 		return p.choice()
 	case p.sees("array", "[") || p.sees("map", "["):

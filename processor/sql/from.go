@@ -19,6 +19,10 @@ func (p *parser) with() []*CreateView {
 	if !p.take("with") {
 		return nil
 	}
+	if p.reading {
+		p.take("recursive")
+		return list(p, p.namedQuery)
+	}
 	if p.sees("recursive") {
 		refuse(p.next(), "RECURSIVE", "queries that each read a source, or a query before them")
 	}
@@ -52,7 +56,7 @@ func (p *parser) seesSubquery() bool {
 	for opened <= maxDepth && p.peek(opened).is("(") {
 		opened++
 	}
-	if opened == 0 || !(p.peek(opened).is("select") || p.peek(opened).is("with")) {
+	if opened == 0 || !p.beginsQuery(opened) {
 		return false
 	}
 	depth := opened
@@ -78,6 +82,8 @@ var afterQuery = strings.Fields(") union intersect except order limit offset fet
 func (p *parser) from() *From {
 	f := new(From)
 	switch t := p.next(); {
+	case p.seesFunction():
+		p.tableFunction(f)
 	case p.seesLateral():
 		p.requireCreate(strings.ToUpper(t.text))
 		p.lateral(f)
@@ -123,6 +129,10 @@ func (p *parser) relation(f *From) {
 		f.Query = p.subquery()
 		return
 	}
+	if p.reading && p.peek(1).is(".") && p.peek(3).is(".") { // any name of a database will do
+		p.name("a database")
+		p.expect(".")
+	}
 	f.Name = p.createdName(what)
 	if p.take(".") {
 		f.Schema, f.Name = f.Name, p.createdName(what)
@@ -157,6 +167,9 @@ func (p *parser) join(left *From) *Join {
 	j := &Join{Pos: t.Pos, Type: "inner", Left: left}
 	switch t.text {
 	case "natural":
+		if p.reading {
+			return p.natural(j)
+		}
 		refuse(j, "NATURAL", "JOIN with ON or USING")
 	case "cross":
 		p.expect("join")

@@ -87,6 +87,7 @@ type parser struct {
 	at                         int
 	depth, operators, repeated int
 	overs                      []*Over // whose SELECTs have not ended
+	reading                    bool    // the statement is a read, which has syntax that jobs lack
 	intervals                  map[int]string
 	creating                   bool // within CREATE, where a query may do more than a read
 }

@@ -3,6 +3,7 @@ package sql
 import "strings"
 
 func (p *parser) query() *Select {
+	recursive := p.sees("with", "recursive")
 	with := p.with()
 	s := p.compound(p.intersection, "union", "except")
 	var tail Select
@@ -20,6 +21,7 @@ func (p *parser) query() *Select {
 	}
 	if with != nil {
 		s.With = with
+		s.Recursive = recursive
 	}
 	if tail.OrderBy != nil {
 		s.OrderBy = tail.OrderBy
@@ -60,10 +62,15 @@ func (p *parser) simpleQuery() *Select {
 	if p.sees("(") {
 		return p.subquery()
 	}
+	if p.reading && p.sees("values") {
+		return p.values()
+	}
 	s := &Select{Pos: p.next().Pos}
 	overs := len(p.overs)
 	p.expect("select")
-	if p.sees("distinct", "on") {
+	if p.reading && p.take("distinct", "on") {
+		s.DistinctOn = enclosed(p, p.expr)
+	} else if p.sees("distinct", "on") {
 		refuse(p.next(), "DISTINCT ON", "GROUP BY, with argmax(v, x) or last(x)")
 	}
 	if !p.take("all") {
@@ -78,7 +85,11 @@ func (p *parser) simpleQuery() *Select {
 	}
 	if p.take("group") {
 		p.expect("by")
-		s.GroupBy = list(p, p.group)
+		if p.reading {
+			p.groupingSets(s)
+		} else {
+			s.GroupBy = list(p, p.group)
+		}
 	}
 	if p.take("having") {
 		s.Having = p.expr()
@@ -90,6 +101,10 @@ func (p *parser) simpleQuery() *Select {
 func (p *parser) item() Item {
 	if t := p.next(); p.take("*") {
 		return Item{Expr: &Star{Pos: t.Pos}}
+	}
+	if p.reading && p.peek(1).is(".") && p.peek(3).is(".") && p.peek(4).is("*") {
+		p.name("a schema")
+		p.expect(".")
 	}
 	if p.peek(1).is(".") && p.peek(2).is("*") {
 		of := p.name("a relation")
@@ -106,7 +121,7 @@ func (p *parser) alias() Name {
 		return p.label("a name after AS")
 	case !p.next().isName() || p.seesWindows() || p.seesAny("collate", "similar", "escape", "emit", "match_recognize", "isnull", "notnull") || p.sees("using", "("):
 		return Name{}
-	case p.peek(1).isName() && !p.peek(1).is("using"): // two names in a row: the first is rather a misspelt keyword
+	case p.peek(1).isName() && !p.peek(1).is("using") && !p.peek(1).is("window"): // two names in a row: the first is rather a misspelt keyword
 		p.unexpected("a comma, AS or the next clause")
 	}
 	return p.name("a name")

@@ -31,6 +31,12 @@ type Select struct {
 	OrderBy       []Order
 	Limit, Offset Expr // nil without
 	WithTies      bool
+
+	// Only reads have these.
+	Recursive  bool // of With
+	DistinctOn []Expr
+	Sets       [][]int  // those of ROLLUP, CUBE and GROUPING SETS, as indexes of GroupBy; nil for one set of all
+	Values     [][]Expr // in place of all from Distinct to GroupBy
 }
 
 // Compound is UNION, INTERSECT or EXCEPT.
@@ -75,6 +81,7 @@ type Join struct {
 	Left, Right *From
 	On          Expr // nil without
 	Using       []Name
+	Natural     bool // only in reads
 }
 
 // Window is a call of TUMBLE, HOP, CUMULATE or SESSION, in Flink's form or the short one.
@@ -133,7 +140,7 @@ type CreateView struct {
 	Pos
 	Materialized bool
 	Name         Name
-	Columns      []ColumnDef // of a materialized view, by position; a Type may be left out
+	Columns      []ColumnDef // of a materialized view or in a read, by position; a Type may be left out
 	Key          []Name      // its PRIMARY KEY
 	Options      []Option
 	Select       *Select
@@ -248,6 +255,7 @@ type Subquery struct {
 	Exists bool
 	In     Expr
 	Query  *Select
+	Array  bool // it is ARRAY(Query); only in reads
 }
 
 // Case is CASE. `CASE x WHEN 1` is given as `CASE WHEN x = 1`.

@@ -30,6 +30,8 @@ func parts(e Expr) (label any, list []Expr) {
 		return "in", append([]Expr{e.X}, e.List...)
 	case *Subquery:
 		return e.Query, []Expr{e.In}
+	case *Quantified:
+		return Quantified{Op: e.Op, All: e.All}, []Expr{e.X, e.Of}
 	case *Case:
 		return "case", slices.Concat(e.When, e.Then, []Expr{e.Else})
 	case *Cast:
@@ -79,7 +81,9 @@ func Rewrite(e Expr, replace func(Expr) Expr) Expr {
 	case *In:
 		return &In{e.Pos, one(e.X), lists.Map(e.List, one)}
 	case *Subquery:
-		return &Subquery{e.Pos, e.Exists, one(e.In), e.Query}
+		return &Subquery{e.Pos, e.Exists, one(e.In), e.Query, e.Array}
+	case *Quantified:
+		return &Quantified{e.Pos, e.Op, e.All, one(e.X), one(e.Of)}
 	case *Case:
 		return &Case{e.Pos, lists.Map(e.When, one), lists.Map(e.Then, one), one(e.Else)}
 	case *Cast:
