@@ -9,9 +9,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/frame"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
-	"github.com/watershed-db/watershed/processor/rows/internal/frame"
 )
 
 // errLongFrame is why a row is left out whose frame passes frame.MaxBytes.
