@@ -11,12 +11,17 @@ func (p *parser) call() Expr {
 	t := p.next()
 	c := &Call{Pos: t.Pos, Name: t.text}
 	switch {
-	case p.take("cast", "("):
+	case p.take("cast", "("), p.take("try_cast", "("):
 		x := p.expr()
 		p.expect("as")
 		to := p.typeName()
 		p.expect(")")
+		if t.is("try_cast") {
+			return &Cast{Pos: t.Pos, X: x, To: to, Try: true}
+		}
 		return cast(t.Pos, x, to)
+	case p.take("json_value", "("):
+		return p.jsonValue(c)
 	case p.peek(1).is("(") && (t.isName() || p.seesAny("left", "right")):
 		p.at += 2
 	case t.kind == word && bare[t.text]:
@@ -53,6 +58,11 @@ func (p *parser) arguments(c *Call) {
 	case c.Name == "extract" && p.peek(1).is("from"):
 		p.at += 2
 		c.Args = []Expr{&Literal{t.Pos, String, t.text}, p.expr()}
+	case (c.Name == "timestampdiff" || c.Name == "timestampadd") && t.kind == word && p.peek(1).is(","):
+		p.at += 2
+		c.Args = append([]Expr{&Literal{t.Pos, String, t.text}}, list(p, p.expr)...)
+	case c.Name == "json_object":
+		p.jsonMembers(c)
 	case c.Name == "position":
 		part := p.nested(p.joined)
 		p.expect("in")
@@ -62,11 +72,34 @@ func (p *parser) arguments(c *Call) {
 	default:
 		c.Distinct = !p.take("all") && p.take("distinct")
 		c.Args = list(p, p.expr)
-		if c.Name == "substring" && len(c.Args) == 1 {
-			p.substring(c)
+		if len(c.Args) == 1 {
+			p.keywordArguments(c)
 		}
 		c.OrderBy = p.orderBy()
 	}
+}
+
+// keywordArguments reads the arguments that keywords part from the first one.
+func (p *parser) keywordArguments(c *Call) {
+	switch {
+	case c.Name == "substring":
+		p.substring(c)
+	case c.Name == "overlay" && p.take("placing"):
+		c.Args = append(c.Args, p.expr())
+		p.substring(c)
+	case (c.Name == "floor" || c.Name == "ceil" || c.Name == "ceiling") && p.take("to"):
+		unit := p.label("a unit such as HOUR")
+		c.Args = append(c.Args, &Literal{unit.Pos, String, unit.Text})
+	}
+}
+
+// likePattern reads a pattern and its ESCAPE.
+func (p *parser) likePattern() Expr {
+	pattern := p.joined()
+	if t := p.next(); p.peek(1).kind == text && p.take("escape") {
+		return &Call{Pos: t.Pos, Name: "like_escape", Args: []Expr{pattern, p.constant()}}
+	}
+	return pattern
 }
 
 // substring reads FROM start FOR count.

@@ -31,6 +31,8 @@ func (p *parser) test() Expr {
 			x = &Unary{at, "IS NULL", x}
 		case p.seesAny("null", "true", "false"):
 			x = &Unary{at, "IS " + strings.ToUpper(p.advance().text), x}
+		case p.take("json"):
+			x = p.isJSON(at, x)
 		case p.take("distinct", "from"):
 			x = &Binary{at, "IS DISTINCT FROM", x, p.comparison()}
 		default:
@@ -118,16 +120,20 @@ func (p *parser) match() Expr {
 		p.expect("and")
 		x = &Binary{t.Pos, "AND", &Binary{t.Pos, ">=", x, low}, &Binary{t.Pos, "<=", x, p.joined()}}
 	default:
-		x = &Binary{t.Pos, strings.ToUpper(t.text), x, p.joined()}
+		x = &Binary{t.Pos, strings.ToUpper(t.text), x, p.likePattern()}
 	}
 	return notIf(negated, x)
 }
 
-func (p *parser) joined() Expr { return p.chain(p.sum, "||", "~", "~*", "!~", "!~*") }
+func (p *parser) joined() Expr {
+	return p.chain(p.sum, "||", "~", "~*", "!~", "!~*", "->", "->>", "#>", "#>>")
+}
 
 func (p *parser) sum() Expr { return p.chain(p.product, "+", "-") }
 
-func (p *parser) product() Expr { return p.chain(p.zoned, "*", "/", "%") }
+func (p *parser) product() Expr { return p.chain(p.power, "*", "/", "%") }
+
+func (p *parser) power() Expr { return p.chain(p.zoned, "^") }
 
 func (p *parser) zoned() Expr {
 	x := p.signed()
@@ -174,7 +180,7 @@ func cast(at Pos, x Expr, to Type) Expr {
 	if s, ok := x.(*Literal); ok && s.Kind == String && to.Name == "interval" {
 		return intervalOf(s.Pos, s.Text)
 	}
-	return &Cast{at, x, to}
+	return &Cast{Pos: at, X: x, To: to}
 }
 
 // typed has the types whose name may stand before a text.
@@ -219,7 +225,7 @@ func (p *parser) operand() Expr {
 		return p.interval()
 	case t.kind == word && typed[t.text] && (p.peek(1).kind == text || p.peek(2).is("time") && p.peek(3).is("zone") && !p.peek(1).is("at")):
 		to := p.typeName()
-		return &Cast{t.Pos, p.constant(), to}
+		return &Cast{Pos: t.Pos, X: p.constant(), To: to}
 	}
 	if call := p.call(); call != nil {
 		return call

@@ -235,7 +235,7 @@ type Unary struct {
 	X  Expr
 }
 
-// Binary is one of + - * / % || = <> < <= > >= ~ ~* AND OR LIKE ILIKE, IS DISTINCT FROM and AT TIME ZONE.
+// Binary is one of + - * / % ^ || -> ->> #> #>> = <> < <= > >= ~ ~* AND OR LIKE ILIKE, IS DISTINCT FROM and AT TIME ZONE.
 type Binary struct {
 	Pos
 	Op   string
@@ -268,8 +268,9 @@ type Case struct {
 // Cast is CAST(X AS To), X::To, or a type before a text: TIMESTAMP '2026-01-01'.
 type Cast struct {
 	Pos
-	X  Expr
-	To Type
+	X   Expr
+	To  Type
+	Try bool // TRY_CAST, which gives null where a cast fails
 }
 
 // Index is X[At].

@@ -35,7 +35,7 @@ func parts(e Expr) (label any, list []Expr) {
 	case *Case:
 		return "case", slices.Concat(e.When, e.Then, []Expr{e.Else})
 	case *Cast:
-		return fmt.Sprint("cast ", e.To), []Expr{e.X}
+		return fmt.Sprint("cast ", e.Try, e.To), []Expr{e.X}
 	case *Index:
 		return "index", []Expr{e.X, e.At}
 	case *Call:
@@ -87,7 +87,7 @@ func Rewrite(e Expr, replace func(Expr) Expr) Expr {
 	case *Case:
 		return &Case{e.Pos, lists.Map(e.When, one), lists.Map(e.Then, one), one(e.Else)}
 	case *Cast:
-		return &Cast{e.Pos, one(e.X), e.To}
+		return &Cast{e.Pos, one(e.X), e.To, e.Try}
 	case *Index:
 		return &Index{e.Pos, one(e.X), one(e.At), e.Dot}
 	case *Call:

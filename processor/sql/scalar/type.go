@@ -39,7 +39,29 @@ type Type struct {
 	total    bool // an Int that is a numeric to PostgreSQL, as a sum of bigints is: it may pass 64 bits, and / keeps the fraction
 	tally    bool // an Int that is a count, or a sum of narrow ones: a float holds it
 	wide     bool // a Float that is a decimal where a float would lose units, as an average of bigints is
+	interval bool // a Text that times.IntervalText has written
+	json     bool // a Text that is JSON
 }
+
+// The types that share their Kind with others.
+var (
+	Date      = Type{Kind: Time, local: true, date: true} // its values are midnights of UTC
+	LocalTime = Type{Kind: Time, Micros: true, local: true}
+	Interval  = Type{Kind: Text, interval: true} // its values sort only when they are packed
+	JSON      = Type{Kind: Text, json: true}
+)
+
+// IsDate reports whether the type is Date.
+func (t Type) IsDate() bool { return t.date }
+
+// IsLocal reports whether the type is a date, or a time without a zone.
+func (t Type) IsLocal() bool { return t.local }
+
+// IsInterval reports whether the type is Interval.
+func (t Type) IsInterval() bool { return t.interval }
+
+// IsJSON reports whether the type is JSON.
+func (t Type) IsJSON() bool { return t.json }
 
 var boolean = Type{Kind: Bool}
 
