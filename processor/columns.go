@@ -25,7 +25,6 @@ type conversion struct {
 	texts     plan.DecimalTexts
 	// ambiguous says that a text may be a decimal in base64, and the job does not say.
 	ambiguous bool
-	limit     int64 // the units of a decimal column are nearer to zero
 }
 
 // conversions are those of some fields of an input. A job that declares nothing has none.
@@ -39,10 +38,7 @@ func newConversions(in *plan.Input) (ofRecord, ofItem conversions) {
 			continue
 		}
 		c := conversion{sourceMap: in.SourceMap, slot: i, column: plan.Column{Type: f.Type, Precision: f.Precision, Scale: f.Scale}, exact: f.Exact, texts: in.Decimals,
-			ambiguous: in.Decimals == "" && in.Envelope != plan.NoEnvelope && in.Format == recordformat.JSON, limit: 1}
-		for range f.Precision {
-			c.limit *= 10
-		}
+			ambiguous: in.Decimals == "" && in.Envelope != plan.NoEnvelope && in.Format == recordformat.JSON}
 		if f.Item {
 			ofItem = append(ofItem, c)
 		} else {
@@ -163,7 +159,7 @@ func (c *conversion) fit(v crdt.Value) crdt.Value {
 		return v
 	}
 	d, ok := decimal.Round(v, c.column.Scale)
-	if units, small := d.Units(); ok && small && units < c.limit && units > -c.limit {
+	if ok && decimal.Fits(d, c.column.Precision) {
 		return d
 	}
 	return c.refuse("a number that is too large")

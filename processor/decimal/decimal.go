@@ -169,6 +169,28 @@ func Round(v crdt.Value, scale int) (crdt.Value, bool) {
 	return crdt.BigDecimalOf(units.Mul(units, power(-scale)), 0)
 }
 
+// Cut is Round towards zero.
+func Cut(v crdt.Value, scale int) (crdt.Value, bool) {
+	v, ok := v.AsDecimal()
+	if !ok {
+		return v, false
+	}
+	if scale < v.Scale() {
+		units := v.BigUnits()
+		rest := new(big.Int).Rem(units, power(v.Scale()-scale))
+		v, _ = crdt.BigDecimalOf(units.Sub(units, rest), v.Scale()) // it has no more digits than before
+	}
+	return Round(v, scale)
+}
+
+// Fits reports whether the units of v have at most so many digits.
+func Fits(v crdt.Value, digits int) bool {
+	if units, ok := v.Units(); ok {
+		return digits >= len(tens) || magnitude(units) < uint64(tens[digits])
+	}
+	return wholeDigits(v)+v.Scale() <= digits
+}
+
 // Trim returns v with its fewest places.
 func Trim(v crdt.Value) crdt.Value {
 	units, ok := v.Units()

@@ -84,6 +84,9 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 		if n.Name == decimalName {
 			return once(n, c.decimal(n, args[0]))
 		}
+		if n.Name == tryName {
+			return c.try(n, args[0])
+		}
 		return c.call(n, args)
 	}
 	panic(fmt.Sprintf("expr: a checked tree has a node of kind %d", n.Op))

@@ -175,7 +175,10 @@ func fnNumeric(x, _, _ crdt.Value) (crdt.Value, string) {
 	return decimalResult(d, ok)
 }
 
-func fnQuotient(x, y, _ crdt.Value) (crdt.Value, string) {
+func fnQuotient(x, y, _ crdt.Value) (crdt.Value, string) { return divideBy(x, y, decimal.SQLQuotient) }
+
+// divideBy divides two numbers as decimals.
+func divideBy(x, y crdt.Value, divide func(a, b crdt.Value) (crdt.Value, bool)) (crdt.Value, string) {
 	a, ok := x.AsDecimal()
 	b, ok2 := y.AsDecimal()
 	switch {
@@ -184,7 +187,7 @@ func fnQuotient(x, y, _ crdt.Value) (crdt.Value, string) {
 	case decimal.Sign(b) == 0:
 		return x, byZero
 	}
-	return decimalResult(decimal.SQLQuotient(a, b))
+	return decimalResult(divide(a, b))
 }
 
 // fnMean is the float that avg gives, or a decimal from where that has no places left.
@@ -220,8 +223,12 @@ func checkRound(c *check, call *Node) evaluator {
 	return fnRoundTo
 }
 
-// fnRoundTo keeps the kind of a number. A float is rounded by the digits that it prints, so 2.675 becomes 2.68.
 func fnRoundTo(x, places, _ crdt.Value) (crdt.Value, string) {
+	return toPlaces(x, places, decimal.Round)
+}
+
+// toPlaces keeps the kind of a number. A float is rounded by the digits that it prints, so 2.675 becomes 2.68.
+func toPlaces(x, places crdt.Value, round func(crdt.Value, int) (crdt.Value, bool)) (crdt.Value, string) {
 	if places = places.Canonical(); places.Kind() != crdt.KindInt || magnitude(places.Int()) > MaxPlaces {
 		return x, wrongPlaces
 	}
@@ -229,7 +236,7 @@ func fnRoundTo(x, places, _ crdt.Value) (crdt.Value, string) {
 	if x.Kind() == crdt.KindInt {
 		scale = min(scale, 0)
 	}
-	d, ok := decimal.Round(x, scale)
+	d, ok := round(x, scale)
 	switch units, fits := d.Units(); {
 	case x.Kind() == crdt.KindDecimal:
 		return decimalResult(d, ok)

@@ -41,7 +41,17 @@ type evaluator func(x, y, z crdt.Value) (v crdt.Value, reason string)
 // functions is the allow-list, beside coalesce, which compiles to control flow.
 //
 // lower, upper, the trims and regular expressions follow the Unicode tables of the Go release: another Unicode version is another version of them.
-var functions = map[string]function{
+var functions = together(basicFunctions, numberFunctions, spellingFunctions, jsonFunctions, calendarFunctions, collectedFunctions)
+
+func together(tables ...map[string]function) map[string]function {
+	all := map[string]function{}
+	for _, table := range tables {
+		maps.Copy(all, table)
+	}
+	return all
+}
+
+var basicFunctions = map[string]function{
 	"abs":   {usage: "abs(x)", takes: []Type{Number}, gives: Number, evaluate: fnAbs},
 	"ceil":  {usage: "ceil(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Ceil, 1)},
 	"floor": {usage: "floor(x)", takes: []Type{Number}, gives: Number, evaluate: rounding(math.Floor, -1)},
@@ -90,6 +100,7 @@ var functions = map[string]function{
 	"regexp_replace": {usage: `regexp_replace(text, "pattern", "replacement")`, takes: []Type{Text, Text, Text, Number}, optional: 1, gives: Text, prepare: prepareRegexpReplace},
 
 	"isnull":   {usage: "isnull(x)", takes: []Type{anything}, nulls: true, gives: Bool, evaluate: fnIsNull},
+	tryName:    {usage: "try(x)", takes: []Type{anything}, nulls: true, prepare: givesOne},
 	"same":     {usage: "same(x, y)", takes: []Type{anything, anything}, nulls: true, gives: Bool, evaluate: fnSame},
 	"index_of": {usage: "index_of(list, x)", takes: []Type{Null | List, anything}, gives: Number, numbers: Integers, evaluate: fnIndexOf},
 	"nullif":   {usage: "nullif(x, y)", takes: []Type{anything, anything}, nulls: true, evaluate: fnNullIf, prepare: givesOne},
@@ -164,10 +175,16 @@ const (
 	outOfYears    = "is not in the years 1 to 9999"
 	noStride      = "takes a whole number of milliseconds above 0"
 	otherLayout   = "of a text that is no time in its layout"
+	otherForm     = "of a value that does not have its form"
+	notFinite     = "has no finite value here"
+	noCharacter   = "of a number that is no character"
+	noSeparator   = "has an empty separator"
+	cutList       = "finds more values than a list holds"
 )
 
 var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces,
-	notWhole, negative, negativeCount, longText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout}
+	notWhole, negative, negativeCount, longText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout,
+	otherForm, notFinite, noCharacter, noSeparator, cutList}
 
 // functionCodes has the reasons whose code is not BadValue.
 var functionCodes = map[string]Code{overflows: OutOfRange, tooLong: OutOfRange, noNumber: Misspelled, noOrder: NoNumber, byZero: ByZero}

@@ -3,6 +3,7 @@ package job
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
@@ -14,7 +15,7 @@ import (
 // builtins lists every version that a job can pin, with the first shard format whose builds all have it. A new feature, or a new
 // meaning of an old one, is a new row with the format that is not released yet. The rows of released formats never change, and a
 // name's rows stand in the order of their versions. docs/upgrade.md says what each version means.
-var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
+var builtins = slices.Concat(aggregateVersions(), sinkVersions(), importedFunctions(), []builtinRow{
 	{"aggregate_where", 1, 8},
 	{"columns", 1, 8},
 	{"connect", 1, 7},
@@ -138,6 +139,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"time", 2, 2},
 	{plan.TTLPin, 1, format.TTL},
 	{"unique", 1, 10},
+	{plan.WideColumnsPin, 1, format.Imports},
 	{"window", 1, 5},
 	{"zones", 1, 2},
 }, correctionVersions())
@@ -156,6 +158,15 @@ func aggregateVersions() (rows []builtinRow) {
 		}
 	}
 	return rows
+}
+
+// importedFunctions returns the rows of builtins for the functions that came with the scripts of other engines.
+func importedFunctions() []builtinRow {
+	names := strings.Fields(`acos asin atan2 bool cbrt chr codepoint cos cosh decode deduplicate digest divide encode exp float32 float_text hex initcap
+		interval interval_micros json_get json_length json_query json_text json_type json_value ln log log10 months_between pow
+		read_date read_time repeat reverse round_float32 scan_time sin sinh split_at tan tanh to_json translate trunc try uncut
+		within wrap write_time`)
+	return lists.Map(names, func(name string) builtinRow { return builtinRow{"function." + name, 1, format.Imports} })
 }
 
 // sinkVersions returns the rows of builtins that the table of sinks gives.

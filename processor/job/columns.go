@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// maxPrecision bounds the digits of a decimal column, whose units have 64 bits.
-const maxPrecision = 18
+// maxPrecision bounds the digits of a decimal column.
+const maxPrecision = 38
 
 const newerFormat = "format 8 in every region (watershed upgrade)"
 
@@ -90,7 +90,7 @@ func (p *parser) column(member strict.Pair, what string) Column {
 	}
 	parts := decimalType.FindStringSubmatch(n.Value)
 	if parts != nil {
-		c.Precision = maxPrecision
+		c.Precision = plan.NarrowDigits
 		c.Scale, _ = strconv.Atoi(parts[2])
 		if parts[1] != "" {
 			c.Precision, _ = strconv.Atoi(parts[1])
@@ -101,6 +101,8 @@ func (p *parser) column(member strict.Pair, what string) Column {
 		p.Fail(n, newerFormat, "%s is a decimal", its)
 	case c.Precision < max(1, c.Scale) || c.Precision > maxPrecision:
 		p.Fail(n, fmt.Sprintf("decimal(s) or decimal(p,s), with s places among p digits, at most %d", maxPrecision), "%s is %q", its, strict.Shorten(n.Value))
+	case c.Precision > plan.NarrowDigits && !p.job.versions.has(plan.WideColumnsPin):
+		p.Fail(n, "a newer format in force (watershed upgrade)", "%s has more than %d digits", its, plan.NarrowDigits)
 	default:
 		c.Type = Decimal
 	}

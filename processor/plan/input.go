@@ -113,6 +113,12 @@ const (
 	AsBase64 DecimalTexts = "base64" // its units in two's complement, at the scale of its column
 )
 
+// A job pins WideColumnsPin if a column of decimals has more than the NarrowDigits that 64 bits hold.
+const (
+	WideColumnsPin = "wide_columns"
+	NarrowDigits   = 18
+)
+
 // Column is a name with a declared type.
 type Column struct {
 	Name string
@@ -268,6 +274,7 @@ func (in *Input) pin(p *pins) {
 	p.useIf(in.Envelope != NoEnvelope, "envelope")
 	p.useIf(in.Connect, "connect")
 	p.useIf(in.Typed || in.Decimals != "", "columns")
+	p.useIf(slices.ContainsFunc(in.Columns, func(c Column) bool { return c.Precision > NarrowDigits }), WideColumnsPin)
 	p.useIf(in.NotNull != nil, "not_null")
 	p.useIf(in.OrdersRows, "row_order")
 	p.useIf(in.Time.Zone != "", "zones")

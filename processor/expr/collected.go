@@ -1,0 +1,39 @@
+package expr
+
+import "github.com/watershed-db/watershed/crdt"
+
+// collectedFunctions finish the lists that aggregates have collected.
+var collectedFunctions = map[string]function{
+	"uncut":       {usage: "uncut(list, count)", takes: []Type{Null | List, Number}, gives: List, evaluate: fnUncut},
+	"deduplicate": {usage: "deduplicate(list)", takes: []Type{Null | List}, gives: List, evaluate: fnDeduplicate},
+}
+
+// fnUncut fails for a list that has fewer items than it should, so that no result is computed from a part of them.
+func fnUncut(list, count, _ crdt.Value) (crdt.Value, string) {
+	if list.Kind() != crdt.KindList {
+		return list, otherForm
+	}
+	missing, _ := integer(count)
+	for range list.Items() {
+		missing--
+	}
+	if missing > 0 {
+		return list, cutList
+	}
+	return list, ""
+}
+
+func fnDeduplicate(list, _, _ crdt.Value) (crdt.Value, string) {
+	if list.Kind() != crdt.KindList {
+		return list, otherForm
+	}
+	var items []crdt.Value
+	seen := map[crdt.Value]bool{}
+	for item := range list.Items() {
+		if key := item.Canonical(); !seen[key] {
+			seen[key] = true
+			items = append(items, item)
+		}
+	}
+	return crdt.ListOf(items...), ""
+}

@@ -1,0 +1,96 @@
+package expr
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/expr/internal/jsonpath"
+)
+
+// jsonFunctions take JSON as texts. They give null for a text that is no JSON.
+var jsonFunctions = map[string]function{
+	"json_value":  {usage: `json_value(text, "$.a[0]")`, takes: []Type{Text, Text}, gives: Text | Null, prepare: atPath(jsonScalar)},
+	"json_query":  {usage: `json_query(text, "$.a[0]")`, takes: []Type{Text, Text}, gives: Text | Null, prepare: atPath(compactJSON)},
+	"json_get":    {usage: "json_get(text, name or index)", takes: []Type{Text, Text | Number}, gives: Text | Null, evaluate: fnJSONGet},
+	"json_text":   {usage: "json_text(text)", takes: []Type{Text}, gives: Text | Null, evaluate: ofJSON(jsonText)},
+	"json_type":   {usage: "json_type(text)", takes: []Type{Text}, gives: Text | Null, evaluate: ofJSON(jsonType)},
+	"json_length": {usage: "json_length(text)", takes: []Type{Text}, gives: Number | Null, numbers: Integers, evaluate: ofJSON(jsonLength)},
+	"to_json":     {usage: "to_json(x)", takes: []Type{anything}, nulls: true, gives: Text, evaluate: fnToJSON},
+}
+
+// PathProblem returns what is wrong with a path in JSON, or nil.
+func PathProblem(path string) *Problem {
+	if _, ok := jsonpath.Parse(path); ok {
+		return nil
+	}
+	return &Problem{At: Whole, What: fmt.Sprintf("the path %.40q is not supported", path), Expected: somePath}
+}
+
+const somePath = "a path to one value in quotes, such as $.items[0].name"
+
+func ofJSON(f func(jsonpath.Value) crdt.Value) evaluator {
+	return func(x, _, _ crdt.Value) (crdt.Value, string) { return f(jsonpath.Read(x.Text())), "" }
+}
+
+func atPath(f func(jsonpath.Value) crdt.Value) func(*check, *Node) evaluator {
+	return func(c *check, call *Node) evaluator {
+		text, written := c.literal(call, 1, crdt.KindText, somePath)
+		path, ok := jsonpath.Parse(text.Text())
+		if written && !ok {
+			c.fail(call.Args[1].At, somePath, "%s", PathProblem(text.Text()).What)
+		}
+		return ofJSON(func(v jsonpath.Value) crdt.Value { return f(path.Find(v)) })
+	}
+}
+
+func jsonText(v jsonpath.Value) crdt.Value {
+	if v == "" || v == "null" {
+		return crdt.Null()
+	}
+	return crdt.Text(v.Text())
+}
+
+func jsonScalar(v jsonpath.Value) crdt.Value {
+	if v.Kind() == "object" || v.Kind() == "array" {
+		return crdt.Null()
+	}
+	return jsonText(v)
+}
+
+func compactJSON(v jsonpath.Value) crdt.Value {
+	var b bytes.Buffer
+	if json.Compact(&b, []byte(v)) != nil {
+		return crdt.Null()
+	}
+	return crdt.Text(b.String())
+}
+
+func jsonType(v jsonpath.Value) crdt.Value {
+	if v == "" {
+		return crdt.Null()
+	}
+	return crdt.Text(v.Kind())
+}
+
+func jsonLength(v jsonpath.Value) crdt.Value {
+	if v.Kind() != "array" {
+		return crdt.Null()
+	}
+	return crdt.Int(int64(v.Len()))
+}
+
+func fnJSONGet(x, at, _ crdt.Value) (crdt.Value, string) {
+	v := jsonpath.Read(x.Text())
+	if isText(at) {
+		return compactJSON(v.Member(at.Text())), ""
+	}
+	index, ok := integer(at)
+	if !ok {
+		return at, notWhole
+	}
+	return compactJSON(v.Item(int(index))), ""
+}
+
+func fnToJSON(x, _, _ crdt.Value) (crdt.Value, string) { return textResult(string(x.AppendJSON(nil))) }

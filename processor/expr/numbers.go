@@ -1,0 +1,127 @@
+package expr
+
+import (
+	"fmt"
+	"math"
+	"math/big"
+	"strconv"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/decimal"
+	"github.com/watershed-db/watershed/processor/expr/internal/elementary"
+)
+
+var numberFunctions = map[string]function{
+	"exp":   ofFloat("exp(x)", elementary.Exp),
+	"ln":    ofFloat("ln(x)", elementary.Ln),
+	"log10": ofFloat("log10(x)", elementary.Log10),
+	"cbrt":  ofFloat("cbrt(x)", elementary.Cbrt),
+	"sin":   ofFloat("sin(x)", elementary.Sin),
+	"cos":   ofFloat("cos(x)", elementary.Cos),
+	"tan":   ofFloat("tan(x)", elementary.Tan),
+	"asin":  ofFloat("asin(x)", elementary.Asin),
+	"acos":  ofFloat("acos(x)", elementary.Acos),
+	"sinh":  ofFloat("sinh(x)", elementary.Sinh),
+	"cosh":  ofFloat("cosh(x)", elementary.Cosh),
+	"tanh":  ofFloat("tanh(x)", elementary.Tanh),
+	"atan2": ofFloats("atan2(y, x)", elementary.Atan2),
+	"log":   ofFloats("log(base, x)", elementary.Log),
+	"pow":   ofFloats("pow(x, y)", elementary.Pow),
+
+	"float32":       ofFloat("float32(x)", func(x float64) float64 { return float64(float32(x)) }),
+	"round_float32": ofFloat("round_float32(x)", roundFloat32),
+
+	"trunc":      {usage: "trunc(x, places)", takes: []Type{Number, Number}, gives: Number, prepare: prepareTrunc},
+	"divide":     {usage: "divide(x, y, places)", takes: []Type{Number, Number, Number}, gives: Number, numbers: Decimals, prepare: prepareDivide},
+	"wrap":       {usage: "wrap(x, bits)", takes: []Type{Number, Number}, gives: Number, numbers: Integers, prepare: prepareWrap},
+	"within":     {usage: "within(x, least, most)", takes: []Type{Number, Number, Number}, gives: Number | Null, evaluate: fnWithin},
+	"float_text": {usage: "float_text(x)", takes: []Type{Number}, gives: Text, evaluate: fnFloatText},
+}
+
+func ofFloats(usage string, f func(x, y float64) float64) function {
+	return function{usage: usage, takes: []Type{Number, Number}, gives: Number, numbers: Floats,
+		evaluate: func(x, y, _ crdt.Value) (crdt.Value, string) { return floatResult(f(asFloat(x), asFloat(y))) }}
+}
+
+func ofFloat(usage string, f func(float64) float64) function {
+	return function{usage: usage, takes: []Type{Number}, gives: Number, numbers: Floats,
+		evaluate: func(x, _, _ crdt.Value) (crdt.Value, string) { return floatResult(f(asFloat(x))) }}
+}
+
+func floatResult(f float64) (crdt.Value, string) {
+	if math.IsNaN(f) || math.IsInf(f, 0) {
+		return crdt.Null(), notFinite
+	}
+	return crdt.Float(f), ""
+}
+
+// roundFloat32 returns the float that prints as the nearest one of 32 bits does.
+func roundFloat32(x float64) float64 {
+	f, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'e', -1, 32), 64)
+	return f
+}
+
+func prepareTrunc(c *check, call *Node) evaluator {
+	checkRound(c, call)
+	return func(x, places, _ crdt.Value) (crdt.Value, string) { return toPlaces(x, places, decimal.Cut) }
+}
+
+// bounded returns an argument of a call that must be written as an integer in a range.
+func (c *check) bounded(call *Node, argument int, least, most int64) int {
+	expected := fmt.Sprintf("a whole number from %d to %d", least, most)
+	v, ok := c.literal(call, argument, crdt.KindInt, expected)
+	if ok && (v.Int() < least || v.Int() > most) {
+		c.fail(call.Args[argument].At, expected, "argument %d of %s is %d", argument+1, call.Name, v.Int())
+	}
+	return int(v.Int())
+}
+
+func prepareDivide(c *check, call *Node) evaluator {
+	scale := c.bounded(call, 2, 0, MaxPlaces)
+	call.Scale = scale
+	return func(x, y, _ crdt.Value) (crdt.Value, string) {
+		return divideBy(x, y, func(a, b crdt.Value) (crdt.Value, bool) { return decimal.Divide(a, b, scale) })
+	}
+}
+
+// prepareWrap prepares the function that keeps the low bits of a number's whole part, as an overflow does.
+func prepareWrap(c *check, call *Node) evaluator {
+	unused := 64 - c.bounded(call, 1, 1, 64)
+	return func(x, _, _ crdt.Value) (crdt.Value, string) {
+		n := x.Int()
+		if x.Kind() != crdt.KindInt {
+			whole, ok := decimal.Cut(x, 0)
+			if !ok {
+				return x, tooLong
+			}
+			units := whole.BigUnits()
+			n = int64(units.And(units, new(big.Int).SetUint64(math.MaxUint64)).Uint64())
+		}
+		return crdt.Int(n << unused >> unused), ""
+	}
+}
+
+func fnWithin(x, least, most crdt.Value) (crdt.Value, string) {
+	if crdt.Compare(x, least) < 0 || crdt.Compare(x, most) > 0 {
+		return crdt.Null(), ""
+	}
+	return x, ""
+}
+
+// fnFloatText writes a float as Java does: 3.0, 0.001, 1.0E7.
+func fnFloatText(x, _, _ crdt.Value) (crdt.Value, string) {
+	f := asFloat(x)
+	format := byte('E')
+	if size := math.Abs(f); size == 0 || (size >= 1e-3 && size < 1e7) {
+		format = 'f'
+	}
+	digits, exponent, _ := strings.Cut(strconv.FormatFloat(f, format, -1, 64), "E")
+	if !strings.Contains(digits, ".") {
+		digits += ".0"
+	}
+	if n, err := strconv.Atoi(exponent); err == nil {
+		digits += "E" + strconv.Itoa(n)
+	}
+	return crdt.Text(digits), ""
+}
