@@ -35,6 +35,7 @@ var numberFunctions = map[string]function{
 	"trunc":      {usage: "trunc(x, places)", takes: []Type{Number, Number}, gives: Number, prepare: prepareTrunc},
 	"divide":     {usage: "divide(x, y, places)", takes: []Type{Number, Number, Number}, gives: Number, numbers: Decimals, prepare: prepareDivide},
 	"wrap":       {usage: "wrap(x, bits)", takes: []Type{Number, Number}, gives: Number, numbers: Integers, prepare: prepareWrap},
+	"saturate":   {usage: "saturate(x, bits)", takes: []Type{Number, Number}, gives: Number, numbers: Integers, prepare: prepareSaturate},
 	"within":     {usage: "within(x, least, most)", takes: []Type{Number, Number, Number}, gives: Number | Null, evaluate: fnWithin},
 	"float_text": {usage: "float_text(x)", takes: []Type{Number}, gives: Text, evaluate: fnFloatText},
 }
@@ -99,6 +100,20 @@ func prepareWrap(c *check, call *Node) evaluator {
 			n = int64(units.And(units, new(big.Int).SetUint64(math.MaxUint64)).Uint64())
 		}
 		return crdt.Int(n << unused >> unused), ""
+	}
+}
+
+// prepareSaturate prepares the function that gives a number's whole part, or the nearest integer that some bits hold.
+func prepareSaturate(c *check, call *Node) evaluator {
+	unused := 64 - c.bounded(call, 1, 1, 64)
+	return func(x, y, z crdt.Value) (crdt.Value, string) {
+		switch most := int64(math.MaxInt64) >> unused; {
+		case crdt.Compare(x, crdt.Int(most)) > 0:
+			return crdt.Int(most), ""
+		case crdt.Compare(x, crdt.Int(-most-1)) < 0:
+			return crdt.Int(-most - 1), ""
+		}
+		return fnInt(x, y, z)
 	}
 }
 

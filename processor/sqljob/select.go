@@ -140,6 +140,9 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 		case *sql.Subquery:
 			b.err = sql.Errorf(e, sql.Unsupported, "it in SELECT, WHERE or HAVING, also of a view that this query reads", "a subquery can't be used here")
 		case *sql.Call:
+			if composed := scalar.Composed(e); composed != nil {
+				return b.bind(composed)
+			}
 			if isWindowFunction(e) {
 				return b.windowCall(e)
 			}
@@ -148,12 +151,23 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 		}
 		return nil
 	})
-	if b.err != nil { // what an unknown function takes may be no column, as in timestampdiff(DAY, a, b)
+	if b.err != nil { // what an unknown function takes may be no column, as in datediff(DAY, a, b)
 		b.err = cmp.Or(refuseUnknownCall(whole), b.err)
 	} else if e != nil {
 		b.err = cmp.Or(b.lost, b.count(e))
 	}
+	if b.err == nil && first(e, func(e sql.Expr) bool { return ofIntervals(e) != nil }) != nil {
+		return sql.Rewrite(e, ofIntervals)
+	}
 	return e
+}
+
+// ofIntervals returns what to compute for a sum or an average of intervals whose names are bound, and else nil.
+func ofIntervals(e sql.Expr) sql.Expr {
+	if !isAggregate(e) || first(e, isName) != nil {
+		return nil
+	}
+	return scalar.OfIntervals(e.(*sql.Call), new(source).scope)
 }
 
 func (b *binder) column(name *sql.Column) sql.Expr {

@@ -176,13 +176,16 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 	switch {
 	case t.Kind == scalar.Decimal && len(def.Type.Args) > 0:
 		name = fmt.Sprintf("decimal(%d,%d)", def.Type.Args[0], t.Scale)
+	case t.Kind == scalar.Decimal, t.IsDate(): // columns has no such types
+		c.Expr = scalar.OfField(c.Expr)
+		if s.format != "csv" {
+			return c, nil
+		}
+		name = "text"
 	case t.Kind == scalar.Time && s.format != "csv": // a text, a number or a logical type
 		return s.timeColumn(def, field), nil
 	case t.Kind == scalar.Time:
 		name, c = "text", s.timeColumn(def, field)
-	case name == "":
-		return nil, sql.Errorf(def.Type, sql.WrongType, "BOOLEAN, BIGINT, DOUBLE, TEXT, TIMESTAMP, or DECIMAL with its digits and places: DECIMAL(12,2)",
-			"a column of the type %s", strings.ToUpper(def.Type.Name))
 	}
 	n := text(def.Type, field, name)
 	n.nameAt = def.Name.Pos

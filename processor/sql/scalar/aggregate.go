@@ -59,13 +59,14 @@ var aggregates = map[string]signature{
 const (
 	nearQuantile = "quantile(x, 0.5), whose error is below 0.4%"
 	byFirst      = "max_by(x, by) or min_by(x, by): systems disagree on the order of its arguments"
+	inOneOrder   = "string_agg(s, ','), perhaps with an ORDER BY in one direction"
 	ofAll        = "CASE count(x) WHEN 1 THEN 0 ELSE stddev(x) * stddev(x) * (count(x) - 1) / count(x) END"
 )
 
 // lackingAggregates has what to write for aggregates of other systems.
 var lackingAggregates = map[string]string{
 	"percentile_cont": nearQuantile, "percentile_disc": nearQuantile, "percentile": nearQuantile, "median": nearQuantile, "mode": "topk(x, 1)",
-	"array_agg": "collect(x, 100)", "string_agg": "collect(x, 100)", "listagg": "collect(x, 100)", "json_agg": "collect(x, 100)",
+	"array_agg": "collect(x, 100)", "string_agg": inOneOrder, "listagg": inOneOrder, "json_agg": "collect(x, 100)",
 	"argmax": byFirst, "argmin": byFirst, "arg_max": byFirst, "arg_min": byFirst,
 	"stddev_pop": "sqrt(" + ofAll + ")", "var_pop": ofAll, "var_samp": "stddev(x) * stddev(x)", "variance": "stddev(x) * stddev(x)",
 	"count_if": "count(*) FILTER (WHERE condition)",
@@ -119,7 +120,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	if spec.gives == Unknown {
 		a.Type = of
 	}
-	if ranks := len(spec.takes) > 1 && spec.takes[1] == Any; ranks && a.Args[1].Type.Micros {
+	if ranks := len(spec.takes) > 1 && spec.takes[1] == Any; ranks && a.Args[1].Type.sortsPacked() {
 		a.Args[1] = Pack(a.Args[1])
 	}
 	switch {
@@ -127,7 +128,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 		a.Type.narrow = false
 		a.Type.tally = of.narrow || of.tally
 		a.Type.total = !of.narrow && !of.fraction && t.corrected()
-	case (a.Name == "min" || a.Name == "max") && of.Micros: // texts of three and of six places don't sort as their times
+	case (a.Name == "min" || a.Name == "max") && of.sortsPacked():
 		a.Name = "arg" + a.Name
 		a.Args = []Expr{Pack(a.Args[0]), a.Args[0]}
 	case a.Name == "count" && c.Distinct:

@@ -3,6 +3,7 @@ package scalar
 import (
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,6 +25,11 @@ func (t *translator) literal(e *sql.Literal, want Type) Expr {
 			return x
 		}
 		return t.fail(e, sql.WrongValue, "", "the number %s is out of range", strict.Shorten(e.Text))
+	}
+	if want.interval {
+		if written, ok := sql.AsInterval(e); ok {
+			return t.interval(written)
+		}
 	}
 	x, ok := t.read(e.Text, want.Kind)
 	if !ok {
@@ -161,7 +167,17 @@ func convert(x Expr, to Type) Expr {
 }
 
 func (t *translator) cast(e *sql.Cast) Expr {
-	if e.To.Name == "date" { // there is no type of dates: one is its first instant
+	if e.Try {
+		return t.tryCast(*e)
+	}
+	if e.To.Name == "interval" {
+		x := t.expr(e.X, Interval)
+		if !x.Type.interval && !x.Equal(Null) {
+			return t.fail(e, sql.Unsupported, "n * INTERVAL '1 second'", "a cast of %s to interval is not supported", x.Type)
+		}
+		return x.As(Interval)
+	}
+	if e.To.Name == "date" {
 		return Call("truncate_time", Type{Kind: Time, local: true, date: t.corrected()}, t.castTo(e, Type{Kind: Time}), Quoted("day"))
 	}
 	to, err := typeOf(e.To, t.mostDigits())
@@ -175,10 +191,27 @@ func (t *translator) cast(e *sql.Cast) Expr {
 	to.local = e.To.Name == "timestamp" || e.To.Name == "timestamp without time zone"
 	to.Micros = to.Kind == Time && t.corrected() && (len(e.To.Args) == 0 || e.To.Args[0] > 3)
 	x := t.castTo(e, to)
+	if e.To.Name == "char" || e.To.Name == "character" { // spaces at its end mean nothing
+		return t.formula(e, "rtrim(left($1, $2))", x, Whole(int64(slices.Concat(e.To.Args, []int{1})[0])))
+	}
 	if to.Kind == Text && len(e.To.Args) > 0 {
 		return Call("left", to, x, Whole(int64(e.To.Args[0])))
 	}
 	return x
+}
+
+// tryCast translates TRY_CAST, which also gives null for a decimal of too many digits.
+func (t *translator) tryCast(e sql.Cast) Expr {
+	e.Try = false
+	if l, ok := e.X.(*sql.Literal); ok && l.Kind == sql.String { // else it is read now, and refused
+		e.X = sql.Fill(l, "$1::text", l)
+	}
+	x := t.cast(&e)
+	if scale := x.Type.Scale; x.Type.Kind == Decimal && len(e.To.Args) > 0 && t.err == nil {
+		most, _ := t.number(strings.Repeat("9", e.To.Args[0]-scale) + "." + strings.Repeat("9", scale))
+		x = Call("within", x.Type, x, negative(most), most)
+	}
+	return Call("try", x.Type, x)
 }
 
 func (t *translator) castTo(e *sql.Cast, to Type) Expr {
@@ -191,6 +224,12 @@ func (t *translator) castTo(e *sql.Cast, to Type) Expr {
 	switch {
 	case x.Type.Micros && to.Kind == Time && !to.Micros:
 		return timestamp(to, x)
+	case to.json && !x.Type.json:
+		return Call("json_query", to, t.require(e.X, x, Text, "what is cast to JSON"), Quoted("$"))
+	case x.Type.interval && to.Kind != Text:
+		from = Time // for the advice
+	case to.Kind == Bool && from == Text:
+		return Call("bool", to, x)
 	case x.Type.wide && to.Kind == Float:
 		return Call("float", to, x)
 	case x.Type.total && to.Kind == Int:

@@ -30,6 +30,39 @@ func as(name string, gives Kind) writer {
 	}
 }
 
+// keepingType is as for a function that gives the type of its first argument.
+func keepingType(name string) writer {
+	return func(_ *translator, _ *sql.Call, args []Expr) Expr { return Call(name, args[0].Type, args...) }
+}
+
+// means writes a call as another expression of SQL, in which $1 is the first argument.
+func means(text string) writer {
+	return func(t *translator, c *sql.Call, args []Expr) Expr { return t.formula(c, text, args...) }
+}
+
+// formula translates an expression of SQL whose parameters are translated already.
+func (t *translator) formula(at sql.Node, text string, args ...Expr) Expr {
+	outer := t.scope
+	defer func() { t.scope = outer }()
+	t.scope = func(e sql.Expr, _ Type) (Expr, bool, error) {
+		if param, ok := e.(*sql.Param); ok {
+			return args[param.Number-1], true, nil
+		}
+		return Expr{}, false, nil
+	}
+	return t.expr(sql.Fill(at, text), Type{})
+}
+
+// abbreviates writes a call of so many arguments as another expression, which gives them their types.
+func abbreviates(arguments int, text string) writer {
+	return func(t *translator, c *sql.Call, _ []Expr) Expr {
+		if len(c.Args) != arguments {
+			return t.misuse(c)
+		}
+		return t.expr(sql.Fill(c, text, c.Args...), Type{})
+	}
+}
+
 var functions map[string]function
 
 // The functions translate their arguments, which may call functions, so the table can't be a variable's initial value.
@@ -39,9 +72,12 @@ func init() {
 		"greatest": {"greatest(x, y, ...)", nil, 0, oneOf},
 		"least":    {"least(x, y, ...)", nil, 0, oneOf},
 		"nullif":   {"nullif(x, y)", nil, 0, nullif},
+		"if":       {"if(condition, x, y)", nil, 0, abbreviates(3, "CASE WHEN $1 THEN $2 ELSE $3 END")},
+		"ifnull":   {"ifnull(x, y)", nil, 0, abbreviates(2, "coalesce($1, $2)")},
+		"nvl":      {"nvl(x, y)", nil, 0, abbreviates(2, "coalesce($1, $2)")},
 		"row":      {"row(x, y, ...)", nil, 0, row},
 
-		"abs":     {"abs(x)", []Kind{Float}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("abs", x[0].Type, x...) }},
+		"abs":     {"abs(x)", []Kind{Float}, 0, keepingType("abs")},
 		"ceil":    {"ceil(x)", []Kind{Float}, 0, rounding("ceil")},
 		"ceiling": {"ceiling(x)", []Kind{Float}, 0, rounding("ceil")},
 		"floor":   {"floor(x)", []Kind{Float}, 0, rounding("floor")},
@@ -52,30 +88,28 @@ func init() {
 		"mod":     {"mod(x, y)", nil, 0, mod},
 		"geohash": {"geohash(latitude, longitude, length)", []Kind{Float, Float, Int}, 0, as("geohash", Text)},
 	}
+	maps.Copy(functions, numberFunctions)
+	maps.Copy(functions, spellingFunctions)
+	maps.Copy(functions, calendarFunctions)
+	maps.Copy(functions, composingFunctions)
+	for name, f := range jsonFunctions {
+		functions[name] = f
+		functions[strings.Replace(name, "json", "jsonb", 1)] = f
+	}
 	maps.Copy(functions, textFunctions)
 	maps.Copy(functions, timeFunctions)
 }
 
-const (
-	noClock  = "the time of a record or a window: results depend on the log alone"
-	inexact  = "+ - * / and sqrt, which give the same digits on every machine"
-	noHashes = "a function of your own, in the source's options process.*"
-	asFields = "a column, or a.b for a member of a nested object"
-)
+const noClock = "the time of a record or a window: results depend on the log alone"
 
 // lacking has what to write for functions of other systems.
 var lacking = map[string]string{
 	"now": noClock, "current_timestamp": noClock, "current_date": noClock, "current_time": noClock, "localtimestamp": noClock,
 	"localtime": noClock, "proctime": noClock, "clock_timestamp": noClock,
-	"random": "a function of the record: results depend on the log alone",
-	"power":  inexact, "pow": inexact, "exp": inexact, "ln": inexact, "log": inexact, "log10": inexact, "sin": inexact, "cos": inexact,
-	"trunc": "div(x, 1), or div(x, 0.01) * 0.01 for two places", "if": "CASE WHEN c THEN x ELSE y END", "ifnull": "coalesce(x, y)", "nvl": "coalesce(x, y)",
+	"random":       "a function of the record: results depend on the log alone",
 	"regexp_match": "substring(s FROM 'pattern')", "regexp_matches": "substring(s FROM 'pattern')",
-	"date_format": "to_char(t, pattern) and a pattern such as " + patternExample, "age": "extract(epoch FROM a - b)",
-	"timestampdiff": "div(extract(epoch FROM later - earlier), 86400) for whole days, or 3600 for hours",
-	"timestampadd":  "t + INTERVAL '1' DAY", "dateadd": "t + INTERVAL '1' DAY",
-	"md5": noHashes, "sha1": noHashes, "sha2": noHashes, "sha256": noHashes,
-	"time_bucket": "date_bin(INTERVAL '5' MINUTE, t, '2000-01-03')", "json_value": asFields, "json_extract_path_text": asFields,
+	"age": "a - b, or timestampdiff(MONTH, b, a)", "dateadd": "timestampadd(DAY, 1, t)", "datediff": "timestampdiff(DAY, earlier, later)",
+	"time_bucket": "date_bin(INTERVAL '5' MINUTE, t, '2000-01-03')",
 }
 
 func (t *translator) call(c *sql.Call) Expr {
@@ -92,7 +126,7 @@ func (t *translator) call(c *sql.Call) Expr {
 		return t.fail(c, sql.TooComplex, fmt.Sprintf("at most %d", expr.MaxArguments), "%s with %d arguments", c.Name, given)
 	case f.takes == nil && given > 0:
 		return f.write(t, c, nil)
-	case given == 0 || given > len(f.takes) || given < len(f.takes)-f.optional:
+	case f.takes == nil || given > len(f.takes) || given < len(f.takes)-f.optional:
 		return t.misuse(c)
 	}
 	args := make([]Expr, len(c.Args))
@@ -140,6 +174,9 @@ func (t *translator) constant(e sql.Expr, what string) string {
 
 func oneOf(t *translator, c *sql.Call, _ []Expr) Expr {
 	args, typ := t.either(c.Args, Type{}, c.Name)
+	if typ.interval {
+		return intervalOf(Call(c.Name, integers, lists.Map(args, microsOf)...))
+	}
 	return Call(c.Name, typ, args...)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -21,6 +22,9 @@ func (t *translator) unary(e *sql.Unary, want Type) Expr {
 		return Not(Call("coalesce", boolean, t.typed(e.X, Bool, "the operand of IS FALSE"), True))
 	}
 	x := t.expr(e.X, want)
+	if x.Type.interval && e.Op == "-" {
+		return intervalOf(negative(microsOf(x)))
+	}
 	t.wantNumber(e, x.Type, "the operand of "+e.Op)
 	if e.Op == "+" {
 		return x
@@ -57,6 +61,11 @@ func (t *translator) binary(e *sql.Binary) Expr {
 		return Call("like", boolean, Call("lower", x.Type, x), Call("lower", y.Type, y))
 	case "~", "~*":
 		return t.matches(t.typed(e.X, Text, "the left of "+e.Op), e.Y, e.Op == "~*")
+	case "^":
+		x, y := both(Float)
+		return Call("pow", Type{Kind: Float}, x, y)
+	case "->", "->>", "#>", "#>>":
+		return t.jsonOperator(e)
 	case "AT TIME ZONE":
 		return t.atTimeZone(e.X, e.Y)
 	}
@@ -72,12 +81,17 @@ func (t *translator) comparable(list []sql.Expr, what string) ([]Expr, Type) {
 		t.refuseRow(e, what)
 	}
 	out, all := t.alike(list, Type{}, what)
+	return meeting(out, all), all
+}
+
+// meeting converts the operands that need it to the type that all have in common.
+func meeting(out []Expr, all Type) []Expr {
 	for i, x := range out {
 		if all.Kind == Time || all.Kind == Float && x.Type.Kind == Decimal {
 			out[i] = convert(x, all)
 		}
 	}
-	return out, all
+	return out
 }
 
 // refuseRow refuses (a, b) as an operand. SQL would type and test its items one by one, and a job file takes it as one value.
@@ -90,11 +104,14 @@ func (t *translator) refuseRow(e sql.Expr, op string) {
 func (t *translator) comparison(e *sql.Binary) Expr {
 	operands, typ := t.comparable([]sql.Expr{e.X, e.Y}, e.Op)
 	op, equality := map[string]string{"=": "==", "<>": "!="}[e.Op]
-	if !equality && (typ.Kind == Bool || typ.Kind == List) {
+	if !equality && (typ.Kind == Bool || typ.Kind == List || typ.json) {
 		return t.fail(e, sql.Unsupported, "= or <>", "%s of %s is not supported", e.Op, typ)
 	}
 	if operands[0].Equal(Null) || operands[1].Equal(Null) { // a job file refuses == null
 		return Null.As(boolean)
+	}
+	if typ.interval {
+		operands = lists.Map(operands, microsOf)
 	}
 	return Infix(operands[0], cmp.Or(op, e.Op), operands[1], boolean)
 }
@@ -117,6 +134,9 @@ func (t *translator) in(e *sql.In) Expr {
 func (t *translator) concatenation(e *sql.Binary) Expr {
 	typ := Type{Kind: Text}
 	x, y := t.expr(e.X, typ), t.expr(e.Y, typ)
+	if x.Type.json && y.Type.json {
+		return t.fail(e, sql.Unsupported, "json_object(...), or casts to text", "|| of JSON is not supported")
+	}
 	kinds := []Kind{x.Type.Kind, y.Type.Kind}
 	if slices.Contains(kinds, List) || !slices.ContainsFunc(kinds, func(k Kind) bool { return k == Text || k == Any || k == Unknown }) {
 		return t.fail(e, sql.WrongType, "a text on one side", "|| between %s and %s", x.Type, y.Type)
@@ -125,10 +145,17 @@ func (t *translator) concatenation(e *sql.Binary) Expr {
 }
 
 func (t *translator) arithmetic(e *sql.Binary) Expr {
-	operands, typ := t.comparable([]sql.Expr{e.X, e.Y}, e.Op)
+	t.refuseRow(e.X, e.Op)
+	t.refuseRow(e.Y, e.Op)
+	operands, typ, clash := t.together([]sql.Expr{factor(e.X, e.Y), factor(e.Y, e.X)}, Type{}, e.Op)
+	if x, ok := t.temporal(e, operands[0], operands[1]); ok {
+		return x
+	}
+	t.err = cmp.Or(t.err, clash)
+	operands = meeting(operands, typ)
 	x, y := operands[0], operands[1]
 	if typ.Kind == Time {
-		return t.fail(e, sql.Unsupported, "extract(epoch FROM a - b) for the seconds between two times, or a time plus or minus INTERVAL '1' HOUR",
+		return t.fail(e, sql.Unsupported, "the difference of two times, or a time plus or minus INTERVAL '1' HOUR",
 			"%s between times is not supported", e.Op)
 	}
 	t.wantNumber(e, typ, "an operand of "+e.Op)

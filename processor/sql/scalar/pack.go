@@ -6,8 +6,11 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// Pack returns x in the form that is cheapest to keep and to compare: a time is its milliseconds or microseconds, and all else stays as it is.
+// Pack returns x in the form that is cheapest to keep and to compare: a time or an interval is its milliseconds or microseconds, and all else stays as it is.
 func Pack(x Expr) Expr {
+	if x.Type.interval {
+		return microsOf(x)
+	}
 	if x.Type.Kind == Time {
 		return ticks(x, x.Type)
 	}
@@ -16,6 +19,9 @@ func Pack(x Expr) Expr {
 
 // Unpack returns the value of a type whose packed form x gives.
 func Unpack(x Expr, typ Type) Expr {
+	if typ.interval {
+		return intervalOf(x)
+	}
 	if typ.Kind == Time {
 		return ofTicks(x, typ)
 	}
@@ -75,4 +81,15 @@ func Reversed(x Expr) (Expr, bool) {
 		return Not(x), true
 	}
 	return negative(x), x.Type.Kind.numeric()
+}
+
+// sortsPacked reports whether the texts of a type don't sort as their values, as times of three and of six places don't.
+func (t Type) sortsPacked() bool { return t.Micros || t.interval }
+
+// OfField reads a record's field as a date, which may be a number of days, or as a decimal with the places that it has.
+func OfField(x Expr) Expr {
+	if x.Type.date {
+		return Call("truncate_time", x.Type, Call("fit_time", x.Type, x, Quoted("ms")), Quoted("day"))
+	}
+	return Call("numeric", x.Type, x)
 }

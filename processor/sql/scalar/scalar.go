@@ -3,6 +3,7 @@
 package scalar
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -114,7 +115,7 @@ func (t *translator) node(e sql.Expr, want Type) Expr {
 	case *sql.Call:
 		return t.call(e)
 	case *sql.Interval:
-		return t.fail(e, sql.Unsupported, "a time plus or minus an interval", "an interval is no value of its own")
+		return t.interval(e)
 	case *sql.Column:
 		return t.fail(e, sql.UnknownColumn, "", "unknown column %q", e.Path[len(e.Path)-1].Text)
 	case *sql.Param:
@@ -125,7 +126,11 @@ func (t *translator) node(e sql.Expr, want Type) Expr {
 
 // typed translates what must be of one kind. what names its place in messages.
 func (t *translator) typed(e sql.Expr, kind Kind, what string) Expr {
-	x := t.expr(e, Type{Kind: kind})
+	return t.require(e, t.expr(e, Type{Kind: kind}), kind, what)
+}
+
+// require is typed for an expression whose translation is x.
+func (t *translator) require(e sql.Node, x Expr, kind Kind, what string) Expr {
 	switch has := x.Type.Kind; {
 	case kind == Time && has == Any:
 		return convert(x, Type{Kind: Time})
@@ -140,8 +145,14 @@ func (t *translator) typed(e sql.Expr, kind Kind, what string) Expr {
 // alike translates expressions that must have a type in common, and returns that too. Constants and parameters take it from the
 // others, or else from want. what names their place in messages.
 func (t *translator) alike(list []sql.Expr, want Type, what string) ([]Expr, Type) {
-	out := make([]Expr, len(list))
-	var all Type
+	out, all, clash := t.together(list, want, what)
+	t.err = cmp.Or(t.err, clash)
+	return out, all
+}
+
+// together is alike, and leaves it to the caller whether types that clash are an error.
+func (t *translator) together(list []sql.Expr, want Type, what string) (out []Expr, all Type, clash error) {
+	out = make([]Expr, len(list))
 	for _, adapts := range []bool{false, true} {
 		for i, e := range list {
 			if isUntyped(e) != adapts {
@@ -156,13 +167,13 @@ func (t *translator) alike(list []sql.Expr, want Type, what string) ([]Expr, Typ
 				out[i].Type.date = want.date
 			}
 			both, ok := common(all, out[i].Type)
-			if !ok {
-				t.fail(e, sql.WrongType, "a cast of one of them", "%s has both %s and %s", what, all, out[i].Type)
+			if !ok && clash == nil {
+				clash = sql.Errorf(e, sql.WrongType, "a cast of one of them", "%s has both %s and %s", what, all, out[i].Type)
 			}
 			all = both
 		}
 	}
-	return out, all
+	return out, all, clash
 }
 
 // either is alike for expressions of which one is the result, so that each must have exactly the common type.

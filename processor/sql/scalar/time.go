@@ -101,7 +101,12 @@ func (t *translator) shift(e *sql.Binary) (Expr, bool) {
 	if !ok || e.Op != "+" && e.Op != "-" {
 		return Null, false
 	}
-	x, months := t.typed(from, Time, "what an interval is added to"), by.Months
+	x := t.expr(from, Type{Kind: Time})
+	if x.Type.interval {
+		return t.temporal(e, x, t.interval(by))
+	}
+	x = t.require(from, x, Time, "what an interval is added to")
+	months := by.Months
 	typ := Type{Kind: Time, Micros: x.Type.Micros, local: x.Type.local}
 	if e.Op == "-" {
 		months = -months
@@ -119,6 +124,12 @@ func (t *translator) shift(e *sql.Binary) (Expr, bool) {
 var timeParts = map[string]string{"year": "year", "quarter": "quarter", "month": "month", "week": "week", "day": "day", "doy": "yearday",
 	"isodow": "weekday", "hour": "hour", "minute": "minute"}
 
+// derivedParts has the fields of extract that follow from others.
+var derivedParts = map[string]string{
+	"decade": "year($1) / 10", "century": "(year($1) + 99) / 100", "millennium": "(year($1) + 999) / 1000",
+	"isoyear": "year(date_trunc('week', $1) + INTERVAL '3 days')", "microsecond": "sort_key($1 - date_trunc('minute', $1))",
+}
+
 func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args) != 2 {
 		return t.misuse(c)
@@ -128,12 +139,25 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	seconds.exact = c.Name == "extract" && t.corrected()
 	if between, ok := c.Args[1].(*sql.Binary); ok && between.Op == "-" && field == "epoch" {
 		if _, shifted := sql.AsInterval(between.Y); !shifted {
-			end, start := t.typed(between.X, Time, "the left of -"), t.typed(between.Y, Time, "the right of -")
+			end := t.expr(between.X, Type{Kind: Time})
+			start := t.expr(between.Y, Type{Kind: Time})
+			if x, ok := t.temporal(between, end, start); ok && start.Type.Kind != Time {
+				return t.formula(c, c.Name+"('epoch', $1)", x)
+			}
+			end = t.require(between.X, end, Time, "the left of -")
+			start = t.require(between.Y, start, Time, "the right of -")
 			both, _ := common(end.Type, start.Type)
 			return Infix(Infix(ticks(end, both), "-", ticks(start, both), count), "/", inTicks(1000, both), seconds)
 		}
 	}
-	x := t.argument(c, 1, Time)
+	x := t.expr(c.Args[1], Type{Kind: Time})
+	if x.Type.interval {
+		return t.extractOfInterval(c, field, x)
+	}
+	x = t.require(c.Args[1], x, Time, "argument 2 of "+c.Name)
+	if derivedParts[field] != "" {
+		return t.formula(c, derivedParts[field], x).As(count)
+	}
 	ofMinute := Infix(ticks(x, x.Type), "-", ticks(Call("truncate_time", x.Type, x, Quoted("minute")), x.Type), count)
 	switch field {
 	case "epoch":

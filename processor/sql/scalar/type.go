@@ -65,11 +65,17 @@ func (t Type) IsJSON() bool { return t.json }
 
 var boolean = Type{Kind: Bool}
 
-// maxDigits bounds the digits of a column of decimals.
+// maxDigits bounds the places of round, and the digits of a decimal in the First version.
 const maxDigits = 18
 
 // String returns the type's name in SQL.
 func (t Type) String() string {
+	switch {
+	case t.interval:
+		return "interval"
+	case t.json:
+		return "json"
+	}
 	return [...]string{"unknown", "boolean", "bigint", "double precision", "numeric", "text", "timestamp", "a list", "of any type"}[t.Kind]
 }
 
@@ -78,19 +84,23 @@ var kinds = map[string]Kind{
 	"tinyint": Int, "smallint": Int, "int": Int, "integer": Int, "bigint": Int, "int2": Int, "int4": Int, "int8": Int,
 	"real": Float, "float": Float, "double": Float, "double precision": Float, "float4": Float, "float8": Float,
 	"decimal": Decimal, "dec": Decimal, "numeric": Decimal,
-	"text": Text, "string": Text, "varchar": Text, "character varying": Text, "name": Text,
+	"text": Text, "string": Text, "varchar": Text, "character varying": Text, "name": Text, "char": Text, "character": Text, "bpchar": Text,
 	"timestamp": Time, "timestamp without time zone": Time, "timestamptz": Time, "timestamp with time zone": Time,
 	"timestamp_ltz": Time, "timestamp with local time zone": Time,
 }
 
 // TypeOf returns the type that a name stands for in a column's declaration.
-func TypeOf(t sql.Type) (Type, error) { return typeOf(t, maxDigits) }
+func TypeOf(t sql.Type) (Type, error) { return typeOf(t, expr.MaxPlaces) }
 
 func typeOf(t sql.Type, maxDigits int) (Type, error) {
 	kind, ok := kinds[t.Name]
 	switch {
+	case t.Name == "date":
+		return Date, nil
+	case t.Name == "json", t.Name == "jsonb":
+		return JSON, nil
 	case !ok:
-		return Type{}, sql.Errorf(t, sql.Unsupported, "BOOLEAN, INT, BIGINT, DOUBLE, DECIMAL(p,s), TEXT, VARCHAR or TIMESTAMP", "type %s is not supported", t.Name)
+		return Type{}, sql.Errorf(t, sql.Unsupported, "BOOLEAN, INT, BIGINT, DOUBLE, DECIMAL(p,s), TEXT, VARCHAR, DATE or TIMESTAMP", "type %s is not supported", t.Name)
 	case kind != Decimal:
 		return Type{Kind: kind, narrow: kind == Int && t.Name != "bigint" && t.Name != "int8"}, nil
 	case len(t.Args) == 0:
@@ -114,6 +124,8 @@ func common(a, b Type) (Type, bool) {
 	switch {
 	case a.Kind == Unknown:
 		return b, true
+	case a.interval || b.interval:
+		return Interval, a.interval && b.interval
 	case a.Kind == Time && b.Kind == Any:
 		return a, true
 	case b.Kind == Any:
@@ -127,6 +139,7 @@ func common(a, b Type) (Type, bool) {
 	both.Micros = a.Micros || b.Micros
 	both.exact = b.exact && (a.exact || a.Kind == Int)
 	both.wide = both.exact && (a.wide || b.wide)
+	both.json = a.json && b.json
 	both.date = a.date && b.date
 	both.narrow = a.narrow && b.narrow
 	both.total = b.Kind == Int && (a.total || b.total)

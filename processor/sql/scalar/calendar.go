@@ -1,0 +1,106 @@
+package scalar
+
+import (
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// calendarFunctions have Flink's meaning where PostgreSQL lacks their names.
+var calendarFunctions = map[string]function{
+	"timestampadd":     {"timestampadd(HOUR, n, t)", []Kind{Text, Int, Time}, 0, timestampAdd},
+	"timestampdiff":    {"timestampdiff(HOUR, from, to)", []Kind{Text, Time, Time}, 0, timestampDiff},
+	"to_timestamp_ltz": {"to_timestamp_ltz(milliseconds, 3) or to_timestamp_ltz(seconds, 0)", []Kind{Float, Int}, 1, ofEpoch},
+	"unix_millis":      {"unix_millis(t)", []Kind{Time}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return ticks(x[0], Date) }},
+	"date_format":      {"date_format(t, 'yyyy-MM-dd', 'zone')", []Kind{Time, Text, Text}, 1, dateFormat},
+	"from_unixtime":    {"from_unixtime(seconds, 'yyyy-MM-dd', 'zone')", []Kind{Int, Text, Text}, 2, fromUnixTime},
+	"unix_timestamp":   {"unix_timestamp(s, 'yyyy-MM-dd', 'zone')", []Kind{Text, Text, Text}, 2, unixTimestamp},
+	"read_timestamp":   {"read_timestamp(s) or read_timestamp(s, 'yyyy-MM-dd')", []Kind{Text, Text}, 1, readTimestamp},
+	"read_date":        {"read_date(s)", []Kind{Text}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("read_date", Date, x...) }},
+	"to_date":          {"to_date(s, 'YYYY-MM-DD')", []Kind{Text, Text}, 0, means("to_timestamp($1, $2)::date")},
+	"last_day":         {"last_day(t)", []Kind{Time}, 0, means("(date_trunc('month', $1) + INTERVAL '1 month -1 day')::date")},
+	"make_date": {"make_date(year, month, day)", []Kind{Int, Int, Int}, 0,
+		means("to_date(repeat('0', 4 - length($1::text)) || $1 || '-' || $2 || '-' || $3, 'YYYY-FMMM-FMDD')")},
+}
+
+// unit returns one of the unit that the first argument of a call names.
+func (t *translator) unit(c *sql.Call) *sql.Interval {
+	name := strings.TrimPrefix(strings.ToLower(t.constant(c.Args[0], "a unit")), "sql_tsi_")
+	one, ok := sql.AsInterval(&sql.Literal{Kind: sql.String, Text: "1 " + name})
+	if !ok || strings.ContainsAny(name, "0123456789") {
+		t.fail(c.Args[0], sql.Unsupported, "millisecond, "+strings.Join(timeUnits, ", "), "the unit '%s' is not supported", strict.Shorten(name))
+		return &sql.Interval{Millis: 1}
+	}
+	return one
+}
+
+func timestampAdd(t *translator, c *sql.Call, args []Expr) Expr {
+	one := t.unit(c)
+	typ := args[2].Type
+	typ.Kind = Time
+	typ.date = typ.date && one.Millis%millisPerDay == 0
+	if one.Months != 0 {
+		return Call("add_months", typ, args[2], Infix(args[1], "*", Whole(one.Months), integers))
+	}
+	return ofTicks(Infix(ticks(args[2], typ), "+", Infix(args[1], "*", inTicks(one.Millis, typ), integers), integers), typ)
+}
+
+func timestampDiff(t *translator, c *sql.Call, args []Expr) Expr {
+	one := t.unit(c)
+	if one.Months != 0 {
+		return Call("div", integers, Call("months_between", integers, args[1:]...), Whole(one.Months))
+	}
+	both, _ := common(args[1].Type, args[2].Type)
+	return Call("div", integers, Infix(ticks(args[2], both), "-", ticks(args[1], both), integers), inTicks(one.Millis, both))
+}
+
+// ofEpoch gives null for a number that is no time.
+func ofEpoch(t *translator, c *sql.Call, args []Expr) Expr {
+	places, ok := integer(append(args, Whole(3))[1])
+	unit := map[int64]string{0: "s", 3: "ms", 6: "us", 9: "ns"}[places]
+	if !ok || unit == "" {
+		return t.fail(c.Args[1], sql.Unsupported, "0 for seconds, 3 for milliseconds, 6 or 9", "this precision is not supported")
+	}
+	typ := Type{Kind: Time, Micros: places > 3}
+	return Call("try", typ, timestamp(typ, args[0], Quoted(unit)))
+}
+
+// lettered checks the pattern and the zone among the arguments of a call, and supplies a pattern that is left out.
+func (t *translator) lettered(c *sql.Call, args []Expr, reads bool) []Expr {
+	if len(args) == 1 {
+		return append(args, Quoted("yyyy-MM-dd HH:mm:ss"))
+	}
+	if problem := expr.LettersProblem(t.constant(c.Args[1], "a pattern"), reads); problem != nil {
+		t.fail(c.Args[1], sql.Unsupported, problem.Expected, "%s", problem.What)
+	}
+	if len(args) == 3 {
+		args[2] = t.zone(c.Args[2])
+	}
+	return args
+}
+
+func dateFormat(t *translator, c *sql.Call, args []Expr) Expr {
+	args = t.lettered(c, args, false)
+	if pattern, _ := text(args[1]); strings.HasPrefix(pattern, "%") {
+		return t.fail(c.Args[1], sql.Unsupported, "Java's letters, such as 'yyyy-MM-dd HH:mm:ss'", "MySQL's patterns are not supported")
+	}
+	return Call("write_time", Type{Kind: Text}, args...)
+}
+
+func fromUnixTime(t *translator, c *sql.Call, args []Expr) Expr {
+	args[0] = timestamp(Type{Kind: Time}, args[0], Quoted("s"))
+	return dateFormat(t, c, args)
+}
+
+func unixTimestamp(t *translator, c *sql.Call, args []Expr) Expr {
+	return Call("div", integers, Pack(Call("scan_time", Type{Kind: Time}, t.lettered(c, args, true)...)), Whole(1000))
+}
+
+func readTimestamp(t *translator, c *sql.Call, args []Expr) Expr {
+	if len(args) == 2 {
+		args = t.lettered(c, args, true)
+	}
+	return Call("read_time", LocalTime, args...)
+}

@@ -1,0 +1,98 @@
+package scalar
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+const populationVariance = "CASE count($1) WHEN 1 THEN 0 ELSE power(stddev($1), 2) * (count($1) - 1) / count($1) END"
+
+// compositions has the aggregates of one argument that are computed from others.
+var compositions = map[string]string{
+	"count_if": "count(nullif($1, false))", "var_samp": "power(stddev($1), 2)", "variance": "power(stddev($1), 2)",
+	"var_pop": populationVariance, "stddev_pop": "sqrt(" + populationVariance + ")",
+}
+
+// Composed returns the expression over other aggregates that a job computes for a call, or nil if there is none.
+func Composed(c *sql.Call) sql.Expr {
+	switch given := len(c.Args); {
+	case compositions[c.Name] != "" && given == 1 && !c.Distinct && c.OrderBy == nil:
+		return compose(c, compositions[c.Name], c.Args...)
+	case (c.Name == "listagg" && given == 1) || ((c.Name == "listagg" || c.Name == "string_agg") && given == 2):
+		return joined(c)
+	}
+	return nil
+}
+
+// compose fills a text whose aggregates get the FILTER and OVER of a call.
+func compose(c *sql.Call, text string, args ...sql.Expr) sql.Expr {
+	e := sql.Fill(c, text, args...)
+	sql.Walk(e, func(part sql.Expr) bool {
+		if slices.Contains(args, part) {
+			return false
+		}
+		call, ok := part.(*sql.Call)
+		if !ok || !IsAggregate(call) {
+			return true
+		}
+		call.Filter = c.Filter
+		call.Over = c.Over
+		return false
+	})
+	return e
+}
+
+// joined composes string_agg. It returns nil for an order whose columns go in both directions.
+func joined(c *sql.Call) sql.Expr {
+	separator := sql.Fill(c, "','")
+	if len(c.Args) == 2 {
+		separator = c.Args[1]
+	}
+	call := *c
+	by := &sql.Call{Pos: c.Pos, Name: "row"}
+	list := fmt.Sprintf("collect($1, %d)", aggregate.MaxLength)
+	if c.OrderBy != nil {
+		descending := c.OrderBy[0].Descending
+		if !lists.All(c.OrderBy, func(o sql.Order) bool { return o.Descending == descending }) {
+			return nil
+		}
+		for _, o := range c.OrderBy {
+			if o.NullsFirst == descending { // in a row, null is the least value
+				by.Args = append(by.Args, sql.Fill(c, "$1 IS NULL", o.Expr))
+			}
+			by.Args = append(by.Args, sql.Fill(c, "sort_key($1)", o.Expr))
+		}
+		list = fmt.Sprintf("%s($1, $3, %d)", map[bool]string{false: "bottomn", true: "topn"}[descending], aggregate.MaxLength)
+		call.Filter = sql.Fill(c, "$1 IS NOT NULL", c.Args[0])
+		if c.Filter != nil {
+			call.Filter = sql.Fill(c, "$1 AND $2", c.Filter, call.Filter)
+		}
+	}
+	list = "uncut(" + list + ", count($1))"
+	if c.Distinct {
+		list = "array_distinct(" + list + ")"
+	}
+	return compose(&call, "array_to_string("+list+", $2)", c.Args[0], separator, by)
+}
+
+// OfIntervals returns what to compute for a sum or an average of intervals, and nil for other calls. s is the scope of the argument.
+func OfIntervals(c *sql.Call, s Scope) sql.Expr {
+	if (c.Name != "sum" && c.Name != "avg") || len(c.Args) != 1 || c.Distinct || c.OrderBy != nil {
+		return nil
+	}
+	if x, err := Translate(c.Args[0], Type{}, s); err != nil || !x.Type.interval {
+		return nil
+	}
+	return compose(c, c.Name+"(sort_key($1)) * (INTERVAL '1 ms' / 1000)", c.Args...)
+}
+
+// composingFunctions are those that only compositions need.
+var composingFunctions = map[string]function{
+	"sort_key":       {"sort_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Pack(x[0]) }},
+	"uncut":          {"uncut(list, count)", []Kind{List, Int}, 0, keepingType("uncut")},
+	"array_distinct": {"array_distinct(list)", []Kind{List}, 0, keepingType("deduplicate")},
+}
