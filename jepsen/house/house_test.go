@@ -211,6 +211,8 @@ var may = map[string][]string{
 	"processor/record":     {"crdt", "crdt/wire", "keyspace"},
 	"processor/plan":       {"processor/sourcemap", "processor/record", "crdt", "keyspace", "processor/decimal", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
+	"processor/sql/meaning": {"processor/sql", "internal/strict"},
+
 	"processor/sourcemap": {"internal/strict"},
 	"processor/schema":    {"internal/schema"},
 

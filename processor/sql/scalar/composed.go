@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -19,11 +20,20 @@ var compositions = map[string]string{
 
 // Composed returns the expression over other aggregates that a job computes for a call, or nil if there is none.
 func Composed(c *sql.Call) sql.Expr {
+	by, descending := ranks(c)
 	switch given := len(c.Args); {
+	case c.OrderBy != nil && by == nil:
+	case (c.Name == "first_value" || c.Name == "last_value") && given == 1 && by != nil:
+		if descending == (c.Name == "first_value") {
+			return compose(c, "max_by($1, $2)", c.Args[0], by)
+		}
+		return compose(c, "min_by($1, $2)", c.Args[0], by)
+	case c.Name == "array_agg" && given == 1:
+		return listed(c)
 	case compositions[c.Name] != "" && given == 1 && !c.Distinct && c.OrderBy == nil:
 		return compose(c, compositions[c.Name], c.Args...)
 	case (c.Name == "listagg" && given == 1) || ((c.Name == "listagg" || c.Name == "string_agg") && given == 2):
-		return joined(c)
+		return joined(*c)
 	}
 	return nil
 }
@@ -46,37 +56,50 @@ func compose(c *sql.Call, text string, args ...sql.Expr) sql.Expr {
 	return e
 }
 
-// joined composes string_agg. It returns nil for an order whose columns go in both directions.
-func joined(c *sql.Call) sql.Expr {
+// ranks returns a value that sorts as a call's ORDER BY does, and whether the greatest comes first. It is nil without an ORDER BY, and
+// for one in both directions.
+func ranks(c *sql.Call) (_ sql.Expr, descending bool) {
+	if c.OrderBy == nil || !lists.All(c.OrderBy, func(o sql.Order) bool { return o.Descending == c.OrderBy[0].Descending }) {
+		return nil, false
+	}
+	by := &sql.Call{Pos: c.Pos, Name: "row"}
+	for _, o := range c.OrderBy {
+		if o.NullsFirst == o.Descending { // in a row, null is the least value
+			by.Args = append(by.Args, sql.Fill(c, "$1 IS NULL", o.Expr))
+		}
+		by.Args = append(by.Args, sql.Fill(c, "sort_key($1)", o.Expr))
+	}
+	return by, c.OrderBy[0].Descending
+}
+
+// listed returns the list of all that a call takes, in its order. Only collect leaves nulls out.
+func listed(c *sql.Call) sql.Expr {
+	list := "uncut(collect($1, %d), count($1))"
+	by, descending := ranks(c)
+	switch {
+	case descending:
+		list = "uncut(topn($1, $2, %d), count(*))"
+	case by != nil:
+		list = "uncut(bottomn($1, $2, %d), count(*))"
+	case c.Name == "array_agg": // of equal ranks the first record wins
+		list = "uncut(bottomn($1, 0, %d), count(*))"
+	}
+	if c.Distinct {
+		list = "array_distinct(" + list + ")"
+	}
+	return compose(c, fmt.Sprintf(list, aggregate.MaxLength), c.Args[0], by)
+}
+
+// joined composes string_agg.
+func joined(c sql.Call) sql.Expr {
+	if c.OrderBy != nil {
+		c.Filter = sql.Fill(c, "$1 AND $2 IS NOT NULL", cmp.Or(c.Filter, sql.Fill(c, "true")), c.Args[0])
+	}
 	separator := sql.Fill(c, "','")
 	if len(c.Args) == 2 {
 		separator = c.Args[1]
 	}
-	call := *c
-	by := &sql.Call{Pos: c.Pos, Name: "row"}
-	list := fmt.Sprintf("collect($1, %d)", aggregate.MaxLength)
-	if c.OrderBy != nil {
-		descending := c.OrderBy[0].Descending
-		if !lists.All(c.OrderBy, func(o sql.Order) bool { return o.Descending == descending }) {
-			return nil
-		}
-		for _, o := range c.OrderBy {
-			if o.NullsFirst == descending { // in a row, null is the least value
-				by.Args = append(by.Args, sql.Fill(c, "$1 IS NULL", o.Expr))
-			}
-			by.Args = append(by.Args, sql.Fill(c, "sort_key($1)", o.Expr))
-		}
-		list = fmt.Sprintf("%s($1, $3, %d)", map[bool]string{false: "bottomn", true: "topn"}[descending], aggregate.MaxLength)
-		call.Filter = sql.Fill(c, "$1 IS NOT NULL", c.Args[0])
-		if c.Filter != nil {
-			call.Filter = sql.Fill(c, "$1 AND $2", c.Filter, call.Filter)
-		}
-	}
-	list = "uncut(" + list + ", count($1))"
-	if c.Distinct {
-		list = "array_distinct(" + list + ")"
-	}
-	return compose(&call, "array_to_string("+list+", $2)", c.Args[0], separator, by)
+	return sql.Fill(c, "array_to_string($1, $2)", listed(&c), separator)
 }
 
 // OfIntervals returns what to compute for a sum or an average of intervals, and nil for other calls. s is the scope of the argument.

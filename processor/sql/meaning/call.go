@@ -1,0 +1,216 @@
+package meaning
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// rule rewrites some functions, for some types of their arguments.
+type rule struct {
+	names string
+	// takes names a parameter for each argument. One that ends in ? may be left out, and one that ends in * stands for any number.
+	takes string
+	write writer
+}
+
+// writer rewrites a call. Its arguments, and its FILTER, ORDER BY and OVER, are rewritten already.
+type writer func(w *rewriting, c *sql.Call, args []Typed) Typed
+
+// parameters has the types that each parameter takes, beside null. A double is given exactly, and a clock as the session's clocks show it.
+var parameters = map[string][]kind{
+	"text": {text, unknown}, "int": {integer}, "bool": {boolean, unknown}, "float": {float}, "json": {jsonb}, "interval": {interval},
+	"number": {integer, decimal, float}, "double": {integer, decimal, float},
+	"time": {date, timestamp, instant}, "clock": {date, timestamp, instant}, "list": {array, mapping},
+}
+
+// rules has each engine's rules by the names of their functions. The first that fits counts.
+var rules = map[Engine]map[string][]rule{}
+
+// Writers rewrite other calls, so the table can't be a variable's initial value.
+func init() {
+	for engine, list := range map[Engine][]rule{
+		Flink:      slices.Concat(flinkNumbers, flinkTexts, flinkTimes, flinkJSON, flinkAggregates, commonRules),
+		RisingWave: slices.Concat(risingWaveRules, commonRules),
+	} {
+		rules[engine] = map[string][]rule{}
+		for _, r := range list {
+			for name := range strings.FieldsSeq(r.names) {
+				rules[engine][name] = append(rules[engine][name], r)
+			}
+		}
+	}
+}
+
+// commonRules are the functions that mean the same in both engines.
+var commonRules = []rule{
+	{"coalesce", "any any*", oneOf},
+	{"nullif", "any any", nullIf},
+	{"sqrt exp ln log10 sin cos tan cot asin acos atan sinh cosh tanh radians", "double", same(doubleType)},
+	{"power pow atan2", "double double", same(doubleType)},
+	{"pi", "", same(doubleType)},
+	{"mod", "number number", operator("%")},
+	{"char_length character_length", "text", same(intType)},
+	{"lower upper md5 reverse initcap", "text", same(textType)},
+	{"btrim ltrim rtrim", "text text?", same(textType)},
+	{"strpos", "text text", same(intType)},
+	{"repeat", "text int", same(textType)},
+	{"like_escape", "text text", same(textType)},
+
+	{"row", "any any*", makeRow},
+	{"array", "any*", makeArray},
+	{"cardinality", "list", same(intType)},
+	{"array_distinct", "list", likeFirst},
+	{"unnest", "list", elementOf},
+	{"map_values", "list", func(_ *rewriting, c *sql.Call, x []Typed) Typed { return with(c, arrayOf(x[0].Type.Element()), x...) }},
+	{"map_keys", "list", func(_ *rewriting, c *sql.Call, x []Typed) Typed { return with(c, arrayOf(x[0].Type.Key()), x...) }},
+
+	{"count", "any?", same(bigintType)},
+	{"array_agg", "any", noting(byEventTime, func(_ *rewriting, c *sql.Call, x []Typed) Typed { return with(c, arrayOf(x[0].Type), x...) })},
+	{"min max", "any", likeFirst},
+	{"row_number rank dense_rank", "", same(bigintType)},
+	{"lag lead", "any int? any?", neighbour},
+	{"approx_count_distinct", "any", noting("its estimate may differ by about 1%", same(bigintType))},
+
+	// A job refuses these by name.
+	{"now current_timestamp current_date current_time localtimestamp proctime", "any*", same(instantType)},
+	{"rand random", "any*", same(doubleType)},
+	{"uuid gen_random_uuid", "", same(textType)},
+}
+
+func (w *rewriting) call(e *sql.Call) Typed {
+	if rules[w.Engine][e.Name] == nil {
+		hint := strict.DidYouMean(e.Name, slices.Sorted(maps.Keys(rules[w.Engine])))
+		return w.refuse(e, "a function of docs/reference/script-expressions.md", "function %q%s", strict.Shorten(e.Name), hint)
+	}
+	c := *e
+	args := lists.Map(e.Args, w.expr)
+	c.Filter = w.expr(e.Filter).Expr
+	c.OrderBy = w.orders(e.OrderBy)
+	if e.Over != nil {
+		c.Over = new(*e.Over)
+		c.Over.OrderBy = w.orders(e.Over.OrderBy)
+		c.Over.PartitionBy = nil
+		for _, by := range e.Over.PartitionBy {
+			c.Over.PartitionBy = append(c.Over.PartitionBy, w.expr(by).Expr)
+		}
+	}
+	for _, r := range rules[w.Engine][e.Name] {
+		if fitted, ok := w.fit(r, args); ok && w.err == nil {
+			return r.write(w, &c, fitted)
+		}
+	}
+	types := lists.Map(args, func(x Typed) string { return x.Type.String() })
+	return w.refuse(e, "", "%s(%.200s)", e.Name, strings.Join(types, ", "))
+}
+
+func (w *rewriting) orders(list []sql.Order) (out []sql.Order) {
+	for _, o := range list {
+		o.Expr = w.expr(o.Expr).Expr
+		out = append(out, w.Order(o))
+	}
+	return out
+}
+
+// fit returns the arguments as a rule takes them, and whether it does.
+func (w *rewriting) fit(r rule, args []Typed) (fitted []Typed, ok bool) {
+	takes := strings.Fields(r.takes)
+	for _, x := range args {
+		if len(takes) == 0 {
+			return nil, false
+		}
+		switch name := strings.TrimRight(takes[0], "?*"); {
+		case name != "any" && x.Type.kind != null && !slices.Contains(parameters[name], x.Type.kind):
+			return nil, false
+		case name == "double":
+			x = exactly(x)
+		case name == "clock":
+			x = w.onClocks(x)
+		}
+		fitted = append(fitted, x)
+		if !strings.HasSuffix(takes[0], "*") {
+			takes = takes[1:]
+		}
+	}
+	return fitted, len(takes) == 0 || strings.ContainsAny(takes[0], "?*")
+}
+
+// with returns a call with other arguments.
+func with(c *sql.Call, t Type, args ...Typed) Typed { return renamed(c, c.Name, t, args...) }
+
+// renamed is with for a call of another function.
+func renamed(c *sql.Call, name string, t Type, args ...Typed) Typed {
+	out := *c
+	out.Name = name
+	out.Args = append([]sql.Expr(nil), exprsOf(args)...)
+	return Typed{&out, t}
+}
+
+// same leaves a call as it is.
+func same(t Type) writer {
+	return func(_ *rewriting, c *sql.Call, args []Typed) Typed { return with(c, t, args...) }
+}
+
+// likeFirst is same for a function that gives the type of its first argument.
+func likeFirst(_ *rewriting, c *sql.Call, args []Typed) Typed { return with(c, args[0].Type, args...) }
+
+func elementOf(_ *rewriting, c *sql.Call, args []Typed) Typed {
+	return with(c, args[0].Type.Element(), args...)
+}
+
+// as writes an expression in which $1 is the first argument.
+func as(t Type, text string) writer {
+	return func(_ *rewriting, c *sql.Call, args []Typed) Typed { return fill(c, t, text, args...) }
+}
+
+func operator(op string) writer {
+	return func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		return w.arithmetic(&sql.Binary{Pos: c.Pos, Op: op}, args[0], args[1])
+	}
+}
+
+// noting tells the author something of each call without an order of its own.
+func noting(text string, write writer) writer {
+	return func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		if w.Note != nil && c.Over == nil && c.OrderBy == nil {
+			w.Note(c, strings.ToUpper(c.Name)+": "+text)
+		}
+		return write(w, c, args)
+	}
+}
+
+const byEventTime = "it goes by event time and then by the log, and not by arrival"
+
+func oneOf(w *rewriting, c *sql.Call, args []Typed) Typed {
+	args, t := w.either(c, args)
+	return with(c, t, args...)
+}
+
+// nullIf keeps the type of its first argument.
+func nullIf(w *rewriting, c *sql.Call, args []Typed) Typed {
+	t := args[0].Type
+	if t.kind == args[1].Type.kind && t.kind != float {
+		return with(c, t, args...)
+	}
+	return fill(c, t, "CASE WHEN $1 = $2 THEN NULL ELSE $3 END", append(w.compared(c, args...), args[0])...)
+}
+
+func makeRow(_ *rewriting, c *sql.Call, args []Typed) Typed {
+	return with(c, Type{kind: row, parts: lists.Map(args, func(x Typed) Type { return x.Type })}, args...)
+}
+
+func makeArray(w *rewriting, c *sql.Call, args []Typed) Typed {
+	args, t := w.either(c, args)
+	return with(c, arrayOf(t), args...)
+}
+
+func neighbour(w *rewriting, c *sql.Call, args []Typed) Typed {
+	if len(args) == 3 && args[0].Type.kind != unknown {
+		args[2] = w.convert(args[2], args[0].Type)
+	}
+	return likeFirst(w, c, args)
+}

@@ -1,0 +1,181 @@
+package meaning
+
+import (
+	"cmp"
+	"fmt"
+	"regexp/syntax"
+	"strings"
+
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// RisingWave follows PostgreSQL, as Watershed does. So most rules only say what type a function gives.
+var risingWaveRules = []rule{
+	{"greatest least", "any any*", oneOf},
+	{"abs", "number", likeFirst},
+	{"floor ceil ceiling round trunc sign", "number", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		if args[0].Type.kind == decimal {
+			return with(c, numericType, args...)
+		}
+		return around(with(c, doubleType, exactly(args[0])), doubleType, "$1::double")
+	}},
+	{"round trunc", "number int", same(numericType)},
+	{"log cbrt degrees", "double", same(doubleType)},
+
+	{"length octet_length ascii", "text", same(intType)},
+	{"concat concat_ws", "any any*", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		for i, x := range args {
+			if x.Type.kind != boolean {
+				args[i] = w.printed(x)
+			}
+		}
+		return with(c, textType, args...)
+	}},
+	{"substring substr", "text int int?", same(textType)},
+	{"left right", "text int", same(textType)},
+	{"lpad rpad", "text int text?", same(textType)},
+	{"replace translate", "text text text", same(textType)},
+	{"overlay", "text text int int?", same(textType)},
+	{"split_part", "text text int", same(textType)},
+	{"starts_with", "text text", same(booleanType)},
+	{"chr", "int", same(textType)},
+	{"string_to_array", "text text", same(arrayOf(textType))},
+	{"regexp_replace", "text text text text?", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		args[1] = w.rustPattern(args[1])
+		return with(c, textType, args...)
+	}},
+	{"regexp_match", "text text", regexpMatch},
+	{"array_length", "list int?", same(intType)},
+	{"array_position", "list any", same(intType)},
+	{"array_to_string array_join", "list text text?", same(textType)},
+
+	{"extract date_part", "text any", postgresExtract},
+	{"date", "any", func(w *rewriting, _ *sql.Call, args []Typed) Typed { return w.convert(args[0], dateType) }},
+	{"date_trunc", "text time text?", dateTrunc},
+	{"date_bin", "any time any", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		return with(c, args[1].Type, args[0], args[1], w.convert(args[2], args[1].Type))
+	}},
+	{"to_char", "clock text", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		return with(c, textType, args[0], w.withoutOffset(args[1]))
+	}},
+	{"to_timestamp", "double", same(instantType)},
+	{"to_timestamp", "text text", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		return w.offClocks(with(c, localType, args[0], w.withoutOffset(args[1])))
+	}},
+	{"to_date", "text text", same(dateType)},
+	{"make_date", "int int int", same(dateType)},
+
+	{"jsonb_typeof", "json", same(textType)},
+	{"jsonb_array_length", "json", same(intType)},
+	{"jsonb_extract_path", "json text*", same(jsonType)},
+	{"jsonb_extract_path_text", "json text*", same(textType)},
+	{"to_jsonb jsonb_build_object", "any any*", func(_ *rewriting, c *sql.Call, args []Typed) Typed {
+		for i, x := range args {
+			if x.Type.isTime() {
+				args[i] = around(x, x.Type, "$1::%s", x.Type.kind)
+			}
+		}
+		return with(c, jsonType, args...)
+	}},
+	{"is_json", "text text", same(booleanType)},
+
+	{"sum avg", "interval", same(Type{kind: interval, summed: true})},
+	{"sum", "number", postgresSum},
+	{"avg stddev stddev_samp stddev_pop variance var_samp var_pop", "double", func(_ *rewriting, c *sql.Call, args []Typed) Typed {
+		if args[0].Type.kind == float {
+			return with(c, doubleType, args...)
+		}
+		return with(c, numericType, args...)
+	}},
+	{"bool_and bool_or", "bool", same(booleanType)},
+	{"string_agg", "text text", noting(byEventTime, same(textType))},
+	{"first_value last_value", "any", orderedValue},
+	{"arg_min arg_max", "any any", func(_ *rewriting, c *sql.Call, args []Typed) Typed {
+		c.Filter = sql.Fill(c, "$1 IS NOT NULL AND $2", args[0].Expr, cmp.Or(c.Filter, sql.Fill(c, "true")))
+		return renamed(c, strings.TrimPrefix(c.Name, "arg_")+"_by", args[0].Type, args...)
+	}},
+}
+
+// postgresOperator rewrites an operator that Flink lacks.
+func (w *rewriting) postgresOperator(e *sql.Binary, x, y Typed) Typed {
+	switch {
+	case e.Op == "^":
+		return infix(e, doubleType, exactly(x), exactly(y))
+	case e.Op == "~", e.Op == "~*":
+		return infix(e, booleanType, x, w.rustPattern(y))
+	case e.Op == "->", e.Op == "#>":
+		return infix(e, jsonType, x, y)
+	case e.Op == "->>", e.Op == "#>>":
+		return infix(e, textType, x, y)
+	case e.Op == "AT TIME ZONE" && x.Type.kind == timestamp: // to Watershed a column is an instant, however it is declared
+		return infix(e, instantType, around(x, x.Type, "$1::timestamp"), y)
+	case e.Op == "AT TIME ZONE" && x.Type.kind == instant:
+		return infix(e, localType, around(x, x.Type, "$1::timestamptz"), y)
+	}
+	return w.refuseOperands(e, x, y)
+}
+
+// regexpMatch gives the array of a match's groups.
+func regexpMatch(w *rewriting, c *sql.Call, args []Typed) Typed {
+	pattern := w.rustPattern(args[1])
+	last := 0
+	if tree, err := syntax.Parse(w.constant(pattern, "regular expression"), syntax.Perl); err == nil {
+		last = tree.MaxCap()
+	}
+	var groups []Typed
+	for i := min(1, last); i <= last; i++ {
+		groups = append(groups, fill(c, textType, fmt.Sprintf("regexp_extract($1, $2, %d)", i), args[0], pattern))
+	}
+	t := arrayOf(textType)
+	return fill(c, t, "CASE WHEN $1 ~ $2 THEN $3 END", args[0], pattern, renamed(c, "array", t, groups...))
+}
+
+func postgresExtract(w *rewriting, c *sql.Call, args []Typed) Typed {
+	if field := w.word(args[0]); field != "epoch" {
+		if args[1].Type.summed && (field == "day" || field == "hour") {
+			return w.refuse(c, "EPOCH", "%s of this interval", strings.ToUpper(field))
+		}
+		args[1] = w.onClocks(args[1])
+	}
+	if c.Name == "date_part" {
+		return around(with(c, doubleType, args...), doubleType, "$1::double")
+	}
+	return around(with(c, numericType, args...), numericType, "$1::numeric")
+}
+
+func dateTrunc(w *rewriting, c *sql.Call, args []Typed) Typed {
+	if args[1].Type.kind == timestamp && len(args) == 2 {
+		return with(c, localType, args...)
+	}
+	args[1] = w.convert(args[1], instantType)
+	if w.zoned() && len(args) == 2 {
+		args = append(args, w.zone(c))
+	}
+	return with(c, instantType, args...)
+}
+
+// withoutOffset refuses a pattern with an offset if the session has a zone.
+func (w *rewriting) withoutOffset(pattern Typed) Typed {
+	if s := strings.ToUpper(w.constant(pattern, "pattern")); w.zoned() && (strings.Contains(s, "TZ") || strings.Contains(s, "OF")) {
+		return w.refuse(pattern.Expr, "", "pattern with an offset in the session's time zone")
+	}
+	return pattern
+}
+
+func postgresSum(w *rewriting, c *sql.Call, args []Typed) Typed {
+	switch t := args[0].Type; {
+	case t.kind == float:
+		return w.narrowed(with(c, t, exactly(args[0])))
+	case t.kind == integer && t.size < 64:
+		return with(c, bigintType, args...)
+	}
+	return with(c, numericType, args...)
+}
+
+// orderedValue rewrites first_value and last_value. As aggregates they need an order.
+func orderedValue(w *rewriting, c *sql.Call, args []Typed) Typed {
+	if c.Over == nil && c.OrderBy == nil {
+		return w.refuse(c, c.Name+"(x ORDER BY t)", "%s without an order", c.Name)
+	}
+	return likeFirst(w, c, args)
+}

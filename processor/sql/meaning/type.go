@@ -1,0 +1,204 @@
+package meaning
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// kind is a type without its parameters. It is written as Watershed's SQL names it.
+type kind string
+
+const (
+	unknown   kind = ""
+	null      kind = "null"
+	boolean   kind = "boolean"
+	integer   kind = "bigint"
+	float     kind = "double"
+	decimal   kind = "decimal"
+	text      kind = "text"
+	date      kind = "date"
+	timestamp kind = "timestamp"
+	instant   kind = "timestamptz"
+	interval  kind = "interval"
+	jsonb     kind = "jsonb"
+	row       kind = "row"
+	array     kind = "array"
+	mapping   kind = "map"
+	opaque    kind = "a time of day or bytes" // a text that is only handed on
+)
+
+// Type is the type of an expression in another engine. The zero Type is not known, and what depends on it is refused.
+type Type struct {
+	kind kind
+	// size has the bits of an integer or a float, the digits of a decimal, or the places of a time. A decimal of any digits has 0.
+	// A float of 32 bits is held as any float that rounds to it.
+	size  int
+	scale int
+	parts []Type     // the members of a row, the element of an array, or the key and value of a map
+	names []sql.Name // of a row's members
+	// summed says that an interval may have more than 24 hours beside its days, which Watershed's never has.
+	summed bool
+}
+
+// maxDigits bounds a decimal.
+const maxDigits = 38
+
+var (
+	booleanType = Type{kind: boolean}
+	intType     = Type{kind: integer, size: 32}
+	bigintType  = Type{kind: integer, size: 64}
+	realType    = Type{kind: float, size: 32}
+	doubleType  = Type{kind: float, size: 64}
+	numericType = Type{kind: decimal}
+	textType    = Type{kind: text}
+	dateType    = Type{kind: date}
+	jsonType    = Type{kind: jsonb}
+	localType   = Type{kind: timestamp, size: 6}
+	instantType = Type{kind: instant, size: 6}
+)
+
+var typeNames = map[string]Type{
+	"boolean": booleanType, "bool": booleanType,
+	"tinyint": {kind: integer, size: 8}, "smallint": {kind: integer, size: 16}, "int2": {kind: integer, size: 16},
+	"int": intType, "integer": intType, "int4": intType, "bigint": bigintType, "int8": bigintType,
+	"real": realType, "float4": realType, "float": doubleType, "float8": doubleType, "double": doubleType, "double precision": doubleType,
+	"decimal": numericType, "dec": numericType, "numeric": numericType,
+	"text": textType, "string": textType, "varchar": textType, "character varying": textType, "char": textType, "character": textType,
+	"date": dateType, "timestamp": localType, "timestamptz": instantType, "timestamp_ltz": instantType, "timestamp with time zone": instantType,
+	"interval": {kind: interval, summed: true}, "json": jsonType, "jsonb": jsonType, "row": {kind: row}, "array": {kind: array}, "map": {kind: mapping},
+	"time": {kind: opaque}, "bytes": {kind: opaque}, "bytea": {kind: opaque}, "binary": {kind: opaque}, "varbinary": {kind: opaque},
+}
+
+// TypeOf returns the type that a name stands for in the engine.
+func (e Engine) TypeOf(written sql.Type) Type {
+	t := typeNames[written.Name]
+	switch {
+	case written.Name == "float" && (e == Flink || (written.Args != nil && written.Args[0] <= 24)):
+		t = realType
+	case t.kind == decimal && written.Args == nil && e == Flink:
+		t.size = 10
+	case (t.kind == decimal || t.isTime()) && written.Args != nil:
+		t.size = written.Args[0]
+		if len(written.Args) > 1 {
+			t.scale = written.Args[1]
+		}
+	}
+	for _, part := range written.Parts {
+		t.parts = append(t.parts, e.TypeOf(part.Type))
+		t.names = append(t.names, part.Name)
+	}
+	return t
+}
+
+// Declare returns the type in Watershed's SQL of a column that the engine declares.
+func (e Engine) Declare(written sql.Type) sql.Type {
+	switch t := e.TypeOf(written); {
+	case t.kind == opaque:
+		return sql.Type{Pos: written.Pos, Name: "text"}
+	case t.kind == decimal && t.size > 0:
+		written.Args = []int{t.size, t.scale}
+	}
+	written.Parts = slices.Clone(written.Parts)
+	for i, part := range written.Parts {
+		written.Parts[i].Type = e.Declare(part.Type)
+	}
+	return written
+}
+
+// Fields returns the names of a row's members.
+func (t Type) Fields() []sql.Name {
+	if t.kind != row {
+		return nil
+	}
+	return t.names
+}
+
+// Field returns the type of a row's member.
+func (t Type) Field(name sql.Name) (Type, bool) {
+	i := slices.IndexFunc(t.Fields(), func(n sql.Name) bool { return n.Written == name.Written })
+	if i < 0 {
+		i = slices.IndexFunc(t.Fields(), func(n sql.Name) bool { return n.Text == name.Text })
+	}
+	if i < 0 {
+		return Type{}, false
+	}
+	return t.parts[i], true
+}
+
+// Element returns the type of an array's items, or of a map's values.
+func (t Type) Element() Type {
+	if (t.kind != array && t.kind != mapping) || t.parts == nil {
+		return Type{}
+	}
+	return t.parts[len(t.parts)-1]
+}
+
+func arrayOf(element Type) Type { return Type{kind: array, parts: []Type{element}} }
+
+// String names the type.
+func (t Type) String() string {
+	switch {
+	case t.kind == unknown:
+		return "a value of unknown type"
+	case t.kind == integer:
+		return map[int]string{8: "tinyint", 16: "smallint", 32: "int", 64: "bigint"}[t.size]
+	case t.isReal():
+		return "real"
+	case t.kind == decimal && t.size > 0:
+		return fmt.Sprintf("decimal(%d, %d)", t.size, t.scale)
+	case t.kind == timestamp, t.kind == instant:
+		return fmt.Sprintf("%s(%d)", t.kind, t.size)
+	}
+	return string(t.kind)
+}
+
+func (t Type) isNumber() bool { return t.kind == integer || t.kind == float || t.kind == decimal }
+func (t Type) isTime() bool   { return t.kind == date || t.kind == timestamp || t.kind == instant }
+func (t Type) isNested() bool { return t.kind == row || t.kind == array || t.kind == mapping }
+func (t Type) isReal() bool   { return t.kind == float && t.size == 32 }
+
+// whole returns the digits that an integer or a decimal has before its point.
+func (t Type) whole() int {
+	if t.kind == integer {
+		return map[int]int{8: 3, 16: 5, 32: 10, 64: 19}[t.size]
+	}
+	return t.size - t.scale
+}
+
+// widening has kinds in the order in which one takes the values of another.
+var widening = []kind{unknown, null, integer, decimal, float, date, timestamp, instant}
+
+// Common returns the type that the engine gives to a column with values of two types. It is zero if there is none.
+func (e Engine) Common(a, b Type) Type {
+	if a.kind != null && (b.kind == null || slices.Index(widening, a.kind) > slices.Index(widening, b.kind)) {
+		a, b = b, a
+	}
+	switch {
+	case a.kind == null:
+	case a.kind != b.kind && !lists.All([]Type{a, b}, Type.isNumber) && !lists.All([]Type{a, b}, Type.isTime):
+		return Type{}
+	case b.kind == decimal && e == RisingWave:
+		return numericType
+	case b.kind == decimal:
+		whole := max(a.whole(), b.whole())
+		b.scale = min(max(a.scale, b.scale), maxDigits-whole)
+		b.size = whole + b.scale
+	case b.kind == float && a.kind == decimal && e == Flink:
+		return doubleType
+	case a.kind == b.kind, a.isTime():
+		b.size = max(a.size, b.size)
+		b.summed = a.summed || b.summed
+	}
+	return b
+}
+
+// Key returns the type of a map's keys.
+func (t Type) Key() Type {
+	if t.kind != mapping || t.parts == nil {
+		return Type{}
+	}
+	return t.parts[0]
+}
