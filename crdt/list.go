@@ -122,7 +122,7 @@ func (v Value) Depth() (depth int) {
 
 // Item returns an item of a value of KindList, from 0, or null if there is no such item. It shares the list's bytes.
 func (v Value) Item(i int64) Value {
-	for r := v.items(); len(r.B) > 0; i-- {
+	for r := v.unmarked(); len(r.B) > 0; i-- {
 		if size := plainSize(r.B); size > 0 && i != 0 {
 			r.B = r.B[size:]
 		} else if item := r.item(); i == 0 {
@@ -135,7 +135,7 @@ func (v Value) Item(i int64) Value {
 // Items returns the items of a value of KindList, which share its bytes.
 func (v Value) Items() iter.Seq[Value] {
 	return func(yield func(Value) bool) {
-		r := v.items()
+		r := v.unmarked()
 		for len(r.B) > 0 && yield(r.item()) {
 		}
 	}
@@ -224,6 +224,9 @@ func cutListKey(b []byte) (Value, []byte, error) {
 }
 
 func appendListJSON(b []byte, v Value) []byte {
+	if v.IsObject() {
+		return appendObjectJSON(b, v)
+	}
 	b = append(b, '[')
 	first := len(b)
 	for item := range v.Items() {

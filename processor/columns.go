@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/decimal"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -25,6 +26,14 @@ type conversion struct {
 	texts     plan.DecimalTexts
 	// ambiguous says that a text may be a decimal in base64, and the job does not say.
 	ambiguous bool
+
+	// rereads says that the column is nested, or converts what is mistyped. Only then does the rest matter.
+	rereads  bool
+	mistyped plan.Mistyped
+	written  *written
+	parts    conversions
+	places   map[string]int // of a row's members among the parts
+	clock    clock
 }
 
 // conversions are those of some fields of an input. A job that declares nothing has none.
@@ -37,8 +46,7 @@ func newConversions(in *plan.Input) (ofRecord, ofItem conversions) {
 		if !typed && !f.Exact && !sharesDigits(in, f) {
 			continue
 		}
-		c := conversion{sourceMap: in.SourceMap, slot: i, column: plan.Column{Type: f.Type, Precision: f.Precision, Scale: f.Scale}, exact: f.Exact, texts: in.Decimals,
-			ambiguous: in.Decimals == "" && in.Envelope != plan.NoEnvelope && in.Format == recordformat.JSON}
+		c := newConversion(in, i, f)
 		if f.Item {
 			ofItem = append(ofItem, c)
 		} else {
@@ -46,6 +54,13 @@ func newConversions(in *plan.Input) (ofRecord, ofItem conversions) {
 		}
 	}
 	return ofRecord, ofItem
+}
+
+func newConversion(in *plan.Input, slot int, f plan.Field) conversion {
+	c := conversion{sourceMap: in.SourceMap, slot: slot, column: plan.Column{Type: f.Type, Precision: f.Precision, Scale: f.Scale}, exact: f.Exact, texts: in.Decimals,
+		ambiguous: in.Decimals == "" && in.Envelope != plan.NoEnvelope && in.Format == recordformat.JSON}
+	c.openNested(in, f)
+	return c
 }
 
 // sharesDigits reports whether a field is read plainly, and from its digits too.
@@ -67,13 +82,19 @@ func digitSlots(in *plan.Input, slotOf func(field int) int) (slots []int) {
 type converter struct {
 	decode.Decoder
 	conversions
+	written *written // nil if no conversion rereads
 }
 
 // newConverter returns the decoder of an input that needs no view.
 func newConverter(in *plan.Input, layout decode.Layout) (decode.Decoder, error) {
 	d, err := newDecoder(in, layout)
 	if all, _ := newConversions(in); all != nil {
-		d = &converter{d, all}
+		c := &converter{Decoder: d, conversions: all}
+		if slices.ContainsFunc(all, func(c conversion) bool { return c.rereads }) {
+			c.written = &written{decoder: d, paths: lists.Map(in.Fields, func(f plan.Field) []string { return in.Path(f, plan.After) })}
+			all.readFrom(c.written)
+		}
+		d = c
 	}
 	return d, err
 }
@@ -81,6 +102,10 @@ func newConverter(in *plan.Input, layout decode.Layout) (decode.Decoder, error) 
 // Decode implements decode.Decoder.
 func (c *converter) Decode(record []byte, row *decode.Row) error {
 	err := c.Decoder.Decode(record, row)
+	if c.written != nil {
+		c.written.record = record
+		c.written.document = nil
+	}
 	if err == nil {
 		c.apply(row)
 	}
@@ -88,12 +113,16 @@ func (c *converter) Decode(record []byte, row *decode.Row) error {
 }
 
 // plainKinds has the kind of value that a type takes as it is. The others have none.
-var plainKinds = [plan.Decimal + 1]crdt.Kind{plan.Text: crdt.KindText, plan.Integer: crdt.KindInt, plan.Float: crdt.KindFloat, plan.Boolean: crdt.KindBool}
+var plainKinds = [plan.Structured + 1]crdt.Kind{plan.Text: crdt.KindText, plan.Integer: crdt.KindInt, plan.Float: crdt.KindFloat, plan.Boolean: crdt.KindBool}
 
 func (all conversions) apply(row *decode.Row) {
 	for i := range all {
 		c := &all[i]
 		v, state := &row.Values[c.slot], &row.States[c.slot]
+		if c.rereads {
+			c.reread(v, state)
+			continue
+		}
 		if v.Kind() == plainKinds[c.column.Type] || v.IsNull() || v.IsUnusable() {
 			continue
 		}

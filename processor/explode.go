@@ -15,24 +15,19 @@ const maxExploded = 4 << 20
 // has no key or arguments, none counts.
 func (k *looker) explode(l *look) (crdt.Outcome, string) {
 	from := k.view.last
-	if state := k.row.States[0]; state != decode.List {
-		if k.row.Values[0].IsNull() {
-			return crdt.Filtered, ""
-		}
-		return crdt.Invalid, k.input.Explode + " is no array"
+	count, items, unfit := k.elements()
+	if unfit != "" {
+		return crdt.Invalid, unfit
 	}
 	var rows []madeRow
 	size, kept, lists := 0, 0, len(k.lists)
 	one := look{key: l.key, args: make([]crdt.Value, k.width())}
-	for i := range from.row.Items.N {
-		from.row.LoadItem(i)
-		for f, slot := range from.slots {
-			if k.input.Fields[f].Item {
-				k.row.Values[f], k.row.States[f] = from.row.Values[slot], from.row.States[slot]
-			}
+	for i := range count {
+		if items != nil {
+			k.row.Values[0] = items[i]
+		} else {
+			k.loadItem(i)
 		}
-		k.view.times.fill(k.row)
-		k.view.ofItem.apply(k.row)
 		k.rowNumber = len(rows)
 		passes, reason := k.element(&one)
 		l.key, k.lists = one.key[:0], k.lists[:lists] // the row gets copies below
@@ -64,6 +59,47 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 	k.keepOrder(rows)
 	l.made = &made{rows: rows, exploded: true}
 	return crdt.Counted, ""
+}
+
+// elements returns how many elements the record's array has, or why the record is invalid. If an expression gives them, it returns them too.
+func (k *looker) elements() (count int, computed []crdt.Value, reason string) {
+	of := k.input.Reading.Items
+	switch {
+	case of != nil:
+	case k.row.States[0] == decode.List:
+		return k.view.last.row.Items.N, nil, ""
+	case k.row.Values[0].IsNull():
+		return 0, nil, ""
+	default:
+		return 0, nil, k.input.Explode + " is no array"
+	}
+	list, err := of.Eval(k.row.Values)
+	switch {
+	case err != nil:
+		return 0, nil, k.because(err)
+	case list.Kind() != crdt.KindList && !list.IsNull():
+		return 0, nil, of.String() + " is no list"
+	}
+	for item := range list.Items() {
+		if len(computed) == decode.MaxItems {
+			return 0, nil, fmt.Sprintf("more than %d elements in %s", decode.MaxItems, of)
+		}
+		computed = append(computed, item)
+	}
+	return len(computed), computed, ""
+}
+
+// loadItem puts the fields of an element that was decoded into the looker's row.
+func (k *looker) loadItem(i int) {
+	from := k.view.last
+	from.row.LoadItem(i)
+	for f, slot := range from.slots {
+		if k.input.Fields[f].Item {
+			k.row.Values[f], k.row.States[f] = from.row.Values[slot], from.row.States[slot]
+		}
+	}
+	k.view.times.fill(k.row)
+	k.view.ofItem.apply(k.row)
 }
 
 // element evaluates where, key and arguments of the element in the looker's row.

@@ -69,6 +69,17 @@ func newCSV(in *plan.Input, layout decode.Layout, names []string) (decode.Decode
 }
 
 func newJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
+	if whole := in.Reading.Whole; whole != "" {
+		return decode.Verbatim{Slot: slices.IndexFunc(paths, func(p []string) bool { return strings.Join(p, ".") == whole })}, nil
+	}
+	d, err := newUnframedJSON(in, paths)
+	if in.Reading.Framed {
+		d = decode.Framed{DigitKeeper: d}
+	}
+	return d, err
+}
+
+func newUnframedJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
 	if in.Connect && slices.ContainsFunc(paths, func(p []string) bool { return len(p) > 1 && p[0] == payload && p[1] != plan.OpPath[0] }) {
 		d, err := decode.NewConnect(paths)
 		d.Exact = in.KeepsDecimals
@@ -77,7 +88,7 @@ func newJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
 	return decode.NewJSON(paths)
 }
 
-var columnTypes = [...]decode.ColumnType{plan.Untyped: decode.Untyped, plan.Text: decode.TextColumn,
+var columnTypes = [plan.Structured + 1]decode.ColumnType{plan.Untyped: decode.Untyped, plan.Text: decode.TextColumn,
 	plan.Integer: decode.IntColumn, plan.Float: decode.FloatColumn, plan.Boolean: decode.BoolColumn,
 	plan.Decimal: decode.Untyped} // its digits are left to a conversion
 

@@ -162,6 +162,9 @@ func (k *looker) seeVersion(r *log.Record, l *look) (deletes bool, err error) {
 	if tombstone {
 		l.written, k.view.op = crdt.Hash{}, ""
 		k.view.blank(r, k.row)
+		if err := k.view.complete(r, k.row, l); err != nil {
+			return false, err
+		}
 	} else if err = k.see(r, l); errors.Is(err, errNoRow) && k.view.op == "t" {
 		return false, errTruncate
 	} else if err != nil {

@@ -72,6 +72,12 @@ func newKeyReader(in *plan.Input, encoding *plan.Encoding, layout decode.Layout)
 	if kr.fields == nil {
 		return nil, nil
 	}
+	return kr, kr.open(key, in, layout)
+}
+
+// open makes the reader decode the keys of an input's records as the values of another input.
+func (kr *keyReader) open(key, of *plan.Input, layout decode.Layout) (err error) {
+	key.Reading = plan.Reading{Framed: of.Reading.Framed, Mistyped: of.Reading.Mistyped}
 	if key.Encoding == nil {
 		key.Format = recordformat.JSON
 		for _, f := range key.Fields {
@@ -80,9 +86,8 @@ func newKeyReader(in *plan.Input, encoding *plan.Encoding, layout decode.Layout)
 		}
 	}
 	kr.input, kr.row = key, decode.NewRow(len(key.Fields))
-	var err error
 	kr.view, err = newView(key, crdt.Source{}, decode.Layout{Writers: layout.Writers})
-	return kr, err
+	return err
 }
 
 // read puts the fields of a record's key into a row. kr may be nil.

@@ -4,7 +4,9 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -24,8 +26,11 @@ const (
 
 // datesChanges reports whether a table's time is that of a change. Otherwise it is a column, which a delete leaves as it was.
 func datesChanges(in *plan.Input) bool {
-	f := in.Fields[in.Time.Field]
-	return f.Own != 0 || f.OfEnvelope() || strings.HasPrefix(f.Name, flattened)
+	ofChange := func(f plan.Field) bool { return f.Own != 0 || f.OfEnvelope() || strings.HasPrefix(f.Name, flattened) }
+	if of := in.Reading.Time; of != nil {
+		return lists.All(expr.Tree(of).Fields(), func(n *expr.Node) bool { return ofChange(in.Fields[n.Slot]) })
+	}
+	return ofChange(in.Fields[in.Time.Field])
 }
 
 // dateVersion says from when a version holds. own is its own time, or crdt.MinTime. A delete is never backdated.

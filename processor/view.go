@@ -32,16 +32,19 @@ type view struct {
 	// The conversions of the record's fields, and those of an element's.
 	ofRecord, ofItem conversions
 	notes            notes
+	written          written
+	keys             *keyFields
 }
 
 // side is one way in which the job's fields can lie in a value.
 type side struct {
 	decoder decode.Decoder
 	row     *decode.Row
-	slots   []int   // by field of the job: its slot in row, or -1
-	ops     [2]int  // slots of the envelope's op, outside and inside "payload"
-	wrapper [2]int  // slots of "schema" and "payload" themselves, if the input Unwraps
-	old     *oldRow // nil if the job does not care for the row before an update
+	slots   []int      // by field of the job: its slot in row, or -1
+	paths   [][]string // by field of the job; nil where its slot is -1
+	ops     [2]int     // slots of the envelope's op, outside and inside "payload"
+	wrapper [2]int     // slots of "schema" and "payload" themselves, if the input Unwraps
+	old     *oldRow    // nil if the job does not care for the row before an update
 	// remark is the decoder's last one, and what it says in terms of the job's fields.
 	remark struct{ bySlot, byField *decode.Remark }
 }
@@ -86,13 +89,18 @@ func (o *Operator) settleSchema(offset int64, l *look) error {
 }
 
 func needsView(in *plan.Input) bool {
-	return in.Encoding != nil || in.Envelope != plan.NoEnvelope || in.Explode != "" ||
+	return in.Encoding != nil || in.Envelope != plan.NoEnvelope || in.Explode != "" || in.Reading.FromKey != nil ||
 		slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Own != 0 || sharesDigits(in, f) })
 }
 
 func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view, err error) {
 	v = &view{input: in, partition: source.Partition, was: decode.NewRow(len(in.Fields))}
 	v.ofRecord, v.ofItem = newConversions(in)
+	v.ofRecord.readFrom(&v.written)
+	v.keys, err = newKeyFields(in, layout)
+	if err != nil {
+		return nil, err
+	}
 	v.times = newFieldTimes(in)
 	layout.Noted = &v.notes.writer
 	for wrapped, prefix := range [][]string{nil, {payload}} {
@@ -110,11 +118,11 @@ func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view,
 }
 
 func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.Image) (s *side, err error) {
-	s = new(side)
+	s = &side{paths: make([][]string, len(in.Fields))}
 	var paths wanted
 	slot := paths.slot
 	var items []int
-	for _, f := range in.Fields {
+	for i, f := range in.Fields {
 		path := in.Path(f, image)
 		if in.Format == recordformat.CSV {
 			if path = []string{f.Name}; f.Own != 0 && !slices.ContainsFunc(layout.Columns, func(c decode.Column) bool { return c.Name == f.Name }) {
@@ -125,7 +133,8 @@ func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.I
 			s.slots = append(s.slots, -1)
 			continue
 		}
-		s.slots = append(s.slots, slot(slices.Concat(prefix, path)))
+		s.paths[i] = slices.Concat(prefix, path)
+		s.slots = append(s.slots, slot(s.paths[i]))
 		if f.Item && !slices.Contains(items, s.slots[len(s.slots)-1]) {
 			items = append(items, s.slots[len(s.slots)-1])
 		}
@@ -239,7 +248,11 @@ func (k *looker) see(r *log.Record, l *look) error {
 		v.copyMicros(k.row)
 	}
 	v.times.fill(k.row)
+	v.written = written{decoder: v.last.decoder, paths: v.last.paths, record: r.Value}
 	v.ofRecord.apply(k.row)
+	if err := v.complete(r, k.row, l); err != nil {
+		return err
+	}
 	k.row.Remark = v.last.remarked()
 	if v.input.Envelope != plan.NoEnvelope {
 		k.doubtChange(r.Value)
@@ -321,6 +334,10 @@ func (v *view) own(f *plan.Field, r *log.Record) (crdt.Value, decode.State) {
 		return crdt.Int(r.Timestamp), decode.Instant
 	case plan.OwnTime:
 		return crdt.Null(), decode.Present // until fieldTimes knows better
+	case plan.OwnComputed:
+		return crdt.Null(), decode.Present
+	case plan.OwnHeaders:
+		return headersOf(r), decode.Present
 	case plan.OwnPartition:
 		return crdt.Int(int64(v.partition)), decode.Present
 	case plan.OwnOffset:

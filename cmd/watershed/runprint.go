@@ -85,6 +85,9 @@ func columnPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job
 	if j.Needs().Queries {
 		names = []string{"window_start", "window_end"}
 	}
+	if slices.ContainsFunc(j.ValueColumns(), func(c job.RowColumn) bool { return j.Needs().Queries && slices.Contains(names, c.Name) }) {
+		names = nil
+	}
 	times := len(names)
 	for _, c := range slices.Concat(j.KeyColumns(), j.ValueColumns()) {
 		names = append(names, c.Name)

@@ -2,6 +2,7 @@
 package apivalue
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -43,7 +44,7 @@ func item(v crdt.Value) *watershedv1.Value {
 		nearest, _ := strconv.ParseFloat(digits, 64) // every decimal is within the range of floats
 		return &watershedv1.Value{Kind: &watershedv1.Value_Float{Float: nearest}, Decimal: digits}
 	case crdt.KindList:
-		list := &watershedv1.List{}
+		list := &watershedv1.List{Object: v.IsObject()}
 		for x := range v.Items() {
 			list.Items = append(list.Items, item(x))
 		}
@@ -96,7 +97,13 @@ func readList(list *watershedv1.List) (crdt.Value, error) {
 		if v.Kind() == crdt.KindBig {
 			return crdt.Null(), fmt.Errorf("a list can't hold %.20s, an integer beyond 64 bits", v.Text())
 		}
+		if list.GetObject() && i%2 == 0 && (v.Kind() != crdt.KindText || i == len(items)-1) {
+			return crdt.Null(), errors.New("the items of an object must be names and their values in turn")
+		}
 		items[i] = v
+	}
+	if list.GetObject() {
+		return crdt.ObjectOf(items...), nil
 	}
 	return crdt.ListOf(items...), nil
 }

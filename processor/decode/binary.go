@@ -43,8 +43,9 @@ type Binary struct {
 		id int32
 		schema.Registered
 	}
-	plan *plan // of the last record; nil if it had none
-	scan scan
+	plan   *plan // of the last record; nil if it had none
+	header int   // its bytes before those that the plan has read
+	scan   scan
 }
 
 // maxPlans bounds the plans that a decoder keeps.
@@ -193,6 +194,7 @@ func isObject(record []byte) bool {
 
 // read decodes what follows the header of a record.
 func (d *Binary) read(writer *schema.Type, previous *plan, record []byte, start int, row *Row) error {
+	d.header = start
 	d.plan = previous
 	if previous == nil || previous.writer != writer {
 		d.plan = d.planOf(writer)

@@ -18,7 +18,7 @@ const maxWhole = 4 * MaxRecord
 
 // ToJSON returns an Avro or Protobuf record, which has no header, as JSON. Its values are those that a job reads, except that
 // a timestamp keeps all its digits. What a job can't use, such as NaN, becomes a text in brackets that says what it is. An error
-// wraps ErrMalformed.
+// wraps ErrMalformed. Nested columns are read from it, so a change is a new version of plan.FieldsPin.
 func ToJSON(format schema.Format, t *schema.Type, record []byte) ([]byte, error) {
 	if len(record) > MaxRecord {
 		return nil, tooLong(len(record))

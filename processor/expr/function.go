@@ -99,6 +99,18 @@ var basicFunctions = map[string]function{
 
 	"regexp_replace": {usage: `regexp_replace(text, "pattern", "replacement")`, takes: []Type{Text, Text, Text, Number}, optional: 1, gives: Text, prepare: prepareRegexpReplace},
 
+	"list":       {usage: "list(x)", takes: []Type{aList}, gives: List, evaluate: ofList(fnList)},
+	"member":     {usage: "member(object, name)", takes: []Type{aList, Text}, gives: anything, evaluate: fnMember},
+	"object":     {usage: "object(row(name, value, ...))", takes: []Type{aList}, gives: List, evaluate: ofList(fnObject)},
+	"map_of":     {usage: "map_of(row(name, value, ...))", takes: []Type{aList}, gives: List, evaluate: ofList(fnMapOf)},
+	"size":       {usage: "size(list)", takes: []Type{aList}, gives: Number, numbers: Integers, evaluate: ofList(fnSize)},
+	"entries":    {usage: "entries(object)", takes: []Type{aList}, gives: List, evaluate: fnEntries},
+	"numbered":   {usage: "numbered(list)", takes: []Type{aList}, gives: List, evaluate: ofList(fnNumbered)},
+	"pluck":      {usage: "pluck(list, index)", takes: []Type{aList, Number}, gives: List, evaluate: ofList(fnPluck)},
+	"chain":      {usage: "chain(list, list)", takes: []Type{aList, aList}, gives: List, evaluate: ofList(fnChain)},
+	"join_items": {usage: "join_items(list, separator)", takes: []Type{aList, Text, Text}, optional: 1, gives: Text, evaluate: ofList(fnJoinItems)},
+	"steps":      {usage: "steps(first, last, step)", takes: []Type{Number, Number, Number}, gives: List, evaluate: fnSteps},
+
 	"isnull":   {usage: "isnull(x)", takes: []Type{anything}, nulls: true, gives: Bool, evaluate: fnIsNull},
 	tryName:    {usage: "try(x)", takes: []Type{anything}, nulls: true, prepare: givesOne},
 	"same":     {usage: "same(x, y)", takes: []Type{anything, anything}, nulls: true, gives: Bool, evaluate: fnSame},
@@ -184,7 +196,7 @@ const (
 
 var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces,
 	notWhole, negative, negativeCount, longText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout,
-	otherForm, notFinite, noCharacter, noSeparator, cutList}
+	otherForm, notFinite, noCharacter, noSeparator, cutList, noList, noObject, noMembers, largeList}
 
 // functionCodes has the reasons whose code is not BadValue.
 var functionCodes = map[string]Code{overflows: OutOfRange, tooLong: OutOfRange, noNumber: Misspelled, noOrder: NoNumber, byZero: ByZero}

@@ -43,7 +43,12 @@ func (p *parser) columns(c strict.Pair, what string, in *Input, s *scope) {
 			p.Fail(member.Key, "", "more than %d columns", MaxColumns)
 			break
 		}
-		column := p.column(member, what)
+		column := p.nestedColumn(member, what, 0)
+		if n := column.Nested; n != nil && !nested {
+			p.Fail(member.Value, "json, avro or protobuf", "csv has no nested fields")
+		} else if n != nil && column.Name == allHeaders && (n.Form != plan.MapForm || n.Parts[0].Type != Text) {
+			p.Fail(member.Value, "a map of texts", "%s has another type", allHeaders)
+		}
 		if nested && (slices.Contains(strings.Split(column.Name, "."), "") || ownOf(column.Name) != 0) {
 			p.Fail(member.Key, "a field of the record's value, such as fare or user.id", "%s.columns has %q", what, strict.Shorten(column.Name))
 		}
@@ -135,6 +140,9 @@ func (s *scope) column(name string) Column {
 
 // columnType is typeOf for a field that may have a declared column.
 func columnType(in *Input, f Field) (t expr.Type, problem string) {
+	if f.Nested != nil {
+		return nestedType(in, f)
+	}
 	t, problem = typeOf(in, f)
 	if problem != "" || f.Type == Untyped {
 		return t, problem

@@ -76,6 +76,7 @@ type Job struct {
 	foldAt         position
 	unfit          strict.ErrorList // for RequireNames
 	unsaid         strict.ErrorList // for RequireTopics
+	unbounded      []string         // a warning that only a region gives: a run over files keeps everything anyway
 	json           rows.JSON
 	columns        []RowColumn // as in rows.Maker
 	keys           plan.Keys

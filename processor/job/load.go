@@ -30,7 +30,7 @@ func (j *Job) reviewed(filename string) *plan.Plan {
 		Uses:         j.uses(),
 		SinkFormat:   formatOf(j.SinkPins()),
 		SyntaxFormat: formatOf(j.SyntaxPins()),
-		Warnings:     j.Warnings(),
+		Warnings:     append(j.Warnings(), j.Last().unbounded...),
 		Corrections:  j.CorrectionWarnings(),
 		Loop:         j.Loop(),
 		Unsaid:       j.RequireTopics(filename),

@@ -151,7 +151,8 @@ func (p *parser) claim(n *yaml.Node, what, name string, pattern *regexp.Regexp) 
 			"duplicate name %q of the %s, taken by the %s at line %d", name, what, t.what, t.line)
 		return false
 	}
-	if what != "key" && slices.Contains(rowMembers, name) {
+	hidesBound := plan.IsBound(name) && p.job.sqlNulls && p.job.Pipe == nil && p.job.Fold == nil && p.job.versions.has(plan.BoundValuesPin)
+	if what != "key" && slices.Contains(rowMembers, name) && !hidesBound {
 		p.Fail(n, "another name", "the %s is named %q, as a member of every row is", what, name)
 		return false
 	}

@@ -115,7 +115,11 @@ func (p *parser) pipe(root *yaml.Node) {
 
 // from reads what a pipe reads. It returns what expressions can name: unknown, where from says nothing.
 func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
-	m := p.Fields(n, "from", append([]string{"topic", "format", "csv", "columns", "idle_after", "where"}, p.job.versions.those("not_null")...)...)
+	known := append([]string{"topic", "format", "csv", "columns", "idle_after", "where"}, p.job.versions.those("not_null")...)
+	if more := p.job.versions.readingMembers(); more != nil && p.stage.selects {
+		known = slices.Concat(known, more, []string{"key_format", "framing"})
+	}
+	m := p.Fields(n, "from", known...)
 	if n.Kind != yaml.MappingNode {
 		return unknown
 	}
@@ -127,6 +131,7 @@ func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
 		}
 	}
 	s := p.recordScope(n, m, "from", in)
+	p.without(m, "a source without key_fields", "key_fields beside it", "key_format")
 	p.unwrap(m, "from", in, s)
 	p.duration(&in.IdleAfter, m["idle_after"], "from.idle_after", 1)
 	if !p.stage.selects {

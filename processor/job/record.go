@@ -28,6 +28,8 @@ func (v versions) formats() []string {
 func (v versions) members() (names []string) {
 	if len(v.formats()) > 2 {
 		names = []string{"schema", "message", "framing", "unframed"}
+	} else if v.has(plan.FieldsPin) {
+		names = []string{"framing"}
 	}
 	for _, name := range []string{"envelope", "explode"} {
 		if v.has(name) {
@@ -113,7 +115,7 @@ func (j *Job) recordWarnings() (list []string) {
 func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *scope) {
 	s.input, s.owns = in, p.job.versions.has("record")
 	for _, name := range []string{"envelope", "explode"} {
-		if m[name].Given() && in.Format == CSV {
+		if m[name].Given() && in.Format == CSV && !p.isComputed(m[name].Value) {
 			p.Fail(m[name].Key, name+" with "+p.sourceMap.Say("format: json")+", avro or protobuf only", "%s.%s of a csv source", what, name)
 			return
 		}
@@ -133,6 +135,11 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 	}
 	e := m["explode"]
 	if !e.Given() {
+		return
+	}
+	if p.isComputed(e.Value) { // computedItems reads it, once the time is known
+		in.Explode = plan.ItemField
+		s.fields = append(s.fields, Field{Name: plan.ItemField, Own: plan.OwnComputed, Item: true})
 		return
 	}
 	const expected = "the name of a field that holds an array"
@@ -170,9 +177,11 @@ func (s *scope) ownType(path []string) (t expr.Type, problem string, ok bool) {
 // describe returns the field of a name in a record.
 func (s *scope) describe(name string, own bool) Field {
 	c := s.column(name)
-	f := Field{Name: name, Type: c.Type, Precision: c.Precision, Scale: c.Scale}
+	f := Field{Name: name, Type: c.Type, Precision: c.Precision, Scale: c.Scale, Nested: c.Nested}
 	if own {
 		f.Own = ownOf(name)
+	} else if name == allHeaders && c.Nested != nil {
+		f.Own = plan.OwnHeaders
 	} else if s.ofKey {
 		f.OfKey = true
 	} else if s.input != nil && s.input.Explode != "" {

@@ -61,11 +61,9 @@ func (p *parser) horizons(root *yaml.Node, m map[string]strict.Pair) {
 func (p *parser) retention(root *yaml.Node, m strict.Pair) (ok bool) {
 	j, grows := p.job, p.job.growsForever()
 	unsaid := func(what, expected string) {
-		lacks := p.sourceMap.Either(`the job lacks "retention"`, "the view lacks the option retention")
-		j.unsaid = append(j.unsaid, p.Mistake(root, expected, "%s: %s", lacks, what))
-	}
-	setting := func(value string) string {
-		return p.sourceMap.Either("retention: "+value, "WITH (retention = '"+value+"') after its name")
+		if !j.sqlNulls { // SQL has the defaults, as other engines keep what a query needs
+			j.unsaid = append(j.unsaid, p.Mistake(root, expected, `the job lacks "retention": %s`, what))
+		}
 	}
 	switch {
 	case j.ttl > 0, m.Given() && m.Value.Value == "forever":
@@ -78,13 +76,16 @@ func (p *parser) retention(root *yaml.Node, m strict.Pair) (ok bool) {
 		return ok
 	case grows != "":
 		j.Retention = plan.Forever
-		unsaid(grows, setting("forever")+"; or windows that end"+j.orTTL())
+		if j.sqlNulls {
+			j.unbounded = []string{"the job's state grows for ever, since " + grows + ": write " + p.sourceMap.Say("retention: forever") + " if that is meant" + j.orTTL()}
+		}
+		unsaid(grows, "retention: forever; or windows that end"+j.orTTL())
 	case j.number == 0 && j.selects != nil && j.Window.Kind != keyspace.Global:
 		j.Retention = selectRetention
 	default:
 		j.Retention = defaultRetention
 		if j.keepsRecords() {
-			unsaid("it keeps each record for as long as the rows that depend on it", "how long queries and corrections need rows, such as "+setting("1h"))
+			unsaid("it keeps each record for as long as the rows that depend on it", "how long queries and corrections need rows, such as retention: 1h")
 		}
 	}
 	return true

@@ -201,7 +201,7 @@ func (p *parser) schema(n *yaml.Node, what string, e *Encoding) *schema.Schema {
 
 // typeOf returns what the job's schema says of a field's values, or what is wrong with the field.
 func typeOf(in *Input, f Field) (t expr.Type, problem string) {
-	if in == nil || in.Encoding == nil || in.Encoding.Type == nil || f.Own != 0 || f.OfKey {
+	if in == nil || in.Encoding == nil || in.Encoding.Type == nil || f.Own != 0 || f.OfKey || in.Reading.InKey(f.Name) != "" {
 		return expr.Any, ""
 	}
 	path := in.Path(f, After)

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 func declaredType(t Type) expr.Type {
@@ -183,6 +184,9 @@ func (s *scope) field(path []string, exact bool) (slot int, t expr.Type, problem
 		return s.keep(path, exact)
 	}
 	name := strings.Join(path, ".")
+	if name == plan.ItemField && s.input != nil && s.input.Reading.Items != nil {
+		return 0, expr.Any | expr.List, ""
+	}
 	t, problem, own := s.ownType(path)
 	if own {
 		if problem != "" {

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // maxTarget bounds the Target of a sink: it is part of the outlet's name, which shards store.
@@ -25,6 +26,10 @@ func (p *parser) sink(n *yaml.Node, what string) {
 		p.Fail(n, "one of "+strings.Join(names, ", "), "%s has %d kinds", what, len(m))
 	}
 	j := p.job.forSinks()
+	if name, hides := lists.Find(p.job.valueNames(), plan.IsBound); hides {
+		p.Fail(n, "another name for it, or a sink with a form", "%s is computed here, and sinks get the %[1]s of each row's own window", name)
+		return
+	}
 	j.Columns = p.sinkColumns
 	for _, name := range names {
 		if !m[name].Given() {

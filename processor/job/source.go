@@ -60,7 +60,10 @@ func (p *parser) sourceMembers() []string {
 	known = append(p.foldMembers(known), p.job.versions.those("unique")...)
 	if p.job.versions.has("table") {
 		known = append(known, "table", "key_format", "copy")
+	} else if p.job.versions.has(plan.FieldsPin) {
+		known = append(known, "key_format")
 	}
+	known = append(known, p.job.versions.readingMembers()...)
 	if p.job.versions.has("join") {
 		known = append(known, "as")
 	}
@@ -95,6 +98,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 		}
 	}
 	p.duration(&in.MaxPast, m["max_past"], what+".max_past", 1)
+	p.computedItems(m, what, s)
 	p.sourceStart(m["start"], what)
 	in.NotNull = p.notNull(m["not_null"], what+".not_null", s)
 	if w := m["where"]; w.Given() {
@@ -103,7 +107,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 	after := p.process(m["process"], what+".process", s, &in)
 	p.unique(m["unique"], what+".unique", s, after, &in)
 	p.alias(n, m, what, &in)
-	s.ofKey = in.Envelope == plan.Upsert
+	s.ofKey = in.Envelope == plan.Upsert && in.Reading.FromKey == nil
 	p.sourceKey(n, m, what, after, &in)
 	s.ofKey = false
 	p.sourceValues(n, m, what, after, &in)
@@ -176,6 +180,7 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 		}
 		s.nested = in.Format != CSV
 	}
+	p.reading(m, what, in)
 	p.encoding(m, what, in)
 	p.csv(m, what, in)
 	if in.Format == CSV {

@@ -70,6 +70,9 @@ func (p *parser) keyFormat(m map[string]strict.Pair, what string, in *Input) {
 		p.without(m, "a source without "+upsert, "key_format with "+upsert+" only", "key_format")
 		return
 	}
+	if in.Reading.FromKey != nil { // keyFields has read it
+		return
+	}
 	in.KeyFormat = in.Format
 	if name := p.choice(m["key_format"], what+".key_format", "json", "avro", "protobuf"); name != "" {
 		in.KeyFormat = Format(slices.Index(formatNames, name))

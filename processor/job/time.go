@@ -19,6 +19,9 @@ const timeExpected = "the name of a field (RFC 3339), {field: ts, unit: ms} or "
 	`{field: ts, layout: "2006-01-02 15:04:05", zone: UTC}`
 
 func (p *parser) time(n *yaml.Node, what string, s *scope) Time {
+	if p.isComputed(n) {
+		return p.computedTime(n, what, s)
+	}
 	t := Time{Field: -1, Reader: p.job.versions.of("time")}
 	at := n
 	if n.Kind == yaml.MappingNode {

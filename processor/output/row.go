@@ -13,11 +13,16 @@ import (
 type Rows struct {
 	columns      *watershedv1.Columns
 	keys, values [][]byte // names as JSON, with their colons
+	hidden       int      // 2 if values have the names of the bounds, which are then left out
 }
 
 // NewRows returns a printer of rows with the given members.
 func NewRows(c *watershedv1.Columns) *Rows {
-	return &Rows{columns: c, keys: labelsOf(c.GetKey()), values: labelsOf(c.GetValues())}
+	r := &Rows{columns: c, keys: labelsOf(c.GetKey()), values: labelsOf(c.GetValues())}
+	if slices.Contains(c.GetValues(), "window_start") || slices.Contains(c.GetValues(), "window_end") {
+		r.hidden = 2
+	}
+	return r
 }
 
 // check checks that a row has the expected number of members.
@@ -38,8 +43,11 @@ func (r *Rows) AppendJSON(b []byte, row *watershedv1.Row, shard bool) ([]byte, e
 	if err := r.check(row); err != nil {
 		return b, err
 	}
-	b = appendBounds(b, row)
-	b = append(b, `,"key":{`...)
+	if r.hidden > 0 {
+		b = append(b, `{"key":{`...)
+	} else {
+		b = append(appendBounds(b, row), `,"key":{`...)
+	}
 	b, err := appendMembers(b, r.keys, row.GetKey())
 	b = append(b, '}')
 	if err == nil && len(r.values) > 0 && !row.GetRetracted() {
@@ -88,7 +96,7 @@ func appendBounds(b []byte, row *watershedv1.Row) []byte {
 
 // Names returns the names of what Values returns.
 func (r *Rows) Names() []string {
-	return slices.Concat([]string{"window_start", "window_end"}, r.columns.GetKey(), r.columns.GetValues(), []string{"revision", "complete"})
+	return slices.Concat([]string{"window_start", "window_end"}, r.columns.GetKey(), r.columns.GetValues(), []string{"revision", "complete"})[r.hidden:]
 }
 
 // Values returns a row that is not retracted as flat columns. It fails with ErrRow.
@@ -107,13 +115,13 @@ func (r *Rows) Values(row *watershedv1.Row) ([]crdt.Value, error) {
 		}
 		out = append(out, value)
 	}
-	return append(out, crdt.Int(int64(row.GetRevision())), crdt.Bool(row.GetComplete())), nil
+	return append(out[r.hidden:], crdt.Int(int64(row.GetRevision())), crdt.Bool(row.GetComplete())), nil
 }
 
 // Header returns the titles of a table's columns.
 func (r *Rows) Header() []string {
 	out := append([]string{"WINDOW_START", "WINDOW_END"}, r.columns.GetKey()...)
-	return append(append(out, r.columns.GetValues()...), "REVISION", "COMPLETE")
+	return append(append(out[r.hidden:], r.columns.GetValues()...), "REVISION", "COMPLETE")
 }
 
 // Cells returns a row as a table shows it. It fails with ErrRow.
@@ -145,7 +153,7 @@ func (r *Rows) Cells(row *watershedv1.Row) ([]string, error) {
 	case row.GetComplete():
 		complete = "yes"
 	}
-	return append(out, strconv.FormatUint(row.GetRevision(), 10), complete), nil
+	return append(out[r.hidden:], strconv.FormatUint(row.GetRevision(), 10), complete), nil
 }
 
 func cell(v crdt.Value, gone bool) string {

@@ -59,6 +59,7 @@ type Input struct {
 	Unwraps bool
 
 	Encoding *Encoding // of Avro and Protobuf; else nil
+	Reading  Reading
 	Envelope Envelope
 	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones: in JSON, from version 2 of envelopes on.
 	SpelledTombstones bool
@@ -125,10 +126,14 @@ type Column struct {
 	Type Type
 	// Of a Decimal: how many digits it has at most, and how many of them are places.
 	Precision, Scale int
+	Nested           *Nested // of one that is Structured
 }
 
 // TypeName returns the column's type as a job file has it.
 func (c Column) TypeName() string {
+	if c.Nested != nil {
+		return string(c.Nested.Form)
+	}
 	if c.Type == Decimal {
 		return fmt.Sprintf("%s(%d,%d)", c.Type, c.Precision, c.Scale)
 	}
@@ -145,11 +150,12 @@ const (
 	Integer
 	Float
 	Boolean
-	Decimal // of a source's columns only
+	Decimal    // of a source's columns only
+	Structured // the same; see Nested
 )
 
 // TypeNames has the name of each Type in a job file.
-var TypeNames = []string{"", "text", "int", "float", "bool", "decimal"}
+var TypeNames = []string{"", "text", "int", "float", "bool", "decimal", "nested"}
 
 // String returns the type's name in a job file.
 func (t Type) String() string { return TypeNames[t] }
@@ -160,6 +166,7 @@ type Field struct {
 	Type Type   // of its declared column
 	// Precision and Scale are those of a column of type Decimal.
 	Precision, Scale int
+	Nested           *Nested // of a column that is Structured
 	// Exact says that the field has no column, and is read from its digits, for decimal(x, s). Where the job reads it plainly too, it is
 	// among the fields twice.
 	Exact bool
@@ -237,6 +244,7 @@ func (in *Input) describeTopic(d *description, prefix string) {
 	}
 	in.CSV.describe(d, prefix)
 	in.describeRecord(d, prefix)
+	in.describeReading(d, prefix)
 	time := ""
 	if in.Time.Field < len(in.Fields) {
 		time = in.Fields[in.Time.Field].Name
@@ -269,12 +277,12 @@ func (in *Input) pin(p *pins) {
 	p.useIf(in.Table, "table")
 	p.use("format." + in.Format.String())
 	p.use("time")
+	in.pinReading(p)
 	p.useIf(len(in.ownFields()) > 0, "record")
 	p.useIf(in.Explode != "", "explode")
 	p.useIf(in.Envelope != NoEnvelope, "envelope")
 	p.useIf(in.Connect, "connect")
 	p.useIf(in.Typed || in.Decimals != "", "columns")
-	p.useIf(slices.ContainsFunc(in.Columns, func(c Column) bool { return c.Precision > NarrowDigits }), WideColumnsPin)
 	p.useIf(in.NotNull != nil, "not_null")
 	p.useIf(in.OrdersRows, "row_order")
 	p.useIf(in.Time.Zone != "", "zones")
@@ -287,5 +295,5 @@ func (in *Input) pin(p *pins) {
 
 // describeColumns returns the canonical form of a list of columns.
 func describeColumns(columns []Column) string {
-	return strings.Join(lists.Map(columns, func(c Column) string { return fmt.Sprintf("%q %s", c.Name, c.TypeName()) }), ", ")
+	return strings.Join(lists.Map(columns, func(c Column) string { return fmt.Sprintf("%q %s%s", c.Name, c.TypeName(), c.Nested.describe()) }), ", ")
 }

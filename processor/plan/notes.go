@@ -13,7 +13,7 @@ func (in *Input) NotesMatter() bool {
 
 // ReadsRecordKey reports whether the input may look at the key that a record has in its log.
 func (in *Input) ReadsRecordKey() bool {
-	return in.Table || slices.ContainsFunc(in.Fields, func(f Field) bool { return f.Own == OwnKey })
+	return in.Table || in.Reading.FromKey != nil || slices.ContainsFunc(in.Fields, func(f Field) bool { return f.Own == OwnKey })
 }
 
 // IsAvro reports whether the input's values are Avro.

@@ -16,8 +16,10 @@ const (
 	OwnKey
 	OwnPartition
 	OwnOffset
-	OwnHeader // the name follows HeaderPrefix
-	OwnTime   // the milliseconds of the field whose name follows TimePrefix, or null; see expr.Scope.TimeOf
+	OwnHeader   // the name follows HeaderPrefix
+	OwnTime     // the milliseconds of the field whose name follows TimePrefix, or null; see expr.Scope.TimeOf
+	OwnHeaders  // all of them, as a map
+	OwnComputed // by the Time or the Items of a Reading
 )
 
 // TimePrefix begins the name of a field that is OwnTime. No expression names one.
@@ -63,7 +65,7 @@ var OpPath = []string{"op"}
 func (in *Input) Path(f Field, image Image) []string {
 	path := strings.Split(f.Name, ".")
 	switch {
-	case f.Own == OwnTime, f.OfKey:
+	case f.Own == OwnTime, f.Own == OwnHeaders, f.Own == OwnComputed, f.OfKey:
 		return nil
 	case f.Own != 0 && (in.Encoding != nil || in.Envelope != NoEnvelope || slices.Contains(path, schema.Each)):
 		return nil // in plain JSON a member of that name comes first, as it did before records had such fields

@@ -24,23 +24,36 @@ func (in *Input) FieldsOfKey() (fields []int) {
 
 // ReadsKeySchemas reports whether the input reads keys that name their schemas.
 func (in *Input) ReadsKeySchemas() bool {
+	return (in.Reading.FromKey != nil && in.KeyFormat >= recordformat.Avro) || in.hasFramedPrimaryKey()
+}
+
+func (in *Input) hasFramedPrimaryKey() bool {
 	if in.Envelope == Debezium { // of tombstones
 		return HasOwnTimes(in) && in.Encoding != nil && in.Encoding.Confluent
 	}
 	return in.KeyFormat >= recordformat.Avro && slices.ContainsFunc(in.Fields, func(f Field) bool { return f.OfKey })
 }
 
-// KeyEncoding returns how the keys of an input that ReadsKeySchemas are written, and nil for any other.
+// KeyEncoding returns how the keys of a table are written if they name their schemas, and else nil.
 func (in *Input) KeyEncoding() *Encoding {
 	switch {
-	case !in.ReadsKeySchemas():
+	case !in.hasFramedPrimaryKey():
 		return nil
 	case in.Envelope == Debezium:
-		return &Encoding{Format: in.Encoding.Format, Confluent: true}
-	case in.KeyFormat == recordformat.Avro:
-		return &Encoding{Format: schema.Avro, Confluent: true}
+		return FramedEncoding(in.Format)
 	}
-	return &Encoding{Format: schema.Protobuf, Confluent: true}
+	return FramedEncoding(in.KeyFormat)
+}
+
+// FramedEncoding returns the Encoding of Avro or Protobuf in Confluent's wire format, and nil for other formats.
+func FramedEncoding(f recordformat.Format) *Encoding {
+	switch f {
+	case recordformat.Avro:
+		return &Encoding{Format: schema.Avro, Confluent: true}
+	case recordformat.Protobuf:
+		return &Encoding{Format: schema.Protobuf, Confluent: true}
+	}
+	return nil
 }
 
 // HasOwnTimes reports whether an input is a table whose versions hold from their own times. Under the first rules a version holds from

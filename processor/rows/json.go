@@ -12,13 +12,14 @@ import (
 type JSON struct {
 	keys, values [][]byte // the names of a row's members, each with its colon
 	instant      bool     // a row has a time, and no window or revision
+	boundless    bool     // see plan.Stage.HidesBounds
 }
 
 // NewJSON returns what writes the rows of a stage.
 func NewJSON(s *plan.Stage) *JSON {
 	keys, values := s.Labels()
 	_, instant := s.Body.(*plan.Fold)
-	return &JSON{keys, values, instant}
+	return &JSON{keys, values, instant, s.HidesBounds()}
 }
 
 // AppendRow appends r as one JSON object: its window, key, aggregates and derived values, and where asked for, its
@@ -27,7 +28,11 @@ func (j *JSON) AppendRow(b []byte, r *Row, revision bool) []byte {
 	if j.instant {
 		return j.appendInstant(b, r)
 	}
-	b = append(appendBounds(b, r), `,"key":`...)
+	if j.boundless {
+		b = append(b, `{"key":`...)
+	} else {
+		b = append(appendBounds(b, r), `,"key":`...)
+	}
 	return j.appendValues(j.AppendKey(b, r.KeyValues), r, revision)
 }
 

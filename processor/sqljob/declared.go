@@ -105,7 +105,8 @@ func (s *stage) isKeyedBy(key []int) bool {
 
 // isOwnBound reports whether an item is window_start or window_end of the stage's rows, under that name.
 func (s *stage) isOwnBound(item sql.Item) bool {
-	return isBound(item.As.Text) && s.windows.nameOf(item.Expr) == item.As.Text && (s.grouped || s.windows.call.Kind != "session")
+	return isBound(item.As.Text) && s.windows.nameOf(item.Expr) == item.As.Text && (s.grouped || s.windows.call.Kind != "session") &&
+		!s.windows.inclusive
 }
 
 // keepLast returns the last row of each key, which is the items at some positions. So that key names a row, and a sink can retract by it.
@@ -190,7 +191,7 @@ func (s *stage) outputs(v *sql.CreateView, bounds []string) (list []output, _ er
 			return nil, sql.Errorf(item.As, sql.Syntax, "a name of its own", "two columns are named %q", name)
 		}
 		unfit := !memberName.MatchString(name) || job.IsRowMember(name) || name == "epoch" || name == "generation"
-		if unfit && name != "" && declares(v) && !s.isOwnBound(item) {
+		if unfit && name != "" && (declares(v) || isBound(name)) && !s.isOwnBound(item) {
 			o.Member = freeName(plainName("the_"+name), taken)
 			s.items[i].As.Text = o.Member
 			taken = append(taken, o.Member)

@@ -22,8 +22,13 @@ const (
 
 // planner turns queries into a graph of stages.
 type planner struct {
-	version scalar.Version
-	inPipe  bool
+	version   scalar.Version
+	inPipe    bool
+	options   []sql.Option // of the view
+	choices   *choices
+	wasPlain  bool // a binder was
+	functions map[string]*function
+
 	defined []*definition     // all that the file has
 	read    map[sql.Name]bool // by their place, since a view that is planned twice defines its WITH twice
 	// shared has the views whose stages have several readers, each with its rows once they are planned.
@@ -67,7 +72,7 @@ func stagesOf(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {
 			numbered = append(numbered, err)
 		} else if err == nil {
 			return stages, nil
-		} else if !errors.Is(err, errReadAgain) {
+		} else if !errors.Is(err, errReadAgain) && !p.revise(err) {
 			return nil, cmp.Or(append(numbered, err)...)
 		}
 	}
@@ -79,6 +84,11 @@ func tooManyStages(at sql.Node) error {
 }
 
 func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
+	p.choices = file.choices
+	p.functions = map[string]*function{}
+	if file.view != nil {
+		p.options = file.view.Options
+	}
 	if err := p.defineAll(file.relations); err != nil {
 		return nil, err
 	}
@@ -108,6 +118,11 @@ func (p *planner) defineAll(relations []sql.Statement) error {
 	for _, statement := range relations {
 		d := new(definition)
 		switch st := statement.(type) {
+		case *sql.CreateFunction:
+			if err := p.defineFunction(st); err != nil {
+				return err
+			}
+			continue
 		case *sql.CreateSource:
 			d.name, d.source = st.Name, st
 		case *sql.CreateView:
@@ -143,8 +158,8 @@ func (p *planner) with(views []*sql.CreateView, sees []*definition) ([]*definiti
 
 // from returns the rows of one relation after FROM.
 func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, err error) {
-	if f.Lateral || f.Columns != nil {
-		return nil, nil, sql.Errorf(f.Name, sql.Unsupported, "a JOIN with ON; or the source's option explode = 'items' for the elements of an array", "LATERAL is not supported")
+	if f.Call != nil {
+		return nil, nil, sql.Errorf(f.Name, sql.Unsupported, "it after the relation whose column it takes: FROM orders, UNNEST(items)", "%s can't be the first after FROM", f.Call.Name)
 	}
 	p.reads++
 	if p.reads > maxReads {
@@ -176,12 +191,12 @@ func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, 
 		if s.ranking.pending() {
 			return nil, nil, s.ranking.unbounded()
 		}
-		if s, err = cut(s, r, f.Window); err != nil {
+		if s, err = p.cut(s, r, f.Window); err != nil {
 			return nil, nil, err
 		}
 		r.show(s)
 	}
-	return s, r, nil
+	return s, r, r.rename(f.Columns)
 }
 
 // show makes the relation that of a stage's rows.

@@ -158,7 +158,7 @@ func (s *stage) isSingle() bool {
 	if s.grouped {
 		return s.windows == nil && len(s.groups) == 0 && !s.ranking.explodes()
 	}
-	return !s.combines() && s.in.before != nil && s.in.before.isSingle()
+	return !s.combines() && s.in.before != nil && !s.in.before.exploded && s.in.before.isSingle()
 }
 
 // hasValue is neverNull that also knows primary keys and IS NOT NULL. neverNull can't learn them, since translations depend on it.

@@ -21,6 +21,7 @@ type join struct {
 	lookup  bool
 	on      sql.Expr
 	settled bool
+	loose   bool // its equalities stand under OR, so it may lack a key
 	timed   bool // a later stage goes by the time of the first side, so the sides keep their order
 	// low and high bound the second side's time minus the first's, if interval is set. Both are included.
 	low, high int64
@@ -48,11 +49,19 @@ func (p *planner) join(written *sql.Join, left, right *operand, open []*conditio
 	if err := cmp.Or(p.advance(left, (*stage).reader), p.advance(right, (*stage).reader)); err != nil {
 		return nil, err
 	}
+	alternatives := p.alternativesOf(written, left, right, open)
+	var keyed sql.Expr
+	if alternatives != nil {
+		var err error
+		if keyed, err = p.keyOfAlternatives(written, [2]*operand{left, right}, alternatives); err != nil {
+			return nil, err
+		}
+	}
 	w, err := windowsOf(written, left, right, open)
 	if err != nil {
 		return nil, err
 	}
-	j := &join{Pos: written.Pos, typ: written.Type}
+	j := &join{Pos: written.Pos, typ: written.Type, loose: alternatives != nil}
 	operands := [2]*operand{left, right}
 	for i, o := range operands {
 		j.sides[i], err = j.newSide(o, w)
@@ -61,7 +70,7 @@ func (p *planner) join(written *sql.Join, left, right *operand, open []*conditio
 		}
 	}
 	b := &binder{planner: p, names: slices.Concat(left.names, right.names)}
-	j.on = b.record(written.On)
+	j.on = b.record(both(keyed, written.On))
 	for _, side := range j.sides {
 		side.asOf = b.record(side.asOf)
 	}
@@ -127,7 +136,7 @@ func (s *source) always() *column {
 		c, _ := before.newColumn(&before.next.in.columns, truthAt(before), "present") // a constant has its type, and the job's parser counts columns
 		return s.copyOf(c, before)
 	}
-	if s.version >= scalar.Corrected && (s.table || s.time == recordTime) { // a file has no timestamps, and a table's row may lack its time
+	if s.version >= scalar.Corrected && (s.table || s.time == recordTime || s.computedTime != nil) { // a file has no timestamps, and a table's row may lack its time
 		return s.find(sql.Name{Written: "$partition"})
 	}
 	return s.find(sql.Name{Written: s.time})
@@ -144,11 +153,11 @@ func windowsOf(j *sql.Join, left, right *operand, open []*conditions) (*windowin
 	if left.rows.cuts() || right.rows.cuts() {
 		switch {
 		case a == nil || b == nil:
-			return nil, sql.Errorf(cmp.Or(a, b).call, sql.Unsupported, "the same TUMBLE on both sides; or the join in a view, and windows of that view",
-				"only one side of the join has windows")
+			return nil, orAsColumns(sql.Errorf(cmp.Or(a, b).call, sql.Unsupported, "the same TUMBLE on both sides; or the join in a view, and windows of that view",
+				"only one side of the join has windows"), a, b)
 		case a.call.Kind != "tumble" || !a.same(b):
-			return nil, sql.Errorf(b.call, sql.Unsupported, "TUMBLE with the same intervals on both sides; or BETWEEN, to bound the time between two records",
-				"a join of these windows is not supported")
+			return nil, orAsColumns(sql.Errorf(b.call, sql.Unsupported, "TUMBLE with the same intervals on both sides; or BETWEEN, to bound the time between two records",
+				"a join of these windows is not supported"), a, b)
 		case left.rows.cuts():
 			return a, nil
 		}
@@ -350,6 +359,8 @@ func (j *join) scope(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
 	switch side, ok := lists.Find(j.sides[:], func(s *side) bool { return s.has(c) }); {
 	case !ok:
 		return j.sides[0].in.scope(e, want)
+	case side.input().readsTopic() && c.derived && !c.needsLayout:
+		return c.Under(side.as), true, nil
 	case side.input().readsTopic():
 		return side.inPair.find(sql.Name{Text: c.name, Written: c.name}).read(e)
 	default:

@@ -11,7 +11,8 @@ import (
 )
 
 // ordered returns the rows of a query with ORDER BY. With LIMIT that is a ranking. Without, it is only checked: rows have no order.
-func (p *planner) ordered(q *sql.Select, sees []*definition) (*stage, error) {
+// l is as for nested: each row of the outer query then has a ranking of its own.
+func (p *planner) ordered(q *sql.Select, sees []*definition, l *link) (*stage, error) {
 	switch {
 	case q.OrderBy == nil:
 		return nil, sql.Errorf(cmp.Or(q.Limit, q.Offset), sql.Unsupported, "ORDER BY before it", "the query does not say which rows come first")
@@ -20,18 +21,23 @@ func (p *planner) ordered(q *sql.Select, sees []*definition) (*stage, error) {
 	case q.Limit == nil && q.Offset != nil:
 		return nil, sql.Errorf(q.Offset, sql.Unsupported, "LIMIT beside it", "a ranking of all rows is not supported")
 	}
-	s, order, err := p.withOrder(q, sees)
+	l = cmp.Or(l, new(link))
+	l.ordered = true
+	s, order, err := p.withOrder(q, sees, l)
 	if err != nil || q.Limit == nil {
 		return s, err
 	}
 	if s.ranking.pending() {
 		return nil, s.ranking.unbounded()
 	}
-	return s.top(q, order)
+	if err := l.requireEqualities(); err != nil {
+		return nil, err
+	}
+	return s.top(q, order, expressions(s.items[len(s.items)-len(l.keys):]))
 }
 
 // withOrder returns all rows of a query, and its order as expressions of their stage.
-func (p *planner) withOrder(q *sql.Select, sees []*definition) (*stage, []sql.Order, error) {
+func (p *planner) withOrder(q *sql.Select, sees []*definition, l *link) (*stage, []sql.Order, error) {
 	all := unordered(q)
 	all.With = nil
 	if all.Compound != nil {
@@ -44,11 +50,12 @@ func (p *planner) withOrder(q *sql.Select, sees []*definition) (*stage, []sql.Or
 			all.Items = append(slices.Clip(all.Items), sql.Item{Expr: o.Expr})
 		}
 	}
-	s, err := p.selection(all, sees, false, nil)
+	s, err := p.selection(all, sees, false, l)
 	if err != nil {
 		return nil, nil, err
 	}
-	shown := len(s.items) - (len(all.Items) - len(own))
+	keys := s.items[len(s.items)-len(l.keys):]
+	shown := len(s.items) - len(keys) - (len(all.Items) - len(own))
 	more := s.items[shown:]
 	s.items = s.items[:shown]
 	order := slices.Clone(q.OrderBy)
@@ -72,6 +79,7 @@ func (p *planner) withOrder(q *sql.Select, sees []*definition) (*stage, []sql.Or
 		}
 		order[i].Expr = item.Expr
 	}
+	s.items = slices.Concat(s.items, keys)
 	return s, order, nil
 }
 
@@ -92,8 +100,8 @@ func isSelected(e sql.Expr, items []sql.Item) bool {
 	})
 }
 
-// top returns the rows of the stage that LIMIT and OFFSET keep.
-func (s *stage) top(q *sql.Select, order []sql.Order) (*stage, error) {
+// top returns the rows of the stage that LIMIT and OFFSET keep of each partition.
+func (s *stage) top(q *sql.Select, order []sql.Order, partition []sql.Expr) (*stage, error) {
 	count, ok := wholeNumber(q.Limit)
 	if !ok || count < 1 {
 		return nil, sql.Errorf(q.Limit, sql.WrongValue, "a number from 1 to "+strconv.Itoa(aggregate.MaxLength), "this LIMIT is not supported")
@@ -107,7 +115,7 @@ func (s *stage) top(q *sql.Select, order []sql.Order) (*stage, error) {
 	if q.WithTies {
 		call.Name = "rank"
 	}
-	r := &ranking{call: call, order: order, place: newPlace(call)}
+	r := &ranking{call: call, partition: partition, order: order, place: newPlace(call)}
 	s, err := s.rank(r)
 	if err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 type relation struct {
 	names   []string // that may stand before a column's
 	items   []sql.Item
+	hidden  []sql.Item // they can be named, and * leaves them out
 	windows *windowing // their bounds can be named, selected or not
 	source  *source    // if it is read as it is; it has more spellings than items
 	unnamed bool       // it is a subquery in an expression, whose columns no text names
@@ -32,19 +33,26 @@ type passage func(e sql.Expr, at sql.Pos, asValue bool) sql.Expr
 func (r *relation) find(path []sql.Name) []sql.Item {
 	item := func(c *column) []sql.Item { return []sql.Item{{Expr: c.at(path[0]), As: sql.Name{Text: c.name}}} }
 	if r.source != nil {
-		if c := r.source.find(path...); c != nil && (r.windows == nil || !isBound(c.name)) { // the bounds of new windows hide the source's
+		if c := r.source.find(path...); c != nil && ((r.windows == nil && r.hidden == nil) || !isBound(c.name)) { // the bounds of new windows hide the source's
 			return item(c)
 		}
 	}
 	name := dotted(path)
-	if found := lists.Filter(r.items, func(item sql.Item) bool { return item.As.Text == name }); found != nil {
-		return found
+	for _, items := range [][]sql.Item{r.items, r.hidden} {
+		if found := lists.Filter(items, func(item sql.Item) bool { return item.As.Text == name }); found != nil {
+			return found
+		}
 	}
 	if c := r.windows.find(name); c != nil {
 		return item(c)
 	}
 	if len(path) > 1 && slices.Contains(r.names, path[0].Text) {
-		return r.find(path[1:])
+		if found := r.find(path[1:]); found != nil {
+			return found
+		}
+	}
+	if mayNameMember(path) {
+		return membersOf(r.find(path[:len(path)-1]), path[len(path)-1])
 	}
 	return nil
 }
@@ -214,6 +222,10 @@ func (n namespace) defaultName(e sql.Expr) string {
 		return e.Path[len(e.Path)-1].Text
 	case *sql.Call:
 		return e.Name
+	case *sql.Index:
+		if e.Dot {
+			return strings.ToLower(e.At.(*sql.Literal).Text)
+		}
 	case *sql.Cast:
 		return n.defaultName(e.X)
 	}

@@ -35,7 +35,8 @@ func newConditions(clause sql.Expr, names namespace) *conditions {
 }
 
 // gather plans the relations after FROM, and leaves their joins open. Relations with commas between them are parts of one operand.
-func (p *planner) gather(f *sql.From, sees []*definition) (*operand, error) {
+// where is the condition of the query, if that may be tested of these rows.
+func (p *planner) gather(f *sql.From, where sql.Expr, sees []*definition) (*operand, error) {
 	if f.Join == nil {
 		s, r, err := p.from(f, sees)
 		return &operand{from: f, names: namespace{r}, rows: s}, err
@@ -43,9 +44,16 @@ func (p *planner) gather(f *sql.From, sees []*definition) (*operand, error) {
 	if err := p.countJoin(f.Join); err != nil {
 		return nil, err
 	}
+	if f.Join.Right.Lateral {
+		return p.lateral(f.Join, where, sees)
+	}
 	o := &operand{from: f}
-	for _, side := range []*sql.From{f.Join.Left, f.Join.Right} {
-		part, err := p.gather(side, sees)
+	for i, side := range []*sql.From{f.Join.Left, f.Join.Right} {
+		early := where
+		if mayLack(f.Join.Type, i) {
+			early = nil
+		}
+		part, err := p.gather(side, early, sees)
 		if err != nil {
 			return nil, err
 		}
@@ -69,7 +77,9 @@ func (p *planner) countJoin(at sql.Node) error {
 	return nil
 }
 
-func isProduct(f *sql.From) bool { return f.Join != nil && f.Join.On == nil && f.Join.Using == nil }
+func isProduct(f *sql.From) bool {
+	return f.Join != nil && f.Join.On == nil && f.Join.Using == nil && !f.Join.Right.Lateral
+}
 
 // conditionsOf returns the conditions of a clause. It reports an unknown name now, or that would show as a join without an equality.
 func (p *planner) conditionsOf(clause sql.Expr, names namespace) (*conditions, error) {
@@ -77,7 +87,7 @@ func (p *planner) conditionsOf(clause sql.Expr, names namespace) (*conditions, e
 	c := newConditions(clause, names)
 	if name := first(clause, func(e sql.Expr) bool { return isName(e) && c.having[e] == nil }); name != nil {
 		b.record(name)
-		return nil, cmp.Or(refuseUnknownCall(clause), b.err)
+		return nil, cmp.Or(p.refuseUnknownCall(clause), b.err)
 	}
 	return c, nil
 }

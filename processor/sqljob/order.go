@@ -69,7 +69,7 @@ func isCoarse(e sql.Expr) bool {
 // unrefined returns the declaration of the event time, if it has no precision and may need six places. Else it returns nil.
 func (s *source) unrefined() *sql.ColumnDef {
 	for i, def := range s.create.Columns {
-		if def.Name.Text == s.watermarked && def.As == nil && len(def.Type.Args) == 0 && s.mayHaveMicros(def) && def.Name.Written != recordTime {
+		if def.Name.Text == s.watermarked && def.As == nil && def.Metadata == nil && len(def.Type.Args) == 0 && s.mayHaveMicros(def) && def.Name.Written != recordTime {
 			return &s.create.Columns[i]
 		}
 	}

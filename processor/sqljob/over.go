@@ -150,8 +150,8 @@ func (s *stage) plainRows(at sql.Node, more []*sql.Expr) (_ *stage, err error) {
 		}
 	}
 	if s.cuts() {
-		return nil, sql.Errorf(at, sql.Unsupported, "GROUP BY the windows first; or PARTITION BY date_trunc('hour', ts), without a window after FROM",
-			"OVER of records that are in windows is not supported")
+		return nil, orAsColumns(sql.Errorf(at, sql.Unsupported, "GROUP BY the windows first; or PARTITION BY date_trunc('hour', ts), without a window after FROM",
+			"OVER of records that are in windows is not supported"), s.windows)
 	}
 	if s.windows == nil {
 		return s, nil

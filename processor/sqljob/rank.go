@@ -86,6 +86,7 @@ func (r *ranking) gives(c *column) bool {
 
 // rank returns the stage that ranks the rows of s, which is s itself if that only reads records.
 func (s *stage) rank(r *ranking) (_ *stage, err error) {
+	r.breakTies(s)
 	if s.combines() || s.in.table {
 		if s, err = s.close(r.parts()...); err != nil {
 			return nil, err

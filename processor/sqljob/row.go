@@ -45,6 +45,11 @@ func (s *stage) writeGroups(items []sql.Item) error {
 	for _, item := range items {
 		var err error
 		switch i := indexOf(groups, item.Expr); {
+		case i >= 0 && isBound(item.As.Text): // only a value hides the row's own
+			groups = slices.Delete(groups, i, i+1)
+			rest = append(rest, item)
+			item.As.Text = r.freeName(plainName(item.As.Text))
+			err = addMember(r.version, &r.keys, item, s.in.scope)
 		case i >= 0:
 			groups = slices.Delete(groups, i, i+1)
 			err = addMember(r.version, &r.keys, item, s.in.scope)

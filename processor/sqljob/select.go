@@ -18,7 +18,7 @@ func (p *planner) query(q *sql.Select, sees []*definition, outermost bool, l *li
 	case err != nil:
 		return nil, err
 	case q.OrderBy != nil || q.Limited():
-		return p.ordered(q, sees)
+		return p.ordered(q, sees, l)
 	case q.Compound != nil:
 		return p.compound(q.Compound, sees)
 	}
@@ -30,8 +30,11 @@ func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l
 	if err := refuseClauses(q); err != nil {
 		return nil, err
 	}
-	q = groupsFirst(q)
-	o, err := p.gather(q.From, sees)
+	q, err := unnestAfterFrom(groupsFirst(q))
+	if err != nil {
+		return nil, err
+	}
+	o, err := p.gather(q.From, q.Where, sees)
 	if err == nil && l != nil {
 		q, err = l.detach(q, o.names)
 	}
@@ -63,7 +66,8 @@ func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l
 	}
 	b := &binder{planner: p, names: o.names}
 	b.plain = outermost && aggregates && len(o.names) == 1 && o.names[0].source != nil && !o.rows.in.table && rankingOf(q) == nil &&
-		!slices.ContainsFunc(q.Items, hasWindowFunction)
+		!slices.ContainsFunc(q.Items, hasWindowFunction) && !p.choices.general
+	p.wasPlain = p.wasPlain || b.plain
 	return b.selectFrom(o.rows, q, aggregates)
 }
 
@@ -137,6 +141,10 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 				return b.column(e)
 			}
 			return b.value(e)
+		case *sql.Index:
+			if e.Dot {
+				return b.member(e)
+			}
 		case *sql.Subquery:
 			b.err = sql.Errorf(e, sql.Unsupported, "it in SELECT, WHERE or HAVING, also of a view that this query reads", "a subquery can't be used here")
 		case *sql.Call:
@@ -146,13 +154,16 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 			if isWindowFunction(e) {
 				return b.windowCall(e)
 			}
+			if f := b.functions[e.Name]; f != nil {
+				return b.ownCall(f, e)
+			}
 			b.err = refuseOver(e)
 			return b.sameBounds(e)
 		}
 		return nil
 	})
 	if b.err != nil { // what an unknown function takes may be no column, as in datediff(DAY, a, b)
-		b.err = cmp.Or(refuseUnknownCall(whole), b.err)
+		b.err = cmp.Or(b.refuseUnknownCall(whole), b.err)
 	} else if e != nil {
 		b.err = cmp.Or(b.lost, b.count(e))
 	}
@@ -181,7 +192,7 @@ func (b *binder) column(name *sql.Column) sql.Expr {
 		}
 	}
 	if err != nil && b.names.having(name) == nil && slices.Concat(b.around...).having(name) != nil {
-		err = sql.Errorf(name, sql.Unsupported, "it in the WHERE of a subquery of its own query, without UNION and LIMIT", "a column of an outer query can't be used here")
+		err = sql.Errorf(name, sql.Unsupported, "it in the WHERE of a subquery of its own query, without UNION", "a column of an outer query can't be used here")
 	}
 	b.err = err
 	if err != nil {
@@ -200,9 +211,9 @@ func (b *binder) value(name *sql.Column) sql.Expr {
 }
 
 // refuseUnknownCall refuses the first call with arguments whose function does not exist.
-func refuseUnknownCall(e sql.Expr) (err error) {
+func (p *planner) refuseUnknownCall(e sql.Expr) (err error) {
 	sql.Walk(e, func(e sql.Expr) bool {
-		if call, ok := e.(*sql.Call); ok && call.Args != nil && call.Over == nil && err == nil {
+		if call, ok := e.(*sql.Call); ok && call.Args != nil && call.Over == nil && p.functions[call.Name] == nil && err == nil {
 			err = scalar.RefuseUnknown(call)
 		}
 		return err == nil
@@ -260,6 +271,9 @@ func (b *binder) selectFrom(s *stage, q *sql.Select, aggregates bool) (_ *stage,
 			return nil, err
 		}
 		s.having, s.plain = having, b.plain
+		if s, err = s.readBounds(append(over.parts(), partsOf(b.sequences)...)); err != nil {
+			return nil, err
+		}
 	}
 	if s, err = s.slide(b.sequences, over.parts()); err != nil {
 		return nil, err
@@ -341,9 +355,16 @@ func (s *stage) group(at sql.Node, by []sql.Expr) error {
 	case s.windows == nil:
 	case s.windows.node == nil && (!apart || s.windows.call.Kind == "session"):
 		s.windows = nil
+	case !apart && slices.ContainsFunc(by, s.needsBounds) && s.windows.call.Kind != "cumulate":
+		return orAsColumns(misplacedBound(first(allOf(by), isWindow), "a bound"), s.windows)
 	case !apart:
 		return sql.Errorf(s.windows.call, sql.WrongGrouping, "GROUP BY window_start, window_end; or no window after FROM, for totals over all time",
 			"the rows are not grouped by this window")
+	case s.cuts():
+		by = lists.Filter(rest, func(e sql.Expr) bool { return !s.windows.decides(e) })
+		if s.windows.call.Kind != "session" {
+			s.counts = s.afterFunction()
+		}
 	default:
 		by = rest
 	}

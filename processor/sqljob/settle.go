@@ -27,7 +27,7 @@ func (s *stage) settle() error {
 		return ok && s.windows.nameOf(x) != "" && sql.Equal(x, y)
 	})
 	if s.windows != nil && windowed == nil && !j.lookup {
-		return sql.Errorf(j, sql.Unsupported, "a.window_start = b.window_start among its conditions", "a join across windows is not supported")
+		return orAsColumns(sql.Errorf(j, sql.Unsupported, "a.window_start = b.window_start among its conditions", "a join across windows is not supported"), s.windows)
 	}
 	if j.typ == "inner" && j.fed() {
 		on, after = take(on, s.needsBounds)
@@ -37,8 +37,8 @@ func (s *stage) settle() error {
 		boundless = slices.Concat(on, after)
 	}
 	if e, ok := lists.Find(boundless, s.needsBounds); ok {
-		return sql.Errorf(e, sql.Unsupported, "a condition on the event time",
-			"a join can only ask that the bounds of its windows are equal")
+		return orAsColumns(sql.Errorf(e, sql.Unsupported, "a condition on the event time",
+			"a join can only ask that the bounds of its windows are equal"), s.windows)
 	}
 	if s.windows == nil && !j.lookup && !j.sides[0].in.table && !j.sides[1].in.table {
 		on = j.takeInterval(on)
@@ -122,8 +122,9 @@ func (s *stage) findKey(on []sql.Expr) ([]sql.Expr, error) {
 		}
 	}
 	rest = append(rest, lists.Filter(all, func(e sql.Expr) bool { return !slices.Contains(key, e) })...)
-	if key == nil && !j.sides[0].isSingle() && !j.sides[1].isSingle() && (s.windows == nil || !j.fed()) {
-		return nil, sql.Errorf(j, sql.Unsupported, "ON a.id = b.id, also beside other conditions", "a join without an equality between its sides is not supported")
+	if key == nil && !j.loose && !j.sides[0].isSingle() && !j.sides[1].isSingle() && (s.windows == nil || !j.fed()) {
+		err := sql.Errorf(j, sql.Unsupported, "ON a.id = b.id, also beside other conditions", "a join without an equality between its sides is not supported")
+		return nil, orByAlternatives(err, j.Pos)
 	}
 	for _, e := range key {
 		pair, _ := j.pair(e)

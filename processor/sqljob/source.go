@@ -27,14 +27,16 @@ type source struct {
 	// Only a topic has the rest.
 	create   *sql.CreateSource
 	names    []string           // that may stand before a column's
-	metadata map[string]*column // as far as it was named
+	metadata map[string]*column // and what is derived, as far as it was named
 	key      []*column          // the primary key
 	table    bool
 	format   string
 	clock    *node  // the options that say how times are written
 	time     string // the field of the event time
 	// watermarked is the name of the column that has the WATERMARK.
-	watermarked string
+	watermarked  string
+	computedTime *column    // that column, if it is computed
+	processed    *processed // nil unless a query calls a function
 	// prefix stands before each field. A join reads its sources so.
 	prefix []string
 }
@@ -46,7 +48,10 @@ type column struct {
 	source  *source // if it is a topic's
 	field   string  // as records spell it; "" if it is computed
 	notNull bool
-	given   bool // it needs the source's function
+	given   bool            // it needs the source's function
+	derived bool            // see derive
+	logged  bool            // it is declared as the timestamp of the log
+	parts   []sql.ColumnDef // of its type, if it is stored
 	// needsLayout says that it holds local times, which only the event time can without a layout.
 	needsLayout bool
 
@@ -107,7 +112,7 @@ func newSource(v scalar.Version, c *sql.CreateSource, inPipe bool, prefix ...str
 			return nil, err
 		}
 	}
-	return s, cmp.Or(s.setTime(c.Watermark), s.setKey(c.Key), s.setUnique())
+	return s, cmp.Or(s.setTime(c.Watermark), s.setKey(c.Key), s.settleKeyFields(), s.setUnique())
 }
 
 // declareGiven makes columns of the fields that the source's function returns.
@@ -133,9 +138,12 @@ func (s *source) declare(def sql.ColumnDef) (err error) {
 		return sql.Errorf(def.Name, sql.WrongValue, "another name", "the name %q is taken", name)
 	}
 	var c *column
-	if def.As != nil {
+	switch {
+	case def.As != nil:
 		c, err = s.computed(def)
-	} else {
+	case def.Metadata != nil:
+		c, err = s.ofMetadata(def)
+	default:
 		c, err = s.stored(def)
 	}
 	if err == nil {
@@ -155,9 +163,6 @@ func (s *source) computed(def sql.ColumnDef) (*column, error) {
 }
 
 func (s *source) stored(def sql.ColumnDef) (*column, error) {
-	if def.Metadata != nil {
-		return nil, sql.Errorf(def.Metadata, sql.Unsupported, "", "METADATA is not supported")
-	}
 	field := def.Name.Written
 	t, err := scalar.TypeOf(def.Type)
 	if err != nil {
@@ -171,6 +176,9 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 			return nil, sql.Errorf(def.Type, sql.WrongType, "TIMESTAMP for $timestamp and a window's bounds, BIGINT for $partition and $offset, else TEXT", "%s has another type", field)
 		}
 		return c, nil
+	}
+	if t.Nested != nil || (t.IsJSON() && s.format != "csv") {
+		return s.nestedColumn(def, t)
 	}
 	name, c := typeNames[t.Kind], &column{Expr: s.reference(field).As(t), field: field}
 	switch {
@@ -312,11 +320,18 @@ func (s *source) find(path ...sql.Name) *column {
 	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.name == folded }); i >= 0 {
 		return s.columns[i]
 	}
-	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.field == written }); i >= 0 {
+	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.field == written }); i >= 0 && written != "" {
 		return s.columns[i]
 	}
 	if len(path) > 1 && slices.Contains(s.names, path[0].Text) {
-		return s.find(path[1:]...)
+		if c := s.find(path[1:]...); c != nil {
+			return c
+		}
+	}
+	if mayNameMember(path) {
+		if c := s.find(path[:len(path)-1]...).member(path[len(path)-1].Written); c != nil {
+			return c
+		}
 	}
 	if s.metadata[written] == nil {
 		s.metadata[written] = s.newMetadata(written)
@@ -352,7 +367,7 @@ func (s *source) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 func (c *column) read(at sql.Node) (scalar.Expr, bool, error) {
 	switch {
 	case c.IsZero():
-		return scalar.Expr{}, false, misplacedBound(at, c.name)
+		return scalar.Expr{}, false, orAsColumns(misplacedBound(at, c.name), c.windows)
 	case c.needsLayout:
 		return scalar.Expr{}, false, sql.Errorf(at, sql.Unsupported, "time.layout too, such as '2006-01-02 15:04:05'",
 			"%s has no WATERMARK, so time.zone alone is not enough to read it", c.name)
@@ -368,7 +383,7 @@ func (s *source) needsFunction(e sql.Expr) sql.Expr {
 // isEventTime reports whether an expression is the column of the source's event time.
 func (s *source) isEventTime(e sql.Expr) bool {
 	c := columnOf(e)
-	return c != nil && c.source == s && c.field == s.time
+	return c != nil && c.source == s && (c.field == s.time || c == s.computedTime)
 }
 
 // setKey makes a table of a source that has a primary key, or an envelope that only tables have.
@@ -415,62 +430,4 @@ func (s *source) setUnique() error {
 	}
 	n.value = x.String() // no formula: its places are within the option's value
 	return err
-}
-
-// setTime says where the event time is, and how far the watermark stays behind it.
-func (s *source) setTime(w *sql.Watermark) error {
-	if w != nil {
-		if err := s.watermark(w); err != nil {
-			return err
-		}
-	}
-	if s.time == recordTime { // the options are for other columns
-		s.clock.parts = lists.Filter(s.clock.parts, func(n *node) bool { return n.name != "unit" && n.name != "layout" && n.name != "zone" })
-	}
-	if len(s.clock.parts) == 1 {
-		s.node.parts[0] = text(s.clock.parts[0], "time", s.time)
-	}
-	return nil
-}
-
-func (s *source) watermark(w *sql.Watermark) error {
-	c := s.find(w.Column)
-	switch {
-	case c == nil:
-		return s.unknown(w.Column)
-	case c.Type.Kind != scalar.Time || c.field == "":
-		return sql.Errorf(w.Column, sql.WrongType, "a column of the type TIMESTAMP; if it holds numbers, say their unit: WITH (time.unit = 'ms')",
-			"the event time %s is computed, or of another type", w.Column.Written)
-	}
-	s.time, s.clock.parts[0] = c.field, text(w.Column, "field", c.field)
-	e := w.As
-	if minus, ok := e.(*sql.Binary); ok && minus.Op == "-" {
-		behind, err := lengthOf(minus.Y)
-		if err != nil {
-			return err
-		}
-		if set := s.node.part("out_of_orderness"); set != nil {
-			return sql.Errorf(set.nameAt, sql.WrongValue, "one setting", "out_of_orderness is set already, by the WATERMARK")
-		}
-		s.node.add(text(minus.Y, "out_of_orderness", behind))
-		e = minus.X
-	}
-	if name, ok := e.(*sql.Column); !ok || s.find(name.Path...) == nil || s.find(name.Path...).field != s.time {
-		return sql.Errorf(e, sql.Unsupported, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", w.Column.Written), "a watermark is its column, or that minus an interval")
-	}
-	return nil
-}
-
-// requireEventTime checks the column that a window or a lookup goes by.
-func (s *source) requireEventTime(e sql.Expr, name sql.Name) error {
-	switch {
-	case s.isTime(e):
-		return nil
-	case s.before != nil:
-		return notTheTime(name)
-	case s.time == recordTime:
-		return sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", name.Written)+" among the source's columns",
-			"%s is not the event time, since the source has no WATERMARK for it", name.Written)
-	}
-	return sql.Errorf(name, sql.WrongValue, s.time+", which has the WATERMARK", "%s is not the event time", name.Written)
 }

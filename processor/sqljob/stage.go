@@ -32,8 +32,9 @@ type stage struct {
 	ranking *ranking   // nil without; it takes the place of aggregates
 	having  sql.Expr
 
-	items []sql.Item // the columns of its rows, as the latest query names them
-	next  *stage     // nil until it is closed; other readers are forks of it
+	items    []sql.Item // the columns of its rows, as the latest query names them
+	next     *stage     // nil until it is closed; other readers are forks of it
+	exploded bool       // its readers get a row for each element of a list
 	// inOrder says that a later stage goes by the order of events.
 	inOrder   bool
 	global    bool     // its file says so; see markGlobal
@@ -57,6 +58,13 @@ func (s *stage) filter(where sql.Expr) (_ *stage, err error) {
 		s.having = both(s.having, where)
 	} else {
 		s.where = both(s.where, where)
+	}
+	if s.readsTopic() && !s.cuts() && s.in.needsFunction(where) != nil && s.version >= scalar.Corrected {
+		where = s.afterFunction()
+		if s, err = s.close(&where); err != nil {
+			return nil, err
+		}
+		s.where = where
 	}
 	return s, nil
 }
@@ -203,6 +211,9 @@ func (s *stage) finish() (stages []*stage, err error) {
 			s, err = s.close()
 		}
 	}
+	if err == nil && slices.ContainsFunc(s.items, s.needsReader) {
+		s, err = s.close()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -298,18 +309,17 @@ func (s *stage) handed() []sql.Item {
 // results returns the items of the job's rows besides the window's bounds, each with a name of its own.
 func (s *stage) results() (items []sql.Item, _ error) {
 	const most = job.MaxKeyParts + job.MaxAggregates + job.MaxDerived
-	// A row that is selected from a session is in a window of its own time, so the session's bounds are values like others.
-	ofSessions := s.windows != nil && s.windows.call.Kind == "session" && !s.grouped
+	// One value with the name of a bound hides both, so then the other is a value too.
+	hides := slices.ContainsFunc(s.items, func(item sql.Item) bool { return isBound(item.As.Text) && !s.isOwnBound(item) })
 	for _, item := range s.items {
-		_, unknown := item.Expr.(*sql.Column)
 		switch name, bound := item.As.Text, s.windows.nameOf(item.Expr); {
-		case isBound(bound) && name == bound && !ofSessions:
+		case s.isOwnBound(item) && !hides:
 			continue
 		case isBound(bound) && (s.grouped || s.join != nil):
 			return nil, sql.Errorf(item.As, sql.Unsupported, "no AS here; a query of the rows can rename it", "%s has this name in every row", bound)
 		case name == "":
 			return nil, sql.Errorf(item.Expr, sql.Syntax, "AS and a name after it", "this column has no name")
-		case isBound(name) && !unknown:
+		case isBound(name) && s.version < scalar.Corrected && !isName(item.Expr):
 			return nil, sql.Errorf(item.As, sql.Syntax, "AS and another name", "every row has a %s of its own", name)
 		case slices.ContainsFunc(items, func(other sql.Item) bool { return other.As.Text == name }):
 			return nil, sql.Errorf(item.As, sql.Syntax, "AS and a name of its own", "two columns are named %q", name)

@@ -31,7 +31,7 @@ func fileOf(query string) string {
 		if name == "c" {
 			key, envelope = " PRIMARY KEY", ", envelope = 'upsert'"
 		}
-		if regexp.MustCompile(`(FROM |JOIN |, |TUMBLE\()` + name + `\b[^.]`).MatchString(query + " ") {
+		if regexp.MustCompile(`(FROM |JOIN |, |(?:TUMBLE|HOP|CUMULATE|SESSION)\()` + name + `\b[^.]`).MatchString(query + " ") {
 			file += fmt.Sprintf("CREATE TABLE %s (id INT, k INT%s, x INT, t TEXT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (format = 'json', time.unit = 'ms'%s);\n",
 				name, key, envelope)
 		}
@@ -64,7 +64,7 @@ func queries(t testing.TB) (all []string) {
 		query, _, _ := strings.Cut(text, "----")
 		all = append(all, query)
 	}
-	listed := regexp.MustCompile(`(?m)^#.*\n+`).ReplaceAllString(read(t, "testdata/queries"), "")
+	listed := regexp.MustCompile(`(?m)^#.*\n+`).ReplaceAllString(read(t, "testdata/queries")+"\n"+read(t, "testdata/shapes"), "")
 	return append(all, strings.SplitAfter(listed, "\n\n")...)
 }
 
@@ -164,9 +164,9 @@ func TestQueriesGiveTheRowsThatSQLiteGives(t *testing.T) {
 			}
 			return slices.Sorted(slices.Values(lines))
 		}
-		if _, j, err := parse("x.sql", fileOf(query)); err != nil {
+		if f, j, err := parse("x.sql", fileOf(query)); err != nil {
 			t.Errorf("%sis refused: %v", query, err)
-		} else if got, want := sorted(flatRows(t, j, dir)), sorted(theirs); !slices.Equal(got, want) {
+		} else if got, want := sorted(flatRows(t, asOnANode(t, f, j), dir)), sorted(theirs); !slices.Equal(got, want) {
 			t.Errorf("%sgives\n%s\nwant\n%s", query, got, want)
 		}
 	}

@@ -15,10 +15,11 @@ import (
 // need of it. It is then a relation like any other, and they are the ON of a join with it.
 type link struct {
 	sql.Pos
-	outer namespace
-	on    []sql.Expr
-	keys  []sql.Expr // what on reads of the subquery
-	loose sql.Expr   // a condition over both that is no equality, or nil
+	outer   namespace
+	on      []sql.Expr
+	keys    []sql.Expr // what on reads of the subquery
+	loose   sql.Expr   // a condition over both that is no equality, or nil
+	ordered bool       // the subquery has ORDER BY
 }
 
 // column returns the name of one of the subquery's columns: the keys, and then its own items.
@@ -38,6 +39,9 @@ func (l *link) detach(q *sql.Select, inner namespace) (*sql.Select, error) {
 	isInner := func(e sql.Expr) bool { return inner.having(e) != nil }
 	isOuter := func(e sql.Expr) bool { return !isInner(e) && l.outer.having(e) != nil }
 	own, tied := take(conjuncts(q.Where), func(e sql.Expr) bool { return first(e, isOuter) != nil })
+	if tied == nil && l.ordered { // running jobs have its WHERE as it is written
+		return q, nil
+	}
 	for _, e := range tied {
 		x, y, ok := equality(e)
 		if first(y, isOuter) != nil {
@@ -306,30 +310,53 @@ func truthAt(at sql.Node) sql.Expr {
 	return &sql.Literal{Pos: at.Place(), Kind: sql.Bool, Text: "true"}
 }
 
-// value returns the one value of a subquery. A total gives its aggregates, and the rest is computed after the join: a stage has no row where
-// it has read none, and a count is then 0.
+// value returns the one value of a subquery.
 func (o outer) value(sub *sql.Subquery) (sql.Expr, error) {
-	q := *sub.Query
-	var calls []sql.Expr
-	if isTotal(&q) && len(q.Items) == 1 && q.Having == nil && !q.Limited() && first(q.Items[0].Expr, hasOver) == nil {
-		sql.Walk(q.Items[0].Expr, func(e sql.Expr) bool {
-			if isAggregate(e) {
-				calls = append(calls, e)
-			}
-			return !isAggregate(e)
-		})
-		q.Items = lists.Map(calls, func(e sql.Expr) sql.Item { return sql.Item{Expr: e} })
+	q := sub.Query
+	if isTotal(q) && len(q.Items) == 1 && q.Having == nil && !q.Limited() && first(q.Items[0].Expr, hasOver) == nil {
+		values, err := o.totals(sub, q)
+		switch {
+		case err != nil:
+			return nil, err
+		case sub.In != nil:
+			return &sql.Binary{Pos: sub.Pos, Op: "=", X: sub.In, Y: values[0]}, nil
+		}
+		return values[0], nil
 	}
-	s, l, err := o.plan(sub, &q)
-	switch {
-	case err != nil:
+	s, l, err := o.plan(sub, q)
+	if err != nil {
 		return nil, err
-	case calls == nil && (isTotal(&q) || len(s.items) != len(l.keys)+1 || !s.isSingle()):
-		return nil, sql.Errorf(sub, sql.Unsupported, "one item, with aggregates and without GROUP BY and HAVING; or a LEFT JOIN", "the subquery may not have just one value")
-	case calls == nil:
-		return l.column(len(l.keys), sub), o.attach("left", s, l)
 	}
-	result := sql.Rewrite(sub.Query.Items[0].Expr, func(e sql.Expr) sql.Expr {
+	n, _ := wholeNumber(q.Limit)
+	if single := s.isSingle() || (n == 1 && !q.WithTies) || s.hasPrimaryKey(l); isTotal(q) || len(s.items) != len(l.keys)+1 || !single {
+		return nil, sql.Errorf(sub, sql.Unsupported, "one item, with aggregates and without GROUP BY and HAVING; or a LEFT JOIN", "the subquery may not have just one value")
+	}
+	return l.column(len(l.keys), sub), o.attach("left", s, l)
+}
+
+// hasPrimaryKey reports whether a link names one row of the table that the stage reads.
+func (s *stage) hasPrimaryKey(l *link) bool {
+	keys := expressions(s.items[:len(l.keys)])
+	return s.readsTopic() && s.in.key != nil && l.loose == nil && lists.All(s.in.key, func(c *column) bool { return indexOf(keys, c.at(l)) >= 0 })
+}
+
+// totals returns the items of a subquery that isTotal. It gives its aggregates, and the rest is computed after the join: a stage has no row
+// where it has read none, and a count is then 0.
+func (o outer) totals(at sql.Node, q *sql.Select) ([]sql.Expr, error) {
+	var calls []sql.Expr
+	sql.Walk(allOf(expressions(q.Items)), func(e sql.Expr) bool {
+		if isAggregate(e) {
+			calls = append(calls, e)
+		}
+		return !isAggregate(e)
+	})
+	aggregates := *q
+	aggregates.Items = lists.Map(calls, func(e sql.Expr) sql.Item { return sql.Item{Expr: e} })
+	s, l, err := o.plan(at, &aggregates)
+	if err != nil {
+		return nil, err
+	}
+	joined := func(e sql.Expr) sql.Expr {
 		i := slices.Index(calls, e)
 		if i < 0 {
 			return nil
@@ -339,11 +366,8 @@ func (o outer) value(sub *sql.Subquery) (sql.Expr, error) {
 			return &sql.Call{Pos: e.Place(), Name: "coalesce", Args: []sql.Expr{column, number(e, 0)}}
 		}
 		return column
-	})
-	if sub.In != nil {
-		result = &sql.Binary{Pos: sub.Pos, Op: "=", X: sub.In, Y: result}
 	}
-	return result, o.attach("left", s, l)
+	return lists.Map(q.Items, func(item sql.Item) sql.Expr { return sql.Rewrite(item.Expr, joined) }), o.attach("left", s, l)
 }
 
 // attach joins the rows of a subquery to the outer ones.

@@ -14,18 +14,20 @@ import (
 type script struct {
 	version   scalar.Version
 	result    string          // the name of the job or pipe
-	relations []sql.Statement // sources, and all other views
+	relations []sql.Statement // sources, functions, and all other views
 	several   bool            // there are other results, which may read what this one does not
 	view      *sql.CreateView // nil for a pipe
 	pipe      *sql.CreateSink
 	sinks     []*sql.CreateSink // of the view
 	outputs   []output          // once the view is planned, if it declares columns or has a flat sink
+	choices   *choices          // of its planners
 }
 
 const viewExample = "CREATE MATERIALIZED VIEW name AS SELECT ..."
 
 // translate returns the file of the job or pipe. An error is an *sql.Error.
 func (s *script) translate() (*node, error) {
+	s.choices = &choices{asColumns: map[*sql.Window]bool{}, retimed: map[*sql.CreateSource]bool{}, keyless: map[sql.Pos]bool{}}
 	if s.pipe != nil {
 		return s.pipeFile()
 	}
@@ -34,7 +36,7 @@ func (s *script) translate() (*node, error) {
 
 func (s *script) add(statement sql.Statement) error {
 	switch st := statement.(type) {
-	case *sql.CreateSource:
+	case *sql.CreateSource, *sql.CreateFunction:
 		s.relations = append(s.relations, st)
 	case *sql.CreateSink:
 		switch {
@@ -90,7 +92,7 @@ func (s *script) jobFile() (*node, error) {
 	if len(stages) > 1 {
 		root.add(tall(mapping(s.view, "stages", lists.Map(stages[:len(stages)-1], func(s *stage) *node { return s.node })...)))
 	}
-	if err := cmp.Or(s.addSinks(root), setViewOptions(stages, s.view.Options)); err != nil {
+	if err := cmp.Or(s.addSinks(root), setViewOptions(stages, s.viewOptions())); err != nil {
 		return nil, err
 	}
 	s.sendEverywhere(root)

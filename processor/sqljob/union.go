@@ -82,8 +82,8 @@ func (p *planner) branches(c *sql.Compound, sees []*definition) (branches []*sta
 		case err != nil:
 			return nil, err
 		case b.cuts():
-			return nil, sql.Errorf(b.windows.call, sql.Unsupported, "GROUP BY here; or the "+c.Op+" in a view, and windows of that view",
-				"%s of records in windows is not supported", c.Op)
+			return nil, orAsColumns(sql.Errorf(b.windows.call, sql.Unsupported, "GROUP BY here; or the "+c.Op+" in a view, and windows of that view",
+				"%s of records in windows is not supported", c.Op), b.windows)
 		case i > 0 && len(b.items) != len(branches[0].items):
 			return nil, sql.Errorf(q, sql.Syntax, "as many in each", "the queries of %s have %d and %d columns", c.Op, len(branches[0].items), len(b.items))
 		}

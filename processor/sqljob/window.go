@@ -24,7 +24,10 @@ var windows = map[string]struct {
 
 const windowStart, windowEnd, windowTime = "window_start", "window_end", "window_time"
 
-const day = 24 * 3600 * 1000
+const (
+	day      = 24 * 3600 * 1000
+	zoneStep = 15 * 60 * 1000 // the offsets of zones are multiples of it
+)
 
 func isBound(name string) bool { return name == windowStart || name == windowEnd }
 
@@ -37,6 +40,10 @@ type windowing struct {
 	partition []sql.Expr
 	// ofStarts has the windows whose window_start these go by, or is nil.
 	ofStarts *windowing
+
+	time      sql.Expr // of the rows that are cut, if the stage has it
+	moved     bool     // by the view's zone or offset
+	inclusive bool     // see inclusiveOption
 }
 
 // newWindowing returns the windows of a call. Their bounds have only a type, since no expression of their own stage can read them.
@@ -55,6 +62,10 @@ func (w *windowing) next() *windowing {
 	}
 	next := newWindowing(w.call)
 	end := scalar.Field(timestamp, windowEnd)
+	next.inclusive = w.inclusive
+	if w.inclusive {
+		end = scalar.Unpack(scalar.Infix(scalar.Pack(end), "-", scalar.Whole(1), bigint), timestamp)
+	}
 	next.find(windowStart).Expr = scalar.Field(timestamp, windowStart)
 	next.find(windowEnd).Expr = end
 	next.find(windowTime).Expr = scalar.Unpack(scalar.Infix(scalar.Pack(end), "-", scalar.Whole(1), bigint), timestamp)
@@ -99,6 +110,8 @@ func (w *windowing) same(other *windowing) bool {
 // afterTime returns by how many milliseconds a bound follows window_time, and whether that is the same in all windows.
 func (w *windowing) afterTime(bound string) (ms int64, ok bool) {
 	switch {
+	case w.inclusive:
+		return 0, false
 	case bound == windowTime:
 		return 0, true
 	case bound == windowEnd:
@@ -146,7 +159,6 @@ func (w *windowing) within(outer *windowing) bool {
 // placeByStart has the stage go by its rows' window_start, if the view's options have moved its windows so that the inner ones may not lie
 // within them. Otherwise a row's last millisecond gives the same.
 func (s *stage) placeByStart() {
-	const zoneStep = 15 * 60 * 1000 // the offsets of zones are multiples of it
 	w := s.windows
 	if s.version < scalar.Corrected || w == nil || w.ofStarts == nil {
 		return
@@ -160,7 +172,7 @@ func (s *stage) placeByStart() {
 }
 
 // cut puts the rows of a stage into the windows of a call. r names its columns.
-func cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
+func (p *planner) cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
 	w := newWindowing(call)
 	time, err := namespace{r}.find(&sql.Column{Pos: call.Time.Pos, Path: []sql.Name{call.Time}})
 	if err != nil {
@@ -170,8 +182,22 @@ func cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.requireTime(time.Expr, call.Time, w); err != nil {
+	if err := w.follow(p.options); err != nil {
 		return nil, err
+	}
+	if t, err := s.typeOfItem(time.Expr); err == nil && t.Kind != scalar.Time && t.Kind != scalar.Any {
+		return nil, sql.Errorf(call.Time, sql.WrongType, "a TIMESTAMP, which a computed column can make of it", "%s is %s", call.Time.Written, t)
+	}
+	if p.choices.asColumns[call] {
+		return p.windowsAsColumns(s, r, w, time.Expr)
+	}
+	if err := s.requireTime(time.Expr, call.Time, w); err != nil && w.computable() {
+		return nil, orAsColumns(err, w)
+	} else if err != nil {
+		return nil, err
+	}
+	if !s.combines() {
+		w.time = time.Expr
 	}
 	for _, name := range call.PartitionBy {
 		item, err := namespace{r}.find(&sql.Column{Pos: name.Pos, Path: []sql.Name{name}})
@@ -203,7 +229,7 @@ func (s *stage) requireTime(e sql.Expr, name sql.Name, w *windowing) error {
 	case own != nil && own.node != nil && !s.grouped && s.join == nil:
 		return sql.Errorf(w.call, sql.Unsupported, "GROUP BY the inner windows first", "windows of records that are in windows already are not supported")
 	case own != nil:
-		if bound := own.nameOf(e); bound == windowTime || bound == windowStart && own.within(w) {
+		if bound := own.nameOf(e); (bound == windowTime && !own.inclusive) || (bound == windowStart && own.within(w)) {
 			if bound == windowStart {
 				w.ofStarts = own
 			}

@@ -27,8 +27,8 @@ func (s *stage) write(items []sql.Item) (err error) {
 	s.node.add(sources)
 	switch own := s.cuts(); {
 	case own && !s.grouped && s.join == nil:
-		return sql.Errorf(s.windows.call, sql.Unsupported, "GROUP BY window_start, window_end; or date_bin(INTERVAL '1' HOUR, ts, '2000-01-03') for a record's window",
-			"a window without aggregates, a ranking or a join is not supported")
+		return orAsColumns(sql.Errorf(s.windows.call, sql.Unsupported, "GROUP BY window_start, window_end; or date_bin(INTERVAL '1' HOUR, ts, '2000-01-03') for a record's window",
+			"a window without aggregates, a ranking or a join is not supported"), s.windows)
 	case own:
 		s.node.add(s.windows.node)
 	case s.global:
@@ -89,7 +89,7 @@ func takeKey(items []sql.Item, key []sql.Expr, is func(member int, e sql.Expr) b
 	taken, rest := lists.Map(items, func(item sql.Item) string { return item.As.Text }), slices.Clone(items)
 	for member, e := range key {
 		name := sql.Name{Pos: e.Place(), Text: freeName(stemOf(e), taken)}
-		if i := slices.IndexFunc(rest, func(item sql.Item) bool { return is(member, item.Expr) }); i >= 0 {
+		if i := slices.IndexFunc(rest, func(item sql.Item) bool { return is(member, item.Expr) && !isBound(item.As.Text) }); i >= 0 {
 			name = rest[i].As
 			rest = slices.Delete(rest, i, i+1)
 		}

@@ -58,6 +58,11 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 		columnsOf(j.listed.GetKey(), j.listed.GetKeyTypes(), true),
 		columnsOf(j.listed.GetValues(), j.listed.GetValueTypes(), false),
 		[]query.Column{{Name: "revision", Type: intType}, {Name: "complete", Type: boolType}})
+	for i, c := range j.columns[:firstKey] {
+		if slices.Contains(j.listed.GetValues(), c.Name) { // the value has the name
+			j.columns[i].Name = "row_" + c.Name
+		}
+	}
 	return query.Relation{Name: j.name, Columns: j.columns, Scan: j.scan}, nil
 }
 

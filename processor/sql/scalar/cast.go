@@ -170,6 +170,9 @@ func (t *translator) cast(e *sql.Cast) Expr {
 	if e.Try {
 		return t.tryCast(*e)
 	}
+	if e.To.Parts != nil {
+		return t.castNested(e)
+	}
 	if e.To.Name == "interval" {
 		x := t.expr(e.X, Interval)
 		if !x.Type.interval && !x.Equal(Null) {

@@ -96,6 +96,7 @@ func init() {
 		functions[name] = f
 		functions[strings.Replace(name, "json", "jsonb", 1)] = f
 	}
+	maps.Copy(functions, collectionFunctions)
 	maps.Copy(functions, textFunctions)
 	maps.Copy(functions, timeFunctions)
 }

@@ -48,6 +48,8 @@ func Typed(x Expr) Expr {
 	switch name := map[Kind]string{Int: "int", Float: "float", Text: "string"}[x.Type.Kind]; {
 	case x.Type.total, x.Type.wide:
 		return Call("numeric", x.Type, x)
+	case x.Type.Nested != nil:
+		return Call("list", x.Type, x)
 	case name != "":
 		return Call(name, x.Type, x)
 	case x.Type.Kind == Bool:

@@ -216,7 +216,11 @@ func (t *translator) choice(e *sql.Case, want Type) Expr {
 
 // index translates x[n], which counts from 1.
 func (t *translator) index(e *sql.Index) Expr {
-	list, at := t.typed(e.X, List, "what is indexed"), t.typed(e.At, Int, "the index")
+	list := t.typed(e.X, List, "what is indexed")
+	if e.Dot || list.Type.Nested != nil {
+		return t.part(e, list)
+	}
+	at := t.typed(e.At, Int, "the index")
 	if n, ok := integer(at); !ok || n < 1 {
 		return t.fail(e.At, sql.Unsupported, "a constant from 1", "this index is not supported")
 	}

@@ -30,6 +30,8 @@ type Type struct {
 	Kind   Kind
 	Scale  int  // of a Decimal; -1 if it is not known
 	Micros bool // a Time that may have microseconds
+	// Nested is what a List holds, or nil if that is not known.
+	Nested *Nested
 
 	local    bool // a Time that PostgreSQL has without a zone, which AT TIME ZONE reads as a local one
 	fraction bool // an Int that is no integer to PostgreSQL, as what extract gives: / keeps the fraction
@@ -93,6 +95,9 @@ var kinds = map[string]Kind{
 func TypeOf(t sql.Type) (Type, error) { return typeOf(t, expr.MaxPlaces) }
 
 func typeOf(t sql.Type, maxDigits int) (Type, error) {
+	if t.Parts != nil {
+		return nestedType(t)
+	}
 	kind, ok := kinds[t.Name]
 	switch {
 	case t.Name == "date":
@@ -130,6 +135,10 @@ func common(a, b Type) (Type, bool) {
 		return a, true
 	case b.Kind == Any:
 		return b, true
+	case a.Nested != nil && b.Nested != nil && a.holds(b):
+		return a, true
+	case a.Nested != nil && b.Nested != nil:
+		return b, b.holds(a)
 	case a.Kind == Float && b.Kind == Decimal:
 		return a, true
 	case a.Kind == Decimal && b.Kind == Decimal && min(a.Scale, b.Scale) < 0:

@@ -43,7 +43,8 @@ def decode(value: pb.Value, kind: int = pb.ColumnType.KIND_ANY) -> Any:
         if value.decimal:
             return Decimal(value.decimal)
         if value.HasField("list"):
-            return [decode(item) for item in value.list.items]
+            items = [decode(item) for item in value.list.items]
+            return dict(zip(map(str, items[::2]), items[1::2], strict=True)) if value.list.object else items
         if held == "big":
             return int(value.big)
         if held == "int" and kind == pb.ColumnType.KIND_FLOAT:

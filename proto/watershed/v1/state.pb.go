@@ -294,6 +294,7 @@ func (*Value_Big) isValue_Kind() {}
 type List struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         []*Value               `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
+	Object        bool                   `protobuf:"varint,2,opt,name=object,proto3" json:"object,omitempty"` // it is a row or a map: its items are names and their values in turn
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -333,6 +334,13 @@ func (x *List) GetItems() []*Value {
 		return x.Items
 	}
 	return nil
+}
+
+func (x *List) GetObject() bool {
+	if x != nil {
+		return x.Object
+	}
+	return false
 }
 
 // Row is one result. Columns holds the names of its values.
@@ -3160,9 +3168,10 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x03big\x18\x05 \x01(\tH\x00R\x03big\x12\x18\n" +
 	"\adecimal\x18\x06 \x01(\tR\adecimal\x12&\n" +
 	"\x04list\x18\a \x01(\v2\x12.watershed.v1.ListR\x04listB\x06\n" +
-	"\x04kind\"1\n" +
+	"\x04kind\"I\n" +
 	"\x04List\x12)\n" +
-	"\x05items\x18\x01 \x03(\v2\x13.watershed.v1.ValueR\x05items\"\xe1\x02\n" +
+	"\x05items\x18\x01 \x03(\v2\x13.watershed.v1.ValueR\x05items\x12\x16\n" +
+	"\x06object\x18\x02 \x01(\bR\x06object\"\xe1\x02\n" +
 	"\x03Row\x12+\n" +
 	"\x0fwindow_start_ms\x18\x01 \x01(\x12H\x00R\rwindowStartMs\x88\x01\x01\x12'\n" +
 	"\rwindow_end_ms\x18\x02 \x01(\x12H\x01R\vwindowEndMs\x88\x01\x01\x12%\n" +

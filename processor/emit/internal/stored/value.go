@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/decode"
 )
 
 // maxDepth is deeper than the lists of any row.
@@ -29,9 +30,7 @@ func valueOf(text []byte, depth int) (v crdt.Value, ok bool) {
 		return crdt.Bool(text[0] == 't'), true
 	case '"':
 		return crdt.Text(string(unquote(text))), true
-	case '{':
-		return v, false
-	case '[':
+	case '[', '{':
 		return listOf(text, depth)
 	}
 	if n, err := strconv.ParseInt(string(text), 10, 64); err == nil {
@@ -49,12 +48,15 @@ func listOf(text []byte, depth int) (v crdt.Value, ok bool) {
 		return v, false
 	}
 	var items []crdt.Value
-	for part := range parts(text) {
+	for part := range decode.Document(text).Parts() {
 		item, ok := valueOf(part, depth-1)
 		if !ok {
 			return v, false
 		}
 		items = append(items, item)
+	}
+	if text[0] == '{' {
+		return crdt.ObjectOf(items...), true
 	}
 	return crdt.ListOf(items...), true
 }
@@ -76,7 +78,7 @@ func members(object []byte) iter.Seq2[[]byte, []byte] {
 			return
 		}
 		var name []byte
-		for part := range parts(object) {
+		for part := range decode.Document(object).Parts() {
 			if name == nil {
 				name = part
 				continue
@@ -85,31 +87,6 @@ func members(object []byte) iter.Seq2[[]byte, []byte] {
 				return
 			}
 			name = nil
-		}
-	}
-}
-
-// parts yields what stands between the commas and colons of a valid array or object.
-func parts(text []byte) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		from, depth, quoted := 1, 0, false
-		for i := 1; i < len(text); i++ {
-			switch c := text[i]; {
-			case c == '\\':
-				i++
-			case c == '"':
-				quoted = !quoted
-			case quoted:
-			case c == '[' || c == '{':
-				depth++
-			case depth > 0 && (c == ']' || c == '}'):
-				depth--
-			case depth == 0 && (c == ',' || c == ':' || c == ']' || c == '}'):
-				if part := bytes.TrimSpace(text[from:i]); len(part) > 0 && !yield(part) {
-					return
-				}
-				from = i + 1
-			}
 		}
 	}
 }

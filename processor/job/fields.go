@@ -1,0 +1,183 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// This file reads what a source says of fields that are nested, computed, or not in the record's value.
+
+// MaxNesting bounds how deep the type of a column nests. It leaves room for the lists that rankings and joins put around a value.
+const MaxNesting = 7
+
+// allHeaders is the column that has a record's headers as a map.
+const allHeaders = "$headers"
+
+// readingMembers returns the members of a source that reading reads, if the job may have them.
+func (v versions) readingMembers() []string {
+	if !v.has(plan.FieldsPin) {
+		return nil
+	}
+	return []string{"mistyped", "whole", "key_fields"}
+}
+
+// reading reads where a source's fields are. It takes from m what has another meaning here than for Avro or for a table.
+func (p *parser) reading(m map[string]strict.Pair, what string, in *Input) {
+	if !p.job.versions.has(plan.FieldsPin) {
+		return
+	}
+	r := &in.Reading
+	if in.Format == JSON {
+		r.Framed = p.choice(m["framing"], what+".framing", "confluent") != ""
+		delete(m, "framing")
+	} else {
+		p.without(m, "a source that is not JSON", p.sourceMap.Say("format: json"), "whole")
+	}
+	if in.Format == CSV {
+		p.without(m, "a csv source", "json, avro or protobuf", "mistyped", "key_fields")
+	}
+	if w := m["whole"]; w.Given() {
+		r.Whole, _ = p.Text(w.Value, what+".whole", "the name of a field")
+	}
+	if t := m["mistyped"]; t.Given() && t.Value.Value == string(plan.ConvertOrNull) { // YAML takes it for no text
+		r.Mistyped = plan.ConvertOrNull
+	} else {
+		r.Mistyped = plan.Mistyped(p.choice(t, what+".mistyped", string(plan.Convert), string(plan.ConvertOrNull)))
+	}
+	if k := m["key_fields"]; k.Given() {
+		p.keyFields(k.Value, m["key_format"], what, in)
+		delete(m, "key_format")
+	}
+}
+
+// keyFields reads which fields come from the record's key, and how that is written.
+func (p *parser) keyFields(n *yaml.Node, format strict.Pair, what string, in *Input) {
+	const expected = "fields and their names in the record's key, such as {id: id} or {id: $key}"
+	r := &in.Reading
+	formats := []string{"text", "int", "json", "avro", "protobuf"}
+	if p.job.Pipe != nil { // it asks no registry
+		formats = formats[:3]
+	}
+	name := cmp.Or(p.choice(format, what+".key_format", formats...), in.Format.String())
+	r.IntegerKey = name == "int"
+	for i, member := range p.Pairs(n, what+".key_fields", expected) {
+		from, ok := p.Text(member.Value, what+".key_fields."+strict.Shorten(member.Key.Value), expected)
+		switch {
+		case i == MaxColumns:
+			p.Fail(member.Key, "", "more than %d fields of the key", MaxColumns)
+			return
+		case !ok, from == plan.WholeKey:
+		case name == "text" || name == "int":
+			p.Fail(member.Value, "the whole key; or a key_format of json, avro or protobuf", "a key of the format %s has no fields", name)
+		case slices.Contains(strings.Split(from, "."), ""):
+			p.Fail(member.Value, expected, "%q names no field", strict.Shorten(from))
+		default:
+			in.KeyFormat = Format(slices.Index(formatNames, name))
+		}
+		r.FromKey = append(r.FromKey, plan.KeyField{Name: member.Key.Value, From: from})
+	}
+	if n.Kind == yaml.MappingNode && len(n.Content) == 0 {
+		p.Fail(n, expected, "%s.key_fields is empty", what)
+	}
+	slices.SortFunc(r.FromKey, func(a, b plan.KeyField) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// nestedColumn is column for a type that may be nested. depth counts the types around it.
+func (p *parser) nestedColumn(member strict.Pair, what string, depth int) Column {
+	n := member.Value
+	c := Column{Name: member.Key.Value, Type: plan.Structured, Nested: &plan.Nested{Form: plan.Form(n.Value)}}
+	forms := []string{string(plan.RowForm), string(plan.ArrayForm), string(plan.MapForm)}
+	var clocks []string
+	if depth > 0 {
+		clocks = []string{string(plan.TimeForm), string(plan.MicroTimeForm), string(plan.DateForm)}
+	}
+	its := "the type of column " + strict.Shorten(c.Name)
+	switch {
+	case !p.job.versions.has(plan.FieldsPin):
+		return p.column(member, what)
+	case c.Nested.Form == plan.JSONForm || slices.Contains(clocks, n.Value) || (depth > 0 && c.Nested.Form == plan.NumericForm):
+		return c
+	case n.Kind != yaml.MappingNode:
+		return p.column(member, what)
+	}
+	joinDecimals(n)
+	m := p.Fields(n, its, append(forms, clocks...)...)
+	if len(n.Content) != 2 {
+		p.Fail(n, "one, such as {array: int}, {map: text} or {row: {id: int}}", "%s has %d kinds", its, len(n.Content)/2)
+		return c
+	}
+	for form, inner := range m {
+		c.Nested.Form = plan.Form(form)
+		switch {
+		case slices.Contains(clocks, form):
+			c.Nested.Clock.Reader = p.job.versions.of("time")
+			p.timeForm(p.Fields(inner.Value, its, "unit", "layout", "zone"), its, &c.Nested.Clock)
+		case depth == MaxNesting:
+			p.Fail(n, "json in place of what lies deeper", "%s nests more than %d deep", its, MaxNesting)
+		case c.Nested.Form == plan.RowForm:
+			joinDecimals(inner.Value)
+			for _, part := range p.Pairs(inner.Value, its, "names and types such as {id: int}") {
+				c.Nested.Parts = append(c.Nested.Parts, p.nestedColumn(part, what, depth+1))
+			}
+		default:
+			c.Nested.Parts = []Column{p.nestedColumn(inner, what, depth+1)}
+		}
+	}
+	return c
+}
+
+// nestedType is columnType for a column that is Structured.
+func nestedType(in *Input, f Field) (t expr.Type, problem string) {
+	if e := in.Encoding; e != nil && e.Type != nil && f.Own == 0 {
+		path := in.Path(f, After)
+		if _, found, _ := e.Type.Find(path); found < len(path) {
+			_, problem = typeOf(in, f)
+		}
+	}
+	if f.Item {
+		problem = fmt.Sprintf("%s is nested, and lies in the array that is exploded by its name", f.Name)
+	}
+	if f.Nested.Form == plan.JSONForm {
+		return expr.Text | expr.Null, problem
+	}
+	return expr.List | expr.Null, problem
+}
+
+// isComputed reports whether the time or explode of a source is {of: EXPRESSION}.
+func (p *parser) isComputed(n *yaml.Node) bool {
+	return p.job.versions.has(plan.FieldsPin) && memberOf(n, "of") != nil
+}
+
+// computedTime reads an event time that an expression gives.
+func (p *parser) computedTime(n *yaml.Node, what string, s *scope) Time {
+	t := Time{Reader: p.job.versions.of("time")}
+	m := p.Fields(n, what, "of", "unit", "layout", "zone")
+	p.timeForm(m, what, &t)
+	of := p.expression(m["of"].Value, what+".of", s, expr.Number|expr.Text)
+	if of != nil && slices.ContainsFunc(expr.Tree(of).Fields(), func(f *expr.Node) bool { return s.fields[f.Slot].Item }) {
+		p.Fail(m["of"].Value, "fields outside the array", "%s reads an element, and a record has one time for all its elements", what)
+	}
+	s.input.Reading.Time = of
+	t.Field = len(s.fields)
+	s.fields = append(s.fields, Field{Name: "(computed)", Own: plan.OwnComputed})
+	return t
+}
+
+// computedItems reads the list that a source explodes, if an expression gives it. From then on its element has a name.
+func (p *parser) computedItems(m map[string]strict.Pair, what string, s *scope) {
+	e := m["explode"]
+	if !p.isComputed(e.Value) {
+		return
+	}
+	p.without(m, "a source with explode", "one of them: a function takes one row for each record", "process")
+	of := p.Fields(e.Value, what+".explode", "of")["of"]
+	s.input.Reading.Items = p.expression(of.Value, what+".explode.of", s, expr.List)
+}

@@ -1,0 +1,52 @@
+package processor
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// single converts a value that is not null to a column that is not nested.
+func (c *conversion) single(v crdt.Value) crdt.Value {
+	if c.mistyped != "" && !v.IsUnusable() {
+		v = coerce(v, c.column.Type)
+	}
+	if v.IsUnusable() || v.Kind() == plainKinds[c.column.Type] {
+		return v
+	}
+	return c.convert(v, decode.Present)
+}
+
+// orNull returns null for a value of another type, if the source asks for that. A value beyond a limit stays unusable.
+func (c *conversion) orNull(v crdt.Value) crdt.Value {
+	if c.mistyped == plan.ConvertOrNull && v.IsUnusable() && v != tooNested {
+		return crdt.Null()
+	}
+	return v
+}
+
+// coerce returns what a value stands for in a column of another type, by the rules of Flink's JSON. Where it stands for nothing, it stays.
+func coerce(v crdt.Value, to plan.Type) crdt.Value {
+	text := v.Kind() == crdt.KindText
+	switch {
+	case to == plan.Text && !text:
+		return crdt.Text(string(v.AppendJSON(nil)))
+	case to == plan.Boolean && v.Kind() != crdt.KindBool:
+		return crdt.Bool(text && strings.EqualFold(strings.TrimSpace(v.Text()), "true"))
+	case to == plan.Integer && text:
+		if n, err := strconv.ParseInt(strings.TrimSpace(v.Text()), 10, 64); err == nil {
+			return crdt.Int(n)
+		}
+	case to == plan.Integer && (v.Kind() == crdt.KindFloat || v.Kind() == crdt.KindDecimal) && v.Canonical().Kind() != crdt.KindInt:
+		return crdt.Float(math.Trunc(v.NearestFloat()))
+	case to == plan.Float && text:
+		if n, err := crdt.ParseNumber(strings.TrimSpace(v.Text())); err == nil {
+			return n
+		}
+	}
+	return v
+}

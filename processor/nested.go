@@ -1,0 +1,199 @@
+package processor
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/times"
+)
+
+// maxNested bounds the bytes of a nested value. The names of a row's members can make it much longer than its record.
+const maxNested = 1 << 20
+
+var tooNested = crdt.Unusable(fmt.Sprintf("more than %d bytes", maxNested))
+
+// written finds fields as the record that was decoded last has them.
+type written struct {
+	decoder  decode.Decoder
+	paths    [][]string // by field; nil for one that is not in the value
+	record   []byte
+	document decode.Document // of the record; nil until it is asked for
+}
+
+// find returns nil for a field that the record lacks. w may be nil.
+func (w *written) find(field int) (_ decode.Document, err error) {
+	if w == nil || w.paths[field] == nil {
+		return nil, nil
+	}
+	if w.document == nil {
+		w.document, err = decode.DocumentOf(w.decoder, w.record)
+	}
+	return w.document.Find(w.paths[field]), err
+}
+
+// readFrom tells the conversions where their fields are written.
+func (all conversions) readFrom(w *written) {
+	for i := range all {
+		all[i].written = w
+	}
+}
+
+// openNested gives a conversion those of its column's parts.
+func (c *conversion) openNested(in *plan.Input, f plan.Field) {
+	c.mistyped = in.Reading.Mistyped
+	c.column.Nested = f.Nested
+	c.rereads = f.Nested != nil || (c.mistyped != "" && f.Type != plan.Untyped)
+	if f.Nested == nil {
+		return
+	}
+	c.places = make(map[string]int)
+	for i, part := range f.Nested.Parts {
+		c.places[part.Name] = i
+		c.parts = append(c.parts, newConversion(in, 0, plan.Field{Type: part.Type, Precision: part.Precision, Scale: part.Scale, Nested: part.Nested}))
+	}
+	form := f.Nested.Clock
+	form.Reader = 2
+	c.clock, _ = newClock(form) // the job's parser has checked it
+}
+
+// reread converts a field that may have to be looked at as it is written.
+func (c *conversion) reread(v *crdt.Value, state *decode.State) {
+	if c.column.Nested == nil && (v.Kind() == plainKinds[c.column.Type] || v.IsNull()) {
+		return
+	}
+	if c.column.Nested == nil && c.column.Type != plan.Text {
+		*v = c.orNull(c.single(*v))
+	} else if d, err := c.written.find(c.slot); err != nil {
+		*v = crdt.Unusable(err.Error())
+	} else if d != nil {
+		*v = c.orNull(c.whole(d))
+	} else if c.column.Nested == nil { // of an exploded element
+		*v = c.orNull(c.single(*v))
+	} else {
+		return
+	}
+	*state = stateOf(*v)
+}
+
+func stateOf(v crdt.Value) decode.State {
+	if v.IsUnusable() {
+		return decode.Unusable
+	}
+	return decode.Present
+}
+
+// whole returns a document as a value of the column. One part that does not fit makes all of it unusable.
+func (c *conversion) whole(d decode.Document) crdt.Value {
+	v, n := d.Value(), c.column.Nested
+	switch {
+	case v.IsNull():
+		return v
+	case n == nil && c.mistyped != "" && c.column.Type == plan.Text && v.Kind() != crdt.KindText:
+		return crdt.Text(d.Compact())
+	case n == nil:
+		return c.single(v)
+	case n.Form == plan.JSONForm:
+		return crdt.Text(d.Compact())
+	case n.Form == plan.RowForm && d.IsObject():
+		return c.row(d)
+	case n.Form == plan.MapForm && d.IsObject():
+		return c.entries(d)
+	case n.Form == plan.ArrayForm && d.IsArray():
+		return c.array(d)
+	case v.IsUnusable():
+		return c.refuse(v.Text())
+	case n.Form == plan.NumericForm:
+		if number, ok := v.AsDecimal(); ok {
+			return number
+		}
+		return c.refuse("no number")
+	case n.Form == plan.TimeForm, n.Form == plan.MicroTimeForm, n.Form == plan.DateForm:
+		return c.time(v)
+	}
+	return c.refuse("a single value")
+}
+
+// part is whole for a part of a nested value, whose size so far it adds to.
+func (c *conversion) part(d decode.Document, name string, size *int) crdt.Value {
+	v := c.orNull(c.whole(d))
+	*size += len(name) + valueBytes + len(v.Text())
+	switch {
+	case v == tooNested || *size > maxNested:
+		return tooNested
+	case v.IsUnusable() && name != "":
+		return crdt.Unusable(fmt.Sprintf("%s in %.40q", v.Text(), name))
+	}
+	return v
+}
+
+func (c *conversion) row(d decode.Document) crdt.Value {
+	members := make([]crdt.Value, 2*len(c.parts))
+	for i, part := range c.column.Nested.Parts {
+		members[2*i] = crdt.Text(part.Name)
+	}
+	size := 0
+	for name, member := range d.Members() {
+		i, declared := c.places[name]
+		if !declared {
+			continue
+		}
+		v := c.parts[i].part(member, name, &size)
+		if v.IsUnusable() {
+			return v
+		}
+		members[2*i+1] = v
+	}
+	return crdt.ObjectOf(members...)
+}
+
+func (c *conversion) entries(d decode.Document) crdt.Value {
+	entries := make(map[string]crdt.Value)
+	size := 0
+	for name, member := range d.Members() {
+		v := c.parts[0].part(member, name, &size)
+		if v.IsUnusable() {
+			return v
+		}
+		entries[name] = v
+	}
+	return crdt.MapOf(entries)
+}
+
+func (c *conversion) array(d decode.Document) crdt.Value {
+	var items []crdt.Value
+	size := 0
+	for item := range d.Parts() {
+		v := c.parts[0].part(item, "", &size)
+		if v.IsUnusable() {
+			return v
+		}
+		items = append(items, v)
+	}
+	return crdt.ListOf(items...)
+}
+
+// isoClock reads the times that a schema knows as such, which documents have as texts whatever the column's unit is.
+var isoClock, _ = times.NewClock("", "", time.UTC)
+
+// time returns a time as expressions have it, or a date as 2026-03-05.
+func (c *conversion) time(v crdt.Value) crdt.Value {
+	n := c.column.Nested
+	ms, err := c.clock.Parse(v)
+	if n.Form == plan.DateForm && v.Kind() == crdt.KindInt {
+		ms, err = decode.Counted(isoClock, v.Int(), decode.Days)
+	} else if err != nil {
+		ms, err = isoClock.Parse(v)
+	}
+	switch {
+	case err != nil:
+		return c.refuse(fmt.Sprintf("%.40s", v.AppendJSON(nil)))
+	case n.Form == plan.DateForm:
+		return crdt.Text(times.Text(ms)[:len(time.DateOnly)])
+	case n.Form == plan.MicroTimeForm:
+		return crdt.Text(times.MicroText(1000*ms + times.CutOff(v, n.Clock.Unit)))
+	}
+	return crdt.Text(times.Text(ms))
+}

@@ -1,0 +1,116 @@
+package plan
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/watershed-db/watershed/processor/expr"
+)
+
+// FieldsPin is the version of all that this file describes.
+const FieldsPin = "fields"
+
+// ItemField names the element of the list that Reading.Items gives.
+const ItemField = "$item"
+
+// WholeKey is the KeyField.From of a field that is the record's whole key.
+const WholeKey = "$key"
+
+// Reading says how the fields of a topic are found, where they are not single values of its records. Most inputs have the zero Reading.
+type Reading struct {
+	Framed   bool   // JSON may stand behind the header of Confluent's wire format
+	Whole    string // the field that is the record's value as a text, which is then not parsed
+	Mistyped Mistyped
+
+	FromKey    []KeyField // sorted by name
+	IntegerKey bool       // the whole key is a big-endian integer, and no text
+
+	Time  *expr.Program // computes the field of the event time; else nil
+	Items *expr.Program // computes the list that is exploded, whose element is Fields[0]; else nil
+}
+
+// Mistyped says what becomes of a value that has another type than its column. By default its record is invalid.
+type Mistyped string
+
+// The other ways to treat such a value.
+const (
+	Convert       Mistyped = "convert"
+	ConvertOrNull Mistyped = "null"
+)
+
+// KeyField is a field that is read from the record's key, and from its value only where the key lacks it.
+type KeyField struct{ Name, From string }
+
+// InKey returns the name that a field has in the record's key, or "".
+func (r *Reading) InKey(field string) string {
+	for _, k := range r.FromKey {
+		if strings.HasPrefix(field+".", k.Name+".") {
+			return k.From + field[len(k.Name):]
+		}
+	}
+	return ""
+}
+
+// Nested is the type of a column that is Structured, or of a part of one.
+type Nested struct {
+	Form  Form
+	Parts []Column // the members of a row; the one element of an array, or value of a map
+	Clock Time     // how a time is written
+}
+
+// Form is a kind of Nested, by its name in a job file.
+type Form string
+
+// The forms. Those after JSONForm stand only within others.
+const (
+	RowForm       Form = "row"
+	ArrayForm     Form = "array"
+	MapForm       Form = "map"
+	JSONForm      Form = "json" // any value, as the text of its JSON
+	TimeForm      Form = "time"
+	MicroTimeForm Form = "time_us"
+	NumericForm   Form = "numeric" // a decimal with the places that it has
+	DateForm      Form = "date"
+)
+
+// describe returns the canonical form of what the name of a type leaves out. n may be nil.
+func (n *Nested) describe() string {
+	if n == nil {
+		return ""
+	}
+	return fmt.Sprintf("(%s) %q %q %q", describeColumns(n.Parts), n.Clock.Unit, n.Clock.Layout, n.Clock.Zone)
+}
+
+func (r *Reading) isSet() bool {
+	return r.Framed || r.Whole != "" || r.Mistyped != "" || r.FromKey != nil || r.Time != nil || r.Items != nil
+}
+
+func (in *Input) describeReading(d *description, prefix string) {
+	r := &in.Reading
+	if !r.isSet() {
+		return
+	}
+	d.meaning(prefix+"framing of JSON", "%t", r.Framed)
+	d.meaning(prefix+"whole", "%s", r.Whole)
+	d.meaning(prefix+"mistyped", "%s", r.Mistyped)
+	d.meaning(prefix+"key_fields", "%q %d %t", r.FromKey, in.KeyFormat, r.IntegerKey)
+	d.meaning(prefix+"time.of", "%s", canon(r.Time))
+	d.meaning(prefix+"explode.of", "%s", canon(r.Items))
+}
+
+func (in *Input) pinReading(p *pins) {
+	p.useIf(in.Reading.isSet(), FieldsPin)
+	p.functions(in.Reading.Time, in.Reading.Items)
+	p.columns(in.Columns)
+}
+
+func (p *pins) columns(columns []Column) {
+	for _, c := range columns {
+		p.useIf(c.Precision > NarrowDigits, WideColumnsPin)
+		if c.Nested != nil {
+			p.use(FieldsPin)
+			p.useIf(c.Nested.Clock.Zone != "", "zones")
+			p.columns(c.Nested.Parts)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package scalar
+
+import (
+	"cmp"
+
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// Functions with which a planner writes what SQL has clauses for.
+const (
+	Elements = "$elements" // of an array, or the entries of a map, as an array
+	Numbered = "$numbered" // pairs of an array's elements and their positions
+	Padded   = "$padded"   // the array, or one null if it has no element
+	Steps    = "$steps"    // the milliseconds from one time up to another, so many apart
+	OfMillis = "$time"     // the time of such an element
+)
+
+var collectionFunctions = map[string]function{
+	"array":           {"ARRAY[x, y, ...]", nil, 0, array},
+	"map":             {"MAP[key, value, ...]", nil, 0, mapOf},
+	"cardinality":     {"cardinality(array) or cardinality(map)", []Kind{List}, 0, as("size", Int)},
+	"array_length":    {"array_length(array)", []Kind{List, Int}, 1, arrayLength},
+	"array_contains":  {"array_contains(array, x)", []Kind{List, Any}, 0, arraySearch},
+	"array_position":  {"array_position(array, x)", []Kind{List, Any}, 0, arraySearch},
+	"array_join":      {"array_join(array, separator)", []Kind{List, Text, Text}, 1, as("join_items", Text)},
+	"array_to_string": {"array_to_string(array, separator)", []Kind{List, Text, Text}, 1, as("join_items", Text)},
+	"map_keys":        {"map_keys(map)", []Kind{List}, 0, mapParts(0)},
+	"map_values":      {"map_values(map)", []Kind{List}, 0, mapParts(1)},
+
+	Elements: {"UNNEST(array)", []Kind{Any}, 0, elements},
+	Numbered: {"", []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
+		return Call("numbered", ArrayOf(listOf(PairForm, x[0].Type.Element(), Type{Kind: Int})), x...)
+	}},
+	Padded: {"", []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
+		return Choice(Infix(Call("size", Type{Kind: Int}, x...), ">", Whole(0), boolean), x[0], Row(Null), x[0].Type)
+	}},
+	Steps: {"", []Kind{Time, Time, Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
+		whole := Type{Kind: Int}
+		return Call("steps", ArrayOf(whole), Call("millis", whole, x[0]), Call("millis", whole, x[1]), x[2])
+	}},
+	OfMillis: {"", []Kind{Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Unpack(x[0], Type{Kind: Time}) }},
+}
+
+// alikeParts is either for the parts of a nested value, which are texts if nothing else tells.
+func (t *translator) alikeParts(list []sql.Expr, what string) ([]Expr, Type) {
+	items, typ := t.either(list, Type{}, what)
+	typ.Kind = cmp.Or(typ.Kind, Text)
+	return items, typ
+}
+
+func array(t *translator, c *sql.Call, _ []Expr) Expr {
+	items, typ := t.alikeParts(c.Args, "the array")
+	return flatRow(items).As(ArrayOf(typ))
+}
+
+func mapOf(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args)%2 != 0 {
+		return t.misuse(c)
+	}
+	var written [2][]sql.Expr
+	for i, arg := range c.Args {
+		written[i%2] = append(written[i%2], arg)
+	}
+	keys, key := t.alikeParts(written[0], "the map's keys")
+	values, value := t.alikeParts(written[1], "the map's values")
+	if key.Kind != Text && key.Kind != Int {
+		return t.fail(c, sql.Unsupported, "texts or integers", "the keys of a map are %s", key)
+	}
+	var items []Expr
+	for i := range keys {
+		items = append(items, asText(keys[i]), values[i])
+	}
+	return Call("map_of", listOf(MapForm, key, value), flatRow(items))
+}
+
+// arrayLength is PostgreSQL's if it names the dimension, which an empty array lacks.
+func arrayLength(t *translator, c *sql.Call, args []Expr) Expr {
+	size := as("size", Int)(t, c, args[:1])
+	if len(args) == 1 {
+		return size
+	}
+	if n, _ := integer(args[1]); n != 1 {
+		return t.fail(c.Args[1], sql.Unsupported, "1", "this dimension is not supported")
+	}
+	return Call("nullif", size.Type, size, Whole(0))
+}
+
+func arraySearch(t *translator, c *sql.Call, args []Expr) Expr {
+	list, whole := args[0], Type{Kind: Int, narrow: true}
+	sought := t.expr(c.Args[1], list.Type.Element())
+	if _, ok := common(list.Type.Element(), sought.Type); !ok || (list.Type.Nested != nil && !list.Type.Is(ArrayForm)) {
+		return t.fail(c, sql.WrongType, "an array, and a value of its elements' type", "%s of %s and %s", c.Name, list.Type, sought.Type)
+	}
+	sought.Type.date = list.Type.Element().date
+	position := Infix(Call("index_of", whole, list, asPart(sought)), "+", Whole(1), whole)
+	if c.Name == "array_contains" {
+		return Infix(position, ">", Whole(0), boolean)
+	}
+	return Call("nullif", whole, position, Whole(0))
+}
+
+func mapParts(i int) writer {
+	return func(t *translator, c *sql.Call, args []Expr) Expr {
+		if typ := args[0].Type; !typ.Is(MapForm) || (i == 0 && typ.Nested.Parts[0].Kind != Text) {
+			return t.fail(c, sql.WrongType, "a MAP whose keys are texts", "%s of %s", c.Name, typ)
+		}
+		return Call("pluck", ArrayOf(args[0].Type.Nested.Parts[i]), elements(t, c, args), Whole(int64(i)))
+	}
+}
+
+func elements(t *translator, c *sql.Call, args []Expr) Expr {
+	switch x := args[0]; {
+	case x.Type.Is(MapForm):
+		return Call("entries", ArrayOf(listOf(PairForm, x.Type.Nested.Parts...)), x)
+	case x.Type.Kind != List || x.Type.Is(RowForm):
+		return t.fail(c, sql.WrongType, "an ARRAY or a MAP", "UNNEST of %s", x.Type)
+	case isSplit(x):
+		return x.As(ArrayOf(Type{Kind: Text}))
+	default:
+		return x
+	}
+}

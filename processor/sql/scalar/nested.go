@@ -1,0 +1,219 @@
+package scalar
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// Nested says what a List holds.
+type Nested struct {
+	Form  Form
+	Names []sql.Name // of a row's members
+	Parts []Type     // as in sql.Type
+}
+
+// Form is a kind of Nested, by the name of its type.
+type Form string
+
+// The forms. A pair is an entry of a map, or an element with its number.
+const (
+	RowForm   Form = "row"
+	ArrayForm Form = "array"
+	MapForm   Form = "map"
+	PairForm  Form = "pair"
+)
+
+func listOf(f Form, parts ...Type) Type {
+	return Type{Kind: List, Nested: &Nested{Form: f, Parts: parts}}
+}
+
+// ArrayOf returns the type of arrays with elements of a type.
+func ArrayOf(element Type) Type { return listOf(ArrayForm, element) }
+
+// Is reports whether the type is nested in that form.
+func (t Type) Is(f Form) bool { return t.Nested != nil && t.Nested.Form == f }
+
+// Element returns the type of an array's elements. That of another list's is Any.
+func (t Type) Element() Type {
+	if t.Is(ArrayForm) {
+		return t.Nested.Parts[0]
+	}
+	return Type{Kind: Any}
+}
+
+// Member returns the position of a row's member, or -1. Letter case matters only where it tells two members apart.
+func (t Type) Member(name string) int {
+	if !t.Is(RowForm) {
+		return -1
+	}
+	if i := slices.IndexFunc(t.Nested.Names, func(n sql.Name) bool { return n.Written == name }); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(t.Nested.Names, func(n sql.Name) bool { return strings.EqualFold(n.Written, name) })
+}
+
+// nestedType is TypeOf for a type with parts.
+func nestedType(t sql.Type) (Type, error) {
+	n := &Nested{Form: Form(t.Name)}
+	for i, part := range t.Parts {
+		typ, err := TypeOf(part.Type)
+		if err != nil {
+			return Type{}, err
+		}
+		switch {
+		case n.Form == MapForm && i == 0 && typ.Kind != Text && typ.Kind != Int:
+			return Type{}, sql.Errorf(part.Type, sql.Unsupported, "texts or integers", "the keys of a map are %s", typ)
+		case n.Form == RowForm && slices.ContainsFunc(n.Names, func(other sql.Name) bool { return other.Written == part.Name.Written }):
+			return Type{}, sql.Errorf(part.Name, sql.WrongValue, "another name", "the name %q is taken", part.Name.Written)
+		case n.Form == RowForm:
+			n.Names = append(n.Names, part.Name)
+		}
+		typ.Micros = typ.Kind == Time && !typ.date && (len(part.Type.Args) == 0 || part.Type.Args[0] > 3)
+		n.Parts = append(n.Parts, typ)
+	}
+	return Type{Kind: List, Nested: n}, nil
+}
+
+// holds reports whether the values of another type are values of t as they are.
+func (t Type) holds(other Type) bool {
+	a, b := t.Nested, other.Nested
+	if a == nil || b == nil {
+		widens := (t.Kind == Float && other.Kind == Int) || (t.Kind == Decimal && other.Kind == Decimal && t.Scale < 0)
+		return widens || (a == b && t.Kind == other.Kind && t.Scale == other.Scale && t.date == other.date && (t.Micros || !other.Micros))
+	}
+	sameName := func(x, y sql.Name) bool { return x.Written == y.Written }
+	return a.Form == b.Form && slices.EqualFunc(a.Names, b.Names, sameName) && slices.EqualFunc(a.Parts, b.Parts, Type.holds)
+}
+
+// asPart returns x as a nested value holds it.
+func asPart(x Expr) Expr {
+	if x.Type.date {
+		return asText(x)
+	}
+	return x
+}
+
+// OfPart returns the value of a type that a part of a nested value holds. A job file does not know the types of parts.
+func OfPart(part Expr, typ Type) Expr {
+	switch {
+	case typ.Kind == Time:
+		return timestamp(typ, part).As(typ)
+	case typ.Kind == Decimal && typ.Scale < 0:
+		return Call("numeric", typ, part)
+	}
+	return Typed(part.As(typ))
+}
+
+// flatRow returns the list of any number of values.
+func flatRow(items []Expr) Expr {
+	typ := Type{Kind: List}
+	switch n := len(items); {
+	case n == 0:
+		return Call("steps", typ, Whole(1), Whole(0), Whole(1))
+	case n > expr.MaxArguments:
+		return Call("chain", typ, flatRow(items[:n/2]), flatRow(items[n/2:]))
+	}
+	return Call("row", typ, lists.Map(items, asPart)...)
+}
+
+// MemberOf returns the member at a position of a row.
+func MemberOf(row Expr, i int) Expr {
+	n := row.Type.Nested
+	return OfPart(Call("member", Type{Kind: Any}, row, Quoted(n.Names[i].Written)), n.Parts[i])
+}
+
+// part translates a member of a row, a value of a map or an element of an array. What is not there is null.
+func (t *translator) part(e *sql.Index, x Expr) Expr {
+	switch n := x.Type.Nested; {
+	case e.Dot && !x.Type.Is(RowForm):
+		return t.fail(e, sql.WrongType, "a ROW with names before the dot", "%s has no members", x.Type)
+	case e.Dot || (n.Form == RowForm && isUntyped(e.At)):
+		name := t.constant(e.At, "a member")
+		if i := x.Type.Member(name); i >= 0 {
+			return MemberOf(x, i)
+		}
+		names := lists.Map(n.Names, func(n sql.Name) string { return n.Written })
+		return t.fail(e, sql.UnknownColumn, "", "the row has no member %q%s", strict.Shorten(name), strict.DidYouMean(name, names))
+	case n.Form == MapForm:
+		return OfPart(Call("member", Type{Kind: Any}, x, asText(t.typed(e.At, n.Parts[0].Kind, "the key"))), n.Parts[1])
+	case n.Form == ArrayForm:
+		at := t.typed(e.At, Int, "the index")
+		if i, constant := integer(at); constant && i < 1 {
+			return Null.As(n.Parts[0])
+		}
+		return OfPart(item(x, fromZero(at)), n.Parts[0])
+	default:
+		i, ok := integer(t.typed(e.At, Int, "the index"))
+		if !ok || i < 1 || i > int64(len(n.Parts)) {
+			return t.fail(e.At, sql.WrongValue, fmt.Sprint("a constant from 1 to ", len(n.Parts)), "the row has no such member")
+		}
+		if n.Form == RowForm {
+			return MemberOf(x, int(i-1))
+		}
+		return OfPart(item(x, Whole(i-1)), n.Parts[i-1])
+	}
+}
+
+// castNested casts to a type with parts. The members of rows go by position.
+func (t *translator) castNested(e *sql.Cast) Expr {
+	to, err := TypeOf(e.To)
+	if err != nil {
+		t.err = err
+		return Null
+	}
+	if c, ok := e.X.(*sql.Call); ok && c.Name == e.To.Name {
+		return t.construct(e, c.Args, to)
+	}
+	x := t.expr(e.X, to)
+	switch {
+	case x.Equal(Null):
+		return Call("list", to, x)
+	case to.holds(x.Type):
+		return x.As(to)
+	case to.Is(ArrayForm) && to.Element().Kind == Text && isSplit(x):
+		return x.As(to)
+	case to.Is(RowForm) && x.Type.Is(RowForm):
+		members := lists.Map(x.Type.Nested.Names, func(n sql.Name) sql.Expr { return sql.MemberOf(e.X, n) })
+		return Choice(IsNull(x), Null, t.construct(e, members, to), to)
+	}
+	return t.fail(e, sql.WrongType, "a type whose parts have the same names and types", "%s can't be cast to %s", x.Type, e.To)
+}
+
+// isSplit reports whether a list without a type has the parts of a text.
+func isSplit(x Expr) bool {
+	p := x.root
+	return (p.form == callForm && p.name == "split") ||
+		(p.form == choiceForm && slices.ContainsFunc(p.args[1:], func(arg *part) bool { return isSplit(Expr{root: arg}) }))
+}
+
+// construct returns the value of a cast's type that has some parts.
+func (t *translator) construct(e *sql.Cast, parts []sql.Expr, to Type) Expr {
+	defs := e.To.Parts
+	if len(parts)%len(defs) != 0 || (to.Is(RowForm) && len(parts) != len(defs)) {
+		return t.fail(e, sql.WrongType, "", "%d values can't be cast to %s", len(parts), e.To)
+	}
+	var items []Expr
+	for i, part := range parts {
+		def := defs[i%len(defs)]
+		x := t.expr(&sql.Cast{Pos: part.Place(), X: part, To: def.Type}, Type{})
+		if to.Is(RowForm) {
+			items = append(items, Quoted(def.Name.Written))
+		} else if to.Is(MapForm) && i%2 == 0 {
+			x = asText(x)
+		}
+		items = append(items, x)
+	}
+	switch {
+	case to.Is(RowForm):
+		return Call("object", to, flatRow(items))
+	case to.Is(MapForm):
+		return Call("map_of", to, flatRow(items))
+	}
+	return flatRow(items).As(to)
+}

@@ -1,0 +1,120 @@
+package sqljob
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// A join whose equalities stand under OR has no key. It gets one if each row goes to its place once for each alternative. A pair then
+// counts only for the first alternative that is true of it.
+
+// alternative is a condition under OR, with the operands of an equality between the sides that it needs.
+type alternative struct {
+	condition sql.Expr
+	pair      [2]sql.Expr
+}
+
+// alternativesOf returns those of the first condition that has an equality in each. It is nil if the join has a key without them.
+func (p *planner) alternativesOf(j *sql.Join, left, right *operand, open []*conditions) []alternative {
+	if !p.choices.keyless[j.Pos] {
+		return nil
+	}
+	all := []*conditions{newConditions(j.On, slices.Concat(left.names, right.names))}
+	if j.Type == "inner" {
+		all = append(all, open...)
+	}
+	whole := &operand{names: slices.Concat(left.names, right.names)}
+	for _, c := range all {
+		for _, e := range c.list {
+			var found []alternative
+			for _, one := range disjuncts(e) {
+				if pairs := equalities([]*conditions{{list: conjuncts(one), having: c.having}}, left, right); pairs != nil {
+					found = append(found, alternative{one, pairs[0]})
+				}
+			}
+			if len(found) == len(disjuncts(e)) && c.within(e, whole) {
+				return found
+			}
+		}
+	}
+	return nil
+}
+
+// disjuncts returns the conditions that OR or IN joins.
+func disjuncts(e sql.Expr) []sql.Expr {
+	if in, ok := e.(*sql.In); ok {
+		return lists.Map(in.List, func(item sql.Expr) sql.Expr { return infix(in.X, "=", item) })
+	}
+	if or, ok := e.(*sql.Binary); ok && or.Op == "OR" {
+		return append(disjuncts(or.X), disjuncts(or.Y)...)
+	}
+	return []sql.Expr{e}
+}
+
+// keyOfAlternatives repeats the rows of each side whose operands differ, and returns the conditions that give the join a key. It returns
+// nil where a side can't be repeated, since the join keeps its rows that have no partner.
+func (p *planner) keyOfAlternatives(j *sql.Join, sides [2]*operand, all []alternative) (on sql.Expr, _ error) {
+	var differs [2]bool
+	for i, o := range sides {
+		differs[i] = !lists.All(all, func(a alternative) bool { return sql.Equal(a.pair[i], all[0].pair[i]) })
+		kept := mayLack(j.Type, 1-i) || (i == 0 && (j.Type == "semi" || j.Type == "anti"))
+		if differs[i] && (kept || o.from.AsOf != nil) {
+			return nil, nil
+		}
+	}
+	if !p.giveOneType(sides, all) {
+		return nil, nil
+	}
+	firstTrue := &sql.Case{Pos: j.Pos}
+	for n, a := range all {
+		firstTrue.When = append(firstTrue.When, a.condition)
+		firstTrue.Then = append(firstTrue.Then, number(j, int64(n)))
+	}
+	key := all[0].pair
+	var wanted sql.Expr = firstTrue
+	for i, o := range sides {
+		if !differs[i] {
+			continue
+		}
+		element, err := p.explodeOperand(o, callAt(j, scalar.Elements, callAt(j, "array", firstTrue.Then...)))
+		if err != nil {
+			return nil, err
+		}
+		name := sql.Name{Pos: j.Pos, Text: fmt.Sprintf("alternative of side %d at %d:%d", i, j.Line, j.Column)}
+		o.names = append(slices.Clip(o.names), &relation{unnamed: true, items: []sql.Item{{Expr: element, As: name}}})
+		which := &sql.Column{Pos: j.Pos, Path: []sql.Name{name}}
+		key[i] = &sql.Case{
+			Pos:  j.Pos,
+			When: lists.Map(firstTrue.Then, func(n sql.Expr) sql.Expr { return infix(which, "=", n) }),
+			Then: lists.Map(all, func(a alternative) sql.Expr { return a.pair[i] }),
+		}
+		on = both(on, infix(which, "=", wanted))
+		wanted = which
+	}
+	return both(infix(key[0], "=", key[1]), on), nil
+}
+
+// giveOneType casts the operands of all alternatives to texts if some are integers and others texts. It reports whether they have one type.
+func (p *planner) giveOneType(sides [2]*operand, all []alternative) bool {
+	var types []scalar.Type
+	for _, a := range all {
+		for i, o := range sides {
+			b := &binder{planner: p, names: o.names}
+			t, _ := o.rows.typeOf(b.record(a.pair[i])) // the join reports a mistake
+			types = append(types, scalar.Type{Kind: t.Kind, Scale: t.Scale})
+		}
+	}
+	if types = slices.Compact(types); len(types) == 1 {
+		return true
+	}
+	for n, a := range all {
+		for i, e := range a.pair {
+			all[n].pair[i] = &sql.Cast{Pos: e.Place(), X: e, To: sql.Type{Name: "text"}}
+		}
+	}
+	return lists.All(types, func(t scalar.Type) bool { return t.Kind == scalar.Int || t.Kind == scalar.Text })
+}

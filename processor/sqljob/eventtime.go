@@ -1,0 +1,80 @@
+package sqljob
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sourcemap"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// setTime says where the event time is, and how far the watermark stays behind it.
+func (s *source) setTime(w *sql.Watermark) error {
+	if w != nil {
+		if err := s.watermark(w); err != nil {
+			return err
+		}
+	}
+	clock := *s.clock
+	if s.time == recordTime || s.computedTime != nil { // the options are for other columns
+		clock.parts = lists.Filter(clock.parts, func(n *node) bool { return !isTimeForm(n) })
+	}
+	s.node.parts[0] = &clock
+	if c := s.computedTime; c != nil {
+		unit := text(w.Column, "unit", "ms")
+		if c.Type.Micros {
+			unit.value = "us"
+		}
+		clock.parts = slices.Replace(clock.parts, 0, 1, formula(w.Column, "of", scalar.Pack(c.Expr)), unit)
+	} else if len(clock.parts) == 1 {
+		s.node.parts[0] = text(clock.parts[0], "time", s.time)
+	}
+	return nil
+}
+
+func (s *source) watermark(w *sql.Watermark) error {
+	c := s.find(w.Column)
+	switch {
+	case c == nil:
+		return s.unknown(w.Column)
+	case c.Type.Kind != scalar.Time || c.given || (c.field == "" && s.version < scalar.Corrected):
+		return sql.Errorf(w.Column, sql.WrongType, "a column of the type TIMESTAMP; if it holds numbers, say their unit: WITH (time.unit = 'ms')",
+			"the event time %s is of another type, or needs the source's function", w.Column.Written)
+	case c.field == "":
+		s.computedTime = c
+	}
+	s.time, s.clock.parts[0] = cmp.Or(c.field, "the computed "+c.name), text(w.Column, "field", c.field)
+	e := w.As
+	if minus, ok := e.(*sql.Binary); ok && minus.Op == "-" {
+		behind, err := lengthOf(minus.Y)
+		if err != nil {
+			return err
+		}
+		if set := s.node.part("out_of_orderness"); set != nil {
+			return sql.Errorf(set.nameAt, sql.WrongValue, "one setting", "out_of_orderness is set already, by the WATERMARK")
+		}
+		s.node.add(text(minus.Y, "out_of_orderness", behind))
+		e = minus.X
+	}
+	if name, ok := e.(*sql.Column); !ok || s.find(name.Path...) == nil || !s.isEventTime(s.find(name.Path...).at(e)) {
+		return sql.Errorf(e, sql.Unsupported, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", w.Column.Written), "a watermark is its column, or that minus an interval")
+	}
+	return nil
+}
+
+// requireEventTime checks the column that a window or a lookup goes by.
+func (s *source) requireEventTime(e sql.Expr, name sql.Name) error {
+	switch {
+	case s.isTime(e):
+		return nil
+	case s.before != nil:
+		return notTheTime(name)
+	case s.time == recordTime:
+		return s.orTimedBy(sql.Errorf(name, sql.WrongValue, strings.ReplaceAll(sourcemap.WatermarkExample, "ts", name.Written)+" among the source's columns",
+			"%s is not the event time, since the source has no WATERMARK for it", name.Written), e)
+	}
+	return s.orTimedBy(sql.Errorf(name, sql.WrongValue, s.time+", which has the WATERMARK", "%s is not the event time", name.Written), e)
+}

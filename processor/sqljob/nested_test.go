@@ -1,0 +1,90 @@
+package sqljob
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sheet"
+)
+
+const parcels = `CREATE SOURCE parcels (
+  id INT METADATA FROM 'key', ms BIGINT, at AS to_timestamp(ms / 1000),
+  sentBy ROW<firm TEXT, site STRUCT<Port TEXT, since TIMESTAMP, fee DECIMAL(5,2)>>,
+  items ARRAY<ROW(sku TEXT, n INT)>, tags MAP<TEXT, INT>, grid INT[][], rest JSONB,
+  logged TIMESTAMP METADATA FROM 'timestamp', place BIGINT METADATA FROM 'offset' VIRTUAL, topic TEXT METADATA%s
+) WITH (format = 'json', key_format = 'int');
+CREATE FUNCTION next(n INT) RETURNS INT RETURN n + 1;
+CREATE FUNCTION twice(n INT) RETURNS INT AS 'numbers.twice';
+CREATE FUNCTION doubles(n INT) RETURNS TABLE (twice INT) AS 'numbers.twice' WITH (version = 2);
+CREATE MATERIALIZED VIEW v AS
+%s`
+
+// doubler serves a function that doubles a number.
+type doubler struct{}
+
+func (doubler) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+	out := sheet.New([]sheet.Field{{Name: "twice", Type: sheet.Int}})
+	for i := range asked.Rows {
+		out.Append([]crdt.Value{crdt.Int(2 * asked.Value(i, 0).Int())})
+	}
+	return sheet.NewAnswer(out.Fields, asked.Rows, out.Columns, slices.Repeat([]uint32{1}, asked.Rows), nil)
+}
+
+// unselected matches what a row has besides the columns of its query.
+var unselected = regexp.MustCompile(`"window_start":(null|"2001[^"]*"),"window_end":[^,]*,|"key":\{("row":"[^"]*")?\},|,"row":"[^"]*"`)
+
+// The records are out of order, and all have one timestamp in their log. Each job runs with the versions that it pins, as on a node.
+func TestNestedAndComputedColumnsGiveTheirRows(t *testing.T) {
+	datadriven.RunTest(t, "testdata/nested", func(t *testing.T, d *datadriven.TestData) string {
+		var watermark string
+		if d.HasArg("watermark") {
+			watermark = ", WATERMARK FOR at AS at"
+		}
+		f, j, err := parse("x.sql", fmt.Sprintf(parcels, watermark, d.Input))
+		if err != nil {
+			return err.Error()
+		}
+		j = asOnANode(t, f, j)
+		inputs := []bounded.Input{{Region: bounded.DefaultRegion, Topic: "parcels", File: "testdata/parcels"}}
+		r, err := bounded.New(bounded.Config{Job: j, RecordTime: 1e12, Functions: doubler{}, Inputs: inputs})
+		if err == nil {
+			_, err = r.Read(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		var lines []string
+		err = r.Rows(func(row *job.Row) error {
+			lines = append(lines, string(unselected.ReplaceAll(j.AppendRow(nil, row, false), nil)))
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		slices.Sort(lines)
+		for _, left := range r.LeftOut() {
+			lines = append(lines, fmt.Sprintf("line %d: %s", left.Line, left.Reason))
+		}
+		return strings.Join(lines, "\n")
+	})
+}
+
+// asOnANode returns a job as a node reads it, and checks that a region takes it.
+func asOnANode(t *testing.T, f *File, j *job.Job) *job.Job {
+	t.Helper()
+	pinned, err := job.ParsePinned(f.Name, f.Text, j.Builtins())
+	if err = cmp.Or(err, j.RequireTopics(f.Name)); err != nil {
+		t.Fatalf("%s\n%v", f.Translation(), err)
+	}
+	return pinned
+}

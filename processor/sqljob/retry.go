@@ -1,0 +1,117 @@
+package sqljob
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// A query is planned in one pass, so some choices are made before it is known whether they do. The cheapest is tried first. An error
+// that another choice avoids says so, and the query is planned again. What the first choices accept is never translated otherwise.
+
+// maxRetries bounds the choices that are revised for one query.
+const maxRetries = plan.MaxStages
+
+// choices are those that earlier tries have revised.
+type choices struct {
+	asColumns map[*sql.Window]bool       // see windowsAsColumns
+	retimed   map[*sql.CreateSource]bool // see orTimedBy
+	keyless   map[sql.Pos]bool           // joins; see alternativesOf
+	// unbounded says that a source goes by a time for which it has no watermark.
+	unbounded bool
+	general   bool // no binder is plain
+	revised   int
+}
+
+// avoidable is an error that a try with another choice does not have. revise makes that choice, and reports whether it is new.
+type avoidable struct {
+	error
+	revise func(*choices) bool
+}
+
+func (a avoidable) Unwrap() error { return a.error }
+
+// revise reports whether another try may do better than the planner's, which has ended with an error.
+func (p *planner) revise(err error) bool {
+	c := p.choices
+	c.revised++
+	if p.version < scalar.Corrected || c.revised > maxRetries {
+		return false
+	}
+	if p.wasPlain {
+		c.general = true
+		return true
+	}
+	a, ok := errors.AsType[avoidable](err)
+	return ok && a.revise(c)
+}
+
+// orAsColumns marks an error that windows don't have if their bounds are computed columns. It skips those that are nil, or cut earlier.
+func orAsColumns(err error, all ...*windowing) error {
+	return avoidable{err, func(c *choices) (revised bool) {
+		for _, w := range all {
+			if w != nil && w.node != nil && w.computable() && !c.asColumns[w.call] {
+				c.asColumns[w.call] = true
+				revised = true
+			}
+		}
+		return revised
+	}}
+}
+
+// orByAlternatives marks the error of a join without a key, which may have equalities under OR.
+func orByAlternatives(err error, join sql.Pos) error {
+	return avoidable{err, func(c *choices) bool {
+		known := c.keyless[join]
+		c.keyless[join] = true
+		return !known
+	}}
+}
+
+// orTimedBy marks an error that goes away if an expression is the source's event time. A WATERMARK gives way only to the log's timestamp.
+func (s *source) orTimedBy(err error, e sql.Expr) error {
+	by := columnOf(e)
+	if by == nil || by.source != s || s.table || by.Type.Kind != scalar.Time || (s.create.Watermark != nil && by.field != recordTime) {
+		return err
+	}
+	return avoidable{err, func(c *choices) bool {
+		name := sql.Name{Pos: e.Place(), Text: by.name, Written: by.name}
+		if c.retimed[s.create] || s.find(name) != by {
+			return false
+		}
+		c.retimed[s.create] = true
+		s.create.Watermark = &sql.Watermark{Column: name, As: &sql.Column{Pos: name.Pos, Path: []sql.Name{name}}}
+		if by.field != recordTime {
+			c.unbounded = true
+			s.create.Options = withDefault(s.create.Options, name, "max_future", "none")
+		}
+		return true
+	}}
+}
+
+// withDefault returns options that have one of that name.
+func withDefault(options []sql.Option, at sql.Node, name, value string) []sql.Option {
+	if optionAt(options, name) != nil {
+		return options
+	}
+	return append(slices.Clip(options), sql.Option{Pos: at.Place(), Path: []string{name}, Value: &sql.Literal{Pos: at.Place(), Kind: sql.String, Text: value}})
+}
+
+// viewOptions returns the options of the view that go into the job file. Without a watermark a record counts while its rows are kept.
+func (s *script) viewOptions() []sql.Option {
+	options := lists.Filter(s.view.Options, func(o sql.Option) bool { return strings.Join(o.Path, ".") != inclusiveOption })
+	if !s.choices.unbounded {
+		return options
+	}
+	if optionAt(options, "ttl") == nil {
+		options = withDefault(options, s.view, "retention", "forever")
+	}
+	kept := cmp.Or(optionAt(options, "retention"), optionAt(options, "ttl")).Text
+	return withDefault(options, s.view, "allowed_lateness", strings.Replace(kept, "forever", "36500d", 1))
+}
