@@ -4,11 +4,9 @@ package peers
 import (
 	"bufio"
 	"context"
-	"crypto/sha256"
 	"embed"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/flink"
 )
 
 //go:embed flink
@@ -63,29 +62,8 @@ func flinkSQL(query string) (sql string, key []string) {
 
 // FetchFlink has Maven fetch Flink unless that was done before, and returns the folder that has it. It needs Java 17.
 func FetchFlink(ctx context.Context) (dir string, err error) {
-	pom, _ := files.ReadFile("flink/pom.xml") // embedded
-	java, _ := files.ReadFile("flink/Query.java")
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir = filepath.Join(cache, "watershed-flink", fmt.Sprintf("%.8x", sha256.Sum256(slices.Concat(pom, java))))
-	if _, err := os.Stat(filepath.Join(dir, "Query.class")); !errors.Is(err, fs.ErrNotExist) {
-		return dir, err
-	}
-	err = errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, "pom.xml"), pom, 0o644), os.WriteFile(filepath.Join(dir, "Query.java"), java, 0o644))
-	if err != nil {
-		return "", err
-	}
-	for _, line := range []string{"mvn -q -B dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=jars", "javac -cp jars/* Query.java"} {
-		words := strings.Fields(line)
-		cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return "", fmt.Errorf("%s: %w: %s", line, err, out)
-		}
-	}
-	return dir, nil
+	java, _ := files.ReadFile("flink/Query.java") // embedded
+	return flink.Fetch(ctx, "Query", java)
 }
 
 // FlinkJob is a query to run in a JVM of its own.

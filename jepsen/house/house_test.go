@@ -231,6 +231,7 @@ var may = map[string][]string{
 	"jepsen/child":    {},
 	"jepsen/browser":  {},
 	"jepsen/port":     {},
+	"jepsen/flink":    {"jepsen/child"},
 	"jepsen/kafka":    {"jepsen/child", "jepsen/port"},
 	"jepsen/pulsar":   {"internal/secure", "jepsen/child", "jepsen/port"},
 	"jepsen/iceberg":  {"jepsen/child", "jepsen/port"},
@@ -253,7 +254,7 @@ var may = map[string][]string{
 	"examples/api":        {"proto", "proto/client"},
 	"examples/processors": {"processor/sdk/go"},
 	"jepsen/nexmark":      {},
-	"bench/peers":         {"jepsen/nexmark", "jepsen/child"},
+	"bench/peers":         {"jepsen/nexmark", "jepsen/child", "jepsen/flink"},
 	"bench":               {"jepsen/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/kafka", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey"},
 }
 
