@@ -99,6 +99,19 @@ nodes:
   # Certificates that your issuer names by other rules, each by its URI. Only a node has a region. Default: none
 #  names:
 #    - {name: "spiffe://prod.example.org/ns/rides/sa/watershed", role: node, region: us-east}
+  # The provider whose tokens count too (docs/operations/sign-in.md). Teams in the file of tokens say what its groups may do. Default: none
+#  oidc:
+#    issuer: https://login.example.org
+#    audience: watershed-rides
+#    name_claim: email         # Default: sub
+#    groups_claim: groups      # Default: groups
+#    ca: /etc/watershed/login-ca.pem     # Default: the system's authorities
+#    console:                  # sign-in to the console. Default: none
+#      client_id: watershed-console
+#      client_secret: "env:OIDC_SECRET"  # Default: a public client
+#      scopes: [email, groups] # besides openid
+#      session: 8h             # 1m to 168h. Default: 8h
+#      session_key: "env:SESSION_KEY"    # 32 random bytes or more, the same on all nodes behind one address. Default: it follows from tls.key
 
 # The region's Kafka. A witness region has none.
 kafka:
@@ -108,6 +121,8 @@ kafka:
 #  compression: zstd           # none | snappy | gzip | lz4 | zstd. Default: snappy, and gzip or zstd for a record that is too large with that
 #  write_connections: 16       # to each broker, for all sinks and pipes of the node: 4 to 1024. Default: 128
 #  transaction_timeout: 1m     # 10s to 1h, and at most the brokers' transaction.max.timeout.ms. Default: 5m
+  # To have jobs fetch from the replicas with a broker.rack, and not from leaders (docs/operations/managed-kafka.md):
+  #   rack: use1-az1
 #  tls:                        # leave out for unencrypted connections
 #    ca: /etc/watershed/ca.pem           # authorities to trust. Default: the system's
 #    cert: /etc/watershed/client.pem     # the client's certificate, with key; leave out both for none
@@ -119,9 +134,11 @@ kafka:
 #    password: "env:KAFKA_PASSWORD"      # the secret's name, env:NAME or file:PATH, never the secret. A file is read for each login
   # With mechanism oauthbearer, use instead of user and password:
   #   token: "file:/run/kafka/token"     # write a new token to the file before the old one expires
+  #   client: {token_url: "https://HOST/token", id: watershed, secret: "env:SECRET", scopes: [kafka]} # or let the node get its tokens
   #   extensions: {logicalCluster: lkc-1} # if the cluster needs any
   # With aws-msk-iam, leave out user and password: credentials come from the environment, shared files, or the role of the container
   # or machine. The AWS region comes from the brokers' names, or else from AWS_REGION. `tls` is required, even if it is only tls: {}.
+  #   role: "arn:aws:iam::123456789012:role/watershed" # to be assumed with those credentials
   # A region whose log is Pulsar (docs/guides/pulsar.md) has, instead of all of `kafka`:
   #   pulsar: {url: "pulsar+ssl://HOST:6651/TENANT/NAMESPACE", admin_url: "https://HOST:8443", token: "file:/run/pulsar/token", tls: {ca: FILE}}
 

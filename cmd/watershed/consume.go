@@ -32,7 +32,7 @@ func newConsume() *cobra.Command {
 		Short: "Print the committed records of a Kafka topic",
 		Long: "Print the committed records of a Kafka topic, up to the end that it has now. Those of each partition are in order.\n" +
 			"The topic belongs to a running `watershed dev` (to its first region unless you name another), or to the cluster\n" +
-			"that --kafka names. The command joins no consumer group, and changes nothing.\n\n" +
+			"that --kafka or --config names. The command joins no consumer group, and changes nothing.\n\n" +
 			"A JSON object or array prints as it is, any other text as a string, and other bytes as {\"base64\": \"...\"}. Avro and\n" +
 			"Protobuf become JSON with --schema-registry, or with --schema if they have no header. With --offsets, --keys,\n" +
 			"--headers or --tombstones, each record is an object, with its value under \"value\".",

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
@@ -20,6 +21,8 @@ const (
 	produceRecords, produceBytes = 1000, 1 << 20
 	// recordFrame is more than a batch takes for a record besides its key and value.
 	recordFrame = 100
+	// produceDial ends the wait for brokers, so that a wrong certificate or login is reported.
+	produceDial = time.Minute
 )
 
 // produceOptions are the flags of `watershed produce`.
@@ -38,14 +41,15 @@ func newProduce() *cobra.Command {
 		Long: "Write the lines of a file to a Kafka topic, one record per line, to each partition in turn. A JSON file may also\n" +
 			"be a single array of records, or have records that span several lines. gzip and zstd files are unpacked, - is\n" +
 			"standard input, and blank lines are skipped. The topic belongs to a running `watershed dev` (to its first region\n" +
-			"unless you name another), or to the cluster that --kafka names.\n\n" +
+			"unless you name another), or to the cluster that --kafka or --config names.\n\n" +
 			"Only a partition keeps an order. With --key, each record gets a key such as {\"id\":7}, which chooses its partition.\n" +
 			"Without it, all go to the first partition if they are Debezium's changes, or if a job of the dev reads them as a table.\n\n" +
 			"With --schema, each JSON object becomes an Avro or Protobuf record. A file whose name ends in .avro has its own schema.\n" +
 			"Keys stay JSON, so a table of upserts needs key_format: json then.",
 		Example: "  watershed produce ride-requests requests.jsonl --data ./rides\n" +
 			"  watershed produce orders orders.jsonl --schema order.avsc --schema-registry http://127.0.0.1:8081\n" +
-			"  watershed produce orders orders.csv --skip 1 --kafka broker-1:9092",
+			"  watershed produce orders orders.csv --skip 1 --kafka broker-1:9092\n" +
+			"  watershed produce orders orders.jsonl --config /etc/watershed/node.yaml",
 		Args: exactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.produce(cmd.Context(), args[0], args[1], cmd.ErrOrStderr())
@@ -73,7 +77,9 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 	defer in.Close()
 	logger := hclog.NewNullLogger()
 	at.kafka.ClientID = "watershed-produce"
-	client, err := at.dial(ctx, logger)
+	dialing, cancel := context.WithTimeout(ctx, produceDial)
+	defer cancel()
+	client, err := at.dial(dialing, logger)
 	if err != nil {
 		return err
 	}

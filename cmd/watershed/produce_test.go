@@ -97,3 +97,26 @@ func TestProduceSpreadsLinesOverPartitionsInTurn(t *testing.T) {
 		}
 	}
 }
+
+func TestProduceAndConsumeLogInAsANodesFileSays(t *testing.T) {
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "app", "hunter2"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cluster.Close)
+	file := func(text string) string {
+		path := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	login := fmt.Sprintf("kafka: {brokers: [%q], sasl: {mechanism: plain, user: app, password: 'file:%s'}}", cluster.ListenAddrs()[0], file("hunter2"))
+	node := "{deployment: d, region: a, data: data, shards: 1, regions: [], nodes: [], " + login + "}"
+	if _, stderr, status := watershed(t, "produce", "orders", file("kettle"), "--config", file(node)); status != 0 {
+		t.Fatal(stderr)
+	}
+	if out, stderr, _ := watershed(t, "consume", "orders", "--config", file(login)); !strings.Contains(string(out), "kettle") {
+		t.Errorf("%s%s", out, stderr)
+	}
+}

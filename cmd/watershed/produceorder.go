@@ -39,7 +39,7 @@ func (s *spreader) place(m *log.Message, asJSON func() []byte) (err error) {
 
 // readAsTable reports whether a job of the running dev is known to read a topic as a table.
 func (o *clusterFlags) readAsTable(ctx context.Context, topic string) bool {
-	if len(o.brokers) > 0 {
+	if !o.inDev() {
 		return false
 	}
 	topics, _ := dev.TableTopics(ctx, o.data) // its nodes may be down on purpose

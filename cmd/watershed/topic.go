@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,11 +17,15 @@ import (
 type clusterFlags struct {
 	data    string
 	brokers []string
+	config  string
 }
+
+func (o *clusterFlags) inDev() bool { return len(o.brokers) == 0 && o.config == "" }
 
 func (o *clusterFlags) flags(cmd *cobra.Command, verb string) {
 	cmd.Flags().StringVar(&o.data, "data", defaultDevData, "the `folder` of the running watershed dev")
 	cmd.Flags().StringSliceVar(&o.brokers, "kafka", nil, verb+" these brokers instead: HOST:PORT,...")
+	cmd.Flags().StringVar(&o.config, "config", "", "take brokers, TLS and login from a node's `file`, or from one with only its kafka or pulsar")
 }
 
 // locate returns the topic that [REGION/]TOPIC names, and its cluster.
@@ -32,6 +37,14 @@ func (o *clusterFlags) locate(target string) (topic string, at regionLog, err er
 	switch {
 	case topic == "" || named && region == "":
 		return "", at, usagef("%q: want TOPIC or REGION/TOPIC", target)
+	case o.config != "" && (named || len(o.brokers) > 0):
+		return "", at, usagef("--config names the brokers: want neither a region nor --kafka with it")
+	case o.config != "":
+		src, err := os.ReadFile(o.config)
+		if err == nil {
+			at.kafka, at.pulsar, err = config.ParseLog(o.config, src)
+		}
+		return topic, at, err
 	case named && len(o.brokers) > 0:
 		return "", at, usagef("%q names a region, and --kafka names the brokers: want one of both", target)
 	case len(o.brokers) > 0:
@@ -53,7 +66,7 @@ func (o *clusterFlags) locate(target string) (topic string, at regionLog, err er
 // partitions returns how many partitions a topic has, which is 0 if it does not exist.
 func (o *clusterFlags) partitions(ctx context.Context, client log.Metadata, topic string) (int32, error) {
 	found, err := client.Describe(ctx, topic)
-	if err == nil && found[topic].Partitions == 0 && len(o.brokers) == 0 && dev.Do(ctx, o.data, "topics") == nil {
+	if err == nil && found[topic].Partitions == 0 && o.inDev() && dev.Do(ctx, o.data, "topics") == nil {
 		found, err = client.Describe(ctx, topic) // its job was applied a moment ago
 	}
 	if err != nil {

@@ -136,7 +136,8 @@ func (c *Client) details(ctx context.Context, topics ...string) (kadm.TopicDetai
 
 // lookUp returns the metadata of the topics that exist, each with its own error.
 func (c *Client) lookUp(ctx context.Context, topics ...string) (kadm.TopicDetails, error) {
-	ds, err := c.adm.ListTopicsWithInternal(ctx, topics...)
+	described, err := c.adm.Metadata(ctx, topics...)
+	ds := described.Topics
 	if forbidden(err) {
 		if len(topics) == 1 {
 			return kadm.TopicDetails{topics[0]: {Topic: topics[0], Err: err}}, nil
@@ -153,6 +154,7 @@ func (c *Client) lookUp(ctx context.Context, topics ...string) (kadm.TopicDetail
 	if err != nil {
 		return nil, fmt.Errorf("look up topics %s: %w", strings.Join(topics, ","), err)
 	}
+	c.rack.learn(described.Brokers)
 	maps.DeleteFunc(ds, func(_ string, d kadm.TopicDetail) bool { return errors.Is(d.Err, kerr.UnknownTopicOrPartition) })
 	return ds, nil
 }

@@ -78,10 +78,10 @@ func (l *lanes) Locate(ctx context.Context, pos log.Position) (cache.Route, int6
 	if err != nil {
 		return cache.Route{}, 0, err
 	}
-	route, ok := routeOf(topic, pos.Index)
+	route, ok := l.routeOf(topic, pos.Index)
 	if !ok || route.TopicID != id {
 		topic, err = l.client.topic(ctx, pos.Topic)
-		route, ok = routeOf(topic, pos.Index)
+		route, ok = l.routeOf(topic, pos.Index)
 	}
 	if err == nil && (!ok || route.TopicID != id) {
 		err = fmt.Errorf("check %s: %w", pos.Partition, kerr.LeaderNotAvailable)
@@ -94,7 +94,7 @@ func (l *lanes) Routes(ctx context.Context, name string) (map[int32]cache.Route,
 	topic, err := l.client.topic(ctx, name)
 	routes := make(map[int32]cache.Route, len(topic.Partitions))
 	for i := range topic.Partitions {
-		if route, ok := routeOf(topic, i); ok {
+		if route, ok := l.routeOf(topic, i); ok {
 			routes[i] = route
 		}
 	}
@@ -102,9 +102,10 @@ func (l *lanes) Routes(ctx context.Context, name string) (map[int32]cache.Route,
 }
 
 // routeOf returns where a partition is served. ok is false if it has no leader.
-func routeOf(topic kadm.TopicDetail, index int32) (_ cache.Route, ok bool) {
+func (l *lanes) routeOf(topic kadm.TopicDetail, index int32) (_ cache.Route, ok bool) {
 	p, ok := topic.Partitions[index]
-	return cache.Route{TopicID: log.TopicID(topic.ID), Leader: p.Leader, Epoch: p.LeaderEpoch}, ok && p.Leader >= 0
+	broker := l.client.rack.replica(p)
+	return cache.Route{TopicID: log.TopicID(topic.ID), Broker: broker, Follower: broker != p.Leader, Epoch: p.LeaderEpoch}, ok && p.Leader >= 0
 }
 
 // Refuses implements cache.Cluster.

@@ -37,6 +37,7 @@ type Client struct {
 	usesCursorTopic atomic.Bool // cursors lie beside CursorTopic
 	fetching        sync.Map    // a semaphore for each broker; see atOnce
 	recent          recentTopics
+	rack            rack
 	compression     compression
 
 	library            *clientLogger
@@ -60,6 +61,7 @@ func Dial(ctx context.Context, config Config, logger hclog.Logger) (*Client, err
 		return nil, fmt.Errorf("kafka %s: %w", config, err)
 	}
 	c := &Client{config: config, logger: logger, cl: cl, adm: kadm.NewClient(cl), library: library, compression: newCompression(config.Compression)}
+	c.rack = rack{name: config.Rack, failed: map[int32]time.Time{}}
 	clients := cmp.Or(config.WriteConnections/2, sharedClients)
 	c.explicit, c.implicit = newShared(c, false, clients), newShared(c, true, clients)
 	if err := c.await(ctx); err != nil {
@@ -103,7 +105,7 @@ func (c *Client) Ping(ctx context.Context) error {
 func refused(err error) bool {
 	for _, e := range []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
 		kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed,
-		kerr.TransactionalIDAuthorizationFailed} {
+		kerr.TransactionalIDAuthorizationFailed, errClientRefused} {
 		if errors.Is(err, e) {
 			return true
 		}

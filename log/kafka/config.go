@@ -33,6 +33,8 @@ type Config struct {
 	SASL *SASL `yaml:"sasl,omitempty"`
 	// ClientID is the name of this client in brokers' logs and quotas. Default: watershed.
 	ClientID string `yaml:"client_id,omitempty"`
+	// Rack is the broker.rack whose replicas a Cached prefers.
+	Rack string `yaml:"rack,omitempty"`
 	// DisableBypass leaves all of a fetch response to the client library; see package bypass.
 	DisableBypass bool `yaml:"disable_bypass,omitempty"`
 	// Compression is that of written batches: none, snappy, gzip, lz4 or zstd. By default it is Snappy, and a stronger one for a record
@@ -56,6 +58,10 @@ type SASL struct {
 	// Token is for oauthbearer. Whoever maintains it must write a new one before it expires. Extensions are sent with it.
 	Token      log.Secret        `yaml:"token,omitempty"`
 	Extensions map[string]string `yaml:"extensions,omitempty"`
+	// Client stands in place of Token.
+	Client *OAuthClient `yaml:"client,omitempty"`
+	// Role is for aws-msk-iam: the ARN of a role to assume.
+	Role string `yaml:"role,omitempty"`
 }
 
 // Validate reports every fault that can be found without opening a file or a connection.

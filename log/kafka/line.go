@@ -65,6 +65,10 @@ func (l *lanes) close() {
 
 // Line implements cache.Cluster.
 func (l *lanes) Line(broker int32, number int) cache.Line {
+	return l.client.rack.distrusting(broker, l.line(broker, number))
+}
+
+func (l *lanes) line(broker int32, number int) cache.Line {
 	var s session
 	return func(ctx context.Context, r cache.Request) (cache.Response, error) {
 		a, err := l.numbered(number)

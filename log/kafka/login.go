@@ -5,8 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
+	awssdk "github.com/aws/aws-sdk-go-v2/aws"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
@@ -42,7 +46,7 @@ func (s *SASL) validate() error {
 			errs = append(errs, fmt.Errorf("sasl.password: %w", err))
 		}
 	case oauthBearer:
-		if err := s.Token.Validate(); err != nil {
+		if err := s.Token.Validate(); err != nil && s.Client == nil {
 			errs = append(errs, fmt.Errorf("sasl.token: %w", err))
 		}
 	case mskIAM:
@@ -56,17 +60,13 @@ func (s *SASL) validate() error {
 func (s *SASL) mechanism() (sasl.Mechanism, error) {
 	switch s.Mechanism {
 	case oauthBearer:
-		token := func(context.Context) (oauth.Auth, error) {
-			token, err := s.Token.Resolve()
-			if err != nil {
-				return oauth.Auth{}, fmt.Errorf("sasl.token: %w", err)
-			}
-			return oauth.Auth{Token: token, Extensions: s.Extensions}, nil
-		}
-		_, err := token(context.Background())
-		return bearer{oauth.Oauth(token)}, err
+		token, err := s.tokens()
+		return bearer{oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
+			text, err := token(ctx)
+			return oauth.Auth{Token: text, Extensions: s.Extensions}, err
+		})}, err
 	case mskIAM:
-		return iam()
+		return iam(s.Role)
 	}
 	login := func(context.Context) (scram.Auth, error) {
 		password, err := s.Password.Resolve()
@@ -87,6 +87,23 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 	default:
 		return scram.Sha512(login), err
 	}
+}
+
+// tokens returns what gives the token for each login.
+func (s *SASL) tokens() (func(context.Context) (string, error), error) {
+	if s.Client != nil {
+		source, err := s.Client.source()
+		return source.get, err
+	}
+	read := func(context.Context) (string, error) {
+		token, err := s.Token.Resolve()
+		if err != nil {
+			return "", fmt.Errorf("sasl.token: %w", err)
+		}
+		return token, nil
+	}
+	_, err := read(context.Background())
+	return read, err
 }
 
 // bearer handles brokers that refuse a token with a message instead of an error code, which the library takes for a broken
@@ -110,11 +127,20 @@ func (s bearerSession) Challenge(said []byte) (done bool, answer []byte, err err
 }
 
 // iam logs in with the AWS identity that the environment gives this process: keys, a profile, or the role of its container or
-// machine. The SDK renews credentials before they expire.
-func iam() (sasl.Mechanism, error) {
+// machine. With that it assumes role, unless this is "". The SDK renews credentials before they expire.
+func iam(role string) (sasl.Mechanism, error) {
 	found, err := awsconfig.LoadDefaultConfig(context.Background())
 	if err != nil {
 		return nil, fmt.Errorf("sasl: %w", err)
+	}
+	if role != "" {
+		if found.Region == "" {
+			return nil, errors.New("sasl.role: set AWS_REGION, whose token service is then asked")
+		}
+		// A broker takes a renewed login only for the same principal, of which the session's name is a part.
+		named := func(o *stscreds.AssumeRoleOptions) { o.RoleSessionName = "watershed" }
+		early := func(o *awssdk.CredentialsCacheOptions) { o.ExpiryWindow = 5 * time.Minute }
+		found.Credentials = awssdk.NewCredentialsCache(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(found), role, named), early)
 	}
 	return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
 		keys, err := found.Credentials.Retrieve(ctx)

@@ -2,6 +2,9 @@ package kafka
 
 import (
 	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -58,5 +61,18 @@ func TestAnIAMLoginUsesTheEnvironmentsKeysAndTheBrokersRegion(t *testing.T) {
 	if c := fields["x-amz-credential"]; !strings.HasPrefix(c, "AKEY/") || !strings.HasSuffix(c, "/eu-west-1/kafka-cluster/aws4_request") ||
 		fields["x-amz-security-token"] != "session" || fields["x-amz-signature"] == "" {
 		t.Errorf("%v", fields)
+	}
+
+	const role = "arn:aws:iam::123456789012:role/reader"
+	sts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>ASSUMED</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
+			<SessionToken>%s</SessionToken><Expiration>2999-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`, r.FormValue("RoleArn"))
+	}))
+	defer sts.Close()
+	t.Setenv("AWS_ENDPOINT_URL_STS", sts.URL)
+	t.Setenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "false")
+	t.Setenv("AWS_REGION", "eu-west-1")
+	if said := first(t, &SASL{Mechanism: mskIAM, Role: role}, "broker:9098"); !strings.Contains(said, "ASSUMED/") || !strings.Contains(said, role) {
+		t.Errorf("with a role: %s", said)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
@@ -174,11 +176,20 @@ func TestPasswordsAndTokensLogInAndMissingRightsAreExplained(t *testing.T) {
 	}
 	in := func(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 	token := in(`{"alg":"none"}`) + "." + in(fmt.Sprintf(`{"sub":"app","iat":%d,"exp":%d}`, time.Now().Unix(), time.Now().Add(time.Hour).Unix())) + "."
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, password, _ := r.BasicAuth(); password != "hunter2" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		fmt.Fprint(w, "access_token=", token)
+	}))
+	defer provider.Close()
 	for name, how := range map[string]struct {
 		sasl  kafka.SASL
 		right string
 	}{
 		"password": {kafka.SASL{Mechanism: "plain", User: "app", Password: log.Secret("file:" + file)}, "hunter2"},
+		"client":   {kafka.SASL{Mechanism: "oauthbearer", Client: &kafka.OAuthClient{TokenURL: provider.URL, ID: "app", Secret: log.Secret("file:" + file)}}, "hunter2"},
 		"token":    {kafka.SASL{Mechanism: "oauthbearer", Token: log.Secret("file:" + file)}, token},
 	} {
 		config := kafka.Config{Brokers: []string{b.LoginAddr()}, SASL: &how.sasl}

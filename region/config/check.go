@@ -165,7 +165,12 @@ func (k *checker) login(path string, s *SASL, encrypted bool) {
 		k.refuse(s.User == "", path+".user", "a user", "is empty")
 		secret(".password", s.Password)
 	case byToken:
-		secret(".token", s.Token)
+		if s.Client == nil {
+			secret(".token", s.Token)
+			break
+		}
+		k.refuse(s.Token != "", path+".token", "one of token and client", "stands beside client")
+		k.oauthClient(path+".client", s.Client)
 	case byRole:
 		k.refuse(!encrypted, path, "kafka.tls beside it, if only as tls: {}", "has mechanism aws-msk-iam, which brokers accept only over TLS")
 	default:
@@ -179,7 +184,10 @@ func (k *checker) login(path string, s *SASL, encrypted bool) {
 	if s.Mechanism != byToken {
 		spare(s.Token != "", ".token", byToken)
 		spare(len(s.Extensions) > 0, ".extensions", byToken)
+		spare(s.Client != nil, ".client", byToken)
 	}
+	spare(s.Role != "" && s.Mechanism != byRole, ".role", byRole)
+	k.refuse(s.Role != "" && !strings.HasPrefix(s.Role, "arn:"), path+".role", "such as arn:aws:iam::123456789012:role/watershed", "is %q", s.Role)
 }
 
 func (k *checker) tuning(c Config) {

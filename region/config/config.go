@@ -100,6 +100,8 @@ type Kafka struct {
 	ClientID string   `yaml:"client_id,omitempty"`
 	TLS      *TLS     `yaml:"tls,omitempty"`
 	SASL     *SASL    `yaml:"sasl,omitempty"`
+	// Rack is the broker.rack that is near this client, which then fetches from replicas there.
+	Rack string `yaml:"rack,omitempty"`
 	// DisableBypass leaves all of a fetch response to the client library.
 	DisableBypass bool `yaml:"disable_bypass,omitempty"`
 
@@ -131,6 +133,8 @@ type SASL struct {
 	Password   string            `yaml:"password,omitempty"`
 	Token      string            `yaml:"token,omitempty"`
 	Extensions map[string]string `yaml:"extensions,omitempty"` // of the token
+	Client     *OAuthClient      `yaml:"client,omitempty"`     // instead of Token
+	Role       string            `yaml:"role,omitempty"`       // of AWS, to be assumed
 }
 
 // Worker bounds what the node's worker does.

@@ -58,8 +58,8 @@ func TestTheExampleIsValid(t *testing.T) {
 	}
 }
 
-// instead are fields that exclude others: the node's example has them in a comment.
-var instead = []string{"token", "extensions", "pulsar"}
+// instead are fields that exclude others, or mean nothing to a mirror: the node's example has them in a comment.
+var instead = []string{"token", "extensions", "client", "role", "rack", "pulsar"}
 
 // The examples describe every field: with what is commented out none is left at its zero value.
 func TestExamplesHaveEveryField(t *testing.T) {
@@ -120,7 +120,7 @@ func wantFields(t *testing.T, v reflect.Value, doc any, path string) {
 		}
 		for i := range v.NumField() {
 			name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("yaml"), ",")
-			if slices.Contains(instead, name) {
+			if slices.Contains(instead, name) || (name == "oidc" && strings.Contains(path, "mirror")) {
 				continue
 			}
 			wantFields(t, v.Field(i), m[name], path+"."+name)

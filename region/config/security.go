@@ -24,6 +24,7 @@ type Security struct {
 type Access struct {
 	Tokens string            `yaml:"tokens,omitempty"` // a file, see Tokens
 	Names  []CertificateRole `yaml:"names,omitempty"`
+	OIDC   *OIDC             `yaml:"oidc,omitempty"`
 }
 
 // CertificateRole gives a role to a certificate that its issuer names by other rules.
@@ -49,6 +50,7 @@ func (k *checker) security(s *Security, a *Access) {
 		return
 	}
 	k.refuse(s == nil || s.Mode == secure.Off, "access", "tls with the mode accept, prefer or require beside it", "protects nothing without TLS")
+	k.oidc(a)
 	seen := map[string]bool{}
 	for i, n := range a.Names {
 		at := fmt.Sprintf("access.names[%d]", i)
@@ -69,14 +71,16 @@ func isURI(s string) bool {
 // Tokens is the file that access.tokens names. It holds no secret.
 type Tokens struct {
 	Tokens []Token `yaml:"tokens,omitempty"`
-	// Refused lists certificates that are revoked, each by its URI or its SHA-256.
+	Teams  []Team  `yaml:"teams,omitempty"`
+	// Refused lists what is revoked: certificates by their URI or SHA-256, tokens by their SHA-256, and users as user:NAME.
 	Refused []string `yaml:"refused,omitempty"`
 }
 
 // Token identifies a token's holder.
 type Token struct {
 	Name   string      `yaml:"name"`
-	Role   secure.Role `yaml:"role"`
+	Role   secure.Role `yaml:"role,omitempty"` // for everything
+	Teams  []string    `yaml:"teams,omitempty"`
 	Until  Time        `yaml:"until"`
 	SHA256 string      `yaml:"sha256"` // of the token's text
 }
@@ -120,16 +124,23 @@ func ParseTokens(filename string, src []byte) (Tokens, error) {
 func (t Tokens) problems() []problem {
 	k := &checker{}
 	seen := map[string]bool{}
+	teams := k.teams(t.Teams)
 	for i, x := range t.Tokens {
 		at := fmt.Sprintf("tokens[%d]", i)
 		k.name(at+".name", x.Name)
-		k.refuse(!x.Role.OfPeople(), at+".role", peopleRoles, "is %q", x.Role)
+		k.refuse(x.Role == "" && len(x.Teams) == 0, at, "a role, teams, or both", `lacks "role"`)
+		k.refuse(x.Role != "" && !x.Role.OfPeople(), at+".role", peopleRoles, "is %q", x.Role)
+		for j, name := range x.Teams {
+			k.refuse(!teams[name], fmt.Sprintf("%s.teams[%d]", at, j), "a name from the file's list of teams", "is no team")
+		}
 		k.refuse(!isSum(x.SHA256), at+".sha256", "64 hexadecimal digits, as `watershed token new` writes them", "is no SHA-256")
 		k.refuse(seen[strings.ToLower(x.SHA256)], at+".sha256", "each token once", "is there again")
 		seen[strings.ToLower(x.SHA256)] = true
 	}
 	for i, r := range t.Refused {
-		k.refuse(!isSum(strings.ReplaceAll(r, ":", "")) && !isURI(r), fmt.Sprintf("refused[%d]", i), "a certificate's URI or its SHA-256", "is neither")
+		isUser := strings.HasPrefix(r, RefusedUser) && r != RefusedUser
+		k.refuse(!isSum(strings.ReplaceAll(r, ":", "")) && !isURI(r) && !isUser, fmt.Sprintf("refused[%d]", i),
+			"a certificate's URI or its SHA-256, a token's SHA-256, or user:NAME", "is neither")
 	}
 	return k.list
 }

@@ -71,11 +71,14 @@ var _ coordinator.Archived = (*cluster)(nil)
 
 // KafkaConfig converts a cluster's part of the configuration file.
 func KafkaConfig(c config.Kafka) kafka.Config {
-	out := kafka.Config{Brokers: c.Brokers, ClientID: c.ClientID, TLS: dialerOf(c.TLS), DisableBypass: c.DisableBypass,
+	out := kafka.Config{Brokers: c.Brokers, ClientID: c.ClientID, Rack: c.Rack, TLS: dialerOf(c.TLS), DisableBypass: c.DisableBypass,
 		Compression: c.Compression, WriteConnections: c.WriteConnections, TransactionTimeout: time.Duration(c.TransactionTimeout)}
 	if c.SASL != nil {
 		out.SASL = &kafka.SASL{Mechanism: c.SASL.Mechanism, User: c.SASL.User, Password: log.Secret(c.SASL.Password),
-			Token: log.Secret(c.SASL.Token), Extensions: c.SASL.Extensions}
+			Token: log.Secret(c.SASL.Token), Extensions: c.SASL.Extensions, Role: c.SASL.Role}
+		if o := c.SASL.Client; o != nil {
+			out.SASL.Client = &kafka.OAuthClient{TokenURL: o.TokenURL, ID: o.ID, Secret: log.Secret(o.Secret), Scopes: o.Scopes, Parameters: o.Parameters, CA: o.CA}
+		}
 	}
 	return out
 }

@@ -32,10 +32,12 @@ type Cluster interface {
 // Line fetches from one broker, one request at a time.
 type Line func(context.Context, Request) (Response, error)
 
-// Route is a partition's topic and leader. While it stays the same, the log only grows.
+// Route is a partition's topic, and where it is read. While it stays the same, the log only grows.
 type Route struct {
-	TopicID       log.TopicID
-	Leader, Epoch int32
+	TopicID  log.TopicID
+	Epoch    int32 // of the leader
+	Broker   int32 // that is fetched from
+	Follower bool  // it is not the leader
 }
 
 // Request is one fetch.

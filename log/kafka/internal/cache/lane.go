@@ -38,9 +38,9 @@ type broker struct {
 	wake  [firstAsked + 1]chan struct{} // by lane; the last is for all from firstAsked on
 }
 
-// brokerOf returns the leader of a checked run, whose lanes are running.
+// brokerOf returns the broker of a checked run, whose lanes are running.
 func (c *Cache) brokerOf(u *run) *broker {
-	id := u.route.Leader
+	id := u.route.Broker
 	if b := c.brokers[id]; b != nil {
 		return b
 	}
@@ -246,7 +246,7 @@ func (c *Cache) nextTrip(b *broker, lane int, now time.Time) trip {
 // arrive gives the runs of a trip what it has brought. It reports whether any of them has grown.
 func (c *Cache) arrive(t *trip, response Response, err error) bool {
 	if err != nil {
-		c.config.Logger.Debug("fetch failed", "broker", t.Asks[0].Leader, "error", err)
+		c.config.Logger.Debug("fetch failed", "broker", t.Asks[0].Broker, "error", err)
 		for _, u := range t.runs {
 			c.fail(u, err, !c.cluster.Refuses(err))
 		}
