@@ -81,3 +81,16 @@ func (s *Store) compact(ctx context.Context, e *engine, c Copy, purged uint64) e
 	}
 	return dbOf(e).Compact(ctx, from, to, false)
 }
+
+// DiskBytesOf estimates what a generation's slots take in the store's files. The newest are only in memory and in logs.
+func (s *Store) DiskBytesOf(g crdt.GenerationID) (uint64, error) {
+	s.mu.Lock()
+	if err := s.usableLocked(); err != nil {
+		s.mu.Unlock()
+		return 0, err
+	}
+	e := s.mu.engine.acquire()
+	s.mu.Unlock()
+	used, err := dbOf(e).EstimateDiskUsage(PrefixRange(appendGeneration(nil, g)))
+	return used, errors.Join(err, e.release())
+}

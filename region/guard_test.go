@@ -113,10 +113,10 @@ func nodeName(region, node string) secure.Name {
 }
 
 // token makes a token, and returns its folder.
-func (s *issuer) token(name string, role secure.Role) string {
+func (s *issuer) token(name string, role secure.Role, teams ...string) string {
 	dir := filepath.Join(s.dir, name)
 	token, sum := access.NewToken()
-	s.must(access.AddToken(s.tokens(), config.Token{Name: name, Role: role, Until: config.Time{Time: time.Now().Add(time.Hour)}, SHA256: sum}))
+	s.must(access.AddToken(s.tokens(), config.Token{Name: name, Role: role, Teams: teams, Until: config.Time{Time: time.Now().Add(time.Hour)}, SHA256: sum}))
 	s.must(secure.AddAuthorities(dir, s.authority.PEM()))
 	s.must(secure.WriteFile(filepath.Join(dir, secure.TokenFile), []byte(token)))
 	return dir

@@ -20,9 +20,13 @@ func (n *Node) openPages() (err error) {
 	var api http.Handler
 	if c.HTTP.API {
 		self, _ := c.Self()
+		node := console.Node{Deployment: c.Deployment, Region: c.Region, ID: c.Node, GRPC: self.GRPC}
+		if n.env.Guard.SignsIn() {
+			node.Provider = n.env.Guard
+		}
 		n.httpAPI, err = httpapi.New(httpapi.Options{
 			Caller: n.httpCaller, Hosts: c.HTTPHosts(), Connections: n.httpConnections, Bounds: n.bounds, Registerer: n.metrics.Now, Version: n.o.Version,
-			Console: console.New(console.Node{Deployment: c.Deployment, Region: c.Region, ID: c.Node, GRPC: self.GRPC}, n.httpCaller),
+			Console: console.New(node, n.httpCaller),
 		})
 		api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the console runs SQL itself
 			n.httpAPI.ServeHTTP(w, r.WithContext(pace.With(r.Context(), n.readers.Cores)))

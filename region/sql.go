@@ -54,6 +54,9 @@ type sqlGate struct {
 // WantsPassword implements pgwire.Gate.
 func (g sqlGate) WantsPassword(conn net.Conn) bool { return g.guard.WantsToken(conn) }
 
+// User implements pgwire.Gate.
+func (g sqlGate) User(ctx context.Context) string { return g.guard.Caller(ctx).Name }
+
 // LogIn implements pgwire.Gate.
 func (g sqlGate) LogIn(ctx context.Context, conn net.Conn, password string) (context.Context, query.Source, error) {
 	token := strings.TrimSpace(password)

@@ -164,6 +164,7 @@ func newCertClient() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&o.name.Name, "name", "", "the holder's name, as shown in audit lines")
 	roleFlag(cmd, &o.name.Role)
+	require(cmd, "role")
 	require(cmd, "name")
 	return cmd
 }
@@ -191,5 +192,4 @@ func roleFlag(cmd *cobra.Command, into *secure.Role) {
 	if err := cmd.RegisterFlagCompletionFunc("role", complete); err != nil {
 		panic(err)
 	}
-	require(cmd, "role")
 }

@@ -89,6 +89,10 @@ func readInSQL(cmd *cobra.Command, o *connection, args []string) error {
 		shell := sqlshell.Shell{Format: f, Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(), Version: version().Version}
 		shell.Connect = func(ctx context.Context) (sqlquery.Source, error) {
 			_, err := c.ListTables(ctx)
+			if err == nil {
+				who, _ := watershedv1.NewOverviewServiceClient(answered).Caller(ctx, &watershedv1.CallerRequest{}) // older builds lack it
+				shell.User = who.GetName()
+			}
 			return remote.New(answered), err
 		}
 		if len(args) == 1 {

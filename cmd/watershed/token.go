@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
@@ -35,16 +38,20 @@ type tokenFlags struct {
 func newTokenNew() *cobra.Command {
 	o := tokenFlags{until: days(90)}
 	cmd := &cobra.Command{
-		Use:   "new --name NAME --role ROLE",
+		Use:   "new --name NAME (--role ROLE | --team TEAM)",
 		Short: "Make a token",
 		Long: "Make a token and print it; nothing keeps a copy. With --out it goes to a folder instead, which then serves as\n" +
 			"WATERSHED_ACCESS. --tokens adds the token's line to the nodes' file; without it the line is printed to standard error.",
 		Example: "  watershed token new --name ana --role operator --tokens tokens.yaml --ca authority/ca.crt --out ana\n" +
+			"  watershed token new --name bo --team pay --tokens tokens.yaml\n" +
 			"  watershed token new --name prometheus --role monitor --until 365d --tokens tokens.yaml",
 		Args: exactArgs(0), ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (o.out == "") != (o.ca == "") {
 				return usagef("--out and --ca go together: a client needs the authority to know the nodes")
+			}
+			if o.entry.Role == "" && len(o.entry.Teams) == 0 {
+				return usagef("a token needs --role, which holds for everything, or --team")
 			}
 			if err := o.entry.CheckName(); err != nil {
 				return usageError{err}
@@ -61,6 +68,7 @@ func newTokenNew() *cobra.Command {
 	f.StringVar(&o.file, "tokens", "", "the nodes' `file` of tokens; it is created if missing")
 	f.StringVar(&o.out, "out", "", "a `folder` to write token and ca.crt to")
 	f.StringVar(&o.ca, "ca", "", "the authorities' `file`, for --out")
+	f.StringSliceVar(&o.entry.Teams, "team", nil, "a `team` of the nodes' file, whose grants and limits the token has; repeatable")
 	roleFlag(cmd, &o.entry.Role)
 	require(cmd, "name")
 	return cmd
@@ -80,13 +88,22 @@ func (o *tokenFlags) run(cmd *cobra.Command) error {
 	e := o.entry
 	e.SHA256, e.Until.Time = sum, time.Now().Add(o.until.left)
 	until := e.Until.UTC().Format(time.RFC3339)
+	var fields, is []string
+	if e.Role != "" {
+		fields = append(fields, "role: "+string(e.Role))
+		is = append(is, string(e.Role))
+	}
+	if len(e.Teams) > 0 {
+		fields = append(fields, "teams: ["+strings.Join(lists.Map(e.Teams, strconv.Quote), ", ")+"]")
+		is = append(is, "a member of "+strings.Join(e.Teams, ", "))
+	}
 	if o.file == "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: add this line below `tokens:` in every node's file of tokens:\n"+
-			"  - {name: %q, role: %s, until: %q, sha256: %q}\n", e.Name, e.Role, until, sum)
+			"  - {name: %q, %s, until: %q, sha256: %q}\n", e.Name, strings.Join(fields, ", "), until, sum)
 	} else if err := access.AddToken(o.file, e); err != nil {
 		return err
 	} else {
-		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %s is %s until %s, once every node has %s\n", e.Name, e.Role, until, o.file)
+		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %s is %s until %s, once every node has %s\n", e.Name, strings.Join(is, " and "), until, o.file)
 	}
 	if o.out != "" {
 		return secure.WriteFile(filepath.Join(o.out, secure.TokenFile), []byte(token+"\n"))
@@ -97,14 +114,19 @@ func (o *tokenFlags) run(cmd *cobra.Command) error {
 
 func newTokenRevoke() *cobra.Command {
 	var file string
+	var user bool
 	cmd := &cobra.Command{
 		Use:   "revoke NAME|SHA256 --tokens FILE",
 		Short: "Remove tokens from the nodes' file",
 		Long: "Take all tokens of a name out of a file of tokens, or the one with a SHA-256. A node that gets the file refuses\n" +
-			"them, and ends the watches that were begun with them.",
-		Example: "  watershed token revoke ana --tokens tokens.yaml",
+			"them, and ends the watches that were begun with them. All nodes that reach it do so within seconds, and the\n" +
+			"overview names the others. With --user, refuse all tokens and sessions of a user of the OIDC provider.",
+		Example: "  watershed token revoke ana --tokens tokens.yaml\n  watershed token revoke --user bo@example.org --tokens tokens.yaml",
 		Args:    exactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if user {
+				return refuseUser(cmd, file, args[0])
+			}
 			n, err := access.RemoveTokens(file, func(t config.Token) bool { return t.Name == args[0] || t.SHA256 == args[0] })
 			if err != nil {
 				return fmt.Errorf("token revoke: %w", err)
@@ -112,11 +134,20 @@ func newTokenRevoke() *cobra.Command {
 			if n == 0 {
 				return fmt.Errorf("token revoke: %s has no token with that name or SHA-256", file)
 			}
-			_, err = fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %d %s revoked, once every node has %s\n", n, plural(n, "token"), file)
+			_, err = fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %d %s revoked, once a node has %s\n", n, plural(n, "token"), file)
 			return err
 		},
 	}
 	cmd.Flags().StringVar(&file, "tokens", "", "the nodes' `file` of tokens")
+	cmd.Flags().BoolVar(&user, "user", false, "the name is that of a user of the OIDC provider")
 	require(cmd, "tokens")
 	return cmd
+}
+
+func refuseUser(cmd *cobra.Command, file, name string) error {
+	if err := access.RefuseUser(file, name); err != nil {
+		return fmt.Errorf("token revoke: %w", err)
+	}
+	_, err := fmt.Fprintf(cmd.ErrOrStderr(), "watershed: the user %s is refused, once a node has %s\n", name, file)
+	return err
 }

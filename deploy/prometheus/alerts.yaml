@@ -181,6 +181,15 @@ groups:
           summary: The {{ $labels.file }} of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-certificate-ends
 
+      # It waits a day, so that a token which was made for a few hours raises nothing.
+      - alert: WatershedTokenEnds
+        expr: min by (job, name) (watershed_token_expiry_timestamp_seconds) - time() < 604800 > 0
+        for: 1d
+        labels: {severity: ticket}
+        annotations:
+          summary: The token of {{ $labels.name }} ends in {{ $value | humanizeDuration }}.
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-token-ends
+
       - alert: WatershedAccessFileBroken
         expr: watershed_access_file_broken == 1
         for: 5m

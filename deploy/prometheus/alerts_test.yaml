@@ -241,6 +241,20 @@ tests:
               summary: The cert of a-1 ends in 13d 23h 30m 0s.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-certificate-ends
 
+  - name: a token is told of in its last week, unless it is short-lived
+    interval: 1m
+    input_series:
+      - {series: 'watershed_token_expiry_timestamp_seconds{job="w", instance="a-1", name="ci"}', values: "262800x1500"}
+      - {series: 'watershed_token_expiry_timestamp_seconds{job="w", instance="a-1", name="guest"}', values: "3600x1500"}
+    alert_rule_test:
+      - eval_time: 25h
+        alertname: WatershedTokenEnds
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, name: ci}
+            exp_annotations:
+              summary: The token of ci ends in 2d 0h 0m 0s.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-token-ends
+
   - name: files that can't be used are told of unless they are mended soon
     interval: 1m
     input_series:

@@ -29,6 +29,9 @@ func (g *Guard) Audit(ctx context.Context, method string, in any) (_ context.Con
 	c, _ := ctx.Value(callerKey{}).(caller)
 	who := cmp.Or(c.name, "unknown")
 	line := []any{"who", who, "role", cmp.Or(c.role, Anybody)}
+	if len(c.teams) > 0 {
+		line = append(line, "teams", strings.Join(c.teamNames(), ","))
+	}
 	if by := metadata.ValueFromIncomingContext(ctx, byHeader); len(by) > 0 && c.role == secure.Node {
 		who = printable(by[0])
 		line = append(line, "for", who)

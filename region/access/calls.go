@@ -5,22 +5,27 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/region/access/internal/provider"
+	"github.com/watershed-db/watershed/region/config"
 )
 
 // caller is the identity behind a call. It is zero for a call that is not checked.
 type caller struct {
-	name   string // a certificate's URI, or the name in the file of tokens
+	name   string // a certificate's URI, the name in the file of tokens, or a user of the provider
 	role   secure.Role
 	region string // of a node
-	sum    string // of the token, if it has one
+	until  time.Time
+	teams  []*config.Team
 }
 
 type callerKey struct{}
@@ -32,7 +37,7 @@ type Relations func(region string) Relation
 const nodeHeaders = "watershed-"
 
 // Admit authorises a gRPC call by its headers. It returns the call's context, or a status. A stream's context ends when the
-// caller's token expires. Admit does not wait.
+// caller's token expires. Admit waits only for a token by a key that the OIDC provider may just have added.
 func (g *Guard) Admit(ctx context.Context, method string, header metadata.MD, isStream bool, relations Relations) (context.Context, error) {
 	if g.id == nil {
 		return ctx, nil
@@ -45,16 +50,18 @@ func (g *Guard) Admit(ctx context.Context, method string, header metadata.MD, is
 	if err != nil || c.role == "" {
 		return ctx, err
 	}
-	if c.role != secure.Node {
-		ctx = withoutNodeHeaders(ctx, header)
+	ctx = context.WithValue(ctx, callerKey{}, c)
+	if c.role == secure.Node {
+		return ctx, nil
 	}
-	if isStream && c.sum != "" {
-		ctx = g.track(ctx, c)
+	p, _ := secure.PeerOf(ctx)
+	if !c.role.Includes(row.Least) {
+		ctx = context.WithValue(ctx, rightsKey{}, &Rights{Least: row.Least, caller: c, guard: g, peer: p})
 	}
-	if row.audited() || method == askWho {
-		ctx = context.WithValue(ctx, callerKey{}, c)
+	if isStream {
+		ctx = g.track(ctx, c, p, header["authorization"])
 	}
-	return ctx, nil
+	return withoutNodeHeaders(ctx, header), nil
 }
 
 func withoutNodeHeaders(ctx context.Context, header metadata.MD) context.Context {
@@ -82,6 +89,10 @@ func (g *Guard) judge(ctx context.Context, port, what string, row Row, authoriza
 		return caller{}, nil
 	}
 	c, err := g.identify(port, p, authorization)
+	if errors.Is(err, provider.ErrUnknownKey) {
+		g.provider.Refresh(ctx)
+		c, err = g.identify(port, p, authorization)
+	}
 	if err != nil {
 		return c, g.refuse(port, p, codes.Unauthenticated, err)
 	}
@@ -108,13 +119,11 @@ func (g *Guard) identify(port string, p secure.Peer, authorization []string) (ca
 		if len(authorization) > 1 || !strings.EqualFold(scheme, "Bearer") {
 			return caller{}, errors.New("expected one header `authorization: Bearer TOKEN`")
 		}
-		sum := sumOf(strings.TrimSpace(token))
-		t, err := g.holder(sum)
-		return caller{name: t.Name, role: t.Role, sum: sum}, err
+		return g.byToken(strings.TrimSpace(token))
 	case p.Certificate == nil:
 		return caller{}, errors.New("the call has neither a token nor a certificate")
 	}
-	return caller{name: p.URI, role: p.Name.Role, region: p.Name.Region}, nil
+	return g.byCertificate(p)
 }
 
 // permit returns why a row does not permit a caller.
@@ -125,6 +134,12 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 			return nil
 		case row.Least == secure.Node:
 			return fmt.Errorf("%s has the role %s; %s is for nodes", c.name, c.role, what)
+		case c.granted(row.Least, row.On, func(string) bool { return true }):
+			return nil
+		case c.role == Member && len(c.teams) == 0:
+			return fmt.Errorf("%s is in no team: name the user or one of its groups in the file of tokens", c.name)
+		case c.role == Member:
+			return fmt.Errorf("%s has no grant for %s, which needs %s", c.name, what, row.needs())
 		}
 		return fmt.Errorf("%s has the role %s; %s needs %s", c.name, c.role, what, row.Least)
 	}
@@ -172,14 +187,16 @@ func (g *Guard) refuse(port string, p secure.Peer, code codes.Code, why error) e
 	return status.Error(code, why.Error())
 }
 
-// stream is a long-running call made with a token.
+// stream is a long-running call of a person or a program.
 type stream struct {
 	caller
-	cancel context.CancelFunc
+	peer          secure.Peer
+	authorization []string
+	cancel        context.CancelFunc
 }
 
-func (g *Guard) track(ctx context.Context, c caller) context.Context {
-	s := &stream{caller: c}
+func (g *Guard) track(ctx context.Context, c caller, p secure.Peer, authorization []string) context.Context {
+	s := &stream{caller: c, peer: p, authorization: authorization}
 	ctx, s.cancel = context.WithCancel(ctx)
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -192,15 +209,21 @@ func (g *Guard) track(ctx context.Context, c caller) context.Context {
 	return ctx
 }
 
-// judgeStreams ends the streams whose tokens have expired, are revoked or have another role. The client learns the reason
+// judgeStreams ends the streams whose tokens have expired, are revoked or have other rights. The client learns the reason
 // when it reopens the stream.
 func (g *Guard) judgeStreams() {
 	g.mu.Lock()
 	streams := slices.Collect(maps.Keys(g.streams))
 	g.mu.Unlock()
 	for _, s := range streams {
-		if t, err := g.holder(s.sum); err != nil || t.Role != s.role {
+		if c, err := g.identify(grpcPort, s.peer, s.authorization); err != nil || !c.hasRightsOf(s.caller) {
 			s.cancel()
 		}
 	}
+}
+
+func (c caller) hasRightsOf(earlier caller) bool {
+	return c.role == earlier.role && slices.EqualFunc(c.teams, earlier.teams, func(a, b *config.Team) bool {
+		return a == b || reflect.DeepEqual(a.Grants, b.Grants)
+	})
 }

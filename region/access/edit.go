@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -18,28 +19,67 @@ import (
 func AddToken(file string, t config.Token) error {
 	entry := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
 	for _, f := range [...][2]string{{"name", t.Name}, {"role", string(t.Role)}, {"until", t.Until.UTC().Format(time.RFC3339)}, {"sha256", t.SHA256}} {
-		entry.Content = append(entry.Content, text(f[0]), text(f[1]))
+		if f[1] != "" {
+			entry.Content = append(entry.Content, text(f[0]), text(f[1]))
+		}
 	}
-	return edit(file, true, func(list *yaml.Node, _ []config.Token) { list.Content = append(list.Content, entry) })
+	if len(t.Teams) > 0 {
+		entry.Content = slices.Insert(entry.Content, 2, text("teams"), &yaml.Node{Kind: yaml.SequenceNode, Content: lists.Map(t.Teams, text)})
+	}
+	return edit(file, true, func(top *yaml.Node, _ config.Tokens) { add(top, "tokens", entry) })
 }
 
-// RemoveTokens removes the matching entries from a token file, and returns how many there were.
+// RemoveTokens removes the matching entries from a token file, and returns how many there were. It lists those that have not ended as
+// refused, which tells the nodes that still have them.
 func RemoveTokens(file string, match func(config.Token) bool) (n int, err error) {
-	err = edit(file, false, func(list *yaml.Node, held []config.Token) {
-		for i, t := range slices.Backward(held) {
-			if match(t) {
-				list.Content = slices.Delete(list.Content, i, i+1)
-				n++
+	err = edit(file, false, func(top *yaml.Node, held config.Tokens) {
+		list := listIn(top, "tokens")
+		for i, t := range slices.Backward(held.Tokens) {
+			if !match(t) {
+				continue
+			}
+			list.Content = slices.Delete(list.Content, i, i+1)
+			n++
+			if t.Until.After(time.Now()) {
+				entry := text(t.SHA256)
+				entry.LineComment = "a token that ends on " + t.Until.UTC().Format(time.DateOnly)
+				add(top, "refused", entry)
 			}
 		}
 	})
 	return n, err
 }
 
+// RefuseUser lists a user of the OIDC provider as refused.
+func RefuseUser(file, name string) error {
+	return edit(file, false, func(top *yaml.Node, held config.Tokens) {
+		if entry := config.RefusedUser + name; !slices.Contains(held.Refused, entry) {
+			add(top, "refused", text(entry))
+		}
+	})
+}
+
+// listIn returns a list of the file, which it adds if necessary.
+func listIn(top *yaml.Node, name string) *yaml.Node {
+	at := slices.IndexFunc(top.Content, func(n *yaml.Node) bool { return n.Value == name })
+	if at < 0 {
+		at = len(top.Content)
+		top.Content = append(top.Content, text(name), &yaml.Node{Kind: yaml.SequenceNode})
+	}
+	list := top.Content[at+1]
+	list.Style = 0 // an entry a line
+	return list
+}
+
+func add(top *yaml.Node, name string, entry *yaml.Node) {
+	list := listIn(top, name)
+	list.Content = append(list.Content, entry)
+}
+
 func text(s string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s} }
 
-// edit changes the list of tokens in a file, and keeps its comments. It writes nothing that a node would refuse.
-func edit(file string, create bool, change func(list *yaml.Node, held []config.Token)) error {
+// edit changes a file of tokens, and keeps its comments. It writes nothing that a node would refuse.
+func edit(file string, create bool, change func(top *yaml.Node, held config.Tokens)) error {
 	src, err := os.ReadFile(file)
 	if err != nil && !(create && errors.Is(err, fs.ErrNotExist)) {
 		return err
@@ -55,14 +95,7 @@ func edit(file string, create bool, change func(list *yaml.Node, held []config.T
 	if len(doc.Content) == 0 { // the file has comments at most
 		doc = yaml.Node{Kind: yaml.DocumentNode, HeadComment: string(bytes.TrimSpace(src)), Content: []*yaml.Node{{Kind: yaml.MappingNode}}}
 	}
-	top := doc.Content[0]
-	at := slices.IndexFunc(top.Content, func(n *yaml.Node) bool { return n.Value == "tokens" })
-	if at < 0 {
-		at, top.Content = 0, slices.Insert(top.Content, 0, text("tokens"), &yaml.Node{Kind: yaml.SequenceNode})
-	}
-	list := top.Content[at+1]
-	list.Style = 0 // an entry a line
-	change(list, held.Tokens)
+	change(doc.Content[0], held)
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)

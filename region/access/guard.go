@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/region/access/internal/provider"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -24,6 +27,7 @@ type Options struct {
 	Self   secure.Name      // what the local certificate must say; the deployment is needed
 	TLS    *config.Security // may be nil
 	Access *config.Access   // may be nil
+	Memory string           // the file for what it has learned from other nodes and the provider
 	Logger hclog.Logger     // default: none
 	Now    func() time.Time // default: the machine's clock
 }
@@ -33,6 +37,9 @@ type Guard struct {
 	o        Options
 	id       *secure.Identity        // nil without TLS
 	tokens   *secure.Watched[tokens] // nil without a file
+	provider *provider.Provider      // nil without one
+	heard    atomic.Pointer[heard]
+	stored   []byte // in Options.Memory
 	counts   counts
 	refusals clock.Seldom
 	plain    clock.Seldom
@@ -40,13 +47,13 @@ type Guard struct {
 	close    func()
 
 	mu      sync.Mutex
-	streams map[*stream]struct{} // of callers with tokens
+	streams map[*stream]struct{} // of people and programs
 }
 
 // OfNode opens the Guard of a node.
 func OfNode(c config.Config, logger hclog.Logger) (*Guard, error) {
 	self := secure.Name{Deployment: c.Deployment, Region: c.Region, Role: secure.Node, Name: c.Node}
-	return Open(Options{Self: self, TLS: c.TLS, Access: c.Access, Logger: logger})
+	return Open(Options{Self: self, TLS: c.TLS, Access: c.Access, Memory: filepath.Join(c.Data, "access.json"), Logger: logger})
 }
 
 // Open reads the files, and watches them until Close.
@@ -57,6 +64,7 @@ func Open(o Options) (g *Guard, err error) {
 	}
 	g = &Guard{o: o, counts: newCounts(), close: func() {}, streams: map[*stream]struct{}{}}
 	g.refusals.Every, g.plain.Every, g.files.Every = time.Minute, time.Hour, time.Hour
+	g.heard.Store(g.newHeard(nil, nil))
 	if o.TLS == nil || !o.TLS.Mode.TakesTLS() {
 		return g, nil
 	}
@@ -80,9 +88,19 @@ func Open(o Options) (g *Guard, err error) {
 	if err != nil {
 		return nil, err
 	}
+	g.provider, err = newProvider(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := g.recall(); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var following sync.WaitGroup
 	following.Go(func() { g.follow(ctx) })
+	if g.provider != nil {
+		following.Go(func() { g.provider.Run(ctx, g.warnOfProvider) })
+	}
 	g.close = func() {
 		cancel()
 		following.Wait()
@@ -112,7 +130,7 @@ func (g *Guard) lookAtTokens() (changed bool) {
 		g.o.Logger.Error("the new file of tokens can't be used; the old one stays in force", "error", err)
 	}
 	if t := g.tokens.Get(); changed {
-		g.o.Logger.Info("a new file of tokens is in force", "tokens", len(t.bySum), "refused", len(t.refused))
+		g.o.Logger.Info("a new file of tokens is in force", "tokens", len(t.bySum), "teams", len(t.teams), "refused", len(t.refused))
 	}
 	return changed
 }

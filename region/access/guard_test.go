@@ -118,7 +118,7 @@ func (p *process) options() Options {
 	return Options{
 		Self: p.name, TLS: &config.Security{Mode: secure.Require, CA: p.file("ca.crt"), Cert: p.file("tls.crt"), Key: p.file("tls.key")},
 		Access: &config.Access{Tokens: p.file("tokens.yaml")}, Logger: hclog.New(&hclog.LoggerOptions{Output: p}),
-		Now: func() time.Time { return time.Now().Add(time.Duration(p.ahead.Load())) },
+		Memory: p.file("access.json"), Now: func() time.Time { return time.Now().Add(time.Duration(p.ahead.Load())) },
 	}
 }
 

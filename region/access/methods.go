@@ -6,6 +6,8 @@ import "github.com/watershed-db/watershed/internal/secure"
 type Row struct {
 	// Least is the lowest role of people and programs that may call it: Anybody, or secure.Node if none may.
 	Least secure.Role
+	// On says on what a grant of that role lets a caller in as well. Without it no grant does.
+	On Scope
 	// From lists the other regions whose nodes may call it, for themselves or for their callers.
 	From Relation
 }
@@ -50,75 +52,75 @@ var Methods = map[string]Row{
 	health + "List":  {Least: Anybody},
 	health + "Watch": {Least: Anybody},
 
-	"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo":      {Least: secure.Reader},
-	"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo": {Least: secure.Reader},
+	"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo":      {Least: secure.Reader, On: Shared},
+	"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo": {Least: secure.Reader, On: Shared},
 
-	state + "Get":       {Least: secure.Reader},
-	state + "Scan":      {Least: secure.Reader},
-	state + "Watch":     {Least: secure.Reader},
-	state + "GetValue":  {Least: secure.Reader},
-	state + "ScanTable": {Least: secure.Reader},
+	state + "Get":       {Least: secure.Reader, On: Jobs},
+	state + "Scan":      {Least: secure.Reader, On: Jobs},
+	state + "Watch":     {Least: secure.Reader, On: Jobs},
+	state + "GetValue":  {Least: secure.Reader, On: Tables},
+	state + "ScanTable": {Least: secure.Reader, On: Tables},
 
-	state + "OpenSession": {Least: secure.Writer},
-	state + "Write":       {Least: secure.Writer, From: Holder},
+	state + "OpenSession": {Least: secure.Writer, On: Tables},
+	state + "Write":       {Least: secure.Writer, On: Tables, From: Holder},
 
-	job + "Validate": {Least: secure.Reader, From: members},
-	job + "List":     {Least: secure.Reader, From: members},
-	job + "Show":     {Least: secure.Reader, From: Holder},
-	job + "Apply":    {Least: secure.Editor},
-	job + "Delete":   {Least: secure.Editor},
+	job + "Validate": {Least: secure.Reader, On: Jobs, From: members},
+	job + "List":     {Least: secure.Reader, On: Shared, From: members},
+	job + "Show":     {Least: secure.Reader, On: Jobs, From: Holder},
+	job + "Apply":    {Least: secure.Editor, On: Jobs},
+	job + "Delete":   {Least: secure.Editor, On: Jobs},
 
-	pipe + "Validate": {Least: secure.Reader, From: members},
-	pipe + "List":     {Least: secure.Reader, From: members},
-	pipe + "Show":     {Least: secure.Reader, From: Holder},
-	pipe + "Apply":    {Least: secure.Editor},
-	pipe + "Delete":   {Least: secure.Editor},
+	pipe + "Validate": {Least: secure.Reader, On: Jobs, From: members},
+	pipe + "List":     {Least: secure.Reader, On: Shared, From: members},
+	pipe + "Show":     {Least: secure.Reader, On: Jobs, From: Holder},
+	pipe + "Apply":    {Least: secure.Editor, On: Jobs},
+	pipe + "Delete":   {Least: secure.Editor, On: Jobs},
 
-	lifecycle + "SetRate": {Least: secure.Editor},
-	lifecycle + "Replay":  {Least: secure.Editor},
-	lifecycle + "Repair":  {Least: secure.Editor},
-	lifecycle + "Switch":  {Least: secure.Editor},
+	lifecycle + "SetRate": {Least: secure.Editor, On: Jobs},
+	lifecycle + "Replay":  {Least: secure.Editor, On: Jobs},
+	lifecycle + "Repair":  {Least: secure.Editor, On: Jobs},
+	lifecycle + "Switch":  {Least: secure.Editor, On: Jobs},
 
-	lifecycle + "Defaults":    {Least: secure.Reader},
-	lifecycle + "SetDefaults": {Least: secure.Editor},
+	lifecycle + "Defaults":    {Least: secure.Reader, On: Shared},
+	lifecycle + "SetDefaults": {Least: secure.Editor, On: Deployment},
 
-	audit + "Compare": {Least: secure.Reader},
-	audit + "Recount": {Least: secure.Editor, From: Holder},
+	audit + "Compare": {Least: secure.Reader, On: Jobs},
+	audit + "Recount": {Least: secure.Editor, On: Jobs, From: Holder},
 
-	table + "Validate": {Least: secure.Reader},
-	table + "List":     {Least: secure.Reader},
-	table + "Show":     {Least: secure.Reader},
-	table + "Apply":    {Least: secure.Editor},
-	table + "Drop":     {Least: secure.Editor},
+	table + "Validate": {Least: secure.Reader, On: Tables},
+	table + "List":     {Least: secure.Reader, On: Shared},
+	table + "Show":     {Least: secure.Reader, On: Tables},
+	table + "Apply":    {Least: secure.Editor, On: Tables},
+	table + "Drop":     {Least: secure.Editor, On: Tables},
 
-	overview + "Overview":  {Least: secure.Reader},
-	overview + "Events":    {Least: secure.Reader},
-	overview + "Figures":   {Least: secure.Reader},
-	overview + "Caller":    {Least: secure.Reader},
-	overview + "Readiness": {Least: secure.Reader},
+	overview + "Overview":  {Least: secure.Reader, On: Shared},
+	overview + "Events":    {Least: secure.Reader, On: Shared},
+	overview + "Figures":   {Least: secure.Reader, On: Shared},
+	overview + "Caller":    {Least: secure.Reader, On: Shared},
+	overview + "Readiness": {Least: secure.Reader, On: Shared},
 
-	cluster + "Topology":    {Least: secure.Reader},
-	cluster + "Checkpoints": {Least: secure.Reader},
-	cluster + "CheckRegion": {Least: secure.Reader},
-	cluster + "Ownership":   {Least: secure.Reader, From: members},
-	cluster + "Sources":     {Least: secure.Reader, From: members},
-	cluster + "Conflicts":   {Least: secure.Reader, From: members},
+	cluster + "Topology":    {Least: secure.Reader, On: Shared},
+	cluster + "Checkpoints": {Least: secure.Reader, On: Deployment},
+	cluster + "CheckRegion": {Least: secure.Reader, On: Deployment},
+	cluster + "Ownership":   {Least: secure.Reader, On: Shared, From: members},
+	cluster + "Sources":     {Least: secure.Reader, On: Shared, From: members},
+	cluster + "Conflicts":   {Least: secure.Reader, On: Shared, From: members},
 
-	cluster + "AddNode":         {Least: secure.Operator},
-	cluster + "FoundRegion":     {Least: secure.Operator},
-	cluster + "DrainNode":       {Least: secure.Operator},
-	cluster + "RemoveNode":      {Least: secure.Operator},
-	cluster + "Raise":           {Least: secure.Operator},
-	cluster + "Checkpoint":      {Least: secure.Operator},
-	cluster + "DeleteSavepoint": {Least: secure.Operator},
-	cluster + "Rebuild":         {Least: secure.Operator},
-	cluster + "AddRegion":       {Least: secure.Operator},
-	cluster + "RegionAway":      {Least: secure.Operator},
-	cluster + "SealSource":      {Least: secure.Operator},
-	cluster + "Flip":            {Least: secure.Operator, From: members},
-	cluster + "Force":           {Least: secure.Operator, From: members},
-	cluster + "RemoveRegion":    {Least: secure.Operator, From: members},
-	cluster + "ResyncRegion":    {Least: secure.Operator, From: Holder},
+	cluster + "AddNode":         {Least: secure.Operator, On: Deployment},
+	cluster + "FoundRegion":     {Least: secure.Operator, On: Deployment},
+	cluster + "DrainNode":       {Least: secure.Operator, On: Deployment},
+	cluster + "RemoveNode":      {Least: secure.Operator, On: Deployment},
+	cluster + "Raise":           {Least: secure.Operator, On: Deployment},
+	cluster + "Checkpoint":      {Least: secure.Operator, On: Deployment},
+	cluster + "DeleteSavepoint": {Least: secure.Operator, On: Deployment},
+	cluster + "Rebuild":         {Least: secure.Operator, On: Deployment},
+	cluster + "AddRegion":       {Least: secure.Operator, On: Deployment},
+	cluster + "RegionAway":      {Least: secure.Operator, On: Deployment},
+	cluster + "SealSource":      {Least: secure.Operator, On: Deployment},
+	cluster + "Flip":            {Least: secure.Operator, On: Deployment, From: members},
+	cluster + "Force":           {Least: secure.Operator, On: Deployment, From: members},
+	cluster + "RemoveRegion":    {Least: secure.Operator, On: Deployment, From: members},
+	cluster + "ResyncRegion":    {Least: secure.Operator, On: Deployment, From: Holder},
 	cluster + "DiscardConflict": {Least: secure.Operator, From: members},
 	cluster + "ReplayConflict":  {Least: secure.Operator, From: Holder | Removed},
 
@@ -164,3 +166,14 @@ var Methods = map[string]Row{
 
 // audited reports whether calls of the method get a line in the log.
 func (r Row) audited() bool { return r.Least == secure.Editor || r.Least == secure.Operator }
+
+// needs describes the least that lets a person or a program in.
+func (r Row) needs() string {
+	switch r.On {
+	case "":
+		return "the role " + string(r.Least) + " for everything"
+	case Shared:
+		return "any grant"
+	}
+	return "the role " + string(r.Least) + " on the " + string(r.On)
+}

@@ -82,7 +82,7 @@ func pageRow(path string) Row {
 	case path == "/" || path == "/healthz" || path == "/readyz":
 		return Row{Least: Anybody}
 	case path == "/metrics" || path == "/metrics/shards":
-		return Row{Least: secure.Monitor}
+		return Row{Least: secure.Monitor, On: Deployment}
 	}
 	return Row{Least: secure.Operator}
 }
@@ -118,5 +118,5 @@ func (g *Guard) Monitors(r *http.Request) bool {
 		return true
 	}
 	c, err := g.identify(httpPort, p, r.Header.Values("Authorization"))
-	return err == nil && g.permit(c, "", Row{Least: secure.Monitor}, nil) == nil
+	return err == nil && g.permit(c, "", pageRow("/metrics"), nil) == nil
 }

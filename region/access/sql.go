@@ -29,8 +29,8 @@ func (g *Guard) WantsToken(conn net.Conn) bool {
 	return !p.Plain && p.Certificate == nil && p.Refused == nil
 }
 
-// LogIn admits a client of the SQL port if it may scan rows, or returns a status. token may be "". The returned context ends with ctx,
-// and when the token expires, is revoked or gets another role.
+// LogIn admits a client of the SQL port if it may read anything, or returns a status. token may be "". The returned context ends with ctx,
+// and when the token expires, is revoked or gets other rights.
 func (g *Guard) LogIn(ctx context.Context, conn net.Conn, token string) (context.Context, error) {
 	if g.id == nil {
 		return ctx, nil
@@ -39,9 +39,11 @@ func (g *Guard) LogIn(ctx context.Context, conn net.Conn, token string) (context
 	if token != "" {
 		authorization = []string{"Bearer " + token}
 	}
-	c, err := g.judge(secure.ConnContext(ctx, conn), sqlPort, "SQL", Methods[state+"Scan"], authorization, nil)
-	if err == nil && c.sum != "" {
-		ctx = g.track(ctx, c)
+	known := secure.ConnContext(ctx, conn)
+	c, err := g.judge(known, sqlPort, "SQL", Row{Least: secure.Reader, On: Shared}, authorization, nil)
+	if err == nil && c.role != "" {
+		p, _ := secure.PeerOf(known)
+		ctx = g.track(ctx, c, p, authorization)
 	}
-	return ctx, err
+	return context.WithValue(ctx, callerKey{}, c), err
 }

@@ -7,10 +7,14 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/region/access/internal/provider"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -31,18 +35,37 @@ func sumOf(token string) string {
 // tokens is what the file of tokens held at one time.
 type tokens struct {
 	bySum   map[string]config.Token
-	refused map[string]bool // by URI and by SHA-256
+	refused map[string]bool // by URI, SHA-256 or user
+	teams   []*config.Team
+	digest  string // of what it says, without comments and layout
+}
+
+var noTokens tokens
+
+// inForce returns the file of tokens, which is empty if there is none.
+func (g *Guard) inForce() *tokens {
+	if g.tokens == nil {
+		return &noTokens
+	}
+	return g.tokens.Get()
 }
 
 func watchTokens(file string) (*secure.Watched[tokens], error) {
 	return secure.Watch(func(contents [][]byte) (*tokens, error) {
 		parsed, err := config.ParseTokens(file, contents[0])
-		t := &tokens{bySum: map[string]config.Token{}, refused: map[string]bool{}}
+		if err != nil {
+			return nil, err
+		}
+		plain, err := yaml.Marshal(parsed)
+		t := &tokens{bySum: map[string]config.Token{}, refused: map[string]bool{}, digest: sumOf(string(plain))}
+		for i := range parsed.Teams {
+			t.teams = append(t.teams, &parsed.Teams[i])
+		}
 		for _, x := range parsed.Tokens {
 			t.bySum[strings.ToLower(x.SHA256)] = x
 		}
 		for _, r := range parsed.Refused {
-			if !strings.Contains(r, "/") {
+			if !strings.Contains(r, "/") && !strings.HasPrefix(r, config.RefusedUser) {
 				r = strings.ToLower(strings.ReplaceAll(r, ":", ""))
 			}
 			t.refused[r] = true
@@ -60,17 +83,38 @@ func (g *Guard) holder(sum string) (config.Token, error) {
 	switch {
 	case !known:
 		return t, errors.New("the token is not known here: it was revoked, or this node's access.tokens lacks it")
+	case g.refuses(sum):
+		return t, fmt.Errorf("the token of %s was revoked", t.Name)
 	case !g.o.Now().Before(t.Until.Time):
 		return t, fmt.Errorf("the token of %s ended at %s: ask for a new one", t.Name, t.Until.UTC().Format(time.RFC3339))
 	}
 	return t, nil
 }
 
+// byToken returns the caller behind a token of any kind.
+func (g *Guard) byToken(token string) (caller, error) {
+	t, err := g.holder(sumOf(token))
+	if t.Name == "" && g.provider != nil && provider.Takes(token) {
+		return g.byProvider(token)
+	}
+	c := caller{name: t.Name, role: t.Role, until: t.Until.Time}
+	return g.withTeams(c, func(team *config.Team) bool { return slices.Contains(t.Teams, team.Name) }), err
+}
+
+// byCertificate returns the caller behind a valid certificate.
+func (g *Guard) byCertificate(p secure.Peer) (caller, error) {
+	c := caller{name: p.URI, role: p.Name.Role, region: p.Name.Region, until: p.Certificate.NotAfter}
+	if c.role == secure.Node {
+		return c, nil
+	}
+	if g.refuses(p.URI) || g.refuses(secure.Fingerprint(p.Certificate)) {
+		return c, fmt.Errorf("the certificate %s is listed as refused", p.URI)
+	}
+	return g.withTeams(c, func(t *config.Team) bool { return slices.Contains(t.Certificates, p.URI) }), nil
+}
+
 // revoked reports whether the file of tokens lists a certificate as refused.
 func (g *Guard) revoked(c *x509.Certificate) bool {
-	if g.tokens == nil {
-		return false
-	}
-	refused := g.tokens.Get().refused
+	refused := g.inForce().refused
 	return refused[secure.Fingerprint(c)] || len(c.URIs) > 0 && refused[c.URIs[0].String()]
 }

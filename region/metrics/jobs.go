@@ -31,6 +31,7 @@ var (
 		"Records that end their processor, by what the regions have found: open, passed or dismissed.", "job_name", "finding")
 	jobAbsent = gauge("watershed_job_absent_sources",
 		"Sources of a region that partial windows leave out: they could not be read, and have not caught up since.", "job_name", "origin")
+	jobDisk    = gauge("watershed_job_disk_bytes", "About what the job's state takes on disk, in the shards that this node leads.", "job_name")
 	jobPaused  = gauge("watershed_job_paused", "1 while the job or pipe is paused, else 0.", "job_name")
 	jobSlowest = gauge("watershed_job_slowest_source_timestamp_seconds",
 		"Watermark of the source that the job's windows wait for, 0 before it has one; nothing while no source has anything to wait for, or the job is paused.",
@@ -77,6 +78,7 @@ func (all timesByJob) tell(out chan<- prometheus.Metric, watermark, horizon, wai
 func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 	return collector(func(out chan<- prometheus.Metric) {
 		times, stages := timesByJob{}, stagesByName{}
+		disk := map[string]uint64{}
 		for _, here := range r.Local().All() {
 			if !here.IsLeader() {
 				continue
@@ -84,6 +86,7 @@ func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 			st := here.State()
 			times.add(st)
 			stages.add(here, st)
+			here.AddDiskBytes(disk)
 			if here.Shard() == 0 {
 				slowest(out, here.Config(), st)
 				verdicts(out, st)
@@ -93,6 +96,9 @@ func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 		}
 		times.tell(out, jobWatermark, jobHorizon, jobWaiting)
 		stages.tell(out)
+		for name, bytes := range disk {
+			jobDisk.tell(out, float64(bytes), name)
+		}
 		for name, t := range commands.of(func() map[crdt.GenerationID]string { return live(r) }) {
 			for o, n := range t.counts {
 				jobRecords.tell(out, float64(n), name, crdt.Outcome(o).String())

@@ -71,3 +71,16 @@ func (r *Replica) DiskBytes() (bytes uint64, ok bool) {
 	bytes, err := r.instance.Load().machine.DiskBytes()
 	return bytes, err == nil
 }
+
+// AddDiskBytes adds each generation's part of DiskBytes to a sum under its name.
+func (r *Replica) AddDiskBytes(sums map[string]uint64) {
+	if r.damage.Load() != nil {
+		return
+	}
+	st := r.State()
+	for _, g := range st.Generations() {
+		if bytes, err := r.instance.Load().machine.DiskBytesOf(g.ID); err == nil {
+			sums[st.NameOf(g)] += bytes
+		}
+	}
+}

@@ -80,6 +80,9 @@ func (s *Server) unary(ctx context.Context, in any, info *grpc.UnaryServerInfo, 
 	if err := s.checkSender(ctx, in); err != nil {
 		return nil, err
 	}
+	if isPublic(info.FullMethod) {
+		return s.answerPublic(ctx, info.FullMethod, in, next)
+	}
 	return next(ctx, in)
 }
 
@@ -96,7 +99,10 @@ func (s *Server) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServ
 		return err
 	}
 	defer bound.Give(1)
-	stream = s.checked(stream, info.FullMethod)
+	if isPublic(info.FullMethod) {
+		return s.streamPublic(srv, stream, info.FullMethod, next)
+	}
+	stream = s.checked(stream)
 	if there := s.leaderOf(stream.Context(), info.FullMethod); there != nil {
 		return forwardStream(stream, there, info.FullMethod)
 	}

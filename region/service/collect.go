@@ -60,7 +60,11 @@ func (s *Server) checkReportRequest(in *reportv1.ReportRequest) error {
 // collect returns a report of each region, in about a second whatever hangs. It works for all callers who share the result, so no
 // caller's context ends it.
 func (s *Server) collect(in *reportv1.ReportRequest) []*reportv1.RegionReport {
-	ctx, cancel := context.WithTimeout(context.Background(), regionReportWithin+trialTime(in))
+	return s.collectUntil(context.Background(), in)
+}
+
+func (s *Server) collectUntil(ctx context.Context, in *reportv1.ReportRequest) []*reportv1.RegionReport {
+	ctx, cancel := context.WithTimeout(ctx, regionReportWithin+trialTime(in))
 	defer cancel()
 	in.Deployment = s.o.Deployment
 	return lists.Concurrently(s.Workflows.Present(), func(r config.Region) *reportv1.RegionReport {

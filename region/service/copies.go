@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -38,7 +39,7 @@ func (s *Server) startCopies(ctx context.Context, j *plan.Plan) (notes []string,
 	}
 	for i := range inputs {
 		name, file := job.CopyingPipe(&inputs[i])
-		if _, err := (jobService{Server: s, pipes: true}).Apply(ctx, &watershedv1.ApplyJobRequest{FileName: name, File: file}); err != nil {
+		if _, err := (jobService{Server: s, pipes: true}).Apply(access.Checked(ctx), &watershedv1.ApplyJobRequest{FileName: name, File: file}); err != nil {
 			return nil, status.Errorf(status.Code(err), "job %s is applied, but not the pipe that copies topic %s; apply the job again: %s",
 				j.Name, inputs[i].CopyOf, status.Convert(err).Message())
 		}

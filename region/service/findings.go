@@ -25,6 +25,7 @@ type findings struct {
 	problems, warnings []string
 	uncallable         []string // which functions a node can't call; check adds them to either
 	reason             string   // of the refusal, if there are problems; "" if no program can act on them
+	denied             error    // the status for a caller who lacks a grant
 }
 
 // needsReplay is the error of a file that is wrong only with the versions that its job runs with.
@@ -36,6 +37,9 @@ func findingsOf(err error) findings {
 	if errors.As(err, new(needsReplay)) {
 		f.reason = reasonOtherMeaning
 	}
+	if status.Code(err) == codes.PermissionDenied {
+		f.denied = err
+	}
 	return f
 }
 
@@ -43,6 +47,8 @@ func findingsOf(err error) findings {
 func (f findings) refusal(code codes.Code) error {
 	text := strings.Join(f.problems, "\n")
 	switch {
+	case f.denied != nil:
+		return f.denied
 	case len(f.problems) == 0:
 		return nil
 	case f.reason == "":

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -56,9 +55,9 @@ func (s *Server) checkSender(ctx context.Context, message any) error {
 	return nil
 }
 
-// checked returns a stream on which checkSender sees each message. Streams of the public API stay as they are.
-func (s *Server) checked(stream grpc.ServerStream, method string) grpc.ServerStream {
-	if !s.o.Guard.Mode().TakesTLS() || strings.HasPrefix(method, "/watershed.v1.") {
+// checked returns a stream on which checkSender sees each message.
+func (s *Server) checked(stream grpc.ServerStream) grpc.ServerStream {
+	if !s.o.Guard.Mode().TakesTLS() {
 		return stream
 	}
 	return checkedStream{stream, s}

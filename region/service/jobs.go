@@ -44,7 +44,7 @@ const forwarded = "watershed-forwarded"
 // check parses a job file and asks the log about its topics.
 func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.Plan, findings) {
 	name = cmp.Or(name, s.kind()+".yaml")
-	j, err := s.parse(name, file)
+	j, err := s.parse(ctx, name, file)
 	if err == nil {
 		err = j.Review.Unsaid
 	}
@@ -97,7 +97,7 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.P
 	}
 	pinned, err := job.Load(name, j.File, pins)
 	if err == nil {
-		return pinned, nil
+		return pinned, s.checkFile(ctx, pinned)
 	}
 	err = fmt.Errorf("%s: %s with these the file is wrong:\n%w", name, why, err)
 	if runs && !s.replay {
@@ -110,6 +110,9 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.P
 func (s jobService) Validate(ctx context.Context, in *watershedv1.ValidateJobRequest) (*watershedv1.ValidateJobResponse, error) {
 	s.replay = in.GetReplay()
 	j, found := s.check(ctx, in.GetFileName(), in.GetFile())
+	if found.denied != nil {
+		return nil, found.denied
+	}
 	out := &watershedv1.ValidateJobResponse{Problems: found.problems, Warnings: found.warnings}
 	out.Findings = &watershedv1.Findings{Uncallable: found.uncallable, Starting: found.reason == reasonStarting}
 	if j != nil {

@@ -49,17 +49,33 @@ func (s *overviewService) Overview(ctx context.Context, in *watershedv1.Overview
 	if n := len(in.GetJobs()); n > summary.MaxJobs {
 		return nil, status.Errorf(codes.InvalidArgument, "jobs: %d are named, at most %d are allowed", n, summary.MaxJobs)
 	}
-	all, err := s.summaries.get(ctx, "", func() *summary.Summary {
-		regions := s.collect(&reportv1.ReportRequest{Status: true, Events: &watershedv1.EventsRequest{Limit: summary.Worst}})
-		return summary.New(summary.Input{
-			Deployment: s.o.Deployment, Region: s.o.Region, Node: s.o.Node, Version: s.o.Version, Shards: s.o.Shards,
-			Now: time.Now().UnixMilli(), Regions: regions,
-		})
-	})
+	all, err := s.summary(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return all.Overview(in.GetJobs()), nil
+}
+
+// summary returns the deployment as the caller sees it. Teams share only the reports, which have more events, since few may be theirs.
+func (s *overviewService) summary(ctx context.Context) (*summary.Summary, error) {
+	collect := func(events uint32) []*reportv1.RegionReport {
+		return s.collect(&reportv1.ReportRequest{Status: true, Events: &watershedv1.EventsRequest{Limit: events}})
+	}
+	judge := func(regions []*reportv1.RegionReport) *summary.Summary {
+		return summary.New(summary.Input{
+			Deployment: s.o.Deployment, Region: s.o.Region, Node: s.o.Node, Version: s.o.Version, Shards: s.o.Shards,
+			Now: time.Now().UnixMilli(), Regions: regions, Logins: s.logins(),
+		})
+	}
+	g := s.grantsOf(ctx)
+	if g == nil {
+		return s.summaries.get(ctx, "", func() *summary.Summary { return judge(collect(summary.Worst)) })
+	}
+	regions, err := s.events.get(ctx, "with status", func() []*reportv1.RegionReport { return collect(defaultEvents) })
+	if err != nil {
+		return nil, err
+	}
+	return judge(g.reports(regions)), nil
 }
 
 // Events implements the service. Callers who differ only in since_ms share what the nodes have said.
@@ -74,11 +90,16 @@ func (s *overviewService) Events(ctx context.Context, in *watershedv1.EventsRequ
 	ask := &watershedv1.EventsRequest{
 		BeforeMs: in.GetBeforeMs(), Kinds: kinds, Job: summary.Clip(in.GetJob()), Limit: cmp.Or(in.GetLimit(), defaultEvents),
 	}
+	limit := int(ask.GetLimit())
+	g := s.grantsOf(ctx)
+	if g != nil { // a page is cut from what the caller sees
+		ask.Limit = history.MaxEvents
+	}
 	regions, err := s.events.get(ctx, ask.String(), func() []*reportv1.RegionReport { return s.collect(&reportv1.ReportRequest{Events: ask}) })
 	if err != nil {
 		return nil, err
 	}
-	return summary.Events(regions, in.GetSinceMs(), int(ask.GetLimit())), nil
+	return summary.Events(g.reports(regions), in.GetSinceMs(), limit), nil
 }
 
 // Figures implements the service.
@@ -109,7 +130,7 @@ func chosen(field string, listed, all []string) ([]string, error) {
 func (s *overviewService) Caller(ctx context.Context, _ *watershedv1.CallerRequest) (*watershedv1.CallerResponse, error) {
 	c := s.o.Guard.Caller(ctx)
 	out := &watershedv1.CallerResponse{
-		Name: c.Name, Role: string(c.Role), Methods: s.o.Guard.Permitted(ctx),
+		Name: c.Name, Role: string(c.Role), Teams: c.Teams, Methods: s.o.Guard.Permitted(ctx),
 		Deployment: s.o.Deployment, Region: s.o.Region, Node: s.o.Node, Grpc: s.o.Router.Address(s.o.Node), Version: s.o.Version,
 	}
 	if !c.Until.IsZero() {

@@ -50,13 +50,16 @@ func otherKind(ref jobRef, verb string) string {
 }
 
 // parse reads a file of the service's kind, whose name must not be taken by one of the other kind.
-func (s jobService) parse(name string, file []byte) (*plan.Plan, error) {
+func (s jobService) parse(ctx context.Context, name string, file []byte) (*plan.Plan, error) {
 	parse := job.LoadJob
 	if s.pipes {
 		parse = job.LoadPipe
 	}
 	j, err := parse(name, file)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.checkFile(ctx, j); err != nil {
 		return nil, err
 	}
 	switch ref, taken := refTo(s.o.Router.State(0).Registry(), j.Name); {

@@ -21,8 +21,8 @@ import (
 )
 
 // Readiness implements the service.
-func (s *overviewService) Readiness(context.Context, *watershedv1.ReadinessRequest) (*watershedv1.ReadinessResponse, error) {
-	regions := s.collect(&reportv1.ReportRequest{Status: true, FreshTrial: true})
+func (s *overviewService) Readiness(ctx context.Context, _ *watershedv1.ReadinessRequest) (*watershedv1.ReadinessResponse, error) {
+	regions := s.grantsOf(ctx).reports(s.collect(&reportv1.ReportRequest{Status: true, FreshTrial: true}))
 	return summary.New(summary.Input{Shards: s.o.Shards, Now: time.Now().UnixMilli(), Regions: regions}).Readiness(), nil
 }
 

@@ -87,6 +87,9 @@ func (c replayCall) lineage(ctx context.Context) (none registry.Lineage, _ error
 		}
 		name = j.Name
 	}
+	if err := c.grantsOf(ctx).needJob(name); err != nil {
+		return none, err
+	}
 	ref, err := c.findJob(ctx, name)
 	switch {
 	case err != nil:

@@ -71,8 +71,9 @@ func newReporter(s *Server) *Reporter {
 	return r
 }
 
-// Run samples the figures, looks for changes and repeats the trial, until ctx ends.
+// Run samples the figures, looks for changes and revocations, and repeats the trial, until ctx ends.
 func (r *Reporter) Run(ctx context.Context) {
+	defer clock.Beside(ctx, r.followRevocations)()
 	// The first look after the node has caught up is what later ones are compared with, so it should not wait for a step.
 	defer clock.Beside(ctx, func(ctx context.Context) {
 		if r.o.Router.Replica(0).AwaitReady(ctx) == nil {
@@ -98,7 +99,7 @@ func (r *Reporter) current(ctx context.Context) (*reportv1.NodeReport, error) {
 
 // report returns the parts that a request names. The caller may change the message of the node, but nothing else.
 func (r *Reporter) report(ctx context.Context, in *reportv1.ReportRequest) (*reportv1.NodeReport, error) {
-	out := &reportv1.NodeReport{Node: r.name()}
+	out := &reportv1.NodeReport{Node: r.name(), Tokens: r.reportTokens(in)}
 	if in.GetStatus() {
 		var err error
 		out.Trial, err = r.trial(ctx, in.GetFreshTrial())

@@ -133,6 +133,8 @@ type Server struct {
 	metrics   *callMetrics
 	refusals  refusals
 	bounds    *bounds
+	callers   *limit.Callers
+	usage     *usage
 	isUnary   map[string]bool // by method
 	reads     *read.Server
 	stopped   chan struct{} // closed by Stop
@@ -169,6 +171,9 @@ func New(o Options) *Server {
 	s.inProcess = newPipes()
 	s.bounds = newBounds(o.Limits, o.Bounds)
 	s.show(o.Bounds)
+	s.callers = limit.NewCallers(o.Bounds)
+	s.usage = &usage{router: o.Router}
+	o.Registerer.MustRegister(s.usage)
 	s.refusals.logger = o.Logger
 	s.refusals.counter = newRefused(o.Registerer)
 	s.grpc = s.newPublic(router.MaxMessage)

@@ -10,8 +10,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/keyspace/table"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -44,6 +46,9 @@ func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableReque
 	d, problems := s.parse(ctx, in.GetFileName(), in.GetFile())
 	if problems != nil {
 		return nil, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
+	}
+	if err := access.RightsOf(ctx).Need(secure.Editor, access.Tables, d.Name); err != nil {
+		return nil, err
 	}
 	result, err := s.Workflows.Submit(ctx, &registry.RegisterTable{File: in.GetFile(), Def: d})
 	if err != nil {

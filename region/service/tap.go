@@ -20,7 +20,7 @@ type callSlot struct{}
 
 // tap checks who calls and takes a place for a unary call, or refuses the call. An interceptor would be too late, since gRPC reads
 // and decodes the message before it calls one, and the memory is used by then. gRPC calls tap for one call per connection at a
-// time, so it must not wait.
+// time, so whatever waits here holds up its connection.
 func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, error) {
 	unary := s.isUnary[call.FullMethodName]
 	ctx, err := s.o.Guard.Admit(ctx, call.FullMethodName, call.Header, !unary, s.relation)

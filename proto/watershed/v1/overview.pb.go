@@ -323,7 +323,10 @@ func (x *Answer) GetCounts() map[string]uint32 {
 // Finding is one thing that is wrong.
 type Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// serving:   region | node | leader | majority | owner | takeover | standby | disk | limit | certificate | kafka
+	// serving:   region | node | leader | majority | owner | takeover | standby | disk | limit | certificate | kafka |
+	//
+	//	revocation | tokens | provider
+	//
 	// late:      watermark | stall | rows
 	// apart:     link
 	// decisions: outage | conflict | source | replica | held | resync
@@ -1904,6 +1907,7 @@ type CallerResponse struct {
 	Node          string                 `protobuf:"bytes,7,opt,name=node,proto3" json:"node,omitempty"`
 	Grpc          string                 `protobuf:"bytes,8,opt,name=grpc,proto3" json:"grpc,omitempty"` // that node's address
 	Version       string                 `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
+	Teams         []string               `protobuf:"bytes,50,rep,name=teams,proto3" json:"teams,omitempty"` // whose grants the caller has; with nothing else its role is member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1999,6 +2003,13 @@ func (x *CallerResponse) GetVersion() string {
 		return x.Version
 	}
 	return ""
+}
+
+func (x *CallerResponse) GetTeams() []string {
+	if x != nil {
+		return x.Teams
+	}
+	return nil
 }
 
 type ReadinessRequest struct {
@@ -2423,7 +2434,7 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x16\n" +
 	"\x06values\x18\x04 \x03(\x02R\x06values\"\x0f\n" +
-	"\rCallerRequest\"\xe7\x01\n" +
+	"\rCallerRequest\"\xfd\x01\n" +
 	"\x0eCallerResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x18\n" +
@@ -2435,7 +2446,8 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x06region\x18\x06 \x01(\tR\x06region\x12\x12\n" +
 	"\x04node\x18\a \x01(\tR\x04node\x12\x12\n" +
 	"\x04grpc\x18\b \x01(\tR\x04grpc\x12\x18\n" +
-	"\aversion\x18\t \x01(\tR\aversion\"\x12\n" +
+	"\aversion\x18\t \x01(\tR\aversion\x12\x14\n" +
+	"\x05teams\x182 \x03(\tR\x05teams\"\x12\n" +
 	"\x10ReadinessRequest\"L\n" +
 	"\x11ReadinessResponse\x127\n" +
 	"\aregions\x18\x01 \x03(\v2\x1d.watershed.v1.RegionReadinessR\aregions\"\x8b\x01\n" +

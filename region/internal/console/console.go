@@ -74,7 +74,8 @@ var actions = map[string]action{
 // Node names the node that serves the console.
 type Node struct {
 	Deployment, Region, ID string
-	GRPC                   string // its address, for the commands that pages show
+	GRPC                   string   // its address, for the commands that pages show
+	Provider               Provider // at which people sign in; nil without one
 }
 
 type console struct {
@@ -99,7 +100,11 @@ func New(node Node, caller httpapi.Caller) http.Handler {
 		mux.Handle("GET "+actionPath(name), c.serve(page{template: "action.html", load: a.confirm}))
 		mux.Handle("POST "+actionPath(name), c.serve(page{template: "action.html", load: a.perform, wait: actionWait}))
 	}
-	mux.HandleFunc("GET "+loginPath, showLogin)
+	mux.HandleFunc("GET "+loginPath, c.showLogin)
+	if node.Provider != nil {
+		mux.HandleFunc("GET "+signInPath, c.signIn)
+		mux.HandleFunc("GET "+signedInPath, c.signedIn)
+	}
 	mux.HandleFunc("POST "+loginPath, c.logIn)
 	mux.HandleFunc("POST "+Prefix+"logout", logOut)
 	mux.HandleFunc("GET "+Prefix+"assets/{name}", serveAsset)

@@ -21,6 +21,7 @@ const (
 type loginForm struct {
 	Next    string // the page that the visitor has asked for
 	Problem string
+	SignIn  string // the address that leads to the provider, if there is one
 	Secure  string // the address with TLS, if the request came without: then the page asks for no token
 }
 
@@ -41,12 +42,12 @@ func ownPage(address string) string {
 	return u.RequestURI()
 }
 
-func showLogin(w http.ResponseWriter, r *http.Request) {
+func (c console) showLogin(w http.ResponseWriter, r *http.Request) {
 	form := loginForm{Next: ownPage(r.URL.Query().Get("next"))}
 	if peer, _ := secure.PeerOf(r.Context()); peer.Plain {
 		form.Secure = (&url.URL{Scheme: "https", Host: r.Host, Path: "/"}).String()
 	}
-	renderLogin(w, http.StatusOK, form)
+	c.renderLogin(w, http.StatusOK, form)
 }
 
 // logIn sets the cookie, if the API accepts the token.
@@ -57,7 +58,7 @@ func (c console) logIn(w http.ResponseWriter, r *http.Request) {
 		err = c.try(r, token)
 	}
 	if err != nil {
-		renderLogin(w, http.StatusForbidden, loginForm{Next: next, Problem: status.Convert(err).Message()})
+		c.renderLogin(w, http.StatusForbidden, loginForm{Next: next, Problem: status.Convert(err).Message()})
 		return
 	}
 	httpapi.SetCookie(w, token)
@@ -79,6 +80,9 @@ func logOut(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, loginPath, http.StatusSeeOther)
 }
 
-func renderLogin(w http.ResponseWriter, code int, form loginForm) {
+func (c console) renderLogin(w http.ResponseWriter, code int, form loginForm) {
+	if c.node.Provider != nil {
+		form.SignIn = link(signInPath, "next", form.Next)
+	}
 	render(w, "login.html", screen{view: view{Title: "Log in", Data: form, Still: true, status: code}})
 }

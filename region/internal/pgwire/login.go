@@ -45,6 +45,9 @@ func (c *session) logIn(ctx context.Context) (context.Context, error) {
 	if s := status.Convert(err); s.Code() == codes.Unauthenticated && password != "" {
 		err = errorf(wrongPassword, "", "%s", s.Message())
 	}
+	if err == nil {
+		c.user = cmp.Or(c.server.o.Gate.User(ctx), c.user)
+	}
 	return ctx, err
 }
 

@@ -82,6 +82,8 @@ func (p *port) Addr() net.Addr { return &net.UnixAddr{} }
 
 func (p *port) WantsPassword(net.Conn) bool { return p.password != "" }
 
+func (*port) User(context.Context) string { return "" }
+
 func (p *port) LogIn(ctx context.Context, _ net.Conn, password string) (context.Context, query.Source, error) {
 	if password != p.password {
 		return nil, nil, status.Error(codes.Unauthenticated, "the token is not known here")

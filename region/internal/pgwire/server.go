@@ -43,6 +43,8 @@ type Gate interface {
 	// LogIn returns what a client may read, until ctx ends, or a gRPC status. Reads are made with the returned context, which ends when
 	// the password stops being valid.
 	LogIn(ctx context.Context, conn net.Conn, password string) (context.Context, query.Source, error)
+	// User returns who has logged in, given that context, or "" if nobody is asked.
+	User(context.Context) string
 }
 
 // Options configures a Server.

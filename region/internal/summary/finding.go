@@ -30,7 +30,7 @@ var (
 	levels    = []string{fine, unknown, warning, critical}
 	// kinds orders findings of the same level: causes come before their effects.
 	kinds = []string{
-		"region", "leader", "owner", "disk", "kafka", "node", "majority", "takeover", "standby", "limit", "certificate",
+		"region", "leader", "owner", "disk", "kafka", "node", "majority", "takeover", "standby", "limit", "certificate", "revocation", "tokens", "provider",
 		"rows", "watermark", "stall", "link", "outage", "conflict", "source", "replica", "held", "resync", "unknown",
 	}
 )

@@ -29,6 +29,7 @@ type Input struct {
 	Shards                            int
 	Now                               int64                    // Unix time in ms
 	Regions                           []*reportv1.RegionReport // with status and events
+	Logins                            Logins
 }
 
 // Summary is a judged Input, with everything that was found. It is immutable.
@@ -52,6 +53,7 @@ func New(in Input) *Summary {
 	s.findOwners()
 	s.judgeServing()
 	s.judgeStandbys()
+	s.judgeLogins()
 	s.judgeLinks()
 	s.judgeDecisions()
 	s.judgeJobs()

@@ -2,6 +2,7 @@
 package sqlshell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ type Shell struct {
 	Format         output.Format
 	Stdout, Stderr io.Writer
 	Version        string // for version()
+	User           string // for current_user; Connect may set it
 }
 
 // Script runs the statements of a text, up to the first that fails.
@@ -80,7 +82,7 @@ func (s *Shell) query(ctx context.Context, st *sql.Select) error {
 			fmt.Fprintf(s.Stderr, "watershed: warning: %s\n", output.Printable(n))
 		}
 	}()
-	session := query.Session{User: "watershed", Database: "watershed", Version: "Watershed " + s.Version, Now: time.Now(),
+	session := query.Session{User: cmp.Or(s.User, "watershed"), Database: "watershed", Version: "Watershed " + s.Version, Now: time.Now(),
 		Notice: func(text string) { notices = append(notices, text) }}
 	out, rows := output.NewValues(s.Stdout, s.Format, lists.Map(q.Columns, func(c query.Column) string { return c.Name })), 0
 	for row, err := range q.Rows(ctx, session, nil) {

@@ -29,8 +29,9 @@ type ReportRequest struct {
 	Status        bool                   `protobuf:"varint,2,opt,name=status,proto3" json:"status,omitempty"`
 	Events        *v1.EventsRequest      `protobuf:"bytes,3,opt,name=events,proto3" json:"events,omitempty"`
 	Figures       *v1.FiguresRequest     `protobuf:"bytes,4,opt,name=figures,proto3" json:"figures,omitempty"`
-	FiguresEndMs  int64                  `protobuf:"varint,5,opt,name=figures_end_ms,json=figuresEndMs,proto3" json:"figures_end_ms,omitempty"` // the time of the last value
-	FreshTrial    bool                   `protobuf:"varint,6,opt,name=fresh_trial,json=freshTrial,proto3" json:"fresh_trial,omitempty"`         // with status: make a Trial first
+	FiguresEndMs  int64                  `protobuf:"varint,5,opt,name=figures_end_ms,json=figuresEndMs,proto3" json:"figures_end_ms,omitempty"`     // the time of the last value
+	FreshTrial    bool                   `protobuf:"varint,6,opt,name=fresh_trial,json=freshTrial,proto3" json:"fresh_trial,omitempty"`             // with status: make a Trial first
+	TokensDigest  *string                `protobuf:"bytes,50,opt,name=tokens_digest,json=tokensDigest,proto3,oneof" json:"tokens_digest,omitempty"` // asks for Tokens; it is that of the asking node
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -107,6 +108,13 @@ func (x *ReportRequest) GetFreshTrial() bool {
 	return false
 }
 
+func (x *ReportRequest) GetTokensDigest() string {
+	if x != nil && x.TokensDigest != nil {
+		return *x.TokensDigest
+	}
+	return ""
+}
+
 type RegionReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        *v1.RegionOverview     `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"` // only name, witness, stage, note and replication
@@ -167,7 +175,8 @@ type NodeReport struct {
 	MoreEvents    bool                   `protobuf:"varint,4,opt,name=more_events,json=moreEvents,proto3" json:"more_events,omitempty"`
 	LastCall      *v1.Event              `protobuf:"bytes,5,opt,name=last_call,json=lastCall,proto3" json:"last_call,omitempty"` // with events
 	Figures       []*v1.Figure           `protobuf:"bytes,6,rep,name=figures,proto3" json:"figures,omitempty"`
-	Trial         *Trial                 `protobuf:"bytes,7,opt,name=trial,proto3" json:"trial,omitempty"` // with status; unset before the first, and from older builds
+	Trial         *Trial                 `protobuf:"bytes,7,opt,name=trial,proto3" json:"trial,omitempty"`    // with status; unset before the first, and from older builds
+	Tokens        *Tokens                `protobuf:"bytes,50,opt,name=tokens,proto3" json:"tokens,omitempty"` // unset from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -251,6 +260,74 @@ func (x *NodeReport) GetTrial() *Trial {
 	return nil
 }
 
+func (x *NodeReport) GetTokens() *Tokens {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
+}
+
+// Tokens describes a node's file of tokens.
+type Tokens struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Digest        string                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`     // of what it says; "" if there is none
+	Refused       []string               `protobuf:"bytes,2,rep,name=refused,proto3" json:"refused,omitempty"`   // left out if the request has the same digest
+	Refusing      string                 `protobuf:"bytes,3,opt,name=refusing,proto3" json:"refusing,omitempty"` // a digest of all that the node refuses, by any node's file
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Tokens) Reset() {
+	*x = Tokens{}
+	mi := &file_watershed_report_v1_report_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tokens) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tokens) ProtoMessage() {}
+
+func (x *Tokens) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_report_v1_report_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tokens.ProtoReflect.Descriptor instead.
+func (*Tokens) Descriptor() ([]byte, []int) {
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Tokens) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+func (x *Tokens) GetRefused() []string {
+	if x != nil {
+		return x.Refused
+	}
+	return nil
+}
+
+func (x *Tokens) GetRefusing() string {
+	if x != nil {
+		return x.Refusing
+	}
+	return ""
+}
+
 // Status is what a node knows of itself, and of the shards that it leads.
 type Status struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -269,7 +346,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[3]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -281,7 +358,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[3]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -294,7 +371,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{3}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Status) GetReplicas() []uint32 {
@@ -380,7 +457,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[4]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -392,7 +469,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[4]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -405,7 +482,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{4}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ShardStatus) GetShard() uint32 {
@@ -502,7 +579,7 @@ type JobStatus struct {
 
 func (x *JobStatus) Reset() {
 	*x = JobStatus{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[5]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -514,7 +591,7 @@ func (x *JobStatus) String() string {
 func (*JobStatus) ProtoMessage() {}
 
 func (x *JobStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[5]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -527,7 +604,7 @@ func (x *JobStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStatus.ProtoReflect.Descriptor instead.
 func (*JobStatus) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{5}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *JobStatus) GetJob() *v1.JobOverview {
@@ -593,7 +670,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[6]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -605,7 +682,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[6]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -618,7 +695,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{6}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Wait) GetShard() uint32 {
@@ -666,7 +743,7 @@ type StoppedSource struct {
 
 func (x *StoppedSource) Reset() {
 	*x = StoppedSource{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[7]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -678,7 +755,7 @@ func (x *StoppedSource) String() string {
 func (*StoppedSource) ProtoMessage() {}
 
 func (x *StoppedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[7]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -691,7 +768,7 @@ func (x *StoppedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoppedSource.ProtoReflect.Descriptor instead.
 func (*StoppedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{7}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StoppedSource) GetSource() string {
@@ -719,7 +796,7 @@ type Trial struct {
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -731,7 +808,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -744,7 +821,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{8}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Trial) GetObstacles() []*v1.Obstacle {
@@ -758,7 +835,7 @@ var File_watershed_report_v1_report_proto protoreflect.FileDescriptor
 
 const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\n" +
-	" watershed/report/v1/report.proto\x12\x13watershed.report.v1\x1a\x1awatershed/v1/cluster.proto\x1a\x16watershed/v1/job.proto\x1a\x1bwatershed/v1/overview.proto\"\xfb\x01\n" +
+	" watershed/report/v1/report.proto\x12\x13watershed.report.v1\x1a\x1awatershed/v1/cluster.proto\x1a\x16watershed/v1/job.proto\x1a\x1bwatershed/v1/overview.proto\"\xb7\x02\n" +
 	"\rReportRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -768,10 +845,12 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\afigures\x18\x04 \x01(\v2\x1c.watershed.v1.FiguresRequestR\afigures\x12$\n" +
 	"\x0efigures_end_ms\x18\x05 \x01(\x03R\ffiguresEndMs\x12\x1f\n" +
 	"\vfresh_trial\x18\x06 \x01(\bR\n" +
-	"freshTrial\"{\n" +
+	"freshTrial\x12(\n" +
+	"\rtokens_digest\x182 \x01(\tH\x00R\ftokensDigest\x88\x01\x01B\x10\n" +
+	"\x0e_tokens_digest\"{\n" +
 	"\fRegionReport\x124\n" +
 	"\x06region\x18\x01 \x01(\v2\x1c.watershed.v1.RegionOverviewR\x06region\x125\n" +
-	"\x05nodes\x18\x02 \x03(\v2\x1f.watershed.report.v1.NodeReportR\x05nodes\"\xd3\x02\n" +
+	"\x05nodes\x18\x02 \x03(\v2\x1f.watershed.report.v1.NodeReportR\x05nodes\"\x88\x03\n" +
 	"\n" +
 	"NodeReport\x12.\n" +
 	"\x04node\x18\x01 \x01(\v2\x1a.watershed.v1.NodeOverviewR\x04node\x123\n" +
@@ -781,7 +860,12 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"moreEvents\x120\n" +
 	"\tlast_call\x18\x05 \x01(\v2\x13.watershed.v1.EventR\blastCall\x12.\n" +
 	"\afigures\x18\x06 \x03(\v2\x14.watershed.v1.FigureR\afigures\x120\n" +
-	"\x05trial\x18\a \x01(\v2\x1a.watershed.report.v1.TrialR\x05trial\"\xf1\x02\n" +
+	"\x05trial\x18\a \x01(\v2\x1a.watershed.report.v1.TrialR\x05trial\x123\n" +
+	"\x06tokens\x182 \x01(\v2\x1b.watershed.report.v1.TokensR\x06tokens\"V\n" +
+	"\x06Tokens\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x18\n" +
+	"\arefused\x18\x02 \x03(\tR\arefused\x12\x1a\n" +
+	"\brefusing\x18\x03 \x01(\tR\brefusing\"\xf1\x02\n" +
 	"\x06Status\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\x128\n" +
 	"\x06shards\x18\x02 \x03(\v2 .watershed.report.v1.ShardStatusR\x06shards\x12.\n" +
@@ -843,60 +927,62 @@ func file_watershed_report_v1_report_proto_rawDescGZIP() []byte {
 	return file_watershed_report_v1_report_proto_rawDescData
 }
 
-var file_watershed_report_v1_report_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_watershed_report_v1_report_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_watershed_report_v1_report_proto_goTypes = []any{
 	(*ReportRequest)(nil),     // 0: watershed.report.v1.ReportRequest
 	(*RegionReport)(nil),      // 1: watershed.report.v1.RegionReport
 	(*NodeReport)(nil),        // 2: watershed.report.v1.NodeReport
-	(*Status)(nil),            // 3: watershed.report.v1.Status
-	(*ShardStatus)(nil),       // 4: watershed.report.v1.ShardStatus
-	(*JobStatus)(nil),         // 5: watershed.report.v1.JobStatus
-	(*Wait)(nil),              // 6: watershed.report.v1.Wait
-	(*StoppedSource)(nil),     // 7: watershed.report.v1.StoppedSource
-	(*Trial)(nil),             // 8: watershed.report.v1.Trial
-	(*v1.EventsRequest)(nil),  // 9: watershed.v1.EventsRequest
-	(*v1.FiguresRequest)(nil), // 10: watershed.v1.FiguresRequest
-	(*v1.RegionOverview)(nil), // 11: watershed.v1.RegionOverview
-	(*v1.NodeOverview)(nil),   // 12: watershed.v1.NodeOverview
-	(*v1.Event)(nil),          // 13: watershed.v1.Event
-	(*v1.Figure)(nil),         // 14: watershed.v1.Figure
-	(*v1.RegionLink)(nil),     // 15: watershed.v1.RegionLink
-	(*v1.Damage)(nil),         // 16: watershed.v1.Damage
-	(*v1.TableOverview)(nil),  // 17: watershed.v1.TableOverview
-	(*v1.JobOverview)(nil),    // 18: watershed.v1.JobOverview
-	(*v1.Stall)(nil),          // 19: watershed.v1.Stall
-	(*v1.Obstacle)(nil),       // 20: watershed.v1.Obstacle
+	(*Tokens)(nil),            // 3: watershed.report.v1.Tokens
+	(*Status)(nil),            // 4: watershed.report.v1.Status
+	(*ShardStatus)(nil),       // 5: watershed.report.v1.ShardStatus
+	(*JobStatus)(nil),         // 6: watershed.report.v1.JobStatus
+	(*Wait)(nil),              // 7: watershed.report.v1.Wait
+	(*StoppedSource)(nil),     // 8: watershed.report.v1.StoppedSource
+	(*Trial)(nil),             // 9: watershed.report.v1.Trial
+	(*v1.EventsRequest)(nil),  // 10: watershed.v1.EventsRequest
+	(*v1.FiguresRequest)(nil), // 11: watershed.v1.FiguresRequest
+	(*v1.RegionOverview)(nil), // 12: watershed.v1.RegionOverview
+	(*v1.NodeOverview)(nil),   // 13: watershed.v1.NodeOverview
+	(*v1.Event)(nil),          // 14: watershed.v1.Event
+	(*v1.Figure)(nil),         // 15: watershed.v1.Figure
+	(*v1.RegionLink)(nil),     // 16: watershed.v1.RegionLink
+	(*v1.Damage)(nil),         // 17: watershed.v1.Damage
+	(*v1.TableOverview)(nil),  // 18: watershed.v1.TableOverview
+	(*v1.JobOverview)(nil),    // 19: watershed.v1.JobOverview
+	(*v1.Stall)(nil),          // 20: watershed.v1.Stall
+	(*v1.Obstacle)(nil),       // 21: watershed.v1.Obstacle
 }
 var file_watershed_report_v1_report_proto_depIdxs = []int32{
-	9,  // 0: watershed.report.v1.ReportRequest.events:type_name -> watershed.v1.EventsRequest
-	10, // 1: watershed.report.v1.ReportRequest.figures:type_name -> watershed.v1.FiguresRequest
-	11, // 2: watershed.report.v1.RegionReport.region:type_name -> watershed.v1.RegionOverview
+	10, // 0: watershed.report.v1.ReportRequest.events:type_name -> watershed.v1.EventsRequest
+	11, // 1: watershed.report.v1.ReportRequest.figures:type_name -> watershed.v1.FiguresRequest
+	12, // 2: watershed.report.v1.RegionReport.region:type_name -> watershed.v1.RegionOverview
 	2,  // 3: watershed.report.v1.RegionReport.nodes:type_name -> watershed.report.v1.NodeReport
-	12, // 4: watershed.report.v1.NodeReport.node:type_name -> watershed.v1.NodeOverview
-	3,  // 5: watershed.report.v1.NodeReport.status:type_name -> watershed.report.v1.Status
-	13, // 6: watershed.report.v1.NodeReport.events:type_name -> watershed.v1.Event
-	13, // 7: watershed.report.v1.NodeReport.last_call:type_name -> watershed.v1.Event
-	14, // 8: watershed.report.v1.NodeReport.figures:type_name -> watershed.v1.Figure
-	8,  // 9: watershed.report.v1.NodeReport.trial:type_name -> watershed.report.v1.Trial
-	4,  // 10: watershed.report.v1.Status.shards:type_name -> watershed.report.v1.ShardStatus
-	15, // 11: watershed.report.v1.Status.links:type_name -> watershed.v1.RegionLink
-	16, // 12: watershed.report.v1.Status.damaged:type_name -> watershed.v1.Damage
-	5,  // 13: watershed.report.v1.Status.jobs:type_name -> watershed.report.v1.JobStatus
-	17, // 14: watershed.report.v1.Status.tables:type_name -> watershed.v1.TableOverview
-	18, // 15: watershed.report.v1.JobStatus.job:type_name -> watershed.v1.JobOverview
-	19, // 16: watershed.report.v1.JobStatus.stalls:type_name -> watershed.v1.Stall
-	6,  // 17: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
-	7,  // 18: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
-	20, // 19: watershed.report.v1.Trial.obstacles:type_name -> watershed.v1.Obstacle
-	0,  // 20: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
-	0,  // 21: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
-	2,  // 22: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
-	1,  // 23: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
-	22, // [22:24] is the sub-list for method output_type
-	20, // [20:22] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	13, // 4: watershed.report.v1.NodeReport.node:type_name -> watershed.v1.NodeOverview
+	4,  // 5: watershed.report.v1.NodeReport.status:type_name -> watershed.report.v1.Status
+	14, // 6: watershed.report.v1.NodeReport.events:type_name -> watershed.v1.Event
+	14, // 7: watershed.report.v1.NodeReport.last_call:type_name -> watershed.v1.Event
+	15, // 8: watershed.report.v1.NodeReport.figures:type_name -> watershed.v1.Figure
+	9,  // 9: watershed.report.v1.NodeReport.trial:type_name -> watershed.report.v1.Trial
+	3,  // 10: watershed.report.v1.NodeReport.tokens:type_name -> watershed.report.v1.Tokens
+	5,  // 11: watershed.report.v1.Status.shards:type_name -> watershed.report.v1.ShardStatus
+	16, // 12: watershed.report.v1.Status.links:type_name -> watershed.v1.RegionLink
+	17, // 13: watershed.report.v1.Status.damaged:type_name -> watershed.v1.Damage
+	6,  // 14: watershed.report.v1.Status.jobs:type_name -> watershed.report.v1.JobStatus
+	18, // 15: watershed.report.v1.Status.tables:type_name -> watershed.v1.TableOverview
+	19, // 16: watershed.report.v1.JobStatus.job:type_name -> watershed.v1.JobOverview
+	20, // 17: watershed.report.v1.JobStatus.stalls:type_name -> watershed.v1.Stall
+	7,  // 18: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
+	8,  // 19: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
+	21, // 20: watershed.report.v1.Trial.obstacles:type_name -> watershed.v1.Obstacle
+	0,  // 21: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
+	0,  // 22: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
+	2,  // 23: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
+	1,  // 24: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
+	23, // [23:25] is the sub-list for method output_type
+	21, // [21:23] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_watershed_report_v1_report_proto_init() }
@@ -904,13 +990,14 @@ func file_watershed_report_v1_report_proto_init() {
 	if File_watershed_report_v1_report_proto != nil {
 		return
 	}
+	file_watershed_report_v1_report_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_report_v1_report_proto_rawDesc), len(file_watershed_report_v1_report_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,168 @@
+package provider
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/go-jose/go-jose/v4"
+
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+const (
+	// maxVerified bounds the tokens whose signatures need no second check.
+	maxVerified = 4096
+	maxName     = 255
+)
+
+// algorithms has only those with public keys: whoever can check a token must not be able to make one.
+var algorithms = []jose.SignatureAlgorithm{
+	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
+}
+
+// ErrUnknownKey is the refusal that a Refresh may end.
+var ErrUnknownKey = errors.New("the token is signed by no key that this node has from its OIDC provider")
+
+// User is a person or a program, as the provider describes it.
+type User struct {
+	Name   string    `json:"name"`
+	Groups []string  `json:"groups"`
+	Until  time.Time `json:"until"`
+}
+
+// keys is the result of one fetch. What it has verified is forgotten with it.
+type keys struct {
+	published KeySet
+	usable    []jose.JSONWebKey
+
+	mu       sync.Mutex
+	verified map[[sha256.Size]byte]User
+}
+
+// Takes reports whether a token looks like a JWT or a session.
+func Takes(token string) bool { return strings.Count(token, ".") == 2 }
+
+// Verify returns the user of a bearer token or a session. It does not wait.
+func (p *Provider) Verify(token string) (u User, err error) {
+	if strings.HasPrefix(token, sessionPrefix) {
+		u, err = p.ofSession(token)
+	} else {
+		u, err = p.ofBearer(token)
+	}
+	if err == nil && !p.now().Before(u.Until) {
+		return User{}, fmt.Errorf("the token of %s ended at %s: sign in again", u.Name, u.Until.UTC().Format(time.RFC3339))
+	}
+	return u, err
+}
+
+func (p *Provider) ofBearer(token string) (User, error) {
+	k := p.keys.Load()
+	sum := sha256.Sum256([]byte(token))
+	k.mu.Lock()
+	u, known := k.verified[sum]
+	k.mu.Unlock()
+	if known {
+		return u, nil
+	}
+	checked, said, err := p.check(k, token, p.config.Audience)
+	if err != nil {
+		return User{}, err
+	}
+	u, err = p.userOf(said, checked.Expiry)
+	if err != nil {
+		return User{}, err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.verified == nil || len(k.verified) >= maxVerified {
+		k.verified = map[[sha256.Size]byte]User{}
+	}
+	k.verified[sum] = u
+	return u, nil
+}
+
+// check verifies a token's signature, issuer, audience and times. Its errors quote only what the provider has signed.
+func (p *Provider) check(k *keys, token, audience string) (_ *oidc.IDToken, said claims, _ error) {
+	signed, err := k.open(token)
+	if err != nil {
+		return nil, nil, err
+	}
+	rules := &oidc.Config{ClientID: audience, SupportedSigningAlgs: lists.Strings(algorithms), Now: p.now}
+	checked, err := oidc.NewVerifier(p.config.Issuer, signed, rules).Verify(context.Background(), token)
+	if ended, ok := errors.AsType[*oidc.TokenExpiredError](err); ok {
+		return nil, nil, fmt.Errorf("the token ended at %s: sign in again", ended.Expiry.UTC().Format(time.RFC3339))
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("the token does not fit access.oidc: %.300s", strings.TrimPrefix(err.Error(), "oidc: "))
+	}
+	err = checked.Claims(&said)
+	return checked, said, err
+}
+
+// payload is that of a token whose signature is right. The library's own key set would fetch within a call.
+type payload []byte
+
+// VerifySignature implements oidc.KeySet.
+func (p payload) VerifySignature(context.Context, string) ([]byte, error) { return p, nil }
+
+func (k *keys) open(token string) (payload, error) {
+	parsed, err := jose.ParseSignedCompact(token, algorithms)
+	if err != nil {
+		return nil, errors.New("the token is no JWT that a public key can check")
+	}
+	id := parsed.Signatures[0].Header.KeyID
+	for _, key := range k.usable {
+		if id != "" && id != key.KeyID {
+			continue
+		}
+		if signed, err := parsed.Verify(key); err == nil {
+			return signed, nil
+		}
+	}
+	return nil, ErrUnknownKey
+}
+
+// claims is what the provider says of a user.
+type claims map[string]any
+
+// at returns the claim of a name, or else that at a path such as realm_access.roles.
+func (c claims) at(name string) any {
+	first, rest, nested := strings.Cut(name, ".")
+	if inner, ok := c[first].(map[string]any); ok && nested && c[name] == nil {
+		return claims(inner).at(rest)
+	}
+	return c[name]
+}
+
+func (p *Provider) nameClaim() string   { return cmp.Or(p.config.NameClaim, "sub") }
+func (p *Provider) groupsClaim() string { return cmp.Or(p.config.GroupsClaim, "groups") }
+
+func (p *Provider) userOf(said claims, until time.Time) (User, error) {
+	name, _ := said.at(p.nameClaim()).(string)
+	if name == "" || len(name) > maxName || strings.ContainsFunc(name, unicode.IsControl) {
+		return User{}, fmt.Errorf("the token has no name in its claim %s (access.oidc.name_claim)", p.nameClaim())
+	}
+	if verified, told := said["email_verified"]; told && p.nameClaim() == "email" && verified != true && verified != "true" {
+		return User{}, fmt.Errorf("the provider has not verified the address %s", name)
+	}
+	u := User{Name: name, Until: until}
+	switch groups := said.at(p.groupsClaim()).(type) {
+	case string:
+		u.Groups = []string{groups}
+	case []any:
+		for _, g := range groups {
+			if text, ok := g.(string); ok {
+				u.Groups = append(u.Groups, text)
+			}
+		}
+	}
+	return u, nil
+}

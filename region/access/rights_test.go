@@ -1,0 +1,92 @@
+package access
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/region/config"
+)
+
+func TestAStarStandsForAnyText(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		pattern := rapid.StringMatching(`[a.*]{0,5}`).Draw(t, "pattern")
+		same := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$")
+		for _, name := range []string{"", "a", ".", "b", "aa", "a.", "a.a", "aaa", "ba.ab", ".a."} {
+			if matches(pattern, name) != same.MatchString(name) {
+				t.Fatalf("%q: %t", name, matches(pattern, name))
+			}
+		}
+	})
+}
+
+func TestNoGrantOpensAMethodWithoutAScope(t *testing.T) {
+	all := config.Grant{Role: secure.Operator, Jobs: anyName, Tables: anyName, Topics: anyName, Targets: anyName, Deployment: true}
+	c := caller{name: "ana", role: Member, teams: []*config.Team{{Grants: []config.Grant{all}}}}
+	must(t, says(new(Guard).permit(c, "Later", Row{Least: secure.Reader}, nil), "needs the role reader for everything"))
+}
+
+func TestTheGuidesTeamsAreValidAndMistakesAreNamed(t *testing.T) {
+	page, err := os.ReadFile("../../docs/operations/teams.md")
+	must(t, err)
+	_, err = config.ParseTokens("tokens.yaml", regexp.MustCompile("(?s)```yaml\n(.*?)```").FindSubmatch(page)[1])
+	must(t, err)
+	for grant, want := range map[string]string{
+		"role: editor":                       "a grant on nothing",
+		"role: node, jobs: [a]":              `role is "node"`,
+		"role: editor, jobs: [pay_*]":        "expected dashes",
+		"role: editor, topics: ['^pay.+']":   "stands for any text",
+		"role: editor, targets: [main]":      "KIND:TARGET",
+		"role: reader, targets: ['files:*']": "only written",
+	} {
+		_, err := config.ParseTokens("tokens.yaml", []byte("teams: [{name: pay, grants: [{"+grant+"}]}]"))
+		must(t, says(err, want))
+	}
+	must(t, says(AddToken(t.TempDir()+"/tokens.yaml", config.Token{Name: "ana", Teams: []string{"pay"}, SHA256: sumOf("")}), "is no team"))
+}
+
+func TestWhatANodeRefusesCountsUntilItSaysOtherwise(t *testing.T) {
+	t.Parallel()
+	authority := newAuthority(t)
+	p := start(t, authority, "a")
+	folder := t.TempDir()
+	cert, err := authority.Issue(folder, ana, nil, lasting(-day, day))
+	must(t, err)
+	client := p.with(folder)
+	ends := client.watch()
+	entries := []string{secure.Fingerprint(cert), "spiffe://example.org/watershed/d/a/node/n"}
+	expect := func(answers map[string]*Standing, unconfirmed string) {
+		t.Helper()
+		p.Hear(answers)
+		must(t, says(client.list(), "listed as refused"))
+		if got, _ := p.Differences(); fmt.Sprint(got) != unconfirmed {
+			t.Errorf("unconfirmed are %v, want %s", got, unconfirmed)
+		}
+	}
+	expect(map[string]*Standing{"b/1": {Refused: entries, Refusing: digestOf(entries)}, "b/older": {}, "c/": nil}, "[b/older c/]")
+	ends()
+	must(t, p.to(p).list())
+	expect(map[string]*Standing{"b/1": nil}, "[]")
+	expect(map[string]*Standing{"b/": nil}, "[]")
+	p.Hear(map[string]*Standing{"b/1": {}})
+	must(t, client.list())
+}
+
+func TestATokenStaysRevokedWhenTheRegionThatSaidSoIsRemoved(t *testing.T) {
+	t.Parallel()
+	authority := newAuthority(t)
+	p := prepare(t, authority, "a", lasting(-day, day))
+	token := p.password(authority, day)
+	p.start().Hear(map[string]*Standing{"b/1": {Refused: []string{sumOf(strings.TrimSpace(token))}}})
+	p.Hear(nil)
+	restarted, err := Open(p.options())
+	must(t, err)
+	defer restarted.Close()
+	_, err = restarted.LogIn(t.Context(), from{}, token)
+	must(t, says(err, "the token of ana was revoked"))
+}

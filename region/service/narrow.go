@@ -1,0 +1,187 @@
+package service
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/secure"
+	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/access"
+)
+
+// withheld stands for a reason that may quote a record or a row.
+const withheld = "the reason is only for those who may read it"
+
+// narrow answers a call that all teams share, and leaves out what is not the caller's.
+func (g *grants) narrow(ctx context.Context, in any, next grpc.UnaryHandler) (any, error) {
+	answer, err := next(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	switch out := answer.(type) {
+	case *watershedv1.OverviewResponse, *watershedv1.EventsResponse, *watershedv1.ReadinessResponse: // made of narrowed reports
+	case *watershedv1.CallerResponse, *watershedv1.FiguresResponse, *watershedv1.OwnershipResponse: // about no job or table
+	case *watershedv1.TopologyResponse:
+		return withoutReasons(out), nil
+	case *watershedv1.ListJobsResponse:
+		again := in.(*watershedv1.ListJobsRequest)
+		out.Jobs, again.After = g.page(out.Jobs, out.More)
+		if again.After != nil {
+			return g.narrow(ctx, again, next)
+		}
+	case *watershedv1.SourcesResponse:
+		return out, g.narrowSources(ctx, out, next)
+	case *watershedv1.ListTablesResponse:
+		out.Tables = lists.Filter(out.Tables, func(t *watershedv1.Table) bool { return g.Has(secure.Reader, access.Tables, t.GetName()) })
+	case *watershedv1.ConflictsResponse:
+		out.Conflicts = lists.Filter(out.Conflicts, func(c *watershedv1.Conflict) bool { return g.Has(secure.Reader, access.Tables, c.GetTable()) })
+	case *watershedv1.DefaultsResponse:
+		out.Jobs = lists.Filter(out.Jobs, g.seesJob)
+		out.Folds = lists.Filter(out.Folds, g.seesJob)
+	default:
+		return nil, errNoRule
+	}
+	return answer, nil
+}
+
+// page returns the caller's jobs of a page. Clients go on after a page's last name, so one that becomes empty must be replaced by the
+// page after skip.
+func (g *grants) page(all []*watershedv1.Job, more bool) (own []*watershedv1.Job, skip *string) {
+	own = lists.Filter(all, func(j *watershedv1.Job) bool {
+		if l := j.GetLineage(); l != nil {
+			return g.Has(secure.Reader, access.Jobs, l.GetJob())
+		}
+		return g.hasJob(secure.Reader, j.GetName())
+	})
+	if len(own) == 0 && len(all) > 0 && more {
+		return nil, new(all[len(all)-1].GetName())
+	}
+	return own, nil
+}
+
+func (g *grants) narrowSources(ctx context.Context, out *watershedv1.SourcesResponse, next grpc.UnaryHandler) error {
+	for i, r := range out.GetRegions() {
+		if ends := r.GetEnds(); ends != nil {
+			ends.Logs = lists.Filter(ends.Logs, func(p *watershedv1.SourcePoint) bool { return g.Sees(access.Topics, p.GetTopic()) })
+		}
+		again := &watershedv1.SourcesRequest{Region: r.GetRegion()}
+		r.Jobs, again.After = g.page(r.Jobs, r.More)
+		if again.After == nil {
+			continue
+		}
+		rest, err := g.narrow(ctx, again, next)
+		if err != nil {
+			return err
+		}
+		copy(out.Regions[i:i+1], rest.(*watershedv1.SourcesResponse).GetRegions())
+	}
+	return nil
+}
+
+// withoutReasons returns a topology without the texts that may name any job's sources or keys.
+func withoutReasons(t *watershedv1.TopologyResponse) *watershedv1.TopologyResponse {
+	t = proto.CloneOf(t)
+	for _, r := range t.GetRegions() {
+		for _, n := range r.GetNodes() {
+			withholdDamage(n.GetDamaged())
+		}
+		for _, s := range r.GetShards() {
+			for _, lag := range s.GetLag() {
+				withhold(&lag.Unproved)
+			}
+		}
+	}
+	return t
+}
+
+func withhold(reason *string) {
+	if *reason != "" {
+		*reason = withheld
+	}
+}
+
+func withholdDamage(all []*watershedv1.Damage) {
+	for _, d := range all {
+		withhold(&d.What)
+	}
+}
+
+func (g *grants) seesAll() bool { return g.Has(secure.Reader, access.Deployment, "") }
+
+func (g *grants) seesJob(name string) bool { return g.seesAll() || g.hasJob(secure.Reader, name) }
+
+// reports returns the reports of a deployment that has only what the caller sees. No sentence or count that is made of them can tell
+// of the rest.
+func (g *grants) reports(all []*reportv1.RegionReport) []*reportv1.RegionReport {
+	if g == nil {
+		return all
+	}
+	all = lists.Map(all, proto.CloneOf)
+	for _, r := range all {
+		for _, n := range r.GetNodes() {
+			n.Events = lists.Filter(n.Events, g.narrowEvent)
+			if n.LastCall != nil && !g.narrowEvent(n.LastCall) {
+				n.LastCall = nil
+			}
+			if st := n.GetStatus(); st != nil {
+				st.Jobs = lists.Filter(st.Jobs, g.narrowJob)
+				st.Tables = lists.Filter(st.Tables, func(t *watershedv1.TableOverview) bool { return g.Sees(access.Tables, t.GetName()) })
+				withholdDamage(st.GetDamaged())
+			}
+			if trial := n.GetTrial(); trial != nil {
+				trial.Obstacles = lists.Filter(trial.Obstacles, g.seesObstacle)
+			}
+		}
+	}
+	return all
+}
+
+// narrowJob reports whether the caller sees a job, and withholds its reasons from one who may not read it.
+func (g *grants) narrowJob(j *reportv1.JobStatus) bool {
+	if g.hasJob(secure.Reader, j.GetJob().GetName()) {
+		return true
+	}
+	if holder := j.GetJob().GetHolder(); holder != nil {
+		withhold(&holder.Why)
+	}
+	for _, x := range j.GetStalls() {
+		withhold(&x.Cause)
+	}
+	for _, x := range j.GetWaits() {
+		withhold(&x.Error)
+	}
+	for _, x := range j.GetStopped() {
+		withhold(&x.Reason)
+	}
+	return g.seesAll()
+}
+
+// narrowEvent is narrowJob for an event.
+func (g *grants) narrowEvent(e *watershedv1.Event) bool {
+	about := e.GetAbout()
+	if about.GetJob() != "" && g.hasJob(secure.Reader, about.GetJob()) {
+		return true
+	}
+	if about.GetTable() != "" && g.Has(secure.Reader, access.Tables, about.GetTable()) {
+		return true
+	}
+	ofDeployment := access.Methods["/watershed.v1."+e.GetMethod()].On == access.Deployment
+	if !ofDeployment || !g.seesAll() {
+		withhold(&e.Error)
+	}
+	ofAll := (e.GetMethod() == "" || ofDeployment) && about.GetJob()+about.GetTable()+about.GetSource() == ""
+	return ofAll || g.seesAll()
+}
+
+func (g *grants) seesObstacle(o *watershedv1.Obstacle) bool {
+	if o.GetJob() != "" {
+		return g.seesJob(o.GetJob())
+	}
+	topic := o.GetSubject()[strings.IndexByte(o.GetSubject(), '/')+1:] // a mirror's is REGION/TOPIC
+	return topic == "" || g.Sees(access.Topics, topic)
+}

@@ -1,0 +1,86 @@
+package service
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/limit"
+)
+
+func isPublic(method string) bool { return strings.HasPrefix(method, "/watershed.v1.") }
+
+// answerPublic answers a call of the public API within its caller's grants and limits.
+func (s *Server) answerPublic(ctx context.Context, method string, in any, next grpc.UnaryHandler) (any, error) {
+	g := s.grantsOf(ctx)
+	if err := g.check(method, in); err != nil {
+		return nil, err
+	}
+	if g != nil && access.Methods[method].On == access.Shared {
+		return g.narrow(ctx, in, next)
+	}
+	leave, err := s.admitRead(ctx, method)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	out, err := next(ctx, in)
+	if err == nil {
+		s.usage.ofRead(in).sent(out)
+	}
+	return out, err
+}
+
+// streamPublic is answerPublic for a stream. None is narrowed.
+func (s *Server) streamPublic(srv any, stream grpc.ServerStream, method string, next grpc.StreamHandler) error {
+	if access.RightsOf(stream.Context()) != nil && access.Methods[method].On == access.Shared {
+		return errNoRule
+	}
+	leave, err := s.admitRead(stream.Context(), method)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return next(srv, &publicStream{ServerStream: stream, server: s, method: method})
+}
+
+type publicStream struct {
+	grpc.ServerStream
+	server *Server
+	method string
+	use    *jobUse
+}
+
+func (p *publicStream) RecvMsg(in any) error {
+	if err := p.ServerStream.RecvMsg(in); err != nil {
+		return err
+	}
+	if err := p.server.grantsOf(p.Context()).check(p.method, in); err != nil {
+		return err
+	}
+	p.use = p.server.usage.ofRead(in)
+	return nil
+}
+
+func (p *publicStream) SendMsg(out any) error {
+	p.use.sent(out)
+	return p.ServerStream.SendMsg(out)
+}
+
+// readKinds lists the methods that count against a caller's limits.
+var readKinds = map[string]limit.Read{
+	"/watershed.v1.StateService/Get":       limit.Lookup,
+	"/watershed.v1.StateService/GetValue":  limit.Lookup,
+	"/watershed.v1.StateService/Scan":      limit.Scan,
+	"/watershed.v1.StateService/ScanTable": limit.Scan,
+	"/watershed.v1.AuditService/Compare":   limit.Scan,
+	"/watershed.v1.AuditService/Recount":   limit.Scan,
+	"/watershed.v1.StateService/Watch":     limit.Watch,
+}
+
+func (s *Server) admitRead(ctx context.Context, method string) (leave func(), err error) {
+	name, most := access.LimitsOf(ctx)
+	return s.callers.Admit(name, limit.Quota(most), readKinds[method])
+}

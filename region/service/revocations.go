@@ -1,0 +1,64 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
+	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/internal/summary"
+)
+
+// A node asks all others for their revocations this often, but no more than ten in a second.
+const (
+	revocationsEvery = 2 * time.Second
+	revocationsPause = 100 * time.Millisecond
+)
+
+// followRevocations tells the guard what other nodes refuse, until ctx ends. Reports need no leader and no majority.
+func (s *Server) followRevocations(ctx context.Context) {
+	for s.o.Guard.Mode().TakesTLS() {
+		answers := map[string]*access.Standing{}
+		for _, r := range s.collectUntil(ctx, &reportv1.ReportRequest{TokensDigest: new(s.o.Guard.FileDigest())}) {
+			region := r.GetRegion().GetName() + "/"
+			if len(r.GetNodes()) == 0 {
+				answers[region] = nil
+			}
+			for _, n := range r.GetNodes() {
+				answers[region+n.GetNode().GetId()] = standingOf(n)
+			}
+		}
+		delete(answers, s.o.Region+"/"+s.o.Node)
+		s.o.Guard.Hear(answers)
+		if !clock.Sleep(ctx, max(revocationsEvery, time.Duration(len(answers))*revocationsPause)) {
+			s.o.Guard.Store()
+			return
+		}
+	}
+}
+
+// standingOf returns nil for a node that has not answered.
+func standingOf(n *reportv1.NodeReport) *access.Standing {
+	if n.GetNode().GetNote() != "" {
+		return nil
+	}
+	t := n.GetTokens()
+	return &access.Standing{Refused: t.GetRefused(), File: t.GetDigest(), Refusing: t.GetRefusing()}
+}
+
+// reportTokens returns the part of a report that a request may ask for.
+func (s *Server) reportTokens(in *reportv1.ReportRequest) *reportv1.Tokens {
+	if in.TokensDigest == nil {
+		return nil
+	}
+	own := s.o.Guard.Standing(in.GetTokensDigest())
+	return &reportv1.Tokens{Refused: own.Refused, Digest: own.File, Refusing: own.Refusing}
+}
+
+// logins returns what the overview says of tokens and the provider.
+func (s *Server) logins() (l summary.Logins) {
+	l.Unconfirmed, l.OtherFile = s.o.Guard.Differences()
+	l.Provider = s.o.Guard.ProviderTrouble()
+	return l
+}
