@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -142,7 +143,10 @@ func listed(names []string) string {
 // warn prints warnings to standard error, one per line.
 func warn(cmd *cobra.Command, about string, warnings []string) {
 	for _, w := range warnings {
-		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: warning: %s: %s\n", about, output.Printable(w))
+		if !sqljob.IsReport(w) {
+			w = about + ": " + w
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: warning: %s\n", output.Printable(w))
 	}
 }
 

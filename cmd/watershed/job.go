@@ -25,7 +25,7 @@ func newJob() *cobra.Command {
 		Use:     "job",
 		Short:   "Write, check, apply, change, list, show and delete jobs",
 		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
-	}, newJobInit(), newJobValidate(), newJobApply(), newJobReplay(), newJobList(), newJobShow(), newJobPause(), newJobResume(), newJobDiff(), newJobDelete(),
+	}, newJobInit(), newJobImport(), newJobValidate(), newJobApply(), newJobReplay(), newJobList(), newJobShow(), newJobPause(), newJobResume(), newJobDiff(), newJobDelete(),
 		newJobSwitch(), newJobDefaults(), newJobRepair(),
 	)
 }
@@ -105,9 +105,11 @@ func newJobValidate() *cobra.Command {
 // validates makes cmd check files.
 func (k registered) validates(cmd *cobra.Command) *cobra.Command {
 	var o connection
+	var in dialectFlag
+	in.flag(cmd)
 	cmd.Args = someArgs
 	cmd.RunE = func(cmd *cobra.Command, files []string) error {
-		texts, err := readFiles(k.noun, files)
+		texts, err := in.readAll(k.noun, files)
 		if err != nil {
 			return err
 		}
@@ -138,12 +140,12 @@ func someArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// readFiles reads the files of jobs or tables. It stops reading a file as soon as it is too long.
-func readFiles(what string, files []string) ([][]byte, error) {
+// readAll reads the files of jobs or tables. It stops reading a file as soon as it is too long.
+func (d *dialectFlag) readAll(what string, files []string) ([][]byte, error) {
 	texts := make([][]byte, len(files))
 	for i, name := range files {
 		var err error
-		if texts[i], err = readFile(what, name); err != nil {
+		if texts[i], err = d.read(what, name); err != nil {
 			return nil, err
 		}
 	}
@@ -334,9 +336,13 @@ func appliesFiles(cmd *cobra.Command, noun string,
 	apply func(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, files []string, texts [][]byte) error,
 ) *cobra.Command {
 	var o connection
+	var in dialectFlag
+	if noun != "table" {
+		in.flag(cmd)
+	}
 	cmd.Args = someArgs
 	cmd.RunE = func(cmd *cobra.Command, files []string) error {
-		texts, err := readFiles(noun, files)
+		texts, err := in.readAll(noun, files)
 		if err != nil {
 			return err
 		}

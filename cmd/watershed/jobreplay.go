@@ -88,6 +88,7 @@ func newJobReplay() *cobra.Command {
 	var o replayFlags
 	var name string
 	var text []byte
+	var written dialectFlag
 	var in *watershedv1.ReplayRequest
 	file := &sqljob.File{}
 	cmd := &cobra.Command{
@@ -105,13 +106,14 @@ func newJobReplay() *cobra.Command {
 		if in, err = o.request(cmd); err != nil || name == "" {
 			return err
 		}
-		text, err = readFile("job", name)
+		text, err = written.read("job", name)
 		if err == nil {
 			_, err = openText(name, text)
 		}
 		return err
 	}
 	o.flags(cmd)
+	written.flag(cmd)
 	cmd.Flags().StringVar(&name, "job", "", "the job's new `FILE`, in YAML or SQL (default the running one)")
 	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) (err error) {
 		if name != "" {

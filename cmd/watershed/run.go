@@ -34,6 +34,7 @@ type runOptions struct {
 	strict, anyOrder, once        bool
 	flushRecords                  int
 	registry                      registryFlags
+	dialect                       dialectFlag
 	view                          string
 	label                         string // before the messages about one of several jobs
 	bounds                        memoryFlags
@@ -62,6 +63,7 @@ func newRun() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.job, "job", "", "the job file, in YAML or SQL")
+	o.dialect.flag(cmd)
 	f.StringVar(&o.view, "view", "", "run only the job of this `NAME`, if the file has several")
 	f.StringVar(&o.stage, "stage", "", rowquery.StageUsage)
 	f.StringArrayVar(&o.inputs, "input", nil, "a partition: [REGION/]TOPIC=FILE")
@@ -94,7 +96,12 @@ func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	files, err := openJob(o.job)
+	files, err := openJob(o.job, o.dialect)
+	if err == nil {
+		for _, w := range files[0].Warnings {
+			fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
+		}
+	}
 	switch {
 	case err != nil:
 		return err
@@ -270,7 +277,7 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 		flat = nil
 		cfg.Job, err = stageOf(cfg.Job, o.stage)
 	}
-	if err == nil && o.recordTime == "" && needsNoTime(cfg.Job) {
+	if err == nil && o.recordTime == "" && (file.OnlyOrder || needsNoTime(cfg.Job)) {
 		cfg.RecordTime = 0
 	}
 	return flat, err
@@ -302,8 +309,8 @@ func needsNoTime(j *job.Job) bool {
 }
 
 // openJob reads the jobs of a file in YAML or SQL, with the schemas that they name.
-func openJob(name string) ([]*sqljob.File, error) {
-	text, err := readFile("job", name)
+func openJob(name string, in dialectFlag) ([]*sqljob.File, error) {
+	text, err := in.read("job", name)
 	if err != nil {
 		return nil, err
 	}

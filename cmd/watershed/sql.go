@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"io"
 	"os"
 	"strings"
 	"time"
@@ -23,6 +22,7 @@ import (
 func newSQL() *cobra.Command {
 	var o connection
 	var explain string
+	var in dialectFlag
 	cmd := &cobra.Command{
 		Use:   "sql [STATEMENTS]",
 		Short: "Read jobs and tables in SQL, or print the job file of a job in SQL",
@@ -37,7 +37,7 @@ func newSQL() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case explain != "" && len(args) == 0:
-				return explainSQL(explain, cmd.OutOrStdout())
+				return explainSQL(cmd, explain, in)
 			case explain != "" || len(args) > 1:
 				return usagef("%s takes --explain FILE, or statements as one argument in quotes", cmd.CommandPath())
 			case len(args) == 1 && sqljob.IsSQL(args[0]) && !strings.Contains(args[0], " "):
@@ -50,16 +50,17 @@ func newSQL() *cobra.Command {
 	if err := cmd.MarkFlagFilename("explain", "sql"); err != nil {
 		panic(err)
 	}
+	in.flag(cmd)
 	o.csv = true
 	o.flags(cmd, 10*time.Second, "how long to try to reach a node, for each statement")
 	return cmd
 }
 
-func explainSQL(name string, stdout io.Writer) error {
+func explainSQL(cmd *cobra.Command, name string, in dialectFlag) error {
 	if !sqljob.IsSQL(name) {
 		return usagef("--explain %s: want a file whose name ends in .sql", name)
 	}
-	files, err := openJob(name)
+	files, err := openJob(name, in)
 	if err != nil {
 		return err
 	}
@@ -70,7 +71,8 @@ func explainSQL(name string, stdout io.Writer) error {
 		}
 		documents = append(documents, f.Translation())
 	}
-	_, err = stdout.Write(bytes.Join(documents, []byte("---\n")))
+	warn(cmd, name, files[0].Warnings)
+	_, err = cmd.OutOrStdout().Write(bytes.Join(documents, []byte("---\n")))
 	return err
 }
 

@@ -129,7 +129,7 @@ func (p *parser) columnDef() ColumnDef {
 		if p.take("from") {
 			c.Metadata = p.constant()
 		}
-		p.take("virtual")
+		c.Virtual = p.take("virtual")
 	}
 	return c
 }

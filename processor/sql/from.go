@@ -26,6 +26,9 @@ func (p *parser) with() []*CreateView {
 	if p.sees("recursive") {
 		refuse(p.next(), "RECURSIVE", "queries that each read a source, or a query before them")
 	}
+	if p.script != nil {
+		return list(p, p.namedQuery)
+	}
 	return list(p, func() *CreateView {
 		v := &CreateView{Pos: p.next().Pos, Name: p.viewName("the name of a query")}
 		p.expect("as")
@@ -133,6 +136,10 @@ func (p *parser) relation(f *From) {
 		p.name("a database")
 		p.expect(".")
 	}
+	if p.script != nil {
+		f.Name = p.qualifiedName()
+		return
+	}
 	f.Name = p.createdName(what)
 	if p.take(".") {
 		f.Schema, f.Name = f.Name, p.createdName(what)
@@ -198,9 +205,7 @@ func (p *parser) window(f *From) {
 	}
 	w := &Window{Pos: t.Pos, Kind: t.text}
 	p.expect("(")
-	if p.peek(1).is("=>") {
-		refuse(p.next(), "a named argument", "arguments in order: TUMBLE(source, ts, INTERVAL '1' MINUTE)")
-	}
+	p.namedArgument("data")
 	p.take("table")
 	p.relation(f)
 	column := func() Name { return p.name("a column") }
@@ -208,13 +213,19 @@ func (p *parser) window(f *From) {
 		w.PartitionBy = p.partition(column)
 	}
 	p.expect(",")
+	p.namedArgument("timecol")
 	if p.take("descriptor", "(") {
+		p.takeRelation(f)
 		w.Time = column()
 		p.expect(")")
 	} else {
+		p.takeRelation(f)
 		w.Time = p.name("the column of the event time")
 	}
 	for p.take(",") {
+		if names := windowArguments[w.Kind]; len(w.Args) < len(names) {
+			p.namedArgument(names[len(w.Args)])
+		}
 		w.Args = append(w.Args, p.expr())
 	}
 	p.expect(")")

@@ -58,7 +58,12 @@ func ParseExpr(text string) (Expr, error) {
 	})
 }
 
-func parse[T any](text string, read func(*parser) T) (_ T, err error) {
+func parse[T any](text string, read func(*parser) T) (T, error) {
+	return catch(func() T { return read(&parser{tokens: scan(text)}) })
+}
+
+// catch returns what read gives, or the error that it fails with.
+func catch[T any](read func() T) (_ T, err error) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
@@ -68,7 +73,7 @@ func parse[T any](text string, read func(*parser) T) (_ T, err error) {
 			panic(r)
 		}
 	}()
-	return read(&parser{tokens: scan(text)}), nil
+	return read(), nil
 }
 
 // fail ends the parse. What follows the first error of a text is seldom worth reporting.
@@ -89,7 +94,8 @@ type parser struct {
 	overs                      []*Over // whose SELECTs have not ended
 	reading                    bool    // the statement is a read, which has syntax that jobs lack
 	intervals                  map[int]string
-	creating                   bool // within CREATE, where a query may do more than a read
+	script                     *Script // nil in Watershed's own SQL
+	creating                   bool    // within CREATE, where a query may do more than a read
 }
 
 func (p *parser) next() token { return p.peek(0) }

@@ -68,7 +68,7 @@ func (p *parser) simpleQuery() *Select {
 	s := &Select{Pos: p.next().Pos}
 	overs := len(p.overs)
 	p.expect("select")
-	if p.reading && p.take("distinct", "on") {
+	if (p.reading || p.script != nil) && p.take("distinct", "on") {
 		s.DistinctOn = enclosed(p, p.expr)
 	} else if p.sees("distinct", "on") {
 		refuse(p.next(), "DISTINCT ON", "GROUP BY, with argmax(v, x) or last(x)")
@@ -85,7 +85,7 @@ func (p *parser) simpleQuery() *Select {
 	}
 	if p.take("group") {
 		p.expect("by")
-		if p.reading {
+		if p.reading || p.script != nil {
 			p.groupingSets(s)
 		} else {
 			s.GroupBy = list(p, p.group)
@@ -131,7 +131,7 @@ func (p *parser) group() Expr {
 	switch t := p.next(); {
 	case p.sees("grouping", "sets") || p.sees("rollup", "(") || p.sees("cube", "("):
 		refuse(t, "grouping by several sets", "one list of columns after GROUP BY")
-	case windows[t.text] && p.peek(1).is("("):
+	case p.script == nil && windows[t.text] && p.peek(1).is("("):
 		refuse(t, "a window in GROUP BY", "FROM "+strings.ToUpper(t.text)+"(source, ts, the same intervals) GROUP BY window_start, window_end")
 	}
 	return p.expr()

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -17,6 +18,7 @@ const (
 	number
 	param
 	symbol
+	hint // only in a script
 )
 
 // token is one word or sign. The text of a word is in lower case, and that of a name or a text is without its quotes.
@@ -45,13 +47,17 @@ var symbols = strings.Fields("!~~* !~~ ~~* ~~ !~* ->> #>> #> :: <= >= <> != == =
 
 // scanner cuts a text into tokens.
 type scanner struct {
-	rest string
-	at   Pos
+	rest   string
+	at     Pos
+	script bool // it also has hints, texts between $$, and values of SET such as 10s
 }
 
 // scan returns the tokens of a text. The last one is its end.
-func scan(source string) (tokens []token) {
-	s := scanner{strings.TrimPrefix(source, "\ufeff"), Pos{1, 1, 1}}
+func scan(source string) []token { return scanAs(source, false) }
+
+// scanAs is scan for a text that may be a script.
+func scanAs(source string, script bool) []token {
+	s := scanner{strings.TrimPrefix(source, "\ufeff"), Pos{1, 1, 1}, script}
 	if len(source) > MaxBytes {
 		fail(s.at, TooComplex, "at most 1 MiB", "the text has %d bytes", len(source))
 	}
@@ -61,6 +67,10 @@ func scan(source string) (tokens []token) {
 			fail(s.at, Syntax, "a text in UTF-8", "the byte 0x%02x", s.rest[0])
 		}
 	}
+	return s.tokens()
+}
+
+func (s *scanner) tokens() (tokens []token) {
 	for {
 		s.skipSpace()
 		if len(tokens) == maxTokens {
@@ -96,6 +106,8 @@ func (s *scanner) skipSpace() {
 	for {
 		s.take(s.span(0, unicode.IsSpace))
 		switch {
+		case s.script && strings.HasPrefix(s.rest, "/*+"):
+			return
 		case strings.HasPrefix(s.rest, "--"):
 			s.take(s.span(0, func(r rune) bool { return r != '\n' && r != '\r' }))
 		case strings.HasPrefix(s.rest, "/*"):
@@ -137,6 +149,19 @@ func (s *scanner) token() token {
 	first, size := utf8.DecodeRuneInString(s.rest)
 	second, _ := utf8.DecodeRuneInString(s.rest[size:])
 	switch {
+	case s.script && strings.HasPrefix(s.rest, "/*+"):
+		t.kind = hint
+		after := *s
+		after.skipComment()
+		size = len(s.rest) - len(after.rest)
+		t.text = s.rest[len("/*+") : size-len("*/")]
+	case s.script && strings.HasPrefix(s.rest, "$$"):
+		t.kind = text
+		t.text, size = s.inDollars()
+	case s.script && withUnit.MatchString(s.rest):
+		t.kind = word
+		t.text = withUnit.FindString(s.rest)
+		size = len(t.text)
 	case first == '\'':
 		t.kind = text
 		t.text, size = s.inQuotes(0, false)
@@ -164,6 +189,17 @@ func (s *scanner) token() token {
 	}
 	t.written = s.take(size)
 	return t
+}
+
+var withUnit = regexp.MustCompile(`^\d+(?i:ms|s|sec|m|min|h|d|[kmg]b?)\b`)
+
+// inDollars returns what stands between the $$ that comes next and its partner, and where that ends.
+func (s *scanner) inDollars() (string, int) {
+	inner, _, closed := strings.Cut(s.rest[2:], "$$")
+	if !closed {
+		fail(s.at, Syntax, "a closing $$", "this quote is never closed")
+	}
+	return inner, len(inner) + 4
 }
 
 // lowerASCII folds as PostgreSQL does, which leaves other letters alone.

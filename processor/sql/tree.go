@@ -32,7 +32,7 @@ type Select struct {
 	Limit, Offset Expr // nil without
 	WithTies      bool
 
-	// Only reads have these.
+	// Only reads have these, and scripts DistinctOn and Sets.
 	Recursive  bool // of With
 	DistinctOn []Expr
 	Sets       [][]int  // those of ROLLUP, CUBE and GROUPING SETS, as indexes of GroupBy; nil for one set of all
@@ -111,6 +111,7 @@ type ColumnDef struct {
 	NotNull  bool
 	As       Expr     // of a computed column: `net AS gross - tax`; else nil
 	Metadata *Literal // what follows METADATA FROM, or else the name; nil without METADATA
+	Virtual  bool     // INSERT gives the metadata no value
 }
 
 // Type is a type as it is written.

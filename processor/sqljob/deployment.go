@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
+	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -25,6 +26,9 @@ func OpenAt(d Deployment, name string, written []byte, beside func(name string) 
 
 func (d Deployment) open(r result) (*File, error) {
 	newest, refusal := r.open(scalar.Newest)
+	if dialect.IsScript(r.text) { // none runs with the first translation
+		return newest, refusal
+	}
 	first, err := r.open(scalar.First)
 	if err != nil || (refusal == nil && sourcemap.Same(first.Text, newest.Text)) {
 		return newest, refusal

@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -27,13 +28,14 @@ import (
 type File struct {
 	Name     string
 	Text     []byte   // YAML; that of SQL ends with an sourcemap.Map
-	Warnings []string // why OpenAt has chosen an earlier translation
+	Warnings []string // why OpenAt has chosen an earlier translation; and with a script's first job, its report
 
 	// Only SQL has the rest.
-	Job     string // the name of the job or pipe
-	Pipe    bool
-	Several bool     // what the user wrote has other jobs or pipes too
-	Columns []Column // if the view declares them, or a primary key
+	Job       string // the name of the job or pipe
+	Pipe      bool
+	Several   bool     // what the user wrote has other jobs or pipes too
+	Columns   []Column // if the view declares them, or a primary key
+	OnlyOrder bool     // as of a dialect.Translation
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -58,6 +60,8 @@ func OpenAll(name string, written []byte, beside func(name string) ([]byte, erro
 type result struct {
 	file, text, name string
 	beside           func(name string) ([]byte, error)
+	kept             string // the text without its passwords
+	onlyOrder        bool
 }
 
 // openEach returns what open makes of each result, or the first mistake of each.
@@ -66,13 +70,18 @@ func openEach(name string, written []byte, beside func(name string) ([]byte, err
 		return []*File{{Name: name, Text: job.Bundle(written, beside)}}, nil
 	}
 	text := decode(written)
-	results, err := resultsOf(text)
+	t, err := dialect.Translate(text)
+	if err != nil {
+		return nil, inFile(name, err)
+	}
+	kept := dialect.Redact(text)
+	results, err := resultsOf(t.Statements)
 	if err != nil {
 		return nil, inFile(name, err)
 	}
 	var mistakes job.ErrorList
 	for _, own := range results {
-		f, err := open(result{name, text, own, beside})
+		f, err := open(result{file: name, text: text, name: own, beside: beside, kept: kept, onlyOrder: t.OnlyOrder})
 		wrong, ok := errors.AsType[job.ErrorList](err)
 		if err != nil && !ok {
 			return nil, err
@@ -83,6 +92,7 @@ func openEach(name string, written []byte, beside func(name string) ([]byte, err
 	if mistakes != nil {
 		return nil, slices.Compact(mistakes.Sorted()) // results may share a source
 	}
+	files[0].Warnings = append(files[0].Warnings, reportOf(name, t)...)
 	return files, nil
 }
 
@@ -96,8 +106,8 @@ func (r result) open(v scalar.Version) (*File, error) {
 		return nil, inFile(r.file, err)
 	}
 	translation, marks := write(root)
-	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.text, Pipe: s.pipe != nil, Marks: marks}
-	f := &File{Name: r.file, Job: r.name, Pipe: source.Pipe, Several: s.several}
+	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks}
+	f := &File{Name: r.file, Job: r.name, Pipe: source.Pipe, Several: s.several, OnlyOrder: r.onlyOrder}
 	f.Text = source.Attach(job.Bundle(translation, r.beside), job.MaxFileBytes)
 	if declares(s.view) {
 		f.Columns = lists.Map(s.outputs, func(o output) Column { return o.Column })

@@ -8,22 +8,16 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // maxResults bounds the results of a file: its materialized views, and its sinks with queries. Each is a job or pipe of its own.
 const maxResults = 100
 
-// statementsOf reads a text. Each result needs trees of its own, since planning changes them.
-func statementsOf(text string) ([]sql.Statement, error) { return sql.Parse(text) }
-
 // resultsOf returns the names of the jobs and pipes in a text. Pipes come first: a job that does not know of the pipe before it would
 // take its topic for idle. An error is an *sql.Error.
-func resultsOf(text string) ([]string, error) {
-	statements, err := statementsOf(text)
-	if err != nil {
-		return nil, err
-	}
+func resultsOf(statements []sql.Statement) ([]string, error) {
 	var pipes, views []sql.Name
 	var sinks []*sql.CreateSink
 	for _, statement := range statements {
@@ -70,12 +64,12 @@ func checkSinks(sinks []*sql.CreateSink, views []sql.Name) error {
 
 // scriptOf returns what one result needs of a text.
 func scriptOf(v scalar.Version, text, result string) (*script, error) {
-	statements, err := statementsOf(text)
+	t, err := dialect.Translate(text) // each result needs trees of its own, since planning changes them
 	if err != nil {
 		return nil, err
 	}
 	s := &script{version: v, result: result}
-	for _, statement := range statements {
+	for _, statement := range t.Statements {
 		if err := s.add(statement); err != nil {
 			return nil, err
 		}

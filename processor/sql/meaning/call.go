@@ -183,7 +183,7 @@ func noting(text string, write writer) writer {
 	}
 }
 
-const byEventTime = "it goes by event time and then by the log, and not by arrival"
+const byEventTime = "the order of arrival by that of event time, or of Kafka's timestamp where the job has none"
 
 func oneOf(w *rewriting, c *sql.Call, args []Typed) Typed {
 	args, t := w.either(c, args)

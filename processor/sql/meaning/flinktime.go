@@ -36,8 +36,8 @@ var flinkTimes = []rule{
 	{"to_date", "text", as(dateType, "read_date($1)")},
 	{"to_date", "text text", as(dateType, "to_timestamp(unix_timestamp($1, $2))::date")},
 	{"convert_tz", "text text text", func(w *rewriting, c *sql.Call, args []Typed) Typed {
-		from := quoted(args[1].Expr, zoneName(w.constant(args[1], "time zone")))
-		to := quoted(args[2].Expr, zoneName(w.constant(args[2], "time zone")))
+		from := quoted(args[1].Expr, ZoneName(w.constant(args[1], "time zone")))
+		to := quoted(args[2].Expr, ZoneName(w.constant(args[2], "time zone")))
 		return fill(c, textType, "from_unixtime(unix_timestamp($1, $4, $2), $4, $3)", args[0], from, to, quoted(c, usualPattern))
 	}},
 }

@@ -277,8 +277,8 @@ func (w *rewriting) index(e *sql.Index) Typed {
 
 var wholeHours = regexp.MustCompile(`^(?:GMT|UTC)?([+-])0?(\d\d?)(?::00)?$`)
 
-// zoneName turns one of Java's offsets of whole hours into the name of its zone, which has the other sign.
-func zoneName(s string) string {
+// ZoneName turns one of Java's offsets of whole hours into the name of its zone, which has the other sign.
+func ZoneName(s string) string {
 	if m := wholeHours.FindStringSubmatch(s); m != nil {
 		return "Etc/GMT" + map[string]string{"+": "-", "-": "+"}[m[1]] + m[2]
 	}
@@ -290,7 +290,7 @@ func (w *rewriting) zoned() bool { return w.Zone != "" && !strings.EqualFold(w.Z
 // zone returns the name of the session's zone.
 func (w *rewriting) zone(at sql.Node) Typed {
 	if w.Engine == Flink {
-		return quoted(at, zoneName(w.Zone))
+		return quoted(at, ZoneName(w.Zone))
 	}
 	return quoted(at, w.Zone)
 }

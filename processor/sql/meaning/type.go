@@ -160,6 +160,26 @@ func (t Type) isTime() bool   { return t.kind == date || t.kind == timestamp || 
 func (t Type) isNested() bool { return t.kind == row || t.kind == array || t.kind == mapping }
 func (t Type) isReal() bool   { return t.kind == float && t.size == 32 }
 
+// IsTimestamp reports whether the type is a timestamp, with or without a zone.
+func (t Type) IsTimestamp() bool { return t.kind == timestamp || t.kind == instant }
+
+// IsInstant reports whether the type is a timestamp that the session's zone is applied to.
+func (t Type) IsInstant() bool { return t.kind == instant }
+
+// IsMap reports whether the type is a map.
+func (t Type) IsMap() bool { return t.kind == mapping }
+
+// ForSink returns the name of a type that a sink could not tell by its values in Watershed, and "" for others.
+func (t Type) ForSink() string {
+	switch {
+	case t.kind == timestamp, t.kind == date:
+		return string(t.kind)
+	case t.isReal(), t.kind == integer && t.size < 64:
+		return t.String()
+	}
+	return ""
+}
+
 // whole returns the digits that an integer or a decimal has before its point.
 func (t Type) whole() int {
 	if t.kind == integer {

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
 )
@@ -36,6 +37,7 @@ const (
 // sqlPage is the data of sql.html: the editor's text, and what has come of it.
 type sqlPage struct {
 	Text     string
+	lines    []string  // of the text as findings quote it
 	Findings []finding // errors and warnings, at their places
 	Notices  []badge
 	Result   *queryResult
@@ -149,6 +151,9 @@ func (p *sqlPage) runText(v *visit) error {
 	}
 	if beginsAsYAML.MatchString(p.Text) {
 		return p.checkJob(v, ".yaml")
+	}
+	if dialect.IsScript(p.Text) {
+		return p.checkJob(v, ".sql")
 	}
 	statements, err := sql.Parse(p.Text)
 	if err != nil {

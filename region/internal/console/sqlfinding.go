@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/watershed-db/watershed/processor/sql/dialect"
 )
 
 // An excerpt shows this much around a place.
@@ -31,14 +33,16 @@ var placed = regexp.MustCompile(`^(?:` + textName + `\.(?:sql|yaml): ?)?(?:(\d+)
 
 // report adds a finding for each line of a message.
 func (p *sqlPage) report(level, message string) {
-	lines := strings.Split(p.Text, "\n")
+	if p.lines == nil {
+		p.lines = strings.Split(dialect.Quotable(p.Text), "\n")
+	}
 	for said := range strings.SplitSeq(message, "\n") {
 		m := placed.FindStringSubmatch(said)
 		f := finding{badge: badge{level, shortened(m[3], 10*cellRunes)}}
 		line, _ := strconv.Atoi(m[1])
 		column, _ := strconv.Atoi(m[2])
 		if line > 0 {
-			f.locate(lines, min(line, len(lines)), max(column, 1))
+			f.locate(p.lines, min(line, len(p.lines)), max(column, 1))
 		} else {
 			f.Text = sentence(f.Text)
 		}

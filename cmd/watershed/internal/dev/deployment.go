@@ -57,7 +57,7 @@ func Start(ctx context.Context, o Options) (*Deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	jobs, err := readJobs(o.Pipes, o.Jobs)
+	jobs, err := readJobs(o.Pipes, o.Jobs, o.Dialect)
 	if err != nil {
 		return nil, err
 	}

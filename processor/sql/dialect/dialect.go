@@ -1,0 +1,149 @@
+// Package dialect translates scripts for Flink SQL and RisingWave into Watershed's SQL. A script keeps the meaning that its own engine
+// gives it, or is refused. The trees of a translation have the places of the script, so later errors point into that. The package is pure.
+package dialect
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// The dialects, as users name them.
+const (
+	watershed  = "watershed"
+	flink      = "flink"
+	risingWave = "risingwave"
+)
+
+// Names lists the dialects.
+var Names = []string{flink, risingWave, watershed}
+
+// Comment returns a line that says which dialect a text is in, wherever it stands. The last one counts.
+func Comment(name string) string { return "-- watershed dialect: " + name + "\n" }
+
+var comment = regexp.MustCompile(`(?m)^\x{feff}?[ \t]*-- watershed dialect: *(\w+)[ \t]*$`)
+
+// These match the sql.Outline of a script, and that of no valid file in Watershed's SQL.
+var (
+	flinkMark      = regexp.MustCompile(` with \( ([^()]* , )?'connector(\.type)? =|(^| ;) (execute|begin) statement set`)
+	risingWaveMark = regexp.MustCompile(` with \( ([^()]* , )?connector =| \) (format \w+ encode|row format) `)
+	ksqlMark       = regexp.MustCompile(` with \( ([^()]* , )?(kafka_topic|value_format) =|(^| ;) create (or replace )?(source )?stream `)
+	scriptMark     = regexp.MustCompile(`(^| ;) create .* ; insert into `)
+)
+
+// notFlink matches the statements that Flink lacks.
+var notFlink = regexp.MustCompile(`(^| ;) create (source|sink|materialized view) `)
+
+var beginning = sql.Pos{Line: 1, Column: 1, Character: 1}
+
+// of returns the dialect of a text.
+func of(text string) (string, error) {
+	outline := sql.Outline(text)
+	if ksqlMark.MatchString(outline) {
+		return "", sql.Errorf(placeOf(text, ksqlWord), sql.Unsupported, "the SQL of Flink, RisingWave or Watershed", "ksqlDB's SQL is not supported")
+	}
+	if said := comment.FindAllStringSubmatch(text, -1); said != nil {
+		name := strings.ToLower(said[len(said)-1][1])
+		if !slices.Contains(Names, name) {
+			return "", sql.Errorf(placeOf(text, comment), sql.WrongValue, "one of "+strings.Join(Names, ", "), "unknown dialect %q", strict.Shorten(name))
+		}
+		return name, nil
+	}
+	switch likeFlink, likeRisingWave := flinkMark.MatchString(outline), risingWaveMark.MatchString(outline); {
+	case likeFlink && !likeRisingWave && !notFlink.MatchString(outline):
+		return flink, nil
+	case likeRisingWave && !likeFlink:
+		return risingWave, nil
+	case likeFlink || scriptMark.MatchString(outline):
+		return "", sql.Errorf(placeOf(text, scriptWord), sql.Unsupported,
+			"--dialect flink or --dialect risingwave, or the line `"+strings.TrimSpace(Comment(flink))+"`. Watershed's own SQL has CREATE SINK, and no connectors",
+			"the script's dialect can't be told")
+	}
+	return watershed, nil
+}
+
+// Where messages about a whole script point.
+var (
+	ksqlWord   = regexp.MustCompile(`(?i)create\s+(or\s+replace\s+)?stream|kafka_topic|value_format`)
+	scriptWord = regexp.MustCompile(`(?i)'connector'|insert\s+into`)
+)
+
+// placeOf returns where a text first matches, or else its beginning.
+func placeOf(text string, word *regexp.Regexp) sql.Pos {
+	found := word.FindStringIndex(text)
+	if found == nil {
+		return beginning
+	}
+	before := text[:found[0]]
+	inLine := before[strings.LastIndexByte(before, '\n')+1:]
+	return sql.Pos{Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(inLine) + 1, Character: utf8.RuneCountInString(before) + 1}
+}
+
+// IsScript reports whether a text is written for another engine.
+func IsScript(text string) bool {
+	name, _ := of(text)
+	return name != watershed
+}
+
+// Translation is a text in Watershed's SQL.
+type Translation struct {
+	Statements []sql.Statement
+	Report     []Note // in the order of the script
+	// OnlyOrder says of a script that it needs Kafka's timestamps only for the order of arrival, which a file has without them.
+	OnlyOrder bool
+}
+
+// Note tells of a part of a script that was ignored or replaced. It never has the value of an option that was ignored.
+type Note struct {
+	sql.Pos
+	Text string
+}
+
+// Translate reads a text in any dialect. An error is an *sql.Error.
+func Translate(text string) (_ *Translation, err error) {
+	name, err := of(text)
+	if err != nil {
+		return nil, err
+	}
+	if name == watershed {
+		statements, err := sql.Parse(text)
+		return &Translation{Statements: statements}, withoutSecrets(text, err)
+	}
+	parsed, err := sql.ParseScript(text)
+	if err != nil {
+		return nil, withoutSecrets(text, err)
+	}
+	defer func() {
+		switch r := recover().(type) {
+		case nil:
+		case *sql.Error:
+			err = r
+		default:
+			panic(r)
+		}
+	}()
+	return newScript(name, parsed).translate(), nil
+}
+
+// String returns the translation as a file.
+func (t *Translation) String() string {
+	return strings.Join(lists.Map(t.Statements, sql.Format), ";\n\n") + ";\n"
+}
+
+// refuse ends the translation.
+func refuse(at sql.Node, expected, format string, args ...any) {
+	panic(sql.Errorf(at, sql.Unsupported, expected, format, args...))
+}
+
+// must ends the translation at an *sql.Error.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}

@@ -1,0 +1,209 @@
+package dialect_test
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sourcemap"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sqljob"
+)
+
+// preludes declares, on one line, the tables that the cases of each engine can read. testdata has a file for each topic.
+var preludes = map[string]string{
+	"flink": strings.ReplaceAll(`
+		CREATE TABLE orders (id BIGINT, shopId STRING, n INT, ts TIMESTAMP(3), tags ARRAY<STRING>, buyer ROW<Name STRING, age INT>, seen AS PROCTIME(),
+			WATERMARK FOR ts AS ts - INTERVAL '1' MINUTE) WITH ('connector' = 'kafka', 'topic' = 'orders', 'format' = 'json');
+		CREATE TABLE shops (shopId STRING, town STRING, ts TIMESTAMP(3), WATERMARK FOR ts AS ts, PRIMARY KEY (shopId) NOT ENFORCED)
+			WITH ('connector' = 'upsert-kafka', 'topic' = 'shops', 'key.format' = 'json', 'value.format' = 'json');`, "\n", " "),
+	"risingwave": strings.ReplaceAll(`
+		CREATE SOURCE orders (id BIGINT, shopId VARCHAR, n INT, ts TIMESTAMP, tags VARCHAR[], buyer STRUCT<Name VARCHAR, age INT>)
+			WITH (connector = 'kafka', topic = 'orders') FORMAT PLAIN ENCODE JSON;
+		CREATE TABLE shops (shopId VARCHAR PRIMARY KEY, town VARCHAR) WITH (connector = 'kafka', topic = 'shops') FORMAT UPSERT ENCODE JSON;`, "\n", " "),
+}
+
+// open returns the jobs of a text as nodes would take them.
+func open(text string) (files []*sqljob.File, jobs []*job.Job, _ error) {
+	files, err := sqljob.OpenAll("x.sql", []byte(text), func(string) ([]byte, error) { return nil, os.ErrNotExist })
+	for _, f := range files {
+		j, err := f.ParseEither()
+		if err == nil {
+			err = cmp.Or(j.RequireNames("x.sql"), j.RequireTopics("x.sql"))
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		jobs = append(jobs, j)
+	}
+	return files, jobs, err
+}
+
+// checkTwins checks that a script, what job import prints, and what is kept of it are the same jobs.
+func checkTwins(t *testing.T, text string, files []*sqljob.File) {
+	t.Helper()
+	printed, _, _ := sqljob.Import("x.sql", []byte(text))
+	for _, twin := range []string{printed, sourcemap.Of(files[0].Text).Text()} {
+		again, _, err := open(twin)
+		if !slices.EqualFunc(files, again, func(a, b *sqljob.File) bool { return sourcemap.Same(a.Text, b.Text) }) {
+			t.Errorf("%s\nis another job than\n%s\n%v", twin, text, err)
+		}
+	}
+}
+
+// rowsOf returns the rows of a job over testdata, sorted, and without the day of their times.
+func rowsOf(t *testing.T, f *sqljob.File, j *job.Job) (rows []string) {
+	config := bounded.Config{Job: j, RecordTime: time.Date(2026, 3, 1, 12, 0, 30, 0, time.UTC).UnixMilli()}
+	for _, in := range j.Sources() {
+		topic := cmp.Or(in.CopyOf, in.Topic)
+		if file := (bounded.Input{Region: bounded.DefaultRegion, Topic: topic, File: "testdata/" + topic + ".jsonl"}); !slices.Contains(config.Inputs, file) {
+			config.Inputs = append(config.Inputs, file)
+		}
+	}
+	r, err := bounded.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if stats, err := r.Read(t.Context()); err != nil || stats.Invalid > 0 {
+		t.Errorf("%v, %+v", err, r.LeftOut())
+	}
+	if err := r.Rows(func(row *job.Row) error {
+		var members map[string]json.RawMessage
+		err := json.Unmarshal(j.AppendRow(nil, row, false), &members)
+		err = cmp.Or(err, json.Unmarshal(members["key"], &members))
+		values := lists.Map(f.Columns, func(c sqljob.Column) string { return c.Name + "=" + string(members[c.Member]) })
+		rows = append(rows, "("+noise.Replace(strings.Join(values, " "))+")")
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(rows)
+	return rows
+}
+
+var noise = strings.NewReplacer("2026-03-01T", "", ".000Z", "", `"`, "")
+
+func TestScriptsGiveTheRowsOfTheirEngines(t *testing.T) {
+	datadriven.RunTest(t, "testdata/rows", func(t *testing.T, d *datadriven.TestData) string {
+		text := preludes[d.Cmd] + "\n" + d.Input
+		files, jobs, err := open(text)
+		if err != nil {
+			return err.Error()
+		}
+		checkTwins(t, text, files)
+		var lines []string
+		for i, j := range jobs {
+			lines = append(lines, j.Name+": "+strings.Join(rowsOf(t, files[i], j), " "))
+		}
+		return strings.Join(lines, "\n")
+	})
+}
+
+// A running script is applied again with a later build, which must not translate it otherwise.
+func TestScriptsKeepTheirTranslationsAndReports(t *testing.T) {
+	datadriven.RunTest(t, "testdata/imports", func(t *testing.T, d *datadriven.TestData) string {
+		files, _, err := open(d.Input)
+		if err != nil {
+			return err.Error()
+		}
+		checkTwins(t, d.Input, files)
+		printed, _, _ := sqljob.Import("x.sql", []byte(d.Input))
+		return strings.ReplaceAll(printed, "\n\n", "\n") + strings.Join(files[0].Warnings, "\n")
+	})
+}
+
+// Each line of a case is a script of its own.
+func TestRefusalsPointIntoTheScript(t *testing.T) {
+	datadriven.RunTest(t, "testdata/refusals", func(t *testing.T, d *datadriven.TestData) string {
+		var out strings.Builder
+		for line := range strings.SplitSeq(d.Input, "\n") {
+			text := preludes[d.Cmd] + "\n" + line
+			_, _, err := open(text)
+			wrong, ok := errors.AsType[job.ErrorList](err)
+			if !ok {
+				t.Errorf("%s: the error is %v", line, err)
+				continue
+			}
+			e := wrong[0]
+			fmt.Fprintf(&out, "at «%.16s» %s; %s\n", strings.Split(text, "\n")[e.Line-1][e.Column-1:], e.What, e.Expected)
+		}
+		return out.String()
+	})
+}
+
+func TestAJobDoesNotChangeWithTheOtherResultsOfItsScript(t *testing.T) {
+	const first = "CREATE TABLE a WITH ('connector' = 'print') AS SELECT COUNT(*) AS c FROM orders GROUP BY TUMBLE(ts, INTERVAL '1' MINUTE);"
+	const second = "CREATE TABLE b WITH ('connector' = 'print') AS SELECT id, town FROM orders JOIN shops USING (shopId);"
+	_, alone, err := open(preludes["flink"] + second)
+	_, both, errOfBoth := open(preludes["flink"] + first + second)
+	if err != nil || errOfBoth != nil || alone[0].Meaning() != both[1].Meaning() {
+		t.Errorf("the job has changed: %v, %v", err, errOfBoth)
+	}
+}
+
+func TestWatershedsOwnSQLIsNoScript(t *testing.T) {
+	for _, text := range []string{
+		"CREATE TABLE s (connector TEXT) WITH ('topic' = 'connector', 'format' = 'json'); -- WITH ('connector' = 'kafka'); INSERT INTO x",
+		"CREATE MATERIALIZED VIEW v AS SELECT (connector = 'kafka'), 'connector' = k FROM s WHERE k = ' with ( connector = ; create stream x'",
+		"/*+ /* nested */ ; CREATE STREAM x */ CREATE SOURCE s (password TEXT) WITH (format = 'json')",
+	} {
+		if dialect.IsScript(text) || dialect.Redact(text) != text {
+			t.Errorf("%s is taken for a script", text)
+		}
+	}
+}
+
+func TestAScriptThatGrowsWithoutBoundIsRefused(t *testing.T) {
+	doubled := func(first, next, last string) string {
+		for i := range 60 {
+			first += fmt.Sprintf(next, i+1, i)
+		}
+		return first + last
+	}
+	for _, text := range []string{
+		doubled("CREATE VIEW v0 AS SELECT n FROM orders;", "CREATE VIEW v%d AS SELECT n FROM v%d UNION ALL SELECT n FROM v%[2]d;", "SELECT n FROM v60"),
+		"CREATE FUNCTION f(x INT) RETURNS INT RETURN x + x; SELECT " + strings.Repeat("f(", 60) + "n" + strings.Repeat(")", 60) + " FROM orders",
+		"CREATE FUNCTION f(x INT) RETURNS INT RETURN f(x); SELECT f(n) FROM orders",
+		"CREATE VIEW v AS SELECT n FROM v; SELECT n FROM v",
+	} {
+		_, err := dialect.Translate(preludes["risingwave"] + text)
+		if e, ok := errors.AsType[*sql.Error](err); !ok || e.Code != sql.TooComplex {
+			t.Errorf("%.50s: the error is %v", text, err)
+		}
+	}
+}
+
+func FuzzAScriptIsTranslatedOrRefusedAtAPlace(f *testing.F) {
+	cases := regexp.MustCompile(`(?ms)^(flink|risingwave|script)\n(.*?)^----`)
+	for _, name := range []string{"testdata/rows", "testdata/imports"} {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			f.Fatal(err)
+		}
+		for _, found := range cases.FindAllStringSubmatch(string(text), -1) {
+			f.Add(found[1], found[2])
+		}
+	}
+	f.Fuzz(func(t *testing.T, engine, text string) {
+		text = preludes[engine] + text
+		files, _, err := open(text)
+		if err == nil {
+			checkTwins(t, text, files)
+		} else if !strings.HasPrefix(err.Error(), "x.sql:") || strings.HasPrefix(err.Error(), "x.sql:0") {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,227 @@
+package dialect
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// reading is how a source's connector reads its topics.
+type reading struct {
+	topics  []sql.Name
+	options []sql.Option // without the topic
+	format  string       // json, csv, avro, protobuf or raw
+	changes string       // upsert or debezium; "" for events
+
+	keyFormat string
+	keyFields []sql.Name // the columns that only the record's key has
+	keyPrefix string
+	keeps     string // of RisingWave's rows with one primary key: overwrite for the last, else the first
+
+	latest *sql.Literal // the option that says to begin at the end; nil without
+	since  *sql.Literal // the least timestamp of a record, in milliseconds; nil without
+}
+
+// sourceAdvice has what to do instead of a connector.
+func sourceAdvice(connector string) string {
+	switch {
+	case strings.HasSuffix(connector, "cdc") || connector == "jdbc":
+		return "a topic into which Debezium writes the table's changes: every region must read the same log"
+	case connector == "filesystem" || connector == "datagen" || connector == "faker":
+		return "the connector kafka; `watershed run --input` and `watershed produce` take records from files"
+	}
+	return "the connector kafka or upsert-kafka"
+}
+
+func (o *options) reading() (r reading) {
+	connector := o.connector()
+	switch connector.Text {
+	case "kafka", "upsert-kafka":
+	case "":
+		refuse(connector, "the connector kafka, and a topic that has its rows", "%s has no connector", strict.Shorten(o.table.Name.Written))
+	default:
+		refuse(connector, sourceAdvice(connector.Text), "the connector %q is not supported for a source", strict.Shorten(connector.Text))
+	}
+	r.topics = split(o.topic())
+	if o.isFlink() {
+		o.flinkFormat(&r, connector.Text == "upsert-kafka")
+	} else {
+		o.risingWaveFormat(&r)
+	}
+	if r.changes != "" {
+		o.set("envelope", r.changes)
+	}
+	if r.changes == "debezium" && r.format == "json" {
+		o.set("decimals", "text")
+	}
+	if r.changes != "" && len(r.topics) > 1 {
+		refuse(r.topics[0], "one topic", "a table of changes in several topics is not supported")
+	}
+	if r.changes == "upsert" {
+		o.set("copy", r.topics[0].Text+".copy")
+	}
+	o.startup(&r)
+	r.options = o.finish(operational)
+	if copied, ok := lists.Find(r.options, func(o sql.Option) bool { return nameOf(o) == "copy" }); ok {
+		o.note(r.topics[0], "replaced: this topic, which may be compacted, by a copy that Watershed keeps in %s", strict.Shorten(copied.Value.Text))
+	}
+	return r
+}
+
+func (o *options) flinkFormat(r *reading, upserts bool) {
+	formats := []string{"", "json", "avro-confluent", "csv", "raw", "debezium-json", "debezium-avro-confluent", "avro", "protobuf"}
+	written := o.oneOf(formats, "format", "value.format", "format.type")
+	plain, debezium := strings.CutPrefix(written, "debezium-")
+	r.format = strings.TrimSuffix(plain, "-confluent")
+	o.setFormat(r.format)
+	switch plain {
+	case "json":
+		o.requireDefault("false", ofValue("json.fail-on-missing-field")...)
+		o.take(ofValue(written + ".timestamp-format.standard")...) // both are read
+		o.take(ofValue(written + ".schema-include")...)
+		if o.isSet(ofValue(written + ".ignore-parse-errors")...) {
+			o.set("mistyped", "null")
+		} else {
+			o.set("mistyped", "convert")
+		}
+	case "csv":
+		o.flinkCSV()
+	case "avro", "protobuf":
+		o.requireSchema(plain)
+	}
+	if debezium {
+		r.changes = "debezium"
+	} else if upserts {
+		r.changes = "upsert"
+	}
+
+	fields := split(o.take("key.fields"))
+	r.keyPrefix = o.take("key.fields-prefix").Text
+	if upserts {
+		fields = o.table.Key
+	}
+	// With ALL, Flink has the value's field in each column.
+	if o.oneOf([]string{"all", "except_key"}, "value.fields-include") == "except_key" || upserts {
+		r.keyFields = fields
+		r.keyFormat = strings.TrimSuffix(o.oneOf([]string{"json", "avro-confluent", "raw", "csv"}, "key.format"), "-confluent")
+		o.setKeyFormat(r)
+	}
+	o.take("key.format")
+}
+
+func (o *options) setFormat(format string) {
+	switch format {
+	case "":
+		refuse(o.table.Name, "one such as JSON", "%s has no format", strict.Shorten(o.table.Name.Written))
+	case "raw":
+		o.set("format", "json")
+	default:
+		o.set("format", format)
+	}
+}
+
+// requireSchema checks that the script names a file for records that have no schema of their own.
+func (o *options) requireSchema(format string) {
+	o.take(append(ofValue("protobuf.message-class-name"), "schema.location")...)
+	if !slices.ContainsFunc(o.left, func(option sql.Option) bool { return nameOf(option) == ownPrefix+"schema" }) {
+		refuse(o.table.Name, "the option 'watershed.schema' = 'FILE', beside the script", "the format %s without a registry needs its schema", format)
+	}
+}
+
+func (o *options) setKeyFormat(r *reading) {
+	if r.keyFormat == "json" || r.keyFormat == "avro" {
+		if r.keyFormat != r.format || r.changes != "upsert" {
+			o.set("key_format", r.keyFormat)
+		}
+		return
+	}
+	if len(r.keyFields) != 1 {
+		refuse(o.table.Name, "one column, or the key.format json", "a key in the format %s has %d columns", r.keyFormat, len(r.keyFields))
+	}
+	def, _ := lists.Find(o.table.Columns, func(def sql.ColumnDef) bool { return def.Name.Written == r.keyFields[0].Written })
+	switch t, _ := scalar.TypeOf(def.Type); {
+	case t.Kind == scalar.Int && r.keyFormat == "raw":
+		o.requireDefault("big-endian", "key.raw.endianness")
+		o.set("key_format", "int")
+	case t.Kind == scalar.Int || (t.Kind == scalar.Text && r.keyFormat == "raw"):
+		o.set("key_format", "text")
+	default:
+		refuse(r.keyFields[0], "a raw STRING, or an integer", "this key in the format %s is not supported", r.keyFormat)
+	}
+}
+
+func (o *options) flinkCSV() {
+	if separator := o.take(ofValue("csv.field-delimiter")...); separator.Text != "" {
+		o.setFrom("csv.separator", text(separator, strings.ReplaceAll(separator.Text, `\t`, "\t")))
+	}
+	if null := o.take(ofValue("csv.null-literal")...); null.Text != "" {
+		o.setFrom("csv.nulls", null)
+	}
+	if o.isSet(ofValue("csv.ignore-parse-errors")...) {
+		o.note(o.table.Name, "replaced: csv.ignore-parse-errors. A record with a field that can't be read is counted as invalid, and left out")
+	}
+	o.requireDefault("false", ofValue("csv.allow-comments")...)
+	o.note(o.table.Name, "replaced: an empty text in CSV by null")
+}
+
+func (o *options) risingWaveFormat(r *reading) {
+	r.changes = strings.TrimPrefix(o.oneOf([]string{"plain", "upsert", "debezium"}, "FORMAT"), "plain")
+	r.format = strings.Replace(o.oneOf([]string{"", "json", "avro", "protobuf", "csv", "bytes"}, "ENCODE"), "bytes", "raw", 1)
+	r.keeps = o.oneOf([]string{"overwrite", "ignore", "nothing"}, "ON CONFLICT")
+	o.setFormat(r.format)
+	registry := slices.ContainsFunc(o.left, func(option sql.Option) bool { return nameOf(option) == "schema.registry" })
+	switch r.format {
+	case "json":
+		o.set("mistyped", "null")
+		if registry {
+			o.set("framing", "confluent")
+		}
+	case "csv":
+		o.requireDefault("true", "without_header")
+		if separator := o.take("delimiter"); separator.Text != "" {
+			o.setFrom("csv.separator", separator)
+		}
+	case "avro", "protobuf":
+		if !registry {
+			o.requireSchema(r.format)
+		}
+	}
+	if slices.ContainsFunc(o.table.Columns, func(def sql.ColumnDef) bool { return def.Metadata != nil && def.Metadata.Text == "key" }) {
+		o.set("key_format", "text")
+	}
+	if r.changes != "" && r.keeps != "overwrite" {
+		refuse(o.table.Name, "ON CONFLICT OVERWRITE", "a table of changes that keeps its first rows is not supported")
+	}
+}
+
+// startup reads where the connector begins.
+func (o *options) startup(r *reading) {
+	o.requireDefault("unbounded", "scan.bounded.mode")
+	mode := o.take("scan.startup.mode", "connector.startup-mode", "kafka.scan.startup.mode")
+	since := o.take("scan.startup.timestamp-millis", "scan.startup.timestamp.millis", "scan.startup.timestamp_millis")
+	name := strings.TrimSuffix(strings.ToLower(mode.Text), "-offset")
+	switch {
+	case name == "timestamp" || (!o.isFlink() && since.Text != ""):
+		if _, err := strconv.ParseUint(since.Text, 10, 63); err != nil {
+			refuse(since, "milliseconds since 1970", "the startup has no timestamp")
+		}
+		if r.changes != "" {
+			refuse(since, "the earliest offset", "a table of changes is read from its first record")
+		}
+		r.since = &sql.Literal{Pos: since.Pos, Kind: sql.Number, Text: since.Text}
+	case name == "earliest" || (name == "" && (!o.isFlink() || r.changes == "upsert")):
+	case name == "" || name == "group-offsets":
+		o.note(mode, "replaced: the start at the group's offsets (group-offsets) by the topic's first record; SET 'watershed.start' chooses a time")
+	case name == "latest" && r.changes != "":
+		o.note(mode, "replaced: the start at the latest offset. A table of changes is read from its first record")
+	case name == "latest":
+		r.latest = mode
+	default:
+		refuse(mode, "the earliest or latest offset, or a timestamp: offsets differ between regions", "the startup mode %q is not supported", strict.Shorten(mode.Text))
+	}
+}

@@ -1,0 +1,254 @@
+package dialect
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/meaning"
+)
+
+// result is a materialized view of the translation: one job. It has its own translations of the tables and views that it reads, so
+// a change of another result never changes it. Equal ones are written once.
+type result struct {
+	*script
+	name      sql.Name
+	columns   []*column // nil until its query is translated
+	options   []sql.Option
+	daysInUTC bool // it has windows that the option window.zone would move
+
+	inputs  map[*object]*input
+	order   []*input  // each after those that it reads
+	sources []*source // also those of the results that it reads
+}
+
+// input is a source or a plain view, as one result reads it.
+type input struct {
+	name    sql.Name
+	columns []*column
+	source  *source // if it is one, read as it is
+	// create returns its statement, once all its readers are translated.
+	create  func(name sql.Name) sql.Statement
+	readers []*sql.From
+}
+
+// readBy returns a mention of the input after FROM.
+func (in *input) readBy(at sql.Node) *sql.From {
+	f := &sql.From{Name: named(at, in.name.Text)}
+	in.readers = append(in.readers, f)
+	return f
+}
+
+// resultOf translates a materialized view, or all that is inserted into a table, unless that is done.
+func (s *script) resultOf(o *object) *result {
+	if o.result != nil {
+		if o.result.columns == nil {
+			refuse(o.name, "a second table", "the rows of %s depend on themselves", o.written)
+		}
+		return o.result
+	}
+	r := &result{script: s, name: o.name, inputs: map[*object]*input{}}
+	o.result = r
+	v := &sql.CreateView{Pos: o.name.Pos, Materialized: true, Name: o.name}
+	var q rows
+	if o.view != nil {
+		q = r.viewRows(o.view, nil)
+	} else {
+		q = r.inserted(o, v)
+	}
+	v.Select = q.Select
+	if v.Columns == nil {
+		v.Columns = lists.Map(q.columns, func(c *column) sql.ColumnDef {
+			return sql.ColumnDef{Name: named(v, c.name), Type: sql.Type{Pos: v.Pos, Name: c.typ.ForSink()}}
+		})
+	}
+	r.columns = q.columns
+	r.writeInputs()
+	r.setStart()
+	v.Options = r.options
+	for _, own := range s.own {
+		v.Options = override(v.Options, own)
+	}
+	s.statements = append(s.statements, v)
+	s.spent[o.name.Text] = true
+	if o.view != nil && r.options == nil { // a reader that translates it alike can name it
+		s.written[sql.Format(&sql.CreateView{Name: o.name, Select: v.Select})] = o.name.Text
+	}
+	if o.table != nil {
+		r.addSink(o)
+	}
+	return r
+}
+
+// set gives the result an option.
+func (r *result) set(at sql.Node, name, value string) {
+	r.options = override(r.options, ownOption(at, name, value))
+}
+
+// setStart has the job begin when it is applied, if all its sources of events would begin at their ends.
+func (r *result) setStart() {
+	events := lists.Filter(r.sources, func(s *source) bool { return s.changes == "" })
+	latest := lists.Filter(events, func(s *source) bool { return s.latest != nil })
+	for _, s := range latest {
+		if len(latest) == len(events) {
+			r.set(s.latest, "start", "latest")
+			r.note(s.latest, "replaced: the start at the latest offset by the time at which the job is applied. Events from before then don't count")
+		} else {
+			r.note(s.latest, "replaced: the start at the latest offset by the first record, where the other topics of %s begin", r.name.Text)
+		}
+	}
+}
+
+// writeInputs adds the statements of the inputs, but for those that another result has added.
+func (r *result) writeInputs() {
+	for _, in := range r.order {
+		whole := sql.Format(in.create(in.name))
+		name, known := r.written[whole]
+		if !known {
+			name = in.name.Text
+			if r.spent[name] {
+				name = r.freeName(in.name, name).Text
+			}
+			r.written[whole] = name
+			r.spent[name] = true
+			r.statements = append(r.statements, in.create(named(in.name, name)))
+		}
+		for _, f := range in.readers {
+			if name != f.Name.Text {
+				f.As = cmp.Or(f.As, f.Name)
+				f.Name = named(f.Name, name)
+			}
+		}
+	}
+}
+
+// inputOf returns what the result reads for a table or a view.
+func (r *result) inputOf(o *object, hints []sql.Option) *input {
+	o.read = true
+	if hints != nil && o.table != nil && !o.isResult() {
+		return r.tableInput(o, hints)
+	}
+	in := r.inputs[o]
+	switch {
+	case in != nil:
+	case o.view != nil:
+		in = r.addView(o.name, r.viewRows(o.view, nil))
+	case o.isResult():
+		in = r.resultInput(o)
+	default:
+		in = r.tableInput(o, nil)
+	}
+	r.inputs[o] = in
+	return in
+}
+
+func (r *result) addView(name sql.Name, q rows) *input {
+	in := &input{name: name, columns: q.columns}
+	in.create = func(name sql.Name) sql.Statement { return &sql.CreateView{Pos: name.Pos, Name: name, Select: q.Select} }
+	r.order = append(r.order, in)
+	return in
+}
+
+// viewRows translates a view, or a query of WITH.
+func (r *result) viewRows(v *sql.CreateView, with *withQuery) rows {
+	if v.Options != nil {
+		for _, own := range r.optionsOf(&sql.Connected{CreateSource: sql.CreateSource{Pos: v.Pos, Options: v.Options}}).finish(operational) {
+			r.options = override(r.options, own)
+		}
+	}
+	return r.renamed(r.query(v.Select, with, nil), lists.Map(v.Columns, func(def sql.ColumnDef) sql.Name { return def.Name }))
+}
+
+// resultInput returns the rows that are inserted into a table. They don't pass through its topic, which every region writes in full.
+func (r *result) resultInput(o *object) *input {
+	other := r.resultOf(o)
+	for _, s := range other.sources {
+		if !slices.Contains(r.sources, s) {
+			r.sources = append(r.sources, s)
+		}
+	}
+	for _, option := range other.options {
+		if nameOf(option) != "start" {
+			r.options = override(r.options, option)
+		}
+	}
+	in := &input{name: o.name, columns: other.columns}
+	r.note(o.name, "replaced: reading %s by the rows that this script inserts into it", o.written)
+	if lists.All(o.table.Columns, isWritten) {
+		return in
+	}
+	q := rows{Select: &sql.Select{Pos: o.name.Pos, From: in.readBy(o.name)}}
+	sc := &scope{result: r, relations: []*relation{{columns: in.columns}}}
+	for _, def := range o.table.Columns {
+		if def.As != nil || isWritten(def) {
+			q.add(sc.item(cmp.Or[sql.Expr](def.As, reference(def.Name)), r.spelled(def.Name).Text))
+		}
+	}
+	return r.addView(o.name, q)
+}
+
+// isWritten reports whether INSERT gives a column its value.
+func isWritten(def sql.ColumnDef) bool { return def.As == nil && !def.Virtual }
+
+// inserted returns all rows that are inserted into a table, and declares its columns and key in a view.
+func (r *result) inserted(o *object, v *sql.CreateView) (all rows) {
+	for _, name := range o.table.Key {
+		v.Key = append(v.Key, r.spelled(name))
+	}
+	defs := lists.Filter(o.table.Columns, isWritten)
+	for _, def := range defs {
+		if def.Metadata != nil {
+			r.note(def.Name, "replaced: the metadata that %s sets by a field of the record's value", strict.Shorten(def.Name.Written))
+		}
+		inKey := slices.ContainsFunc(o.table.Key, func(n sql.Name) bool { return n.Written == def.Name.Written })
+		v.Columns = append(v.Columns, sql.ColumnDef{Name: r.spelled(def.Name), Type: r.Engine.Declare(def.Type), NotNull: def.NotNull || inKey})
+	}
+	for i, in := range o.inserts {
+		q := r.query(in.Select, nil, nil)
+		if defs != nil {
+			q = r.assigned(q, in, defs)
+		}
+		if i > 0 {
+			q = r.combined(sql.Compound{Pos: in.Pos, Op: "UNION", All: true}, all, q)
+		}
+		all = q
+	}
+	if w := o.table.Watermark; w != nil { // its readers go by that time
+		for _, c := range r.columnsNamed(all.columns, w.Column) {
+			c.useAsTime()
+		}
+	}
+	return all
+}
+
+// assigned returns the rows of an INSERT with the names, the order and the types of its table's columns.
+func (r *result) assigned(q rows, in *sql.Insert, defs []sql.ColumnDef) rows {
+	declared := lists.Map(defs, func(def sql.ColumnDef) string { return r.spelled(def.Name).Text })
+	given := declared
+	if in.Columns != nil {
+		given = lists.Map(in.Columns, func(n sql.Name) string { return r.spelled(n).Text })
+	}
+	for i, n := range in.Columns {
+		if !slices.Contains(declared, given[i]) || slices.Index(given, given[i]) < i {
+			refuse(n, "each of the table's columns at most once", "INSERT can't write %q%s", strict.Shorten(n.Written), strict.DidYouMean(n.Written, declared))
+		}
+	}
+	if len(given) != len(q.columns) {
+		refuse(in, "as many in both", "%s takes %d columns, and the query has %d", strict.Shorten(in.Into.Written), len(given), len(q.columns))
+	}
+	r.count(in, len(defs))
+	q = q.plain()
+	out := q.withoutItems()
+	for i, def := range defs {
+		c := column{name: declared[i], typ: r.Engine.TypeOf(def.Type)}
+		var e sql.Expr = &sql.Cast{Pos: in.Pos, X: &sql.Literal{Pos: in.Pos}, To: r.Engine.Declare(def.Type)}
+		if at := slices.Index(given, c.name); at >= 0 {
+			e = must(r.Assign(meaning.Typed{Expr: q.Items[at].Expr, Type: q.columns[at].typ}, def.Type)).Expr
+			c.fields = q.columns[at].fields
+		}
+		out.add(e, c)
+	}
+	return out
+}

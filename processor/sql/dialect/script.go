@@ -1,0 +1,352 @@
+package dialect
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/meaning"
+)
+
+// script is what the statements of a script declare, and its translation so far. Only what a result reads is translated.
+type script struct {
+	meaning.Rewriter
+	settings
+	hints     map[sql.Pos][]sql.Option // by the place of the name before them
+	uses      []*sql.Use
+	objects   map[string][]*object // by their full names, oldest first
+	all       []*object
+	functions map[string]*sql.CreateFunction
+	selects   []*sql.Select
+
+	taken      map[string]bool   // the names of the translation's relations
+	written    map[string]string // those names, by the text of their statements
+	spent      map[string]bool   // the names that have a statement
+	withNames  map[*sql.CreateView]sql.Name
+	sizes      map[*sql.Select]int // the parts of translated subqueries
+	statements []sql.Statement
+	notes      map[Note]bool
+	stamped    bool // Kafka's timestamps are read
+	parts      int  // translated so far
+	depth      int  // of the queries and functions that are being translated
+}
+
+// object is a table, a view or a sink of the script.
+type object struct {
+	name        sql.Name // in the translation
+	written     string
+	from, until int            // the characters of the script between which it exists
+	table       *sql.Connected // nil for a view
+	view        *sql.CreateView
+	inserts     []*sql.Insert
+	result      *result // once it is being translated as one
+	read        bool
+}
+
+func newScript(dialect string, parsed *sql.Script) *script {
+	s := &script{
+		hints: map[sql.Pos][]sql.Option{}, objects: map[string][]*object{}, functions: map[string]*sql.CreateFunction{},
+		taken: map[string]bool{}, written: map[string]string{}, notes: map[Note]bool{},
+		spent: map[string]bool{}, withNames: map[*sql.CreateView]sql.Name{}, sizes: map[*sql.Select]int{},
+	}
+	s.Engine = meaning.RisingWave
+	if dialect == flink {
+		s.Engine = meaning.Flink
+	}
+	s.Note = func(at sql.Node, text string) { s.note(at, "replaced: %s", text) }
+	for _, h := range parsed.Hints {
+		s.hints[h.After] = append(s.hints[h.After], h.Options...)
+		if h.Options == nil {
+			s.note(h, "ignored: a hint")
+		}
+	}
+	for i, statement := range parsed.Statements {
+		if i == maxStatements {
+			refuse(statement, "a second script", "more than %d statements", maxStatements)
+		}
+		s.add(statement)
+	}
+	return s
+}
+
+// Bounds of the work on one script.
+const (
+	maxStatements = 1000
+	maxColumns    = 1000    // of a relation
+	maxParts      = 500_000 // nodes of expressions, columns and options. A text counts as one for each partBytes
+	partBytes     = 16
+	maxDepth      = 100
+)
+
+// count takes some parts from what a script may have.
+func (s *script) count(at sql.Node, parts int) {
+	s.parts += parts
+	if s.parts > maxParts {
+		panic(sql.Errorf(at, sql.TooComplex, "a second script", "the translation is too large"))
+	}
+}
+
+// enter counts one more query or function within the others, until leave is called.
+func (s *script) enter(at sql.Node) (leave func()) {
+	s.depth++
+	if s.depth > maxDepth {
+		panic(sql.Errorf(at, sql.TooComplex, "none that refers to itself", "more than %d queries, views or functions within each other", maxDepth))
+	}
+	return func() { s.depth-- }
+}
+
+func (s *script) isFlink() bool { return s.Engine == meaning.Flink }
+
+func (s *script) note(at sql.Node, format string, args ...any) {
+	s.notes[Note{at.Place(), fmt.Sprintf(format, args...)}] = true
+}
+
+func (s *script) add(statement sql.Statement) {
+	switch st := statement.(type) {
+	case *sql.Connected:
+		s.addTable(st)
+	case *sql.CreateView:
+		s.declare(st.Name).view = st
+		s.begun = s.begun || st.Materialized
+	case *sql.CreateFunction:
+		if s.functions[st.Name.Text] != nil {
+			refuse(st.Name, "a name of its own for each", "a second function is named %q", strict.Shorten(st.Name.Written))
+		}
+		s.functions[st.Name.Text] = st
+	case *sql.Insert:
+		if !s.isFlink() {
+			refuse(st, "CREATE SINK name INTO table", "RisingWave's INSERT, which copies rows once, is not supported")
+		}
+		s.addInsert(st)
+	case *sql.Select:
+		s.selects = append(s.selects, st)
+		s.begun = true
+	case *sql.Set:
+		s.set(st)
+	case *sql.Use:
+		s.uses = append(s.uses, st)
+		s.note(st, "ignored: USE, but for the names in this script")
+	case *sql.Drop:
+		if o := s.lookUp(st.Name); o != nil {
+			o.until = st.Character
+		}
+		s.note(st, "ignored: DROP deletes no job and no topic")
+	case *sql.Skipped:
+		s.note(st, "ignored: %s", st.What)
+	}
+}
+
+func (s *script) addTable(t *sql.Connected) {
+	switch {
+	case t.IfNotExists && s.lookUp(t.Name) != nil:
+		s.note(t, "ignored: %s exists", t.Name.Written)
+		return
+	case t.Into.Text != "" && t.Select != nil:
+		s.addInsert(&sql.Insert{Pos: t.Pos, Into: t.Into, Select: t.Select})
+		s.optionsOf(t).finish(anyOption)
+		return
+	case t.Sink && t.Select == nil:
+		refuse(t, "FROM a view, or AS SELECT", "the sink has no rows")
+	case t.Select != nil && t.Columns != nil:
+		refuse(t, "CREATE TABLE, and INSERT INTO it", "columns beside AS are not supported")
+	case t.Like != nil:
+		s.inherit(t)
+	}
+	if len(t.Columns) > maxColumns || len(t.Options) > maxColumns {
+		refuse(t, "", "more than %d columns or options", maxColumns)
+	}
+	s.declare(t.Name).table = t
+	if t.Select != nil {
+		s.addInsert(&sql.Insert{Pos: t.Pos, Into: t.Name, Select: t.Select})
+	}
+}
+
+func (s *script) addInsert(in *sql.Insert) {
+	o := s.find(in.Into)
+	switch {
+	case o.table == nil:
+		refuse(in.Into, "a table", "%s is a view", o.written)
+	case !s.isFlink() && o.table.Table && (o.table.Options != nil || o.table.Select != nil):
+		refuse(in, "CREATE MATERIALIZED VIEW, with UNION ALL if rows come from several places", "%s would get rows once, or beside those of its connector", o.written)
+	case o.inserts != nil && (s.hints[in.Into.Pos] != nil || s.hints[o.inserts[0].Into.Pos] != nil):
+		refuse(in, "the options in CREATE TABLE", "one of several inserts into %s has options of its own", o.written)
+	}
+	o.inserts = append(o.inserts, in)
+	s.begun = true
+}
+
+// inherit gives a table what it takes from the one after LIKE.
+func (s *script) inherit(t *sql.Connected) {
+	base := s.find(t.Like.Table).table
+	if base == nil {
+		refuse(t.Like.Table, "a table", "LIKE names a view")
+	}
+	takes := func(what string) bool {
+		excludes, said := t.Like.Excludes[what]
+		return !excludes && (said || !t.Like.Excludes["all"])
+	}
+	columns := lists.Filter(base.Columns, func(c sql.ColumnDef) bool {
+		return (c.As == nil || takes("generated")) && (c.Metadata == nil || takes("metadata"))
+	})
+	inherited := len(columns)
+	for _, own := range t.Columns {
+		if i := slices.IndexFunc(columns[:inherited], func(c sql.ColumnDef) bool { return c.Name.Written == own.Name.Written }); i >= 0 {
+			columns[i] = own
+		} else {
+			columns = append(columns, own)
+		}
+	}
+	t.Columns = columns
+	if takes("options") {
+		t.Options = slices.Concat(base.Options, t.Options)
+	}
+	if takes("watermarks") {
+		t.Watermark = cmp.Or(t.Watermark, base.Watermark)
+	}
+	if takes("constraints") && t.Key == nil {
+		t.Key = base.Key
+	}
+}
+
+// spelled returns a name as the script's engine compares and prints it. Flink tells upper case from lower, also without quotes.
+func (s *script) spelled(n sql.Name) sql.Name {
+	if s.isFlink() {
+		return named(n, n.Written)
+	}
+	return named(n, n.Text)
+}
+
+func named(at sql.Node, text string) sql.Name {
+	return sql.Name{Pos: at.Place(), Text: text, Written: text}
+}
+
+// fullName returns a relation's name after the catalog and the database that it has at its place.
+func (s *script) fullName(n sql.Name) string {
+	path := []string{"dev", "public"}
+	if s.isFlink() {
+		path = []string{"default_catalog", "default_database"}
+	}
+	for _, use := range s.uses {
+		switch parts := strings.SplitN(use.Written, ".", 2); {
+		case use.Character > n.Character:
+		case use.Catalog:
+			path = []string{use.Written, "default_database"}
+		default:
+			copy(path[2-len(parts):], parts)
+		}
+	}
+	parts := strings.SplitN(s.spelled(n).Text, ".", 3)
+	path = append(path[:3-len(parts)], parts...)
+	if path[1] == "default" { // as other catalogs call it
+		path[1] = "default_database"
+	}
+	return strings.Join(path, ".")
+}
+
+// lastPart returns a name without its catalog and database.
+func lastPart(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
+
+func (s *script) declare(n sql.Name) *object {
+	if other := s.lookUp(n); other != nil {
+		refuse(n, "another name, or DROP before it", "the name %q is taken, in line %d", strict.Shorten(n.Written), other.name.Line)
+	}
+	o := &object{name: s.freeName(n, lastPart(n.Written)), written: strict.Shorten(n.Written), from: n.Character, until: math.MaxInt}
+	s.objects[s.fullName(n)] = append(s.objects[s.fullName(n)], o)
+	s.all = append(s.all, o)
+	return o
+}
+
+// lookUp returns what a name stands for at its place, or nil.
+func (s *script) lookUp(n sql.Name) *object {
+	o, _ := lists.Find(s.objects[s.fullName(n)], func(o *object) bool { return o.from <= n.Character && n.Character < o.until })
+	return o
+}
+
+func (s *script) find(n sql.Name) *object {
+	o := s.lookUp(n)
+	if o == nil {
+		known := lists.Map(s.all, func(o *object) string { return o.written })
+		known = slices.DeleteFunc(known, func(name string) bool { return name == n.Written })
+		panic(sql.Errorf(n, sql.UnknownTable, "its CREATE earlier in this script: no catalog is read", "unknown table %q%s",
+			strict.Shorten(n.Written), strict.DidYouMean(n.Written, known)))
+	}
+	return o
+}
+
+var oddLetters = regexp.MustCompile(`[^a-z0-9_]+`)
+
+// maxStem leaves room for a number in the name of a job.
+const maxStem = 58
+
+// freeName takes a name for a relation of the translation. It also suits a job.
+func (s *script) freeName(at sql.Node, written string) sql.Name {
+	stem := oddLetters.ReplaceAllString(strings.ToLower(written), "_")
+	stem = cmp.Or(strings.Trim(stem[:min(len(stem), maxStem)], "_"), "result")
+	name := stem
+	for n := 2; s.taken[name]; n++ {
+		name = fmt.Sprint(stem, "_", n)
+	}
+	s.taken[name] = true
+	return named(at, name)
+}
+
+// translate translates each result, after what it reads.
+func (s *script) translate() *Translation {
+	for _, o := range s.all {
+		if view := s.viewOfSink(o); view != nil {
+			s.resultOf(view).addSink(o)
+			o.read = true
+		} else if o.isResult() && (o.until == math.MaxInt || s.isFlink()) { // Flink's job outlives its table
+			s.resultOf(o)
+		}
+	}
+	alone := s.statements == nil
+	for _, q := range s.selects {
+		if alone {
+			s.resultOf(&object{name: s.freeName(q, s.nameOfSelect(q)), view: &sql.CreateView{Pos: q.Pos, Materialized: true, Select: q}})
+		} else {
+			s.note(q, "ignored: a SELECT beside the script's results; `watershed sql` reads their rows")
+		}
+	}
+	if s.statements == nil {
+		refuse(beginning, "INSERT INTO, CREATE MATERIALIZED VIEW or SELECT", "the script has no result")
+	}
+	for _, o := range s.all {
+		if !o.read && o.result == nil {
+			s.note(o.name, "ignored: %s, which no result needs", o.written)
+		}
+	}
+	return &Translation{Statements: s.statements, OnlyOrder: !s.stamped, Report: slices.SortedFunc(maps.Keys(s.notes), func(a, b Note) int {
+		return cmp.Or(a.Character-b.Character, strings.Compare(a.Text, b.Text))
+	})}
+}
+
+func (o *object) isResult() bool { return o.inserts != nil || (o.view != nil && o.view.Materialized) }
+
+// viewOfSink returns the materialized view after a sink's FROM, or nil.
+func (s *script) viewOfSink(o *object) *object {
+	if o.table == nil || o.table.From.Text == "" || o.until != math.MaxInt {
+		return nil
+	}
+	if from := s.find(o.table.From); from.view != nil && from.isResult() {
+		return from
+	}
+	return nil
+}
+
+// nameOfSelect returns the name of the job that a bare SELECT is. It depends on nothing but the text, which may be applied again elsewhere.
+func (s *script) nameOfSelect(q *sql.Select) string {
+	name := s.pipeline
+	if name == "" && s.all != nil {
+		name = s.all[0].name.Text + "_query"
+	}
+	s.note(q, "replaced: a SELECT alone by a job without a sink; SET 'pipeline.name' names it")
+	return name
+}

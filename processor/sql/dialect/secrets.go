@@ -1,0 +1,138 @@
+package dialect
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// secretWord is a part of the name of each option that may hold a secret.
+const secretWord = `(?:passw|passphrase|pwd|secret|token|credential|jaas|user[._-]?info|authorization|connection[._-]?string|` +
+	`(?:access|account|api|private|keystore|ssl|client)[._-]?key|headers?\.|properties\.\d+\.value)`
+
+// quotedValue matches a text in any quotes. One that is not closed goes to the end of its line.
+const quotedValue = `[eE]'(?:[^'\\]|\\.|'')*'|'(?:[^']|'')*'|"(?:[^"\\\n]|\\.|"")*"|\$\$(?s:.*?)\$\$|['"].*`
+
+// gap matches spaces and comments.
+const gap = `(?:\s|/\*(?s:.*?)\*/|--.*\n)*`
+
+// secrets match the text itself and not its tokens, so they find what is commented out, and what follows a mistake. The last group that
+// matches is the secret.
+var secrets = []*regexp.Regexp{
+	regexp.MustCompile(`(?i)\bset\s+[\w.-]*` + secretWord + `[\w.-]*\s*(?:=|to\b)\s*(` + quotedValue + `|[^;\n]+)`),
+	regexp.MustCompile(`(?i)` + secretWord + `[\w.-]*['"` + "`" + `]?` + gap + `[=:]` + gap + `(?:secret\s+\w+|(` + quotedValue + `|[^\s,;&)']+))`),
+	regexp.MustCompile(`(?i)\bpassword'?\s+(` + quotedValue + `)`),
+	regexp.MustCompile(`(?is)\bcreate\s+secret\b[^;]*?\bas\s+(` + quotedValue + `)`),
+	regexp.MustCompile(`(?:://[^\s:/']*:|:thin:\w+/)([^\s']*)@`),
+}
+
+// hidden stands for a secret. It is a word, so that the script still parses.
+const hidden = "REDACTED"
+
+// Redact returns a script without its passwords. It has the same lines, and the same translation. A text in Watershed's SQL stays.
+func Redact(text string) string {
+	if !IsScript(text) {
+		return text
+	}
+	text = strings.TrimPrefix(text, "\ufeff")
+	var computing []sql.Span
+	if parsed, err := sql.ParseScript(text); err == nil {
+		computing = parsed.Computing
+	}
+	secret := secretBytes(text, computing)
+	var b strings.Builder
+	for i := range len(text) {
+		switch {
+		case !secret[i] || text[i] == '\n':
+			b.WriteByte(text[i])
+		case i == 0 || !secret[i-1]:
+			b.WriteString(hidden)
+		}
+	}
+	return b.String()
+}
+
+// secretBytes tells for each byte of a text whether it is part of a secret. What computes is none: WHERE token = 'x'.
+func secretBytes(text string, computing []sql.Span) []bool {
+	searched := []byte(text)
+	character := 0
+	for i := range searched {
+		if utf8.RuneStart(text[i]) {
+			character++
+		}
+		for len(computing) > 0 && computing[0].To <= character {
+			computing = computing[1:]
+		}
+		if len(computing) > 0 && computing[0].From <= character {
+			searched[i] = ','
+		}
+	}
+	secret := make([]bool, len(text))
+	for _, pattern := range secrets {
+		for _, found := range pattern.FindAllSubmatchIndex(searched, -1) {
+			from, to := withinQuotes(text, found[2], found[3])
+			for i := from; i < to; i++ {
+				secret[i] = true
+			}
+		}
+	}
+	return secret
+}
+
+// withinQuotes returns the bounds of a value without its quotes.
+func withinQuotes(text string, from, to int) (int, int) {
+	for _, opening := range []string{"'", `"`, "$$", "e'", "E'"} {
+		if from >= 0 && strings.HasPrefix(text[from:to], opening) {
+			from += len(opening)
+			return from, from + len(strings.TrimSuffix(text[from:to], strings.TrimLeft(opening, "eE")))
+		}
+	}
+	return from, to
+}
+
+// Quotable returns a text as messages may quote it. Where quotes or signs are missing, nobody knows where a secret ends. So each line
+// that may have one is left out.
+func Quotable(text string) string {
+	if _, err := sql.Parse(text); err == nil && !IsScript(text) {
+		return text
+	}
+	if _, err := sql.ParseScript(text); err == nil && IsScript(text) {
+		return Redact(text)
+	}
+	secret := secretBytes(text, nil)
+	var lines []string
+	follows := false // the line before has ended with a secret's name
+	for line := range strings.SplitSeq(text, "\n") {
+		suspect := follows || slices.Contains(secret[:len(line)], true) || secretName.MatchString(line)
+		follows = secretName.MatchString(line) && !strings.ContainsAny(line, ",;")
+		secret = secret[min(len(line)+1, len(secret)):]
+		if suspect {
+			line = hidden
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// secretName matches the name of an option or a statement that has a secret.
+var secretName = regexp.MustCompile(`(?i)['.][\w.-]*` + secretWord + `|create\s+secret`)
+
+// withoutSecrets returns the parser's error for a text. Such an error quotes what it finds, which may be a text that goes on in the next line.
+func withoutSecrets(text string, err error) error {
+	e, ok := errors.AsType[*sql.Error](err)
+	if !ok || e.Code != sql.Syntax {
+		return err
+	}
+	lines := strings.Split(Quotable(text), "\n")
+	written := strings.Split(text, "\n")
+	from := min(e.Line, len(lines)) - 1
+	to := min(from+1+strings.Count(e.What, "unexpected '"), len(lines))
+	if !slices.Equal(lines[from:to], written[from:to]) {
+		return sql.Errorf(e, e.Code, e.Expected, "a mistake, which is not quoted since a password may be near")
+	}
+	return err
+}

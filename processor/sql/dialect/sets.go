@@ -1,0 +1,70 @@
+package dialect
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// maxSets bounds the grouping sets of a query. Each takes a stage.
+const maxSets = 32
+
+// unionOfSets returns a query with ROLLUP, CUBE or GROUPING SETS as a UNION ALL of one for each set.
+func unionOfSets(q *sql.Select) (all *sql.Select) {
+	if q.Distinct || q.DistinctOn != nil || len(q.Sets) > maxSets {
+		refuse(q, fmt.Sprintf("at most %d, and DISTINCT in a query of their rows", maxSets), "these grouping sets are not supported")
+	}
+	for _, set := range q.Sets {
+		one := &sql.Select{Pos: q.Pos, From: q.From, Where: q.Where}
+		for _, i := range set {
+			one.GroupBy = append(one.GroupBy, q.GroupBy[i])
+		}
+		for _, item := range q.Items {
+			if c, ok := item.Expr.(*sql.Column); ok {
+				item.As = cmp.Or(item.As, c.Path[len(c.Path)-1])
+			}
+			one.Items = append(one.Items, sql.Item{Expr: inSet(item.Expr, q.GroupBy, one.GroupBy), As: item.As})
+		}
+		one.Having = inSet(q.Having, q.GroupBy, one.GroupBy)
+		one.Distinct = one.GroupBy == nil && one.Having == nil && !slices.ContainsFunc(one.Items, hasAggregate) // it still is one group
+		if all != nil {
+			one = &sql.Select{Pos: q.Pos, Compound: &sql.Compound{Pos: q.Pos, Op: "UNION", All: true, Left: all, Right: one}}
+		}
+		all = one
+	}
+	all.OrderBy = q.OrderBy
+	all.Limit = q.Limit
+	all.Offset = q.Offset
+	all.WithTies = q.WithTies
+	return all
+}
+
+// inSet returns what an expression is in the rows of one set of a query's keys. The other keys are null there.
+func inSet(e sql.Expr, keys, set []sql.Expr) sql.Expr {
+	return sql.Rewrite(e, func(e sql.Expr) sql.Expr {
+		switch c, _ := e.(*sql.Call); {
+		case c != nil && c.Over != nil:
+			refuse(e, "it in a query of their rows", "OVER beside grouping sets is not supported")
+		case isCall(e, "grouping", "grouping_id"):
+			bits := 0
+			for _, key := range c.Args {
+				if !has(keys, key) {
+					refuse(key, "it as GROUP BY spells it", "GROUPING of what is no key")
+				}
+				bits *= 2
+				if !has(set, key) {
+					bits++
+				}
+			}
+			return sql.Fill(e, strconv.Itoa(bits))
+		case isAggregate(e) || has(set, e):
+			return e
+		case has(keys, e):
+			return &sql.Literal{Pos: e.Place()}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,130 @@
+package dialect
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// addSink adds the CREATE SINK that sends a result's rows where a table's connector would.
+func (r *result) addSink(to *object) {
+	o := r.optionsOf(to.table, r.hints[to.inserts[0].Into.Pos]...)
+	connector := o.connector()
+	switch connector.Text {
+	case "kafka", "upsert-kafka":
+		o.setFrom("kafka.topic", o.topic())
+		if r.isFlink() {
+			o.flinkKafka(connector.Text == "upsert-kafka")
+		} else {
+			o.risingWaveKafka()
+		}
+	case "jdbc", "postgres":
+		o.postgres(connector)
+	case "print", "blackhole", "":
+		o.finish(anyOption)
+		r.note(connector, "replaced: the connector %s by no sink. `watershed watch %s` prints the rows", cmp.Or(connector.Text, "of this table"), strict.JobName(r.name.Text))
+		return
+	default:
+		refuse(connector, otherSinks, "the connector %q is not supported for a sink", strict.Shorten(connector.Text))
+	}
+	r.statements = append(r.statements, &sql.CreateSink{Pos: to.table.Pos, From: r.name, Options: o.finish(operational)})
+}
+
+const otherSinks = "kafka, upsert-kafka, or jdbc for PostgreSQL; or blackhole, and a CREATE SINK in what `watershed job import` prints"
+
+// sinkFormats has Watershed's name for each of Flink's.
+var sinkFormats = map[string]string{"json": "json", "avro-confluent": "avro", "raw": "text"}
+
+func (o *options) flinkKafka(upserts bool) {
+	format := o.oneOf([]string{"json", "avro-confluent"}, "format", "value.format", "format.type")
+	keyFormat := o.oneOf([]string{"", "json", "avro-confluent", "raw"}, "key.format")
+	if upserts && o.table.Key == nil {
+		refuse(o.table.Name, "PRIMARY KEY (...) NOT ENFORCED", "a table of upsert-kafka has no primary key")
+	}
+	o.setForm(upserts)
+	if format != "json" {
+		o.set("kafka.format", sinkFormats[format])
+	} else if o.oneOf([]string{"sql", "iso-8601"}, ofValue("json.timestamp-format.standard")...) == "sql" {
+		o.set("kafka.times", "sql")
+	}
+	if fields := o.take("key.fields"); !upserts {
+		o.setKey("kafka", fields)
+	}
+	if keyFormat != "" && keyFormat != format {
+		o.set("kafka.key_format", sinkFormats[keyFormat])
+	}
+	if o.oneOf([]string{"all", "except_key"}, "value.fields-include") == "except_key" {
+		o.native = append(o.native, ownOption(o.table.Name, "kafka.omit_key", "true"))
+	}
+}
+
+func (o *options) risingWaveKafka() {
+	o.setForm(o.risingWaveUpserts())
+	o.setKey("kafka", o.take("primary_key"))
+	if o.oneOf([]string{"json", "avro"}, "ENCODE") == "avro" {
+		o.set("kafka.format", "avro")
+	} else {
+		o.set("kafka.times", "numbers")
+		o.set("kafka.decimals", "text")
+	}
+	if o.oneOf([]string{"", "text"}, "KEY ENCODE") != "" {
+		o.set("kafka.key_format", "text")
+	}
+}
+
+func (o *options) risingWaveUpserts() bool {
+	return o.oneOf([]string{"plain", "append-only", "upsert"}, "FORMAT", "type") == "upsert"
+}
+
+func (o *options) setForm(upserts bool) {
+	if upserts {
+		o.set("kafka.form", "upsert")
+	} else {
+		o.set("kafka.form", "append")
+	}
+}
+
+func (o *options) setKey(kind string, fields *sql.Literal) {
+	if names := split(fields); names != nil {
+		o.setFrom(kind+".key", text(fields, strings.Join(lists.Map(names, func(n sql.Name) string { return n.Text }), ", ")))
+	}
+}
+
+// Only the kind and the database of a URL are read, and ever printed: the rest may hold a password.
+var (
+	jdbcKind     = regexp.MustCompile(`^jdbc:\w{1,20}`)
+	jdbcDatabase = regexp.MustCompile(`^jdbc:postgresql://[^?]*/([\w-]+)(\?|$)`)
+)
+
+func (o *options) postgres(connector *sql.Literal) {
+	database := o.take("database")
+	if connector.Text == "jdbc" {
+		url := o.take("url", "jdbc.url", "connector.url")
+		if kind := jdbcKind.FindString(url.Text); kind != "jdbc:postgresql" {
+			refuse(url, otherSinks, "the connector %q is not supported for a sink", cmp.Or(kind, "jdbc"))
+		}
+		if found := jdbcDatabase.FindStringSubmatch(url.Text); found != nil {
+			database = text(url, found[1])
+		}
+	}
+	target := strict.JobName(strings.ToLower(cmp.Or(database.Text, "postgres")))
+	o.setFrom("postgres.target", text(database, target))
+	o.note(database, "replaced: the database's address and login by the target %q of the nodes' files", strict.Shorten(target))
+
+	table := o.take("table-name", "table.name", "table", "connector.table")
+	if schema := o.take("schema.name", "schema"); schema.Text != "" {
+		table = text(table, schema.Text+"."+table.Text)
+	}
+	o.setFrom("postgres.table", table)
+	key := o.take("primary_key")
+	if !o.risingWaveUpserts() && o.table.Key == nil {
+		o.note(table, "replaced: a table without a primary key by one that also has each row's window, key and revision. Nodes create it if it is missing")
+		return
+	}
+	o.set("postgres.form", "upsert")
+	o.setKey("postgres", key)
+}

@@ -1,0 +1,242 @@
+package dialect
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// source is a table with a connector, as one result reads it.
+type source struct {
+	*result
+	reading
+	table   *sql.Connected
+	columns []*column
+	fields  []*field        // of each column
+	defs    []sql.ColumnDef // the computed columns that are read, each after those that it needs
+
+	// What the result does with the source's times decides which of them is its event time.
+	byWatermark bool
+	byArrival   bool
+	ordered     *field // OVER goes by it
+	windowed    bool   // a window or a join goes by any time
+}
+
+// field is a column of a source.
+type field struct {
+	source  *source
+	def     sql.ColumnDef
+	arrival bool // it is PROCTIME()
+	read    bool
+}
+
+// useAsTime notes that a window, a join or an order goes by the column.
+func (c *column) useAsTime() {
+	for _, f := range c.fields {
+		s := f.source
+		s.byArrival = s.byArrival || f.arrival
+		s.byWatermark = s.byWatermark || (s.table.Watermark != nil && s.table.Watermark.Column.Text == f.def.Name.Text)
+	}
+}
+
+// useAsBound is useAsTime where records can be late.
+func (c *column) useAsBound() {
+	c.useAsTime()
+	for _, f := range c.fields {
+		f.source.windowed = f.source.windowed || c.typ.IsTimestamp()
+	}
+}
+
+// tableInput returns the rows of a table with a connector.
+func (r *result) tableInput(o *object, hints []sql.Option) *input {
+	s := &source{result: r, table: o.table, reading: r.optionsOf(o.table, hints...).reading()}
+	if s.table.Columns == nil {
+		refuse(o.name, "the columns that the script reads, with their types: no registry is asked for them", "%s declares no columns", o.written)
+	}
+	r.count(o.name, len(s.topics)*len(s.table.Columns))
+	r.sources = append(r.sources, s)
+	for _, def := range s.table.Columns {
+		s.declare(def)
+	}
+	var all rows
+	for i, topic := range s.topics {
+		in := &input{name: o.name, columns: s.columns, source: s}
+		in.create = func(name sql.Name) sql.Statement { return s.create(name, topic) }
+		r.order = append(r.order, in)
+		if len(s.topics) == 1 && s.since == nil && !s.dropsRepeats() {
+			return in
+		}
+		q := s.records(in)
+		if i > 0 {
+			q = r.combined(sql.Compound{Pos: topic.Pos, Op: "UNION", All: true}, all, q)
+		}
+		all = q
+	}
+	return r.addView(o.name, all)
+}
+
+// dropsRepeats reports whether the source is a table that keeps one of the events of each primary key.
+func (s *source) dropsRepeats() bool { return !s.isFlink() && s.changes == "" && s.table.Key != nil }
+
+// records returns those records of one topic that the connector gives.
+func (s *source) records(in *input) rows {
+	at := s.table.Name
+	q := rows{Select: &sql.Select{Pos: at.Pos, From: in.readBy(at)}}
+	for _, c := range s.columns {
+		c.load()
+		q.add(reference(named(at, c.name)), *c)
+	}
+	if s.since != nil {
+		s.stamped = true
+		q.Where = sql.Fill(s.since, `"$timestamp" >= to_timestamp_ltz($1, 3)`, s.since)
+	}
+	if !s.dropsRepeats() {
+		return q
+	}
+	s.byArrival = true
+	key := lists.Map(s.table.Key, func(n sql.Name) sql.Expr { return reference(s.spelled(n)) })
+	last := s.keeps == "overwrite"
+	return q.firstOfEach(key, []sql.Order{{Expr: reference(named(at, recordTime)), Descending: last, NullsFirst: last}})
+}
+
+const recordTime = "$timestamp"
+
+// declare adds a column. It is translated when it is first read, so one that Watershed lacks does no harm until then.
+func (s *source) declare(def sql.ColumnDef) {
+	f := &field{source: s, def: def, arrival: isCall(def.As, "proctime")}
+	c := &column{name: s.spelled(def.Name).Text, typ: s.Engine.TypeOf(def.Type), fields: []*field{f}}
+	c.translate = func() {
+		f.read = true
+		if strings.Contains(c.name, ".") && def.As == nil && def.Metadata == nil {
+			refuse(def.Name, "a name without dots; ROW<...> for a nested field", "a field with a dot in its name is not supported")
+		}
+		if def.As == nil {
+			return
+		}
+		defer s.enter(def.Name)()
+		sc := &scope{result: s.result, relations: []*relation{{columns: s.columns, source: s}}, stamps: true}
+		x := sc.expr(def.As)
+		if def.Type.Name != "" {
+			x = must(s.Assign(x, def.Type))
+		}
+		c.typ = x.Type
+		s.defs = append(s.defs, sql.ColumnDef{Name: s.spelled(def.Name), As: x.Expr})
+	}
+	s.columns = append(s.columns, c)
+	s.fields = append(s.fields, f)
+}
+
+// create returns the source of one of the topics.
+func (s *source) create(name, topic sql.Name) *sql.CreateSource {
+	c := &sql.CreateSource{Pos: s.table.Pos, Name: name, Table: s.changes != "", Watermark: s.watermark()}
+	c.Options = append([]sql.Option{option(topic, "topic", topic.Text)}, s.reading.options...)
+	if c.Watermark != nil && !slices.ContainsFunc(c.Options, func(o sql.Option) bool { return nameOf(o) == "max_future" }) {
+		c.Options = append(c.Options, option(c.Watermark.Column, "max_future", "none")) // no time is implausible to those engines
+	}
+	for _, n := range s.table.Key {
+		if c.Table {
+			c.Key = append(c.Key, s.named(n))
+		} else if s.isFlink() {
+			s.note(s.table.Key[0], "ignored: the primary key of a topic of events")
+		}
+	}
+	for _, f := range s.fields {
+		if def, ok := s.stored(f); ok {
+			c.Columns = append(c.Columns, def)
+			if s.format == "raw" && def.Metadata == nil {
+				c.Options = append(c.Options, option(def.Name, "whole", def.Name.Written))
+			}
+		}
+	}
+	c.Columns = append(c.Columns, s.defs...)
+	if c.Columns == nil { // records are only counted
+		c.Columns = []sql.ColumnDef{{Name: named(name, "written"), As: reference(named(name, recordTime))}}
+	}
+	return c
+}
+
+// named reads one of the source's columns, and returns its name.
+func (s *source) named(n sql.Name) sql.Name {
+	sc := &scope{result: s.result, relations: []*relation{{columns: s.columns}}}
+	return named(n, sc.mustFind(reference(n)).name)
+}
+
+// stored returns the declaration of a column that records have, unless it is of no use and could be refused.
+func (s *source) stored(f *field) (_ sql.ColumnDef, ok bool) {
+	if f.def.As != nil {
+		return f.def, false
+	}
+	def := sql.ColumnDef{Name: f.def.Name, Type: s.Engine.Declare(f.def.Type), NotNull: f.def.NotNull}
+	if s.isFlink() {
+		def.Name = s.spelled(def.Name)
+	}
+	inKey := slices.ContainsFunc(s.keyFields, func(n sql.Name) bool { return n.Written == def.Name.Written })
+	_, unknown := scalar.TypeOf(def.Type)
+	switch {
+	case !f.read && (f.def.Metadata != nil || inKey):
+		return def, false
+	case f.def.Metadata != nil:
+		def.Metadata = metadata(f.def.Metadata)
+		s.stamped = s.stamped || def.Metadata.Text == "timestamp"
+	case inKey && s.keyFormat != "json" && s.keyFormat != "avro" && (s.changes == "" || s.format == "raw"):
+		def.Metadata = text(def.Name, "key")
+	case inKey && (s.keyFormat == "json" || s.keyFormat == "avro") && (s.changes == "" || s.keyPrefix != "" || s.format == "raw"):
+		def.Metadata = text(def.Name, "key."+strings.TrimPrefix(def.Name.Written, s.keyPrefix))
+	case !f.read && (unknown != nil || strings.Contains(def.Name.Text, ".")):
+		def.Type = sql.Type{Pos: def.Type.Pos, Name: "text"}
+		return def, s.format == "csv" // there each column has its position
+	}
+	if (def.Metadata != nil || s.format == "raw") && (f.def.Type.Name == "bytea" || f.def.Type.Name == "bytes") {
+		def.Type = sql.Type{Pos: def.Type.Pos, Name: "text"}
+	}
+	return def, true
+}
+
+// envelopeFields has the field of Debezium's envelope for each of Flink's keys of metadata.
+var envelopeFields = map[string]string{
+	"value.ingestion-timestamp": "ts_ms",
+	"value.source.timestamp":    "source.ts_ms",
+	"value.source.database":     "source.db",
+	"value.source.schema":       "source.schema",
+	"value.source.table":        "source.table",
+}
+
+func metadata(key *sql.Literal) *sql.Literal {
+	if name, ok := envelopeFields[key.Text]; ok {
+		return text(key, "envelope."+name)
+	}
+	return key
+}
+
+// watermark returns the WATERMARK of the translation, or nil. Without one, records go by Kafka's timestamp and then by the log. That is the
+// order of their arrival, which the other engines follow wherever a query names no time.
+func (s *source) watermark() *sql.Watermark {
+	w := s.table.Watermark
+	switch {
+	case w == nil && s.ordered != nil && !s.byArrival && !s.windowed:
+		name := s.spelled(s.ordered.def.Name)
+		s.result.set(name, "window.every", "1s") // so no record is late
+		s.note(name, "replaced: %s by the event time, since OVER goes by it. A record without it is counted as invalid", strict.Shorten(name.Text))
+		return &sql.Watermark{Column: name, As: reference(name)}
+	case w == nil || s.batch:
+		return nil
+	case s.byArrival && (s.byWatermark || !s.isFlink()):
+		s.note(w.Column, "ignored: this WATERMARK in %s, which goes by the order of arrival. No record is late, and windows by it are sent whenever they change", s.name.Text)
+		return nil
+	case s.isFlink() && !s.byWatermark:
+		s.note(w.Column, "ignored: this WATERMARK in %s, where nothing goes by it", s.name.Text)
+		return nil
+	case !s.isFlink():
+		s.note(w.Column, "replaced: dropping all records behind the WATERMARK. A record is late only if its window has closed")
+	}
+	return &sql.Watermark{Column: s.named(w.Column), As: sql.Rewrite(w.As, func(e sql.Expr) sql.Expr {
+		if c, ok := e.(*sql.Column); ok && len(c.Path) == 1 {
+			return reference(s.named(c.Path[0]))
+		}
+		return nil
+	})}
+}

@@ -1,0 +1,41 @@
+package sqljob
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql/dialect"
+)
+
+// InDialect returns a file with a last line that names its dialect, so that it means the same wherever it is read again. Without a
+// dialect, or in YAML, it stays.
+func InDialect(dialectName, name string, written []byte) []byte {
+	if dialectName == "" || !IsSQL(name) {
+		return written
+	}
+	return []byte(strings.TrimSuffix(decode(written), "\n") + "\n" + dialect.Comment(dialectName))
+}
+
+// Import returns a script in Watershed's SQL, and the report of what that ignores or replaces. The error is a job.ErrorList.
+func Import(name string, written []byte) (text string, report []string, _ error) {
+	text = decode(written)
+	t, err := dialect.Translate(text)
+	if err != nil {
+		return "", nil, inFile(name, err)
+	}
+	if dialect.IsScript(text) {
+		text = t.String()
+	}
+	return text, reportOf(name, t), nil
+}
+
+func reportOf(name string, t *dialect.Translation) []string {
+	return lists.Map(t.Report, func(n dialect.Note) string { return fmt.Sprintf("%s:%d:%d: %s", name, n.Line, n.Column, n.Text) })
+}
+
+var reportLine = regexp.MustCompile(`(?i)\.sql:\d+:\d+: (ignored|replaced): `)
+
+// IsReport reports whether a warning is a line of a script's report. That names its own place, and may be about any job of the script.
+func IsReport(warning string) bool { return reportLine.MatchString(warning) }
