@@ -402,3 +402,20 @@ func TestARevocationReachesOtherRegionsOrTheOverviewSaysWhereNot(t *testing.T) {
 	b.start(0, Listeners{})
 	d.must(refusedInB(t.Context()))
 }
+
+func TestASetDoesNotTellTheSessionOfAnotherTeamsWrites(t *testing.T) {
+	t.Parallel()
+	d := newTenants(t, nil, "a")
+	c := d.regions[0]
+	sessions := map[uint64]bool{}
+	for _, team := range []string{"payroll", "adverts"} {
+		table := c.table(0, "{type: set, name: "+team+"-set}").GetName()
+		c.curl(0).with(bearer, d.folders[team]).expect("200 ", "POST /v1/tables/"+table+"/k", `{"add": "x"}`)
+		got, err := watershedv1.NewStateServiceClient(d.conns[team]).GetValue(t.Context(), &watershedv1.GetValueRequest{Table: table, Key: textOf("k"), Element: []byte("x")})
+		d.must(err)
+		sessions[got.GetObserved()[0].GetSession().GetNonce()] = true
+	}
+	if len(sessions) != 2 {
+		t.Error("both have written under one session")
+	}
+}

@@ -40,6 +40,9 @@ func (g *grants) narrow(ctx context.Context, in any, next grpc.UnaryHandler) (an
 		out.Tables = lists.Filter(out.Tables, func(t *watershedv1.Table) bool { return g.Has(secure.Reader, access.Tables, t.GetName()) })
 	case *watershedv1.ConflictsResponse:
 		out.Conflicts = lists.Filter(out.Conflicts, func(c *watershedv1.Conflict) bool { return g.Has(secure.Reader, access.Tables, c.GetTable()) })
+		for _, c := range out.Conflicts {
+			c.Payload = nil // it names a session, which may write other tables too
+		}
 	case *watershedv1.DefaultsResponse:
 		out.Jobs = lists.Filter(out.Jobs, g.seesJob)
 		out.Folds = lists.Filter(out.Folds, g.seesJob)

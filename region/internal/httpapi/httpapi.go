@@ -4,8 +4,10 @@ package httpapi
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net/http"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
@@ -34,6 +36,9 @@ type API struct {
 	http.Handler
 	caller Caller
 	tables *client.Client // shared by requests, so that their writes share a session
+
+	mu   sync.Mutex
+	sets map[string]*client.Client // see sharedWriter
 }
 
 // New returns an API.
@@ -42,7 +47,7 @@ func New(o Options) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &API{caller: o.Caller, tables: tables}
+	a := &API{caller: o.Caller, tables: tables, sets: map[string]*client.Client{}}
 	api := http.NewServeMux()
 	for _, m := range publicMethods() {
 		api.Handle("POST "+m.path(), a.method(m))
@@ -66,7 +71,15 @@ func New(o Options) (*API, error) {
 }
 
 // Close releases what requests share.
-func (a *API) Close() error { return a.tables.Close() }
+func (a *API) Close() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	err := a.tables.Close()
+	for _, c := range a.sets {
+		err = errors.Join(err, c.Close())
+	}
+	return err
+}
 
 // admitted gives next the requests of known callers, each with its whole body in memory, and with a context for callersConn.
 func (a *API) admitted(next http.Handler) http.Handler {

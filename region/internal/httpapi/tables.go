@@ -126,31 +126,48 @@ func (a *API) write(read func(h http.Header, body []byte) (operation, error)) ha
 
 // carryOut writes under the session that the request's Idempotency-Key stands for, or else under one that requests share.
 func (a *API) carryOut(r *http.Request, body []byte, op operation) (*watershedv1.Version, error) {
-	ctx, c := r.Context(), a.tables
-	if r.Header.Values(idempotencyKey.name) != nil {
-		conn, err := newKeyedConn(callersConn(ctx), r, body)
+	ctx, table, key := r.Context(), r.PathValue("table"), r.PathValue("key")
+	if r.Header.Values(idempotencyKey.name) == nil {
+		c, err := a.sharedWriter(ctx, table)
 		if err != nil {
 			return nil, err
 		}
-		ctx = withConn(ctx, conn)
-		c, err = newClient()
-		if err != nil {
-			return nil, err
-		}
-		defer c.Close()
-	} else if err := mayWrite(ctx, r.PathValue("table")); err != nil {
+		return op(ctx, c.Table(table), key)
+	}
+	conn, err := newKeyedConn(callersConn(ctx), r, body)
+	if err != nil {
 		return nil, err
 	}
-	return op(ctx, c.Table(r.PathValue("table")), r.PathValue("key"))
+	c, err := newClient()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return op(withConn(ctx, conn), c.Table(table), key)
 }
 
-// mayWrite keeps callers without the role from the shared session. A refused write retires it, and each new one takes a place in the shards.
-func mayWrite(ctx context.Context, table string) error {
-	_, err := watershedv1.NewStateServiceClient(callersConn(ctx)).OpenSession(ctx, &watershedv1.OpenSessionRequest{Table: table})
-	if code := status.Code(err); code == codes.PermissionDenied || code == codes.Unauthenticated {
-		return err
+// sharedWriter returns the client whose session the writes to a table share. It keeps out callers without the role: a refused write
+// retires the session, and each new one takes a place in the shards.
+//
+// A set tells its readers the sessions of its inserts, and whoever knows a session can use up its numbers. So each set has its own.
+func (a *API) sharedWriter(ctx context.Context, table string) (*client.Client, error) {
+	opened, err := watershedv1.NewStateServiceClient(callersConn(ctx)).OpenSession(ctx, &watershedv1.OpenSessionRequest{Table: table})
+	if err != nil {
+		return nil, err
 	}
-	return nil // the write retries other errors, or reports them
+	if opened.GetType() != "set" {
+		return a.tables, nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.sets[table] == nil {
+		c, err := newClient()
+		if err != nil {
+			return nil, err
+		}
+		a.sets[table] = c
+	}
+	return a.sets[table], nil
 }
 
 func readPut(h http.Header, value []byte) (operation, error) {
