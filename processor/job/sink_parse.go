@@ -26,10 +26,7 @@ func (p *parser) sink(n *yaml.Node, what string) {
 		p.Fail(n, "one of "+strings.Join(names, ", "), "%s has %d kinds", what, len(m))
 	}
 	j := p.job.forSinks()
-	if name, hides := lists.Find(p.job.valueNames(), plan.IsBound); hides {
-		p.Fail(n, "another name for it, or a sink with a form", "%s is computed here, and sinks get the %[1]s of each row's own window", name)
-		return
-	}
+	bound, hides := lists.Find(p.job.valueNames(), plan.IsBound)
 	j.Columns = p.sinkColumns
 	for _, name := range names {
 		if !m[name].Given() {
@@ -38,6 +35,8 @@ func (p *parser) sink(n *yaml.Node, what string) {
 		kind := sinks.Named(name)
 		switch s := kind.Parse(sinkField{p, n, what, name, m[name]}, j); {
 		case s == nil:
+		case hides && (sinks.TraitsOf(s).Flat == nil || slices.ContainsFunc(sinks.TraitsOf(s).Flat.Columns, sinks.FlatColumn.IsBound)):
+			p.Fail(n, "another name for it, or a sink with a form", "%s is computed here, and sinks get the %[1]s of each row's own window", bound)
 		case len(s.Target()) > maxTarget:
 			p.Fail(n, fmt.Sprintf("at most %d bytes", maxTarget), "the target of %s has a name of %d bytes", what, len(s.Target()))
 		case !kind.SharesOutlet && slices.Contains(p.job.Emit.Outlets(), OutletOf(s)):

@@ -175,3 +175,11 @@ func (s *stage) needsReader(item sql.Item) bool {
 	}
 	return s.needsBounds(item.Expr) || (isBound(item.As.Text) && (!s.grouped || s.windows != nil))
 }
+
+// showBound keeps for queries an item with the name of a bound that flat sinks get under another. It does so only where that adds no stage.
+func (s *stage) showBound(item sql.Item) {
+	free := (s.windows == nil && (s.grouped || !s.combines())) || (s.windows != nil && s.windows.inclusive && s.needsBounds(item.Expr))
+	if isBound(item.As.Text) && free {
+		s.items = append(s.items, item)
+	}
+}

@@ -195,6 +195,7 @@ func (s *stage) outputs(v *sql.CreateView, bounds []string) (list []output, _ er
 			o.Member = freeName(plainName("the_"+name), taken)
 			s.items[i].As.Text = o.Member
 			taken = append(taken, o.Member)
+			s.showBound(item)
 		}
 		if bounds != nil && bounds[i] != "" {
 			o.Member = bounds[i]

@@ -171,7 +171,7 @@ func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, 
 			return nil, nil, err
 		}
 	}
-	r = &relation{names: lists.Filter([]string{f.Name.Text, f.As.Text}, func(name string) bool { return name != "" })}
+	r = &relation{from: f, names: lists.Filter([]string{f.Name.Text, f.As.Text}, func(name string) bool { return name != "" })}
 	if d.source != nil {
 		s, err = p.topic(d.source, f)
 	} else {

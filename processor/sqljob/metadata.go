@@ -89,14 +89,19 @@ func (s *source) settleKeyFields() error {
 	return nil
 }
 
-// breakTies has a ranking by the log's timestamp go by the offset too. The order of events does that only for the event time.
+// breakTies has a ranking by the log's timestamp go by the offset too.
 func (r *ranking) breakTies(s *stage) {
 	if len(r.order) == 0 || r.ties() {
 		return
 	}
 	last := r.order[len(r.order)-1]
-	if c := columnOf(last.Expr); c != nil && c.logged && !s.grouped && (len(r.order) > 1 || !c.source.isEventTime(last.Expr)) {
+	if c := columnOf(last.Expr); c != nil && c.logged && !s.grouped && !r.isLogOrder(c.source) {
 		last.Expr = c.source.find(sql.Name{Written: "$offset"}).at(last.Expr)
 		r.order = append(slices.Clip(r.order), last)
 	}
+}
+
+// isLogOrder reports whether the order of events decides the ranking's ties. Only it knows the order of one record's rows.
+func (r *ranking) isLogOrder(s *source) bool {
+	return len(r.order) == 1 && s.isEventTime(r.order[0].Expr) && (!r.order[0].Descending || s.sharesOffsets())
 }

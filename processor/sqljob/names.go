@@ -16,6 +16,7 @@ import (
 type relation struct {
 	names   []string // that may stand before a column's
 	items   []sql.Item
+	from    *sql.From  // nil if it can't be read by itself
 	hidden  []sql.Item // they can be named, and * leaves them out
 	windows *windowing // their bounds can be named, selected or not
 	source  *source    // if it is read as it is; it has more spellings than items

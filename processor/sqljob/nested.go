@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -120,4 +121,12 @@ func (b *binder) member(e *sql.Index) sql.Expr {
 		return c.at(e)
 	}
 	return &sql.Index{Pos: e.Pos, X: row, At: e.At, Dot: true}
+}
+
+// orNull returns the expression that converts a field, which gives null where it fails if the source says so. An event time must be right.
+func (s *source) orNull(def sql.ColumnDef, x scalar.Expr) scalar.Expr {
+	if n := s.node.part("mistyped"); n == nil || n.value != string(plan.ConvertOrNull) || def.Name.Text == s.watermarked {
+		return x
+	}
+	return scalar.Call("try", x.Type, x)
 }

@@ -36,6 +36,9 @@ func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l
 	}
 	o, err := p.gather(q.From, q.Where, sees)
 	if err == nil && l != nil {
+		if over := l.overDomain(q, o.names); over != nil {
+			return p.selection(over, sees, outermost, l)
+		}
 		q, err = l.detach(q, o.names)
 	}
 	if err != nil {

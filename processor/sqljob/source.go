@@ -185,7 +185,7 @@ func (s *source) stored(def sql.ColumnDef) (*column, error) {
 	case t.Kind == scalar.Decimal && len(def.Type.Args) > 0:
 		name = fmt.Sprintf("decimal(%d,%d)", def.Type.Args[0], t.Scale)
 	case t.Kind == scalar.Decimal, t.IsDate(): // columns has no such types
-		c.Expr = scalar.OfField(c.Expr)
+		c.Expr = s.orNull(def, scalar.OfField(c.Expr))
 		if s.format != "csv" {
 			return c, nil
 		}
@@ -244,7 +244,7 @@ func (s *source) timeColumn(def sql.ColumnDef, field string) *column {
 		c.Type.Micros = true
 		function += "_us"
 	}
-	c.Expr = scalar.Call(function, c.Type, arguments...)
+	c.Expr = s.orNull(def, scalar.Call(function, c.Type, arguments...))
 	return c
 }
 

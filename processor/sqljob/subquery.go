@@ -15,11 +15,12 @@ import (
 // need of it. It is then a relation like any other, and they are the ON of a join with it.
 type link struct {
 	sql.Pos
-	outer   namespace
-	on      []sql.Expr
-	keys    []sql.Expr // what on reads of the subquery
-	loose   sql.Expr   // a condition over both that is no equality, or nil
-	ordered bool       // the subquery has ORDER BY
+	outer    namespace
+	on       []sql.Expr
+	keys     []sql.Expr // what on reads of the subquery
+	loose    sql.Expr   // a condition over both that is no equality, or nil
+	ordered  bool       // the subquery has ORDER BY
+	hasViews bool       // its WITH may hide what the outer query reads
 }
 
 // column returns the name of one of the subquery's columns: the keys, and then its own items.
@@ -220,7 +221,7 @@ func (o outer) plan(at sql.Node, q *sql.Select) (*stage, *link, error) {
 	if err := o.countJoin(at); err != nil {
 		return nil, nil, err
 	}
-	l := &link{Pos: at.Place(), outer: o.names}
+	l := &link{Pos: at.Place(), outer: o.names, hasViews: q.With != nil}
 	o.around = append(o.around, o.names)
 	s, err := o.nested(q, o.sees, l)
 	o.around = o.around[:len(o.around)-1]

@@ -84,6 +84,8 @@ func (p *planner) unnest(o *operand, f *sql.From, r *relation, padded bool) erro
 	whole := []sql.Item{{Expr: element, As: sql.Name{Text: cmp.Or(f.As.Text, "unnest")}}}
 	t, err := o.rows.typeOf(element)
 	switch {
+	case t.Is(scalar.ArrayForm) && r.unnamed: // PostgreSQL would take all levels
+		return sql.Errorf(f.Call, sql.Unsupported, "an UNNEST for each level, after FROM", "unnest of arrays within an array is not supported here")
 	case t.Is(scalar.PairForm):
 		r.items = []sql.Item{part(1, "key"), part(2, "value")}
 	case t.Is(scalar.RowForm) && !r.unnamed:

@@ -58,6 +58,9 @@ func (t Type) Member(name string) int {
 	return slices.IndexFunc(t.Nested.Names, func(n sql.Name) bool { return strings.EqualFold(n.Written, name) })
 }
 
+// maxMembers bounds the members of a row.
+const maxMembers = 1024
+
 // nestedType is TypeOf for a type with parts.
 func nestedType(t sql.Type) (Type, error) {
 	n := &Nested{Form: Form(t.Name)}
@@ -67,6 +70,8 @@ func nestedType(t sql.Type) (Type, error) {
 			return Type{}, err
 		}
 		switch {
+		case i == maxMembers:
+			return Type{}, sql.Errorf(part.Name, sql.TooComplex, "", "a row of more than %d members", maxMembers)
 		case n.Form == MapForm && i == 0 && typ.Kind != Text && typ.Kind != Int:
 			return Type{}, sql.Errorf(part.Type, sql.Unsupported, "texts or integers", "the keys of a map are %s", typ)
 		case n.Form == RowForm && slices.ContainsFunc(n.Names, func(other sql.Name) bool { return other.Written == part.Name.Written }):

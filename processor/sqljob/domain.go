@@ -1,0 +1,70 @@
+package sqljob
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// A subquery is grouped or ranked by what equalities tie it to. One that is tied by other comparisons too is first joined to its domain:
+// the different values that the outer rows have for it. Those are then all that it is tied by.
+
+// overDomain returns a subquery as one over its domain, or nil if it needs none or can't have one. inner has its own relations.
+func (l *link) overDomain(q *sql.Select, inner namespace) *sql.Select {
+	trial := *l
+	_, _ = trial.detach(q, inner) // the caller's own call reports a mistake
+	hasStar := slices.ContainsFunc(q.Items, func(item sql.Item) bool { _, ok := item.Expr.(*sql.Star); return ok })
+	if trial.loose == nil || (!groups(q) && !l.ordered) || l.hasViews || hasStar {
+		return nil
+	}
+	isOuter := func(e sql.Expr) bool { return inner.having(e) == nil && l.outer.having(e) != nil }
+	domain := &sql.Select{Pos: l.Pos, Distinct: true}
+	var owners namespace
+	var ties sql.Expr
+	inDomain := func(e sql.Expr) sql.Expr {
+		if i := indexOf(expressions(domain.Items), e); i >= 0 {
+			return &sql.Column{Pos: e.Place(), Path: []sql.Name{domain.Items[i].As}}
+		}
+		return nil
+	}
+	for _, e := range conjuncts(q.Where) {
+		// An outer row with a null finds no row of the domain, so it must have no partner anyway.
+		if first(e, func(e sql.Expr) bool { return !passesNull(e) && first(e, isOuter) != nil }) != nil {
+			return nil
+		}
+		sql.Walk(e, func(e sql.Expr) bool {
+			if isOuter(e) && inDomain(e) == nil {
+				name := sql.Name{Pos: e.Place(), Text: fmt.Sprint("outer value ", len(domain.Items))}
+				domain.Items = append(domain.Items, sql.Item{Expr: e, As: name})
+				owners = append(owners, l.outer.having(e)...)
+				ties = both(ties, infix(e, "=", inDomain(e)))
+			}
+			return true
+		})
+	}
+	if owners = slices.Compact(owners); len(owners) != 1 || owners[0].from == nil {
+		return nil
+	}
+	domain.From = owners[0].from
+	at := sql.Name{Pos: l.Pos}
+	over := *q
+	over.From = &sql.From{Name: at, Join: &sql.Join{Pos: q.Pos, Type: "inner", Left: &sql.From{Name: at, Query: domain}, Right: q.From}}
+	over.Where = both(sql.Rewrite(q.Where, inDomain), ties)
+	over.Items = lists.Map(q.Items, func(item sql.Item) sql.Item { return sql.Item{Expr: sql.Rewrite(item.Expr, inDomain), As: item.As} })
+	return &over
+}
+
+// passesNull reports whether a node is known to be null if a part of it is.
+func passesNull(e sql.Expr) bool {
+	switch e := e.(type) {
+	case *sql.Column, *sql.Cast:
+		return true
+	case *sql.Binary:
+		return e.Op != "AND" && e.Op != "OR" && e.Op != "IS DISTINCT FROM"
+	case *sql.Call:
+		return slices.Contains([]string{"abs", "date_trunc", "extract", "lower", "upper"}, e.Name)
+	}
+	return false
+}
