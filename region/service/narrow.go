@@ -39,10 +39,7 @@ func (g *grants) narrow(ctx context.Context, in any, next grpc.UnaryHandler) (an
 	case *watershedv1.ListTablesResponse:
 		out.Tables = lists.Filter(out.Tables, func(t *watershedv1.Table) bool { return g.Has(secure.Reader, access.Tables, t.GetName()) })
 	case *watershedv1.ConflictsResponse:
-		out.Conflicts = lists.Filter(out.Conflicts, func(c *watershedv1.Conflict) bool { return g.Has(secure.Reader, access.Tables, c.GetTable()) })
-		for _, c := range out.Conflicts {
-			c.Payload = nil // it names a session, which may write other tables too
-		}
+		out.Conflicts = lists.Filter(out.Conflicts, g.narrowConflict)
 	case *watershedv1.DefaultsResponse:
 		out.Jobs = lists.Filter(out.Jobs, g.seesJob)
 		out.Folds = lists.Filter(out.Folds, g.seesJob)
@@ -72,6 +69,10 @@ func (g *grants) narrowSources(ctx context.Context, out *watershedv1.SourcesResp
 		if ends := r.GetEnds(); ends != nil {
 			ends.Logs = lists.Filter(ends.Logs, func(p *watershedv1.SourcePoint) bool { return g.Sees(access.Topics, p.GetTopic()) })
 		}
+		if g.seesAll() {
+			r.Jobs = lists.Map(r.Jobs, g.progressOf)
+			continue
+		}
 		again := &watershedv1.SourcesRequest{Region: r.GetRegion()}
 		r.Jobs, again.After = g.page(r.Jobs, r.More)
 		if again.After == nil {
@@ -84,6 +85,31 @@ func (g *grants) narrowSources(ctx context.Context, out *watershedv1.SourcesResp
 		copy(out.Regions[i:i+1], rest.(*watershedv1.SourcesResponse).GetRegions())
 	}
 	return nil
+}
+
+// progressOf returns a job, or only how far its sources are if the caller may not read it.
+func (g *grants) progressOf(j *watershedv1.Job) *watershedv1.Job {
+	if g.hasJob(secure.Reader, j.GetName()) {
+		return j
+	}
+	for _, s := range j.GetSources() {
+		withhold(&s.Stopped)
+		withhold(&s.Waits)
+	}
+	return &watershedv1.Job{Name: j.Name, Generation: j.Generation, State: j.State, Pipe: j.Pipe, Sources: j.Sources, Outage: j.Outage}
+}
+
+// narrowConflict reports whether the caller sees a lost write, and withholds its content from one who may not read it.
+func (g *grants) narrowConflict(c *watershedv1.Conflict) bool {
+	c.Payload = nil // it names a session, which may write other tables too
+	if g.Has(secure.Reader, access.Tables, c.GetTable()) {
+		return true
+	}
+	c.Key = &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: "(key and values are withheld)"}}
+	c.Value = nil
+	c.Before = nil
+	withhold(&c.Reason)
+	return g.seesAll()
 }
 
 // withoutReasons returns a topology without the texts that may name any job's sources or keys.

@@ -72,13 +72,18 @@ func TestOnABadDayOnlyAJobsReadersGetWhatMayQuoteIt(t *testing.T) {
 	}
 	for grant, want := range map[string][2]int{
 		"role: editor, jobs: [ads], tables: [ads], topics: [ads]": {0, 0},
-		"role: operator, deployment: true":                        {6, 0},
-		"role: reader, jobs: [pay], tables: [pay], topics: [pay]": {5, 6},
+		"role: operator, deployment: true":                        {8, 0},
+		"role: reader, jobs: [pay], tables: [pay], topics: [pay]": {6, 8},
 	} {
 		g := granted(t, grant)
 		lost := &watershedv1.Conflict{Table: "pay", Value: []byte("secret"), Payload: []byte("secret")}
 		conflicts, err := g.narrow(t.Context(), nil, answering(&watershedv1.ConflictsResponse{Conflicts: []*watershedv1.Conflict{lost}}))
-		said := fmt.Sprint(g.reports([]*reportv1.RegionReport{report}), conflicts, err)
+		job := &watershedv1.Job{Name: "pay", Warnings: []string{"secret"}, Sources: []*watershedv1.JobSource{{Stopped: "secret"}}}
+		sources := &watershedv1.SourcesResponse{Regions: []*watershedv1.RegionSources{{Jobs: []*watershedv1.Job{job}}}}
+		if err = errors.Join(err, g.narrowSources(t.Context(), sources, nil)); err != nil {
+			t.Fatal(err)
+		}
+		said := fmt.Sprint(g.reports([]*reportv1.RegionReport{report}), conflicts, sources)
 		if got := [2]int{strings.Count(said, "pay"), strings.Count(said, "secret")}; got != want {
 			t.Errorf("with %s: %v names and secrets, want %v: %s", grant, got, want, said)
 		}
