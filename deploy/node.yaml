@@ -147,6 +147,12 @@ kafka:
 # part of it. Default: no limit; a busy node then takes about 100MiB for each shard.
 #memory: 2GiB
 
+# Topics that must stay in this region: only jobs with scope: region read them (docs/reference/residency.md). A name may end with *.
+# All nodes of a region need the same lists.
+#residency:
+#  topics: [orders, "customers-*"]
+#  except: [customers-by-country]
+
 # Schema registries with Confluent's API, for Avro and Protobuf (docs/guides/formats.md). All nodes of a region need the same list.
 #schema_registries:
 #  - url: https://schemas.us-east.example.org   # Apicurio: https://HOST/apis/ccompat/v7

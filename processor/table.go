@@ -34,6 +34,7 @@ type table struct {
 	dated    int    // of Debezium, if the time is a column: the first of changeTimes; else 0
 
 	inKey    []oldField // see withKeyMembers
+	scope    string     // keeps the rows and sweeps of a regional job apart from other regions'; else empty
 	identity []byte     // of another job's row
 }
 
@@ -80,6 +81,9 @@ func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.
 		t.ranked, read.Fields = len(read.Fields), append(read.Fields, rowMembers[:]...)
 		if k.input.FollowsSweeps {
 			read.Fields = append(read.Fields, plan.Field{Name: "shard"})
+		}
+		if k.input.RegionalRows {
+			t.scope = string(source.Region) + "/"
 		}
 		t.inKey, read.Fields = withKeyMembers(k.input, read.Fields)
 	}

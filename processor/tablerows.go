@@ -90,7 +90,7 @@ func (k *looker) identifyRow(r *log.Record, members []crdt.Value) error {
 	if key == nil {
 		return errNoRowKey
 	}
-	id := k.table.identity[:0]
+	id := append(k.table.identity[:0], k.table.scope...)
 	for _, v := range members[:rowEpoch] {
 		id = v.AppendJSON(id)
 	}

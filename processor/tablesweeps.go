@@ -27,7 +27,7 @@ func (k *looker) seeSweeping(members []crdt.Value, sweeps bool, l *look) error {
 	s.sweeps = sweeps
 	named := false
 	if shard := members[rowShard]; shard.Kind() == crdt.KindText {
-		s.Sender = int64(xxh3.HashStringSeed(shard.Text(), uint64(k.input.Index)))
+		s.Sender = int64(xxh3.HashStringSeed(k.table.scope+shard.Text(), uint64(k.input.Index)))
 		s.End, named = boundIn(members[rowEnd])
 	}
 	if !sweeps {

@@ -341,7 +341,7 @@ func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 	c := n.o.Config
 	leads := coordinator.New(coordinator.Options{
 		Deployment: c.Deployment, Region: c.RegionID(), Members: c.RegionIDs(), Shards: n.env.Router, Logs: n.o.Parts.Logs,
-		TakeoverAfter: c.Peers.TakeoverAfter.D(), Unreadable: n.unreadable,
+		TakeoverAfter: c.Peers.TakeoverAfter.D(), Unreadable: n.unreadable, Resident: c.Residency.Keeps,
 		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead,
 		Nodes:     n.nodeIDs,
 		Clusters:  n.peers.KafkaClusters,

@@ -58,7 +58,7 @@ func (n *Node) readLogs() ([]string, []log.Partition) {
 	first := n.env.Router.State(0)
 	topics, partitions := map[string]bool{}, map[log.Partition]bool{}
 	for _, g := range first.Generations() {
-		if first.Paused(g) {
+		if first.Paused(g) || g.Dormant() {
 			continue
 		}
 		for i := range g.Plan.Sources() {

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -30,7 +33,15 @@ func (n *Node) emission(id keyspace.ShardID) *emission.Emission {
 // newEmission returns the sender of a shard's rows, which works while this node leads the shard.
 func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission {
 	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Scans: n.scans, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
-		Logger: n.o.Logger, Metrics: n.emissionMetrics})
+		Beginning: n.beginning, Logger: n.o.Logger, Metrics: n.emissionMetrics})
+}
+
+// beginning implements emission.Config.Beginning. It covers the ids of the topics, since one that was made anew begins at 0 again.
+func (n *Node) beginning(id crdt.GenerationID) (sum uint64) {
+	for _, d := range n.env.Router.State(0).Registry().Decided(id) {
+		sum = xxh3.HashSeed(d.AppendTo(nil), sum)
+	}
+	return sum
 }
 
 // taggingOpener completes the specs of outlets with what the node knows: the deployment's name, the job's tag, before any that the spec has,

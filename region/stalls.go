@@ -52,7 +52,7 @@ func (n *Node) watchStalls(r *replica.Replica, rows *emission.Emission, feeders 
 // holds lists the generations in which a shard closes no window until it hears the outcome of a switch. first is shard 0's state.
 func holds(st, first *shard.State) (list []stall.Sight) {
 	for _, g := range st.Generations() {
-		if !st.Held(g) {
+		if !st.Held(g) || g.Dormant() {
 			continue
 		}
 		l := st.Lineage(g)

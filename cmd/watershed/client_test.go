@@ -210,11 +210,12 @@ func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
 	})
 	t.Chdir(dir)
 	out, stderr, code := watershed(t, "job", "validate", "ok.yaml")
-	if want := `{"file":"ok.yaml","job":"edits","valid":true,"problems":[],"warnings":[]}` + "\n"; code != 0 || string(out) != want || stderr != "" {
+	if want := `{"file":"ok.yaml","job":"edits","valid":true,"problems":[],"warnings":[],"crossing":["from edits these cross regions: ` +
+		`user.name in keys; added in totals; counts and event times","any field may cross in a message about its record, or through a mirror"]}` + "\n"; code != 0 || string(out) != want || stderr != "" {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 	out, stderr, code = watershed(t, "job", "validate", "global.yaml", "--output", "table")
-	if code != 0 || string(out) != "global.yaml: ok\n" || !strings.HasPrefix(stderr, "watershed: warning: global.yaml: emit.sinks get no rows of a global window") {
+	if code != 0 || !bytes.HasPrefix(out, []byte("global.yaml: ok\n  from ")) || !strings.HasPrefix(stderr, "watershed: warning: global.yaml: emit.sinks get no rows of a global window") {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 	out, stderr, code = watershed(t, "job", "validate", "ok.yaml", "bad.yaml", "csv.yaml", "--output", "table")

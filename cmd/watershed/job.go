@@ -86,6 +86,7 @@ type validation struct {
 	Problems []string               `json:"problems"` // file:line:column: what; expected ...
 	Warnings []string               `json:"warnings"`
 	Stages   []jobview.PlannedStage `json:"stages,omitempty"`
+	Crossing []string               `json:"crossing,omitempty"` // says which fields other regions get
 
 	file    *sqljob.File
 	refusal string // why it can't be applied, although it is valid
@@ -97,7 +98,8 @@ func newJobValidate() *cobra.Command {
 		Short: "Check job files, without starting anything",
 		Long: "Check job files, and print each problem with file, line and column. With an endpoint, the node there checks the\n" +
 			"files, and also looks at the topics. Without one, the command needs nothing but the files. A file whose name ends\n" +
-			"in .sql is a job in SQL. If a job has several stages, or keeps records or tables, it prints what each stage keeps.",
+			"in .sql is a job in SQL. If a job has several stages, or keeps records or tables, it prints what each stage keeps.\n" +
+			"It also prints which fields of the records other regions get.",
 		Example: "  watershed job validate surge.yaml",
 	})
 }
@@ -171,6 +173,7 @@ func (k registered) checkHere(f *sqljob.File) validation {
 		return invalid(f.Name, err)
 	}
 	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: append(orEmpty(j.Warnings()), f.Warnings...), Stages: plannedStages(j)}
+	v.Crossing = j.Plan().Crossing()
 	if err := errors.Join(j.RequireTopics(f.Name), j.RequireNames(f.Name)); err != nil {
 		v = invalid(f.Name, err)
 	}
@@ -219,6 +222,7 @@ func (k registered) checkThere(ctx context.Context, c *client.Client, f *sqljob.
 	}
 	if j, err := k.parse(f.Name, f.Text); err == nil && v.Valid { // the node's build may know more
 		v.Stages = plannedStages(j)
+		v.Crossing = j.Plan().Crossing()
 	}
 	return v, nil
 }
@@ -279,6 +283,7 @@ func printValidations(cmd *cobra.Command, f output.Format, found []validation) e
 		lines := v.Problems
 		if v.Valid {
 			lines = append([]string{v.file.Label() + ": ok"}, lists.Map(v.Stages, jobview.PlannedStage.Line)...)
+			lines = append(lines, lists.Map(v.Crossing, func(line string) string { return "  " + line })...)
 		}
 		if err := output.Text(cmd.OutOrStdout(), lines...); err != nil {
 			return err

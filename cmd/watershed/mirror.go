@@ -23,8 +23,6 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/mirror"
-	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/proto/client"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -97,9 +95,10 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 		for _, r := range o.Renewed {
 			renewed[r.Topic] = r.TopicID()
 		}
+		from := &originTopics{topicList: topics, origin: o.Region, logger: logger}
 		mirrors = append(mirrors, mirror.New(mirror.Config{
 			Name: c.Deployment, From: clusters[i], Others: slices.Concat(clusters[:i], clusters[i+1:]), To: crdt.RegionID(c.Region),
-			Topics: topics.list, Renewed: renewed, Replicas: int16(c.Replication), Interval: c.Interval.D(), Heartbeat: c.Heartbeat.D(),
+			Topics: from.toCopy, Renewed: renewed, Replicas: int16(c.Replication), Interval: c.Interval.D(), Heartbeat: c.Heartbeat.D(),
 			Logger: logger,
 		}))
 	}
@@ -153,7 +152,7 @@ func openArchives(ctx context.Context, c config.Mirror, topics *topicList, logge
 			own = &topicList{named: a.Topics}
 		}
 		opened = append(opened, place)
-		how := archive.Config{Topics: own.list, Interval: a.Interval.D(), Microseconds: a.Microseconds, Logger: logger}
+		how := archive.Config{Topics: own.toArchive(c.Region), Interval: a.Interval.D(), Microseconds: a.Microseconds, Logger: logger}
 		writers = append(writers, archive.NewWriter(place, how))
 	}
 	return writers, func() {
@@ -216,47 +215,4 @@ func serveMirrors(address string, mirrors mirror.Mirrors, writers archive.Writer
 		}
 	}()
 	return func() { _ = server.Close() }, nil
-}
-
-// topicList lists the topics that a mirror copies: those in its configuration, and those that jobs read.
-type topicList struct {
-	named []string
-	jobs  *client.Client // nil if the jobs are not asked
-}
-
-func mirroredTopics(c config.Mirror, guard *access.Guard) (*topicList, error) {
-	t := &topicList{named: c.Topics}
-	if len(c.Endpoints) == 0 {
-		return t, nil
-	}
-	var err error
-	t.jobs, err = client.New(c.Endpoints, client.WithPatience(jobsPatience), client.WithAccess(""), client.WithDialOptions(guard.DialOptions("")...))
-	return t, err
-}
-
-func (t *topicList) close() {
-	if t.jobs != nil {
-		_ = t.jobs.Close()
-	}
-}
-
-// list returns all topics. If the jobs' topics can't be listed, it returns the configured ones and an error.
-func (t *topicList) list(ctx context.Context) ([]string, error) {
-	out := slices.Clone(t.named)
-	if t.jobs == nil {
-		return out, nil
-	}
-	jobs, err := t.jobs.ListGenerations(ctx)
-	for _, j := range jobs {
-		parsed, parseErr := job.Parse(j.GetName(), j.GetFile())
-		if parseErr != nil {
-			err = errors.Join(err, parseErr)
-			continue
-		}
-		for _, in := range parsed.Sources() {
-			out = append(out, in.Topic)
-		}
-	}
-	slices.Sort(out)
-	return slices.Compact(out), err
 }

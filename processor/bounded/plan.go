@@ -69,6 +69,9 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 	stdin := false
 	parts := make([]part, 0, len(inputs))
 	for n, in := range inputs {
+		if in.Region != inputs[0].Region && j.Plan().Scope.Regional {
+			return nil, fmt.Errorf("the job has scope: region, and the inputs are of %s and %s: run it once for each", inputs[0].Region, in.Region)
+		}
 		if in.File == Stdin && stdin {
 			return nil, fmt.Errorf("%w: standard input is given twice", ErrInputs)
 		}

@@ -59,13 +59,13 @@ func (s *Spec) AppendShard(b []byte, row *job.Row) []byte {
 }
 
 // NeedsOwnTarget reports whether no other region may write these rows to the same target. Regions number the revisions of a later stage
-// differently, so only an epoch could rank the rows of two.
+// differently, so only an epoch could rank the rows of two. And the rows of a regional job would replace each other.
 func (s Spec) NeedsOwnTarget() bool {
-	return s.Epoch != 0 && s.Stage.Plan.Emit.EveryRegion && s.Staged()
+	return s.Epoch != 0 && s.Stage.Plan.Emit.EveryRegion && (s.Staged() || s.Stage.Plan.Scope.Regional)
 }
 
 // TargetTaken returns the error of an outlet that NeedsOwnTarget, and finds another region there.
 func TargetTaken(region string) error {
-	return fmt.Errorf("%w: region %s writes there too, and with stages and emit.from: every-region each region needs a target of its own: "+
-		"point this region's nodes to another one, or let the owner send", ErrShape, region)
+	return fmt.Errorf("%w: region %s writes there too, and with scope: region, or with stages and emit.from: every-region, "+
+		"each region needs a target of its own: point this region's nodes to another one, or let the owner send a global job", ErrShape, region)
 }

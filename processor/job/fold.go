@@ -58,7 +58,7 @@ func (p *parser) foldEmit(emit strict.Pair) {
 	if p.job.Fold == nil {
 		return
 	}
-	if p.job.Emit.EveryRegion {
+	if p.job.Emit.EveryRegion && !p.job.where.Regional { // that is refused already
 		p.Fail(emit.Key, "emit.from: owner", "the rows of a fold are sent by the owner alone")
 	}
 	for _, s := range p.job.Emit.Sinks {

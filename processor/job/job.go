@@ -85,6 +85,8 @@ type Job struct {
 	forgetsDeletes bool     // the same; only the last stage has it
 	idleRetention  []string // the warning, if the file's retention frees nothing
 	sqlNulls       bool
+	where          plan.Scope
+	saysGlobal     bool       // the file spells out that default
 	start          plan.Start // as the file says it
 	from           plan.Start // that, unless From has replaced it
 	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.

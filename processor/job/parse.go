@@ -92,7 +92,7 @@ type taken struct {
 }
 
 func (p *parser) root(root *yaml.Node) {
-	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas"}
+	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas", "scope", "regions"}
 	if p.job.versions.has("fold") {
 		known = append(known, "fold")
 	}
@@ -117,6 +117,7 @@ func (p *parser) root(root *yaml.Node) {
 	p.duration(&p.job.ttl, m["ttl"], "ttl", minTTL)
 	p.stages(root, m)
 	p.expiry(m)
+	p.regionScope(m)
 	p.checkSchemasUsed(m["schemas"])
 	if e := m["emit"]; e.Given() {
 		p.emit(e.Value)
@@ -274,7 +275,7 @@ func (p *parser) untypedResult(a Aggregate) *crdt.Notation {
 func (p *parser) emit(n *yaml.Node) {
 	m := p.Fields(n, "emit", "from", "unreachable", "sinks")
 	e := &p.job.Emit
-	e.EveryRegion = p.choice(m["from"], "emit.from", "owner", "every-region") == "every-region"
+	e.EveryRegion = p.everyRegion(m["from"])
 	if u := m["unreachable"]; u.Given() {
 		if u.Value.Kind == yaml.MappingNode {
 			um := p.Fields(u.Value, "emit.unreachable", "partial")

@@ -6,6 +6,8 @@ import "github.com/watershed-db/watershed/processor/plan"
 type (
 	// Input is one of a job's sources.
 	Input = plan.Input
+	// Scope says where a job's state is kept.
+	Scope = plan.Scope
 	// Column is a name with a declared type.
 	Column = plan.Column
 	// Type is the declared type of a column.

@@ -66,7 +66,7 @@ func (p *parser) pipe(root *yaml.Node) {
 		p.Fail(root, "a pipe, with from and to; watershed job apply takes jobs", "this is the file of a job")
 		return
 	}
-	known := []string{"name", "from", "process", "keep", "to", "side_outputs", "lost_cursor"}
+	known := []string{"name", "from", "process", "keep", "to", "side_outputs", "lost_cursor", "scope", "regions"}
 	m := p.Fields(root, "the pipe", append(known, p.job.versions.those("select", "nulls", "copy")...)...)
 	if root.Kind != yaml.MappingNode {
 		return
@@ -74,6 +74,7 @@ func (p *parser) pipe(root *yaml.Node) {
 	j := p.job
 	j.Pipe, j.Window.Kind, j.Retention, j.MaxSession = new(Pipe), keyspace.Global, defaultRetention, defaultRetention
 	p.name(root, m, "the pipe")
+	p.regionScope(m)
 	p.stage.selects = m["select"].Given()
 	if !p.stage.selects && !m["copy"].Given() {
 		p.without(m, "a pipe without select", "nulls with select only", "nulls")

@@ -125,7 +125,14 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 		if !p.job.versions.has("table") {
 			names = plan.EnvelopeNames[1:plan.Upsert]
 		}
+		if p.job.versions.has(plan.RegionalRowsPin) {
+			names = append(slices.Clip(names), regionalRows)
+		}
 		name, _ := p.Choice(e.Value, what+".envelope", names...)
+		if name == regionalRows {
+			name = plan.EnvelopeNames[plan.JobRows]
+			in.RegionalRows = true
+		}
 		in.Envelope = Envelope(max(0, slices.Index(plan.EnvelopeNames, name)))
 		in.SpelledTombstones = in.Format == JSON && p.job.versions.of("envelope") > 1
 		s.digits = plan.HasImages(in.Envelope) && p.job.versions.of("envelope") > 1

@@ -128,6 +128,8 @@ func (p *parser) share() {
 	for _, s := range last.Stages() {
 		s.chain, s.Emit, s.SideOutputs, s.unfit, s.unsaid = last.chain, last.Emit, last.SideOutputs, last.unfit, last.unsaid
 		s.Lateness, s.Retention, s.MaxSession, s.aliases, s.longLists = last.Lateness, last.Retention, last.MaxSession, last.aliases, last.longLists
+		s.where = last.where
+		s.saysGlobal = last.saysGlobal
 		if b := s.selects; b != nil {
 			b.Window, b.Trigger, b.Lateness = s.Window, s.Trigger, s.Lateness
 		}

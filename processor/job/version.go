@@ -72,6 +72,7 @@ const (
 	aliasesPin = syntaxPin + "aliases"
 	listsPin   = syntaxPin + "lists"
 	foreverPin = syntaxPin + "forever"
+	globalPin  = syntaxPin + "global"
 )
 
 // SyntaxPins returns those of the job's Builtins that a build needs to read its file.
@@ -81,6 +82,9 @@ func (j *Job) SyntaxPins() (pins []Pinned) {
 	}
 	if j.Retention == plan.Forever {
 		pins = append(pins, Pinned{foreverPin, 1})
+	}
+	if j.saysGlobal {
+		pins = append(pins, Pinned{globalPin, 1})
 	}
 	if j.longLists {
 		pins = append(pins, Pinned{listsPin, 1})

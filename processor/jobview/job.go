@@ -24,6 +24,7 @@ type Job struct {
 	LeftOut    []LeftOut `json:"left_out,omitempty"`
 	Stalls     []Stall   `json:"stalls,omitempty"`
 	Repairs    []Repair  `json:"repairs,omitempty"`
+	Regional   *Regional `json:"regional,omitempty"`
 	Lineage
 }
 
@@ -46,7 +47,7 @@ func NewJob(j *watershedv1.Job) Job {
 	out := Job{
 		Name: j.GetName(), Generation: ID(j.GetGeneration()), State: j.GetState(), Sources: []Source{},
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOut), Stalls: NewStalls(j),
-		Repairs: NewRepairs(j.GetRepairs()),
+		Repairs: NewRepairs(j.GetRepairs()), Regional: newRegional(j.GetRegional()),
 		Lineage: newLineage(j.GetLineage()),
 	}
 	for _, s := range j.GetSources() {
@@ -156,7 +157,7 @@ func (j Shown) expired() []string {
 
 // StateText says what a job does, and its replay.
 func (j Job) StateText() string {
-	text := j.State
+	text := j.State + j.Regional.where()
 	if own, _ := lists.Find(j.Generations, func(g Generation) bool { return g.Generation == j.Generation }); own.Limit != nil && *own.Limit > 0 {
 		text += fmt.Sprintf(" at %d/s", *own.Limit)
 	}

@@ -24,6 +24,7 @@ type OpenWindows struct {
 	Repairs   []Repair         `json:"repairs,omitempty"`
 	Stages    []Stage          `json:"stages,omitempty"`
 	Outage    *Outage          `json:"outage,omitempty"`
+	Regional  *Regional        `json:"regional,omitempty"`
 	folds     bool             // the job has a fold, and no windows
 }
 
@@ -47,6 +48,7 @@ func NewOpenWindows(answer *watershedv1.ShowJobResponse) OpenWindows {
 	open := newOpenWindows(answer.GetJob(), output.NewReflects(answer.GetShards()))
 	open.folds, open.Stages = newFold(answer.GetShards()) != nil, newStages(answer.GetShards(), answer.GetJob().GetSources()...)
 	open.Outage = newOutage(answer.GetJob().GetOutage())
+	open.Regional = newRegional(answer.GetJob().GetRegional())
 	return open
 }
 
@@ -118,6 +120,12 @@ const maxHeld = 5
 
 // Lines are the text output.
 func (o OpenWindows) Lines() (out []string) {
+	if o.Regional != nil {
+		out = append(out, o.Regional.line())
+		if o.Regional.Elsewhere {
+			return out
+		}
+	}
 	if o.Start != nil {
 		out = append(out, fmt.Sprintf("it starts at %s: earlier events count as filtered", *o.Start))
 	}

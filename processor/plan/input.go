@@ -72,6 +72,7 @@ type Input struct {
 
 	FollowsNotes  bool // records are read as their notes say; see NotesMatter
 	FollowsSweeps bool // another job's sweeps void its rows
+	RegionalRows  bool // that job is regional, so equal windows and keys in two regions are two rows
 	PlainRows     bool // another job's rows may be as `run` prints them, and a member of their key is found by its name alone
 	Typed         bool // columns are declared for a format other than CSV, or one is a decimal
 	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
@@ -281,6 +282,7 @@ func (in *Input) pin(p *pins) {
 	p.useIf(len(in.ownFields()) > 0, "record")
 	p.useIf(in.Explode != "", "explode")
 	p.useIf(in.Envelope != NoEnvelope, "envelope")
+	p.useIf(in.RegionalRows, RegionalRowsPin)
 	p.useIf(in.Connect, "connect")
 	p.useIf(in.Typed || in.Decimals != "", "columns")
 	p.useIf(in.NotNull != nil, "not_null")

@@ -44,6 +44,7 @@ func (p *Plan) describe() description {
 		d.meaning("nulls", "sql")
 	}
 	p.Start.describe(&d)
+	p.Scope.describe(&d)
 	p.describeExpiry(&d)
 	if p.Last().Body.Needs().Shards {
 		d.inPlace("retention", "%d", p.Retention)

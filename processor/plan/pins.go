@@ -19,6 +19,7 @@ func (p *Plan) Pins() map[string]uint16 {
 	all.use("expression")
 	all.useIf(p.SQLNulls, "nulls")
 	all.useIf(p.Start.Kind != Earliest, StartPin)
+	all.useIf(p.Scope.Regional, ScopePin)
 	all.useIf(p.TTL > 0, TTLPin)
 	all.useIf(p.ForgetsDeletes, DeletesPin)
 	sends := false

@@ -20,6 +20,7 @@ type Plan struct {
 
 	SQLNulls bool  // see expr.Checker
 	Start    Start // as the file says it
+	Scope    Scope
 
 	// TTL is how long an event counts, or 0. ForgetsDeletes says of a job without one that its tables keep deletes only for Retention.
 	TTL            int64

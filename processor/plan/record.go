@@ -104,6 +104,9 @@ func (in *Input) describeRecord(d *description, prefix string) {
 	if in.Envelope != NoEnvelope {
 		d.meaning(prefix+"envelope", "%s", EnvelopeNames[in.Envelope])
 	}
+	if in.RegionalRows {
+		d.meaning(prefix+"envelope's scope", "region")
+	}
 	if in.Explode != "" {
 		d.meaning(prefix+"explode", "%s", in.Explode)
 	}

@@ -9,8 +9,11 @@ import (
 )
 
 // FieldsOfKey returns all Fields that the input's key reads, also those that it can do without.
-func (in *Input) FieldsOfKey() (fields []int) {
-	for _, p := range in.Key {
+func (in *Input) FieldsOfKey() (fields []int) { return slotsOf(in.Key) }
+
+// slotsOf returns the slots of the fields that some expressions read, in order.
+func slotsOf(programs []*expr.Program) (fields []int) {
+	for _, p := range programs {
 		if f, ok := p.Bare(); ok {
 			fields = append(fields, f)
 		}

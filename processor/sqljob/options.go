@@ -70,6 +70,8 @@ func setOption(parent *node, o sql.Option, says map[string]string) error {
 		case n == nil && !last:
 			n = mapping(o, name)
 			parent.add(n)
+		case n == nil && path == "regions":
+			parent.add(commaList(o, name))
 		case n == nil && listOptions[path]:
 			parent.add(list(o, name, optionValue(o, "")))
 		case n == nil:
@@ -93,4 +95,18 @@ func optionValue(o sql.Option, name string) *node {
 		n.kind = bareKind
 	}
 	return n
+}
+
+// commaList returns the list whose items an option's text has between commas.
+func commaList(o sql.Option, name string) *node {
+	n := list(o, name)
+	for item := range strings.SplitSeq(o.Value.Text, ",") {
+		n.add(text(o.Value, "", strings.TrimSpace(item)))
+	}
+	return n
+}
+
+// readsRows reports whether a source's envelope, which may be nil, is that of another job's rows.
+func readsRows(envelope *node) bool {
+	return envelope != nil && (envelope.value == "rows" || envelope.value == "regional-rows")
 }

@@ -302,7 +302,7 @@ func (s *source) newMetadata(name string) *column {
 		return &column{Expr: scalar.Call(function, typ, args...), name: name, source: s, field: name}
 	}
 	switch envelope := s.node.part("envelope"); {
-	case isBound(name) && envelope != nil && envelope.value == "rows":
+	case isBound(name) && readsRows(envelope):
 		return read("timestamp", timestamp, field)
 	case name == recordTime:
 		return read("timestamp", timestamp, field, scalar.Quoted("ms"))
@@ -407,7 +407,7 @@ func (s *source) setKey(names []sql.Name) error {
 	case names == nil && envelope != nil && envelope.value == "debezium" && s.create.Table && s.version >= scalar.Corrected:
 		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that name a row; or CREATE SOURCE, to count each change as an event",
 			"a table of Debezium's changes needs a primary key")
-	case names != nil || envelope != nil && envelope.value == "rows":
+	case names != nil || readsRows(envelope):
 		s.table = true
 		s.node.add(bare(envelope, "table", "true"))
 	}

@@ -100,6 +100,9 @@ func (t *task) open(ctx context.Context, s *source, positions []log.Position) {
 }
 
 func (t *task) tryOpen(ctx context.Context, s *source, positions []log.Position) error {
+	if err := t.f.w.config.permit(t.f.job); err != nil && !t.f.copied() {
+		return err
+	}
 	select {
 	case t.openers <- struct{}{}:
 		defer func() { <-t.openers }()

@@ -119,6 +119,9 @@ func (p *pipeTask) waitsFor(err error) {
 
 // work continues from the cursor until something fails.
 func (p *pipeTask) work(ctx context.Context) error {
+	if err := p.f.w.config.permit(p.f.job); err != nil {
+		return err
+	}
 	maker, err := pipe.NewMaker(p.f.job, p.ID)
 	if err != nil {
 		return err

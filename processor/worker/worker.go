@@ -25,6 +25,7 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Reply is a shard's answer to an Advance.
@@ -148,8 +149,10 @@ type Config struct {
 	Cluster log.Cluster // the region's own; the caller closes it
 	// Copies returns the copy of another region's log. Default: no copies, so that only this region's sources can be worked.
 	Copies func(crdt.RegionID) log.Readable
-	Shards int
-	Group  string // consumer group for committing the lag, before "-JOB" and Assigned.Suffix; "" commits none
+	// Resident reports whether a topic must stay in the region. Default: none must.
+	Resident func(topic string) bool
+	Shards   int
+	Group    string // consumer group for committing the lag, before "-JOB" and Assigned.Suffix; "" commits none
 
 	Memory        int64         // bytes of batches and of Advances in progress, over all jobs (default 256 MiB)
 	FlushInterval time.Duration // how long records gather, at least, for those who watch or follow them (default 40 ms)
@@ -182,6 +185,9 @@ type RegionConfig struct {
 	ID   crdt.RegionID
 	Link Region
 }
+
+// permit returns why the region's log must not be read for a job, whatever the coordinator assigns.
+func (c Config) permit(j *plan.Plan) error { return j.CheckResidency(c.Region.ID, c.Resident) }
 
 func (c Config) withDefaults() Config {
 	if c.Memory <= 0 {

@@ -35,6 +35,8 @@ type Config struct {
 	// Pulsar is the region's log instead of Kafka.
 	Pulsar *Pulsar `yaml:"pulsar,omitempty"`
 	Worker Worker  `yaml:"worker,omitempty"`
+	// Residency names the topics that only regional jobs may read here.
+	Residency Residency `yaml:"residency,omitempty"`
 	// SchemaRegistries know the schemas that Avro and Protobuf records name.
 	SchemaRegistries []SchemaRegistry `yaml:"schema_registries,omitempty"`
 	// Processors are the programs whose functions jobs may call.

@@ -47,6 +47,8 @@ type Options struct {
 	Dead func(node string) bool
 	// Unreadable reports whether the log of another region's source does not answer there. Default: all do.
 	Unreadable func(crdt.Source) bool
+	// Resident reports whether a topic must stay in the region. Default: none must.
+	Resident func(topic string) bool
 
 	Tick  time.Duration // how often to check what the shards lack (default 1 s)
 	Look  time.Duration // how often to look at the log's topics (default 5 s)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/internal/stall"
@@ -20,11 +21,11 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
 	reaches := c.Reaches(ctx)
 	state := c.o.Shards.State(0)
 	for _, g := range state.Generations() {
-		if state.Registry().Paused(g.ID) {
+		if state.Registry().Paused(g.ID) || g.Dormant() {
 			continue
 		}
 		if len(state.Registry().Decided(g.ID)) == 0 {
-			list = append(list, c.warnings.undescribed(g)...)
+			list = slices.Concat(list, c.warnings.undescribed(g), c.forbidden(g))
 		}
 		for _, origin := range g.Origins() {
 			for at := range g.Sources(origin) {
@@ -111,7 +112,7 @@ func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Sight) 
 	}
 	for _, g := range state.Generations() {
 		ahead := first.Generation(g.ID)
-		if ahead == nil || first.Registry().Paused(g.ID) {
+		if ahead == nil || g.Dormant() || first.Registry().Paused(g.ID) {
 			continue
 		}
 		own := g.Cursor()

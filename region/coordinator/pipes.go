@@ -34,7 +34,7 @@ type livePipe struct {
 // pipesOf lists the live pipes by name.
 func pipesOf(state *shard.State) (list []livePipe) {
 	for _, e := range state.Registry().Jobs() {
-		if g := state.Generation(e.Generation); g != nil && !g.Plan.Needs().Shards {
+		if g := state.Generation(e.Generation); g != nil && !g.Plan.Needs().Shards && !g.Dormant() {
 			list = append(list, livePipe{g.ID, g.Plan, g.Plan.Forwards(), liveSources(state.Registry(), g.ID)})
 		}
 	}

@@ -35,7 +35,7 @@ func (c *Coordinator) Log(ctx context.Context, log crdt.Source) (out LogState, e
 	reg := c.registry()
 	for _, e := range reg.Jobs() {
 		stopped, name := reg.Stopped(e.Generation), reg.LineageOf(e).NameOf(e.Generation)
-		reads := !reg.Generation(e.Generation).StoppedForGood()
+		reads := !reg.Generation(e.Generation).StoppedForGood() && !c.o.Shards.State(0).Generation(e.Generation).Dormant()
 		if reg.Paused(e.Generation) { // it will read on from its point, which a seal would move
 			name += " (paused: resume it)"
 		}

@@ -65,6 +65,9 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		if g == nil {
 			continue // at the next look
 		}
+		if !c.mayRead(g) {
+			continue
+		}
 		jobs[e.Generation] = g
 		_ = c.recordWhole(ctx, g, unreadUntil(c.o.Shards.State(0), g)) // the next look tries again
 		for _, topic := range topicsOf(g.Plan) {
@@ -254,7 +257,8 @@ func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t log.To
 // Check checks the topics of a job that is about to be applied. It fails if one of them can never be a source. Otherwise it
 // returns warnings for the job's author, also if the region's log does not answer.
 func (c *Coordinator) Check(ctx context.Context, j *plan.Plan) (warnings []string, err error) {
-	if why, _ := c.needsKafka(j); why != "" {
+	here := j.Scope.RunsIn(c.o.Region)
+	if why, _ := c.needsKafka(j); why != "" && here {
 		return nil, errors.New(why)
 	}
 	if !j.Needs().Shards {
@@ -266,6 +270,9 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan) (warnings []strin
 		if _, runs := c.registry().Serving(j.Name); !runs { // a running job gets a warning instead
 			return nil, errors.New(why)
 		}
+	}
+	if !here {
+		return []string{fmt.Sprintf("its topics and targets were not checked, since it runs in %s and not in %s", j.Scope.Where(), c.o.Region)}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()

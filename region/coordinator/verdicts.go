@@ -16,6 +16,9 @@ func (c *Coordinator) Suspects() (list []registry.Verdict) {
 	for t, s := range c.mu.reported {
 		if s.Suspect != nil && *s.Suspect >= 0 {
 			reason := strings.ToValidUTF8(s.Waits[:min(len(s.Waits), registry.MaxVerdictReason)], "")
+			if g := c.o.Shards.State(0).Generation(t.Generation); g == nil || g.Regional() { // every region gets the verdict
+				reason = "the log of node " + s.Worker + " says why"
+			}
 			list = append(list, registry.Verdict{Generation: t.Generation, Source: t.Source, Offset: *s.Suspect, Finding: registry.Open, Reason: reason})
 		}
 	}

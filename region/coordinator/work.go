@@ -381,6 +381,9 @@ func tasksOf(state *shard.State) []Task {
 	var out []Task
 	reg := state.Registry()
 	for _, e := range reg.Jobs() {
+		if !assignable(state, e) {
+			continue
+		}
 		for _, sp := range liveSources(reg, e.Generation) {
 			t := Task{e.Generation, sp.Source}
 			if why := stopped(reg, t); why == "" ||

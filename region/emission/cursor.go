@@ -56,6 +56,8 @@ type cursor struct {
 	Sent  int64  // the window end up to which batches have gone
 	Count uint64 // the number of corrections
 	Read  uint64 // see recordsRead
+	// Beginning is Config.Beginning for a regional job, and otherwise 0.
+	Beginning uint64
 }
 
 // tellsMark stands before the fields of a cursor that Tells.
@@ -100,11 +102,21 @@ func (c cursor) String() string {
 	if c.Tells {
 		s += fmt.Sprintf("%s%d %d %d", tellsMark, c.Sent, c.Count, c.Read)
 	}
+	if c.Beginning != 0 {
+		s += fmt.Sprintf("%s%x", beginningMark, c.Beginning)
+	}
 	return s
 }
 
 func parseCursor(s string) (c cursor, err error) {
-	plain, told, _ := strings.Cut(s, tellsMark)
+	plain, beginning, regional := strings.Cut(s, beginningMark)
+	if regional {
+		c.Beginning, err = strconv.ParseUint(beginning, 16, 64)
+		if err != nil {
+			return c, fmt.Errorf("cursor %q: %w", s, err)
+		}
+	}
+	plain, told, _ := strings.Cut(plain, tellsMark)
 	plain, staged, _ := strings.Cut(plain, stagedMark)
 	f := strings.Split(plain, " ")
 	if v, err := strconv.Atoi(f[0]); err == nil && v != CursorVersion {

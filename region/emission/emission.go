@@ -51,6 +51,8 @@ type Config struct {
 	Sinks   emit.Opener   // completes the specs with Deployment and Tag
 	Scans   *repair.Scans // of the node; nil: the shard reads Sinks alone
 	Others  Others        // nil: there are none
+	// Beginning returns a hash of where the region has begun to read for a generation, or 0 if that is not known. It may be nil.
+	Beginning func(crdt.GenerationID) uint64
 	// Tell is called with the reason why a generation's rows wait, or "" if they don't. It may be nil.
 	Tell    func(id crdt.GenerationID, why string)
 	Sent    func(Batch) // nil, or called for each delivered batch

@@ -27,7 +27,7 @@ type Others interface {
 	Held(ctx context.Context, from crdt.RegionID, q shard.SinkRead, see func([]byte) error) error
 }
 
-// noOthers is the Others of a deployment without other regions.
+// noOthers is the Others of a deployment without other regions, and of a regional job.
 type noOthers struct{}
 
 func (noOthers) Shown(*shard.Generation) int64 { return crdt.MinTime }
@@ -75,7 +75,7 @@ type chase struct {
 func (r *runner) standing(st *shard.State, g *shard.OutletView, now time.Time) standing {
 	o := &g.Outbox
 	unread := func(region crdt.RegionID) bool { return g.AbsentSources(region) > 0 }
-	if !(o.Debt.Unsure || o.Away) || len(r.e.c.Others.Silent(silentAfter)) > 0 || (o.Debt.Unsure && slices.ContainsFunc(r.e.otherRegions(st), unread)) {
+	if !(o.Debt.Unsure || o.Away) || len(r.peers().Silent(silentAfter)) > 0 || (o.Debt.Unsure && slices.ContainsFunc(r.otherRegions(st), unread)) {
 		r.chase = chase{}
 		return absent
 	}
@@ -88,7 +88,7 @@ func (r *runner) standing(st *shard.State, g *shard.OutletView, now time.Time) s
 		if waited > yieldWithin {
 			epoch = 0
 		}
-		if at, yielded := r.e.c.Others.Yielded(r.id, epoch); yielded {
+		if at, yielded := r.peers().Yielded(r.id, epoch); yielded {
 			r.chase.at = at
 		}
 	}
@@ -98,8 +98,16 @@ func (r *runner) standing(st *shard.State, g *shard.OutletView, now time.Time) s
 	return ahead
 }
 
-// otherRegions lists the other members that hold data.
-func (e *Emission) otherRegions(st *shard.State) []crdt.RegionID {
-	c := e.c.Replica.Config()
-	return lists.Filter(st.Members(c), func(r crdt.RegionID) bool { return r != c.Self })
+// otherRegions lists the other members that hold the generation's state.
+func (r *runner) otherRegions(st *shard.State) []crdt.RegionID {
+	c := r.e.c.Replica.Config()
+	return lists.Filter(st.Generation(r.id).Among(st.Members(c)), func(region crdt.RegionID) bool { return region != c.Self })
+}
+
+// peers returns those regions.
+func (r *runner) peers() Others {
+	if r.e.c.Replica.State().Generation(r.id).Regional() {
+		return noOthers{}
+	}
+	return r.e.c.Others
 }

@@ -186,7 +186,7 @@ func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.OutletVi
 	o := &g.Outbox
 	c := &outbox.Repair{Step: outbox.RepairReplace, Asked: o.Debt.Asked, Unreadable: r.attempts.unread != nil}
 	sameRank := o.Debt.Causes.Has(outbox.Requested|outbox.OldState) && !o.Debt.Causes.Has(outbox.NewOwner)
-	if c.Unreadable && sameRank && !outbox.Sweeps(g.Spec) && !g.Plan.Emit.EveryRegion {
+	if c.Unreadable && sameRank && !outbox.Sweeps(g.Spec) && !g.Plan.SendsBeside() {
 		c.Count = o.Count + 1
 	}
 	if err := r.proposeRepair(ctx, st, c); err != nil {

@@ -76,7 +76,7 @@ func reasonOf(err error) string {
 		return "stranger"
 	case errors.Is(err, ErrNewerEpoch), errors.As(err, &newer):
 		return "newer_epoch"
-	case errors.Is(err, ErrCursorLost):
+	case errors.Is(err, ErrCursorLost), errors.Is(err, ErrStateLost):
 		return "cursor_lost"
 	case errors.Is(err, ErrCursorVersion):
 		return "cursor_version"

@@ -59,7 +59,7 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 		c.Count = e.last.Count
 	}
 	// Records that come again make rows dirty, and batches send those unread, at ranks that the sink has. Stages have cursor.Base for that.
-	if sameEpoch && c.Causes.Has(outbox.OldState) && e.mayReplay(g) && !outbox.Sweeps(g.Spec) && !g.Plan.Emit.EveryRegion {
+	if sameEpoch && c.Causes.Has(outbox.OldState) && e.mayReplay(g) && !outbox.Sweeps(g.Spec) && !g.Plan.SendsBeside() {
 		c.Count++
 	}
 	inherited := !sameEpoch && o.Written == 0 && o.Partial > crdt.MinTime && !g.Plan.Emit.EveryRegion
@@ -121,8 +121,11 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 		return err
 	}
 	last, _ := lastCursor(found) // resumePoint has read them
-	e := evidence{found: found, last: last, others: others, stored: r.stored, told: r.e.c.Others.Shown(g.Generation), alone: len(r.e.otherRegions(st)) == 0}
-	e.cutOff = len(r.e.c.Others.Silent(silentAfter)) > 0
+	if r.beganAnew(g, last) {
+		return ErrStateLost
+	}
+	e := evidence{found: found, last: last, others: others, stored: r.stored, told: r.peers().Shown(g.Generation), alone: len(r.otherRegions(st)) == 0}
+	e.cutOff = len(r.peers().Silent(silentAfter)) > 0
 	ask := diagnose(st, g, e)
 	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, r.e.now()) {
 		return errReplaying
@@ -150,6 +153,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	}
 	end, _ := e.sent(g)
 	c.tell(g, max(end, g.Outbox.Partial))
+	c.Beginning = r.beginning(g)
 	c.Count = max(c.Count, ask.Count)
 	return r.write(ctx, c)
 }
@@ -179,7 +183,7 @@ func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
 // probe writes the cursor again, which fails if the sink has lost it. Where all regions write the same rows to one target, it also takes
 // over a rank that another region's repair has raised, or the target would ignore this region from then on.
 func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.OutletView) error {
-	if err := r.write(ctx, r.cursor); err != nil || !g.Plan.Emit.EveryRegion || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
+	if err := r.write(ctx, r.cursor); err != nil || !g.Plan.SendsBeside() || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
 		return err
 	}
 	others, err := r.otherCursors(ctx)

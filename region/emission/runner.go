@@ -302,7 +302,7 @@ func (r *runner) finish(ctx context.Context, g *shard.OutletView) error {
 
 // othersSentMore reports whether another region may have sent more than this one knows.
 func (r *runner) othersSentMore(g *shard.OutletView) bool {
-	return !g.Plan.Emit.EveryRegion && r.e.c.Others.Shown(g.Generation) > g.Outbox.Theirs
+	return !g.Plan.Emit.EveryRegion && r.peers().Shown(g.Generation) > g.Outbox.Theirs
 }
 
 // idle waits for a change.
@@ -347,13 +347,13 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.OutletView,
 	case askRepair:
 		return r.askRepair(ctx, st, a.causes)
 	case noteOthers:
-		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAway, Shown: r.e.c.Others.Shown(g.Generation)})
+		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAway, Shown: r.peers().Shown(g.Generation)})
 	case beginPass:
 		return r.beginPass(ctx, st, g)
 	case settlePass:
 		return r.settlePass(ctx, st, g)
 	case retractHidden:
-		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g.Generation))
+		return r.retractHidden(ctx, st, r.peers().Shown(g.Generation))
 	case askRescan:
 		return r.askRescan(ctx, st, g)
 	}

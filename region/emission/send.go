@@ -87,6 +87,7 @@ func (r *runner) batch(ctx context.Context) error {
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
 		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, contents: r.contents, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
+		w.cursor.Beginning = r.beginning(g)
 		w.watchers = &r.watchers
 		if r.notePass(snap.State, g); r.pass.phase() == writing {
 			w.pass = r.pass

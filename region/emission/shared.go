@@ -70,7 +70,7 @@ func (r *runner) returned(st *shard.State, g *shard.OutletView) bool {
 	}
 	now := lostOwners{doubt, map[crdt.GenerationID]crdt.Frontier{}}
 	for _, rival := range doubted(st, g) {
-		at, ok := r.e.c.Others.Yielded(rival.ID, doubt)
+		at, ok := r.peers().Yielded(rival.ID, doubt)
 		if !ok {
 			return false
 		}
@@ -96,7 +96,7 @@ func (r *runner) askRescan(ctx context.Context, st *shard.State, g *shard.Outlet
 	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritReturned, Shown: crdt.MinTime}
 	c.Corrections.Doubt = g.Outbox.Doubt
 	for _, rival := range doubted(st, g) {
-		c.Shown = max(c.Shown, rival.Outbox.Shown, r.e.c.Others.Shown(rival.Generation))
+		c.Shown = max(c.Shown, rival.Outbox.Shown, r.peers().Shown(rival.Generation))
 	}
 	if err := r.propose(ctx, c); err != nil {
 		return fmt.Errorf("look for what a lost owner has sent: %w", err)

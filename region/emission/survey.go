@@ -61,7 +61,7 @@ type survey struct {
 func (r *runner) newSurvey(st *shard.State, g *shard.OutletView, without []crdt.RegionID) *survey {
 	s := &survey{r: r, g: g, epoch: uint64(st.Epoch()), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
 	s.differences.Dir = r.e.c.Scans.Dir
-	others := r.e.otherRegions(st)
+	others := r.otherRegions(st)
 	if g.Plan.Emit.EveryRegion {
 		s.beside = r.sharesTarget.Load() && len(others) > 0
 	} else if !r.sharesTarget.Load() {
@@ -157,7 +157,7 @@ func (s *survey) readRegion(ctx context.Context, region crdt.RegionID, place uin
 	if slices.Contains(s.leftOut, region) {
 		return errLeftOut
 	}
-	others := s.r.e.c.Others
+	others := s.r.peers()
 	if slices.Contains(others.Silent(silentAfter), region) {
 		return errSilent
 	}
@@ -389,6 +389,9 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 	g := st.Generation(q.Generation).For(q.Outlet)
 	if g == nil || int(q.Place) >= len(g.Plan.Emit.SinksOf(q.Outlet)) {
 		return errors.New("the region does not know the sink")
+	}
+	if g.Regional() {
+		return shard.ErrRegional
 	}
 	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
 	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Rivals(g), writes) {

@@ -50,7 +50,7 @@ type timesByJob map[string]jobTimes
 // add takes up another shard.
 func (all timesByJob) add(st *shard.State) {
 	for _, g := range st.Generations() {
-		if !g.Plan.Needs().Time {
+		if !g.Plan.Needs().Time || g.Dormant() {
 			continue
 		}
 		name := st.NameOf(g)
@@ -148,7 +148,7 @@ func absent(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 		}
 	}
 	for name, g := range byName {
-		for _, region := range st.Members(c) {
+		for _, region := range g.Among(st.Members(c)) {
 			jobAbsent.tell(out, float64(g.AbsentSources(region)), name, string(region))
 		}
 	}

@@ -22,7 +22,7 @@ type stagesByName map[stageName]*stageSum
 // add takes up another shard.
 func (all stagesByName) add(r *replica.Replica, st *shard.State) {
 	for _, g := range st.Generations() {
-		if g.Stages() == 1 {
+		if g.Stages() == 1 || g.Dormant() {
 			continue
 		}
 		sums := make([]*stageSum, g.Stages())

@@ -6,7 +6,7 @@ import "github.com/watershed-db/watershed/crdt"
 // not reported yet, all sources count, unless settled says that it would have reported.
 func (s *Shard) Ahead(id crdt.GenerationID, settled bool) (list []crdt.Source) {
 	g := s.o.Replica.State().Generation(id)
-	if g == nil {
+	if g == nil || g.Regional() {
 		return nil
 	}
 	seen := map[crdt.Source]bool{}

@@ -141,10 +141,10 @@ func (s *session) wanted(ctx context.Context, a *projectedPoints, c shard.Comman
 	}
 }
 
-// knows reports whether a generation is known here. It notes an unknown one, whose commands are pulled again when it is known.
+// knows reports whether a global generation is known here. It notes an unknown one, whose commands are pulled again when it is known.
 func (s *session) knows(a *projectedPoints, id crdt.GenerationID, index uint64) bool {
-	if a.st.Generation(id) != nil {
-		return true
+	if g := a.st.Generation(id); g != nil {
+		return !g.Regional()
 	}
 	if _, noted := s.unknown[id]; !noted && len(s.unknown) < maxGenerations {
 		s.unknown[id] = index
@@ -207,7 +207,7 @@ func (s *session) comparePoints(ctx context.Context) error {
 	}
 	for id, told := range b.told {
 		g := st.Generation(id)
-		if g == nil {
+		if g == nil || g.Regional() {
 			continue
 		}
 		if told.Horizon > g.Horizon && told.Horizon != crdt.MaxTime {

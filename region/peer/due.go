@@ -33,7 +33,7 @@ func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall
 	region := string(p.peer.Region)
 	for _, g := range st.Generations() {
 		work := stall.Work{Generation: g.ID, Kind: stall.Peer, Subject: region}
-		if silent {
+		if silent && !g.Regional() {
 			list = append(list, stall.Sight{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it does not report what it holds", Cause: ended})
 		}
 		if told[g.ID] == nil {

@@ -48,6 +48,9 @@ func (s *Server) state(sh *Shard, asker crdt.RegionID, id crdt.GenerationID, reg
 	if g == nil {
 		return status.Errorf(codes.NotFound, "generation %x is unknown here", id)
 	}
+	if g.Regional() {
+		return status.Error(codes.PermissionDenied, shard.ErrRegional.Error())
+	}
 	head, open, err := stateHead(snap, g, region, have)
 	if err != nil {
 		return err

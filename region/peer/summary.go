@@ -245,6 +245,9 @@ func (t *summarizer) summarize() ([]*Summary, uint64, error) {
 	}
 	t.list = nil
 	for _, g := range st.Generations() {
+		if g.Regional() {
+			continue
+		}
 		s := summaryOf(st, g, t.replica.Config().Self, last[g.ID])
 		if floor, ok := t.floors[g.ID]; ok {
 			s.Floor = floor

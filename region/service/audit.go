@@ -21,7 +21,7 @@ func (s auditService) Compare(in *watershedv1.AuditRequest, stream grpc.ServerSt
 // Recount implements the service. It is an editor's call, and only unary ones get their line in the log by themselves.
 func (s auditService) Recount(in *watershedv1.AuditRequest, stream grpc.ServerStreamingServer[watershedv1.AuditResponse]) error {
 	ctx, done := s.o.Guard.Audit(stream.Context(), watershedv1.AuditService_Recount_FullMethodName, in)
-	err := s.Auditor.Recount(ctx, in, stream.Send)
+	err := s.Auditor.Recount(ctx, in, s.abroad(ctx), stream.Send)
 	done(nil, s.o.Router.Status(err))
 	return err
 }

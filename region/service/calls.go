@@ -81,9 +81,14 @@ func (s *Server) unary(ctx context.Context, in any, info *grpc.UnaryServerInfo, 
 		return nil, err
 	}
 	if isPublic(info.FullMethod) {
-		return s.answerPublic(ctx, info.FullMethod, in, next)
+		out, err = s.answerPublic(ctx, info.FullMethod, in, next)
+	} else {
+		out, err = next(ctx, in)
 	}
-	return next(ctx, in)
+	if err != nil {
+		return out, err
+	}
+	return s.atBorder(ctx, out), nil
 }
 
 func (s *Server) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) (err error) {

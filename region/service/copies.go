@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -14,18 +15,37 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// copiesToStart returns the inputs of a job that read a copy which no pipe writes yet. It fails if a pipe writes anything else there.
-func (s *Server) copiesToStart(j *plan.Plan) (list []job.Input, err error) {
-	pipes := s.o.Router.State(0).Generations()
+// copying is a pipe that copies an input's topic.
+type copying struct {
+	job.Input
+	scope plan.Scope
+}
+
+func (c copying) pipe() (name string, file []byte) {
+	name, file = job.CopyingPipe(&c.Input)
+	return name, append(file, scopeLines(c.scope)...)
+}
+
+// copiesToStart returns the pipes for the copies that a job reads, and that nothing writes yet in all its regions. It fails if a pipe
+// writes anything else there.
+func (s *Server) copiesToStart(j *plan.Plan) (list []copying, err error) {
+	st := s.o.Router.State(0)
+	pipes := st.Generations()
 	for _, in := range j.Sources() {
-		if in.CopyOf == "" || slices.ContainsFunc(list, func(other job.Input) bool { return other.Topic == in.Topic }) {
+		if in.CopyOf == "" || slices.ContainsFunc(list, func(other copying) bool { return other.Topic == in.Topic }) {
 			continue
 		}
 		i := slices.IndexFunc(pipes, func(g *shard.Generation) bool { return g.Plan.Forwards() == in.Topic })
 		if i < 0 {
-			list = append(list, in)
+			list = append(list, copying{in, j.Scope})
 		} else if p := pipes[i].Plan; !p.Needs().Verbatim || p.Sources()[0].Topic != in.CopyOf {
 			return nil, fmt.Errorf("topic %s can't be the copy of %s, since pipe %s writes other records to it: name another topic", in.Topic, in.CopyOf, p.Name)
+		} else if !p.Scope.Covers(j.Scope) {
+			_, unedited := copying{in, p.Scope}.pipe()
+			if e, _ := st.Registry().Job(p.Name); !bytes.Equal(e.File, unedited) {
+				return nil, fmt.Errorf("pipe %s copies topic %s only in %s: give it the job's regions first", p.Name, in.CopyOf, p.Scope.Where())
+			}
+			list = append(list, copying{in, p.Scope.Widened(j.Scope)})
 		}
 	}
 	return list, nil
@@ -38,7 +58,7 @@ func (s *Server) startCopies(ctx context.Context, j *plan.Plan) (notes []string,
 		return nil, err
 	}
 	for i := range inputs {
-		name, file := job.CopyingPipe(&inputs[i])
+		name, file := inputs[i].pipe()
 		if _, err := (jobService{Server: s, pipes: true}).Apply(access.Checked(ctx), &watershedv1.ApplyJobRequest{FileName: name, File: file}); err != nil {
 			return nil, status.Errorf(status.Code(err), "job %s is applied, but not the pipe that copies topic %s; apply the job again: %s",
 				j.Name, inputs[i].CopyOf, status.Convert(err).Message())

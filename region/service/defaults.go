@@ -75,7 +75,7 @@ func namesOfJobs(first *shard.State, match func(*plan.Plan) bool) (jobs, folds [
 // waitWarnings says what it means that a job waits for all regions, unless somebody has chosen that.
 func (s *Server) waitWarnings(j *plan.Plan) []string {
 	choice := absence.ChoiceOf(j, s.o.Router.State(0).Registry().Defaults())
-	if choice.Partial || !absence.Unchosen(j) || len(j.Emit.Sinks) == 0 || len(s.Workflows.Holders()) < 2 {
+	if choice.Partial || !absence.Unchosen(j) || len(j.Emit.Sinks) == 0 || len(s.Workflows.Holders()) < 2 || j.Scope.Regional {
 		return nil
 	}
 	const stops = "its sinks get no new rows while any region or its log is down: "

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -19,6 +20,9 @@ import (
 // missingFunctions returns which functions of a job no node of this region can call. If this node lacks one, it asks the
 // coordinator, which knows what the others have.
 func (s jobService) missingFunctions(ctx context.Context, name string, j *plan.Plan) (f findings) {
+	if !j.Scope.RunsIn(s.o.RegionID()) {
+		return f
+	}
 	f = s.missingFunctionsHere(ctx, j)
 	if j.Needs().Processor || f.uncallable == nil {
 		return f // a fold runs wherever a shard is led
@@ -83,7 +87,7 @@ func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, 
 	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.Sources(), func(in job.Input) bool { return in.Process != nil }) {
 		return f
 	}
-	others := lists.Filter(s.o.Others(), func(r config.Region) bool { return !r.Witness })
+	others := lists.Filter(s.o.Others(), func(r config.Region) bool { return !r.Witness && j.Scope.RunsIn(crdt.RegionID(r.Name)) })
 	in := &watershedv1.ValidateJobRequest{FileName: name, File: j.File, Replay: s.replay}
 	for i, answer := range workflow.Each(others, workflow.All, func(region config.Region) (out *watershedv1.ValidateJobResponse, err error) {
 		err = s.AtRegion(ctx, region.Name, func(ctx context.Context, there grpc.ClientConnInterface) error {

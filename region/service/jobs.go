@@ -68,7 +68,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.
 	if _, err = s.copiesToStart(j); err == nil {
 		warnings, err = s.o.Coordinator.Check(ctx, j)
 	}
-	warnings = slices.Concat(j.Review.Warnings, lacking, ofSinks, s.unwritable(j), s.waitWarnings(j), warnings)
+	warnings = slices.Concat(j.Review.Warnings, lacking, ofSinks, s.unwritable(j), s.waitWarnings(j), s.scopeWarnings(j), warnings)
 	if err != nil {
 		return nil, findings{problems: []string{name + ": " + err.Error()}, warnings: warnings}
 	}
@@ -78,12 +78,15 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.
 // pin parses a checked job file again with the versions of built-ins that the job will run with. A running job keeps the
 // versions that it has pinned; a new one gets the newest that every node of every region has.
 func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.Plan, error) {
-	format := s.Workflows.CommonFormat(ctx)
+	format, regions := s.Workflows.Formats(ctx)
+	if err := s.checkScope(j, format, regions); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	if needs := j.Review.SinkFormat; needs > max(format, 1) {
 		return nil, fmt.Errorf("%s: what the job sends (emit.sinks, side_outputs, or the window's every or count) needs format %d, which is not in force in every region: run watershed upgrade", name, needs)
 	}
 	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
-		return nil, fmt.Errorf("%s: YAML aliases, lists beyond %d bytes, or retention: forever need format %d, which is not in force in every region: run watershed upgrade", name, job.MaxExpressionBytes, needs)
+		return nil, fmt.Errorf("%s: YAML aliases, lists beyond %d bytes, scope, or retention: forever need format %d, which is not in force in every region: run watershed upgrade", name, job.MaxExpressionBytes, needs)
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
@@ -117,6 +120,7 @@ func (s jobService) Validate(ctx context.Context, in *watershedv1.ValidateJobReq
 	out.Findings = &watershedv1.Findings{Uncallable: found.uncallable, Starting: found.reason == reasonStarting}
 	if j != nil {
 		out.Name = j.Name
+		out.Crossing = j.Crossing()
 	}
 	return out, nil
 }
@@ -163,6 +167,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 		}
 		return e.Position
 	})
+	out.Regions = running(j, out.Regions)
 	out.Job = &watershedv1.Job{
 		Name: j.Name, Generation: result.Generation[:], State: "running", File: sourcemap.Strip(j.File), Warnings: found.warnings, Pipe: s.pipes,
 	}
@@ -224,7 +229,7 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			}
 			j := &watershedv1.Job{
 				Name: ref.name(), Generation: e.Generation[:], File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
-				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage),
+				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage), Regional: regionalOf(states[0], e),
 			}
 			if !in.GetFilesOnly() {
 				stands, _ := s.remoteStates(ctx, e.Generation)
@@ -332,7 +337,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 	out := &watershedv1.Job{
 		Name: ref.name(), Generation: e.Generation[:], State: stateOf(ref.lineage, ref.generation), File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
 		Warnings: s.o.Coordinator.Warnings(e.Generation), Columns: answer.ColumnsOf(states[0].Generation(e.Generation)),
-		Lineage: toLineage(ref.lineage), Sources: s.sourcesOf(e, states, stands),
+		Lineage: toLineage(ref.lineage), Sources: s.sourcesOf(e, states, stands), Regional: regionalOf(states[0], e),
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
 		out.Warnings = append(out.Warnings, g.Plan.Review.Warnings...)

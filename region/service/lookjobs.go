@@ -34,7 +34,7 @@ func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.
 	for _, ref := range refsOf(st.Registry(), true) {
 		id, name := ref.generation.ID, ref.name()
 		j := &reportv1.JobStatus{Job: &watershedv1.JobOverview{
-			Name: name, State: stateOf(ref.lineage, ref.generation), Pipe: ref.isPipe(),
+			Name: name, State: stateOf(ref.lineage, ref.generation), Pipe: ref.isPipe(), Regional: regionalOf(st, ref.entry),
 			RecordsPerSecond: rates.Of(summary.Records, name), RowsPerSecond: rates.Of(summary.Rows, name),
 		}}
 		look.all, look.byGeneration[id] = append(look.all, j), j
@@ -89,7 +89,7 @@ func (r *Reporter) whyHeld(first *shard.State, id crdt.GenerationID, source crdt
 func (l *jobLook) addShard(st *shard.State, number uint32, waits []emission.Wait) {
 	for id, j := range l.byGeneration {
 		g := st.Generation(id)
-		if g == nil {
+		if g == nil || g.Dormant() {
 			continue
 		}
 		j.Job.ChangedRows += uint64(g.Pending())

@@ -69,7 +69,8 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 	}
 	out := &watershedv1.RegionAwayResponse{From: s.o.Region, Shards: s.stranded(ctx, region)}
 	out.Jobs, out.Folds = namesOfJobs(first, func(j *plan.Plan) bool {
-		return absence.Timed(j) && !absence.ChoiceOf(j, first.Registry().Defaults()).Partial
+		concerned := !j.Scope.Regional || region == s.o.RegionID()
+		return concerned && absence.Timed(j) && !absence.ChoiceOf(j, first.Registry().Defaults()).Partial
 	})
 	return out, nil
 }

@@ -30,7 +30,7 @@ func (s peerService) Summary(ctx context.Context, in *peerv1.SummaryRequest) (*p
 	if err := s.o.Peers.Check(in.GetHello()); err != nil {
 		return nil, err
 	}
-	region, err := proto.Marshal(s.OwnRegion(ctx))
+	region, err := proto.Marshal(s.border().Pass(s.OwnRegion(ctx)))
 	if err != nil {
 		return nil, err
 	}

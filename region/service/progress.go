@@ -34,7 +34,7 @@ type reading struct {
 // progress says how far a generation is behind the one that serves its job.
 func (s *Server) progress(ctx context.Context, l registry.Lineage, g registry.Generation) *watershedv1.Progress {
 	out := &watershedv1.Progress{CaughtUp: true}
-	if serving := l.Serving(); g.ID != serving.ID {
+	if serving := l.Serving(); g.ID != serving.ID && !s.o.Router.State(0).Generation(g.ID).Dormant() {
 		out = s.watch(ctx, serving, g)
 	}
 	st := s.o.Router.State(0)
@@ -117,7 +117,7 @@ func (s *Server) reading(ctx context.Context, g registry.Generation) (r reading)
 	e, _ := states[0].Registry().Job(g.Name)
 	r.sources = s.sourcesOf(e, states, stands)
 	first := states[0].Generation(g.ID)
-	for _, region := range states[0].Members(s.o.Router.Replica(0).Config()) {
+	for _, region := range first.Among(states[0].Members(s.o.Router.Replica(0).Config())) {
 		there := func(p *watershedv1.SourcePoint) bool { return p.GetRegion() == string(region) }
 		want := lists.Count(r.sources, func(src *watershedv1.JobSource) bool { return there(src.GetPoint()) })
 		known := first != nil && first.Declared(region)

@@ -73,7 +73,7 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 	var reading []*shard.Generation
 	for _, ref := range refsOf(st.Registry(), true) {
 		g := st.Generation(ref.generation.ID)
-		if g == nil || ref.generation.StoppedForGood() {
+		if g == nil || ref.generation.StoppedForGood() || g.Regional() { // nobody takes over a regional job
 			continue
 		}
 		reading = append(reading, g)

@@ -92,6 +92,7 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 		if g == nil || !g.Sends() || (ref.only && g.ID != ref.generation.ID) {
 			continue
 		}
+		regions = running(g.Plan, regions)
 		all = append(all, g.Plan.Emit.Outlets()...)
 		outlets := lists.Filter(g.Plan.Emit.Outlets(), func(outlet string) bool {
 			return slices.Contains([]string{"", outlet, sinks.KindOf(outlet).Name}, in.GetSink())
@@ -161,12 +162,17 @@ func (s peerService) Repair(ctx context.Context, in *peerv1.RepairRequest) (*pee
 	if err := s.o.Peers.Check(in.GetHello()); err != nil {
 		return nil, err
 	}
-	if _, err := generationID(in.GetOrder().GetGeneration()); err != nil {
+	id, err := generationID(in.GetOrder().GetGeneration())
+	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := answer.WithHalfTimeout(ctx, repairWithin)
 	defer cancel()
-	return &peerv1.RepairResponse{Sinks: s.repairHere(ctx, in.GetOrder())}, nil
+	out := &peerv1.RepairResponse{Sinks: s.repairHere(ctx, in.GetOrder())}
+	if g := s.o.Router.State(0).Generation(id); g == nil || g.Regional() {
+		s.border().Withhold(out)
+	}
+	return out, nil
 }
 
 // repairHere gives an order to the leaders of this region's shards.

@@ -56,7 +56,7 @@ func (s *Server) fit(ctx context.Context, files sharing.Files, id crdt.Generatio
 	}
 	for _, outlet := range j.Emit.Outlets() {
 		sink, shared := files.Sink(id, outlet)
-		if !shared || s.o.Fits == nil {
+		if !shared || s.o.Fits == nil || !j.Scope.RunsIn(s.o.RegionID()) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, fitWithin)

@@ -52,6 +52,7 @@ func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.Sh
 	if ref, known := refTo(s.o.Router.State(0).Registry(), name); known {
 		ctx, cancel := answer.WithHalfTimeout(ctx, read.LeaderWithin)
 		defer cancel()
+		j.Regional = regionalOf(s.o.Router.State(0), ref.entry)
 		_, j.Warnings = s.addStalls(ctx, ref.generation.ID, j)
 		j.Warnings = append(j.Warnings, s.Reporter.takeoverWarnings(ref.name())...)
 	}
@@ -102,6 +103,10 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 	first, all := s.o.Router.Replica(0), &watershedv1.Job{}
 	st := first.State()
 	members := st.Members(first.Config())
+	if ref, known := refTo(st.Registry(), name); known && st.Generation(ref.generation.ID).Regional() {
+		members = lists.Filter(members, st.Generation(ref.generation.ID).Plan.Scope.RunsIn)
+		all.Warnings = lostHomes(members, st.Unreachable)
+	}
 	others := lists.Filter(s.o.Others(), func(r config.Region) bool {
 		id := crdt.RegionID(r.Name)
 		return !r.Witness && slices.Contains(members, id) && !slices.Contains(st.Unreachable, id)

@@ -9,7 +9,7 @@ import (
 // unwritable returns which sinks of a job this node can't write to, and why. These are warnings, as for a missing topic: the
 // rows wait until the node can.
 func (s *Server) unwritable(j *plan.Plan) (warnings []string) {
-	if s.o.Targets == nil {
+	if s.o.Targets == nil || !j.Scope.RunsIn(s.o.RegionID()) {
 		return nil
 	}
 	for i, sink := range j.Emit.Sinks {

@@ -58,6 +58,8 @@ var (
 func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*Account, error) {
 	g, next := s.Generation(id).For(outlet), election.Epoch(epoch)
 	switch {
+	case s.Generation(id).Regional():
+		return nil, fmt.Errorf("%w: %w", ErrNoAccount, ErrRegional)
 	case s.Epoch() < next:
 		return nil, fmt.Errorf("%w: the region has not heard of epoch %v", ErrAccountLater, next)
 	case g == nil || g.Outbox.Until != next:

@@ -59,8 +59,8 @@ func CheckFit(own func(crdt.Source) (crdt.Point, bool), ranges []crdt.Range) (Co
 }
 
 // malformed returns what is wrong with an Advance beyond what its decoder checks, or "".
-func (a *applier) malformed(c *Advance) string {
-	if !a.knows(c.Origin) {
+func (a *applier) malformed(g *Generation, c *Advance) string {
+	if !a.takes(g, c.Origin) {
 		return "its origin is no region of the deployment"
 	}
 	if len(c.Ranges) == 0 {
@@ -75,7 +75,7 @@ func (a *applier) advance(c *Advance) {
 		a.unknown()
 		return
 	}
-	if why := a.malformed(c); why != "" {
+	if why := a.malformed(g, c); why != "" {
 		a.end(Malformed, "%s", why)
 		return
 	}
@@ -121,7 +121,7 @@ func (a *applier) advance(c *Advance) {
 		}
 		a.countExpired(g, c)
 		a.tick(g)
-		a.forPeers(PeerAdvance)
+		a.share(g, PeerAdvance)
 	}
 }
 
@@ -187,14 +187,14 @@ func (a *applier) addSources(c *AddSources) {
 		a.unknown()
 		return
 	}
-	if !a.knows(c.Origin) {
+	if !a.takes(g, c.Origin) {
 		a.end(Malformed, "its origin is no region of the deployment")
 		return
 	}
-	if g.Discarded(c.Origin) && len(a.st.Members(a.cfg)) > 1 {
+	if g.Discarded(c.Origin) && len(g.Among(a.st.Members(a.cfg))) > 1 {
 		a.end(Refused, "its state is to come from another region") // restarted from scratch, it would lack records that no log holds any more
 		if c.Origin == a.cfg.Self {
-			a.forPeers(PeerSources) // the others may never have heard of the origin, and nobody else can tell them
+			a.share(g, PeerSources) // the others may never have heard of the origin, and nobody else can tell them
 		}
 		return
 	}
@@ -234,5 +234,5 @@ func (a *applier) addSources(c *AddSources) {
 	}
 	a.tick(g)
 	a.end(Applied, "")
-	a.forPeers(PeerSources)
+	a.share(g, PeerSources)
 }

@@ -67,7 +67,7 @@ func (a *applier) tick(g *Generation) {
 	if a.st.Held(g) {
 		return
 	}
-	full, ok := leastWatermark(a.st.Members(a.cfg), a.st.Unreachable, g.leastActive)
+	full, ok := leastWatermark(g.Among(a.st.Members(a.cfg)), a.st.Unreachable, g.leastActive)
 	if ok && full > g.Watermark {
 		g.Watermark = full
 	}
@@ -75,7 +75,7 @@ func (a *applier) tick(g *Generation) {
 	if len(g.Excluded) == 0 && g.Absence.Empty() {
 		return
 	}
-	if partial, ok := leastWatermark(a.st.Members(a.cfg), a.st.Unreachable, g.leastPresent); ok {
+	if partial, ok := leastWatermark(g.Among(a.st.Members(a.cfg)), a.st.Unreachable, g.leastPresent); ok {
 		g.Partial = max(g.Partial, partial)
 	}
 }
@@ -110,10 +110,10 @@ func leastWatermark(members, unreachable []crdt.RegionID, of func(region crdt.Re
 // Slowest returns the source that the windows of a generation wait for, and its watermark. For a region whose sources are
 // not declared yet, it names only the region. It returns false if no source is active.
 func (s *State) Slowest(c *Config, g *Generation) (source crdt.Source, watermark int64, ok bool) {
-	if watermark, ok = leastWatermark(s.Members(c), s.Unreachable, g.leastActive); !ok {
+	if watermark, ok = leastWatermark(g.Among(s.Members(c)), s.Unreachable, g.leastActive); !ok {
 		return source, 0, false
 	}
-	for _, region := range s.Members(c) {
+	for _, region := range g.Among(s.Members(c)) {
 		if !g.Declared(region) {
 			return crdt.Source{Region: region}, watermark, true
 		}

@@ -101,8 +101,8 @@ func floorBase(members []crdt.RegionID, g *StageView, unreachable []crdt.RegionI
 	base := g.Watermark
 	base = min(base, sent)
 	for _, region := range unreachable {
-		if !slices.Contains(members, region) {
-			continue // it was removed, and holds nothing any more
+		if !slices.Contains(g.Among(members), region) {
+			continue // it was removed, or has no part in the generation
 		}
 		if !g.Declared(region) {
 			return crdt.MinTime

@@ -35,7 +35,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 	g := &Generation{ID: c.ID, Name: c.Name, Meaning: c.Meaning, Pinned: c.Pinned, Horizon: crdt.MinTime,
 		Watermark: crdt.MinTime, Partial: crdt.MinTime, origins: map[crdt.RegionID]*originState{},
 		outboxes: outbox.NewSet()}
-	g.setPlan(j, a.cfg.Shards)
+	g.setPlan(j, a.cfg)
 	if !j.Expires() {
 		g.Horizon = a.st.Started(g).FirstHorizon()
 	}
@@ -64,6 +64,10 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		a.end(Malformed, "%v", err)
 		return
 	}
+	if j.Scope.Regional != g.Regional() { // whatever hash the registry gives the file
+		a.end(Refused, "another scope is another generation")
+		return
+	}
 	emitted := map[string]bool{}
 	for box := range a.outboxes(g) {
 		emitted[box.Outlet] = box.Emits
@@ -72,7 +76,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	was := g.Plan.Last().Trigger
 	triggered := j.Last().Trigger.Count != was.Count || j.Last().Trigger.Set() != was.Set()
 	g = a.edit(c.ID)
-	g.setPlan(j, a.cfg.Shards)
+	g.setPlan(j, a.cfg)
 	a.fitOutlets(g)
 	a.followTimelines()
 	for box := range a.outboxes(g) {

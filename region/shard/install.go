@@ -13,7 +13,7 @@ func (a *applier) stagedOrigin(id crdt.GenerationID, region crdt.RegionID) (*Gen
 		a.unknown()
 		return nil, nil
 	}
-	if !a.knows(region) {
+	if !a.takes(a.st.generations[id], region) {
 		a.end(Malformed, "its origin is no region of the deployment")
 		return nil, nil
 	}
@@ -115,7 +115,7 @@ func (a *applier) install(c *Install) {
 			return
 		}
 	}
-	if !a.knows(c.Origin) || c.Horizon == crdt.MaxTime {
+	if !a.takes(g, c.Origin) || c.Horizon == crdt.MaxTime {
 		a.end(Malformed, "no region of the deployment, or an infinite horizon")
 		return
 	}

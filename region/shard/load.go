@@ -61,7 +61,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 			return nil, fmt.Errorf("%w: %w", registry.ErrState, err)
 		}
 	}
-	l := loader{st: st, v: v, shards: cfg.Shards}
+	l := loader{st: st, v: v, cfg: cfg}
 	l.scan(nameGeneration, l.generation)
 	l.scan(nameOrigin, l.origin)
 	l.scan(nameAbsence, l.absence)
@@ -92,10 +92,10 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 
 // loader builds a state from the store's small values, kind by kind. Its first error is sticky.
 type loader struct {
-	st     *State
-	v      *keyspace.View
-	shards int
-	err    error
+	st  *State
+	v   *keyspace.View
+	cfg *Config
+	err error
 }
 
 // scan calls f with each value of a kind, and the rest of its name after the kind.
@@ -126,7 +126,7 @@ func (l *loader) generation(name, value *registry.Reader) {
 		var j *plan.Plan
 		j, err = job.Load(g.Name, bytes.Clone(file), g.Pinned)
 		if err == nil {
-			g.setPlan(j, l.shards)
+			g.setPlan(j, l.cfg)
 		}
 	}
 	if err != nil {

@@ -17,7 +17,7 @@ func (s *State) Original(g *Generation, origin crdt.RegionID) *Generation {
 	}
 	mine, _ := s.part(g)
 	original := s.generations[mine.CopyOf]
-	if original == nil || !original.hasRead(origin) {
+	if original == nil || !original.hasRead(origin) || original.Regional() != g.Regional() {
 		return nil
 	}
 	for _, st := range original.SourceStates(origin) {

@@ -8,7 +8,7 @@ import (
 
 // Emits reports whether this region sends the rows of a generation to sinks by an outbox. A fold has none.
 func (s *State) Emits(g *Generation) bool {
-	return (s.Owns() || g.Plan.Emit.EveryRegion && !s.removed) && g.Sends()
+	return (s.Owns() || g.Plan.Emit.EveryRegion && !s.removed) && g.Sends() && !g.Dormant()
 }
 
 // Sends reports whether any region sends the rows of a generation to sinks.

@@ -46,7 +46,7 @@ func (a *applier) tellRegions(c *members.Tell) {
 		g = a.edit(g.ID)
 		a.tick(g)
 		for box := range a.outboxes(g) {
-			if shrunk {
+			if shrunk && !g.Regional() {
 				box.LoseRegion()
 			}
 		}

@@ -63,12 +63,15 @@ func (s *edge) addUp() {
 }
 
 // setPlan gives a generation a plan. Later stages keep what they were fed.
-func (g *Generation) setPlan(j *plan.Plan, shards int) {
+func (g *Generation) setPlan(j *plan.Plan, c *Config) {
 	g.Plan = j
+	if g.Regional() {
+		g.self[0] = c.Self
+	}
 	g.edges = slices.Clone(g.edges)
 	for i, e := range j.Edges() {
 		if i == len(g.edges) {
-			g.edges = append(g.edges, edge{Edge: e, parts: slices.Repeat([]part{{progress: unfed}}, shards), sum: unfed})
+			g.edges = append(g.edges, edge{Edge: e, parts: slices.Repeat([]part{{progress: unfed}}, c.Shards), sum: unfed})
 		}
 		g.edges[i].link = linkOf(j, e)
 	}
@@ -264,7 +267,7 @@ func (a *applier) dropFed() {
 		}
 		g = a.edit(g.ID)
 		g.edges = nil
-		g.setPlan(g.Plan, a.cfg.Shards)
+		g.setPlan(g.Plan, a.cfg)
 		a.Clear(keyspace.PrefixRange(name(namePart, g.ID[:])))
 		for i := range g.edges {
 			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(i + 1), UpTo: crdt.MaxTime})
@@ -298,7 +301,7 @@ func (p *part) append(b []byte) []byte {
 
 func (l *loader) part(name, value *registry.Reader) {
 	g, number, from := l.of(name), int(name.Byte()), name.Uvarint()
-	if number < 1 || number > len(g.edges) || from >= uint64(l.shards) {
+	if number < 1 || number > len(g.edges) || from >= uint64(l.cfg.Shards) {
 		name.Fail("of no stage or shard")
 		return
 	}

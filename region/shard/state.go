@@ -58,6 +58,8 @@ type Generation struct {
 	// any digest.
 	Expired uint64
 
+	self [1]crdt.RegionID // this region, as a list; set only if the generation is regional
+
 	outboxes outbox.Set
 
 	origins map[crdt.RegionID]*originState

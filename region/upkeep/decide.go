@@ -101,11 +101,11 @@ func stopped(s *Observation) (list []shard.Command) {
 	return list
 }
 
-// paused takes all idle flags away from paused generations. Nobody looks at their logs, and the first worker to resume would close
+// paused takes all idle flags away from paused and dormant generations. Nobody looks at their logs, and the first worker to resume would close
 // windows over the partitions of the others.
 func paused(s *Observation) (list []shard.Command) {
 	for _, g := range s.State.Generations() {
-		if !s.State.Paused(g) {
+		if !s.State.Paused(g) && !g.Dormant() {
 			continue
 		}
 		c := &shard.Idle{Generation: g.ID}
@@ -143,7 +143,7 @@ func furthestIdle(s *Observation, g *shard.Generation) (most *shard.SourceState)
 	if len(g.Excluded) > 0 || !g.Absence.Empty() { // the sources that are left out hold it
 		time = g.Partial
 	}
-	for _, region := range s.Members {
+	for _, region := range g.Among(s.Members) {
 		if g.Without(region) {
 			continue
 		}
@@ -283,7 +283,7 @@ func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 		if !ok || s.Now.Sub(d.horizons[g.ID]) < horizonEvery || !(s.sender(g) || g.Plan.Expires()) {
 			continue
 		}
-		for i := range s.Peers {
+		for i := range peersOf(g, s.Peers) {
 			floor := crdt.MinTime
 			if told := s.Peers[i].Told[g.ID]; told != nil {
 				floor = told.Floor
@@ -296,6 +296,14 @@ func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 		}
 	}
 	return list
+}
+
+// peersOf returns the peers that hold a copy of a generation: all, or none.
+func peersOf(g *shard.Generation, peers []peer.View) []peer.View {
+	if g.Regional() {
+		return nil
+	}
+	return peers
 }
 
 // sender reports whether the region that sends a generation's rows is known, and its floor with it. While a shard changes

@@ -56,7 +56,7 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 	p.looked = map[pinOf]lookup{}
 	for _, g := range snap.Generations() {
 		if snap.Format >= format.Eras {
-			list = append(list, r.pinEras(g, peers)...)
+			list = append(list, r.pinEras(g, peersOf(g, peers))...)
 		} else {
 			list = append(list, r.pinMarks(g, peers)...)
 		}

@@ -139,9 +139,15 @@ func atInitialFormat(regions []*watershedv1.Region) bool {
 // CommonFormat returns the newest format that is in force in every region. A format is raised only when all nodes of all regions know it; so a
 // region that does not answer knew the format of this one when that was raised. A deployment that is being founded is waited for.
 func (w *Runner) CommonFormat(ctx context.Context) uint32 {
+	common, _ := w.Formats(ctx)
+	return common
+}
+
+// Formats is CommonFormat, and also returns how the regions that it has asked see themselves.
+func (w *Runner) Formats(ctx context.Context) (uint32, []*watershedv1.Region) {
 	st := w.Router.State(0)
 	if b, _, err := readInitialFormat(st); err != nil || max(b.Begins, st.Format) <= 1 {
-		return st.Format
+		return st.Format, nil
 	}
 	regions := w.awaitInitialFormat(ctx)
 	own, least := w.Router.State(0).Format, uint32(math.MaxUint32)
@@ -155,7 +161,7 @@ func (w *Runner) CommonFormat(ctx context.Context) uint32 {
 			}
 		}
 	}
-	return min(own, least)
+	return min(own, least), regions
 }
 
 // awaitInitialFormat waits for a moment until a deployment that is being founded has raised itself, so that its first job gets the newest

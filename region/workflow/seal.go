@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -265,6 +266,9 @@ func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log c
 	if 2*len(answering) <= len(regions) { // nobody is to promise what only a seal ends
 		return nil, status.Errorf(codes.FailedPrecondition, "%d of %d regions answer, a majority has to agree", len(answering), len(regions))
 	}
+	if err := w.checkOwnWord(log, regions, answering); err != nil {
+		return nil, err
+	}
 	if !leaveCopies {
 		if err := w.finishCopies(ctx, answering, log); err != nil {
 			return nil, err
@@ -299,6 +303,9 @@ func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log c
 	if !ballot.HasMajority(len(regions)) {
 		return nil, status.Errorf(codes.FailedPrecondition, "%d of %d regions agree, a majority has to: %s do not answer (%v)", len(answered),
 			len(regions), joined(seal.Silent), failed)
+	}
+	if err := w.checkOwnWord(log, regions, lists.Filter(regions, func(r config.Region) bool { return answered[r.Name] })); err != nil {
+		return nil, err
 	}
 	slices.Sort(seal.Silent)
 	seal.Ends, seal.Whole = ballot.Ends(w.Shards)

@@ -24,19 +24,27 @@ import (
 // surveyWithin bounds the wait for the regions' answers, and so a hold.
 const surveyWithin = 5 * time.Second
 
-// asked lists the regions that take part in a switch. Each one with data does: it answers queries, and may own any shard next.
-func (w *Runner) asked(without []crdt.RegionID) []config.Region {
+// asked lists the regions that take part in a switch. Each one that runs the job does: it answers queries, and may own any shard next.
+func (w *Runner) asked(l registry.Lineage, without []crdt.RegionID) []config.Region {
+	g := w.Router.State(0).Generation(l.Serving().ID)
 	return slices.DeleteFunc(w.Holders(), func(r config.Region) bool {
+		if g.Regional() && !g.Plan.Scope.RunsIn(crdt.RegionID(r.Name)) {
+			return true
+		}
 		return slices.Contains(without, crdt.RegionID(r.Name))
 	})
 }
 
 // askRegions returns the answers of all regions that take part in a switch, or a refusal that names one which has given none.
-func askRegions[T any](ctx context.Context, w *Runner, without []crdt.RegionID, ask func(context.Context, grpc.ClientConnInterface) (T, error),
+func askRegions[T any](ctx context.Context, w *Runner, l registry.Lineage, without []crdt.RegionID,
+	ask func(context.Context, grpc.ClientConnInterface) (T, error),
 ) ([]config.Region, []T, error) {
 	asking, cancel := context.WithTimeout(ctx, surveyWithin)
 	defer cancel()
-	regions := w.asked(without)
+	regions := w.asked(l, without)
+	if len(regions) == 0 {
+		return nil, nil, refuse("no region that runs job %s is left to take part", l.Job)
+	}
 	answers := Each(regions, All, func(r config.Region) (answer T, err error) {
 		for {
 			err = w.Calls.AtRegion(asking, r.Name, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
@@ -71,7 +79,7 @@ func refuse(format string, args ...any) error {
 // survey asks the regions how far a job is under a Lineage.
 func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.RegionID) (v switching.View, err error) {
 	in := &peerv1.SurveyRequest{Hello: w.hello(), Job: l.Job, Lineage: l.At[:]}
-	regions, answers, err := askRegions(ctx, w, without, func(ctx context.Context, there grpc.ClientConnInterface) (*peerv1.SurveyResponse, error) {
+	regions, answers, err := askRegions(ctx, w, l, without, func(ctx context.Context, there grpc.ClientConnInterface) (*peerv1.SurveyResponse, error) {
 		if there == nil {
 			return w.Calls.OwnSurvey(ctx, in)
 		}

@@ -244,7 +244,7 @@ func AskProgress(name string) *watershedv1.ShowJobRequest {
 // decision says whether that loses anything.
 func (w *Runner) checkProgress(ctx context.Context, l registry.Lineage, h registry.Hold) (all bool, err error) {
 	to, _ := l.Generation(h.To)
-	regions, answers, err := askRegions(ctx, w, h.Without, func(ctx context.Context, there grpc.ClientConnInterface) (*watershedv1.Progress, error) {
+	regions, answers, err := askRegions(ctx, w, l, h.Without, func(ctx context.Context, there grpc.ClientConnInterface) (*watershedv1.Progress, error) {
 		if there == nil {
 			return w.Calls.OwnProgress(ctx, to.Label())
 		}

@@ -35,6 +35,7 @@ func (w *Runner) unreplicated(ctx context.Context, r config.Region, since time.T
 	if r.Witness {
 		return out
 	}
+	out.kept = append(out.kept, w.onlyIn(crdt.RegionID(r.Name))...)
 	for _, x := range regions {
 		if x.GetName() != r.Name && !x.GetWitness() {
 			out.coming = append(out.coming, describeMissing(x, r.Name, asked.Sub(since))...)
@@ -149,8 +150,8 @@ func (w *Runner) unread(ctx context.Context, region string) []string {
 // logs end; an older build can't, and was asked beforehand.
 func unreadOf(jobs []*watershedv1.Job, region string, leaves bool) (out []string) {
 	for _, j := range jobs {
-		if j.GetState() == "retired" {
-			continue // its windows are final
+		if j.GetState() == "retired" || j.GetRegional().GetElsewhere() {
+			continue // it is to read no more there
 		}
 		records, unknown := int64(0), 0
 		for _, src := range j.GetSources() {

@@ -568,10 +568,12 @@ type Region struct {
 	Stage     string                 `protobuf:"bytes,9,opt,name=stage,proto3" json:"stage,omitempty"`      // member, leaving, or added (listed in the answering node's file but not yet admitted)
 	// The format at which the region may start without a raise: the newest one known to every node it has heard of since it
 	// was founded. 0 if unknown, as before it was founded.
-	Begins        uint32   `protobuf:"varint,10,opt,name=begins,proto3" json:"begins,omitempty"`
-	Brokers       []string `protobuf:"bytes,15,rep,name=brokers,proto3" json:"brokers,omitempty"` // of its Kafka, if they take a client without TLS or a login
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Begins         uint32   `protobuf:"varint,10,opt,name=begins,proto3" json:"begins,omitempty"`
+	Brokers        []string `protobuf:"bytes,15,rep,name=brokers,proto3" json:"brokers,omitempty"`                                     // of its Kafka, if they take a client without TLS or a login
+	ResidentTopics []string `protobuf:"bytes,70,rep,name=resident_topics,json=residentTopics,proto3" json:"resident_topics,omitempty"` // residency.topics in the file of the node that answers for it
+	ResidentExcept []string `protobuf:"bytes,71,rep,name=resident_except,json=residentExcept,proto3" json:"resident_except,omitempty"` // residency.except
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Region) Reset() {
@@ -677,6 +679,20 @@ func (x *Region) GetBegins() uint32 {
 func (x *Region) GetBrokers() []string {
 	if x != nil {
 		return x.Brokers
+	}
+	return nil
+}
+
+func (x *Region) GetResidentTopics() []string {
+	if x != nil {
+		return x.ResidentTopics
+	}
+	return nil
+}
+
+func (x *Region) GetResidentExcept() []string {
+	if x != nil {
+		return x.ResidentExcept
 	}
 	return nil
 }
@@ -4089,7 +4105,7 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x04done\x18\x02 \x01(\x04R\x04done\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\vreplication\x18\x04 \x01(\rR\vreplication\x12\x16\n" +
-	"\x06moving\x18\x05 \x01(\rR\x06moving\"\xd6\x02\n" +
+	"\x06moving\x18\x05 \x01(\rR\x06moving\"\xa8\x03\n" +
 	"\x06Region\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\rR\x06member\x12\x1c\n" +
@@ -4102,7 +4118,9 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x05stage\x18\t \x01(\tR\x05stage\x12\x16\n" +
 	"\x06begins\x18\n" +
 	" \x01(\rR\x06begins\x12\x18\n" +
-	"\abrokers\x18\x0f \x03(\tR\abrokers\"\xec\x01\n" +
+	"\abrokers\x18\x0f \x03(\tR\abrokers\x12'\n" +
+	"\x0fresident_topics\x18F \x03(\tR\x0eresidentTopics\x12'\n" +
+	"\x0fresident_except\x18G \x03(\tR\x0eresidentExcept\"\xec\x01\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04grpc\x18\x02 \x01(\tR\x04grpc\x12\x12\n" +

@@ -89,6 +89,7 @@ type ValidateJobResponse struct {
 	Findings *Findings              `protobuf:"bytes,4,opt,name=findings,proto3" json:"findings,omitempty"` // unset from older builds, whose places are in the translation of SQL, and not in the SQL
 	// One for each job and pipe, if SQL has several. The fields above then have the problems and warnings of all, and the first name.
 	Results       []*ValidateJobResponse `protobuf:"bytes,5,rep,name=results,proto3" json:"results,omitempty"`
+	Crossing      []string               `protobuf:"bytes,70,rep,name=crossing,proto3" json:"crossing,omitempty"` // sentences that say which fields of its records other regions get
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -154,6 +155,13 @@ func (x *ValidateJobResponse) GetFindings() *Findings {
 func (x *ValidateJobResponse) GetResults() []*ValidateJobResponse {
 	if x != nil {
 		return x.Results
+	}
+	return nil
+}
+
+func (x *ValidateJobResponse) GetCrossing() []string {
+	if x != nil {
+		return x.Crossing
 	}
 	return nil
 }
@@ -375,6 +383,7 @@ type Job struct {
 	Sql           string                 `protobuf:"bytes,40,opt,name=sql,proto3" json:"sql,omitempty"`                       // that file was translated from, as its author wrote it; only Show fills it
 	Doubts        []string               `protobuf:"bytes,41,rep,name=doubts,proto3" json:"doubts,omitempty"`                 // those of warnings that say why records may not count as the job means them to
 	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                 // unset unless some of its sources are left out
+	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`             // unset for a global job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -521,6 +530,66 @@ func (x *Job) GetOutage() *Outage {
 	return nil
 }
 
+func (x *Job) GetRegional() *Regional {
+	if x != nil {
+		return x.Regional
+	}
+	return nil
+}
+
+// Regional says that a job has scope: region. Each region has rows of its own records, and answers only for those.
+type Regional struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Regions       []string               `protobuf:"bytes,1,rep,name=regions,proto3" json:"regions,omitempty"`      // that run it; none: all
+	Elsewhere     bool                   `protobuf:"varint,2,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"` // the answering region is not one of them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Regional) Reset() {
+	*x = Regional{}
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Regional) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Regional) ProtoMessage() {}
+
+func (x *Regional) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Regional.ProtoReflect.Descriptor instead.
+func (*Regional) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Regional) GetRegions() []string {
+	if x != nil {
+		return x.Regions
+	}
+	return nil
+}
+
+func (x *Regional) GetElsewhere() bool {
+	if x != nil {
+		return x.Elsewhere
+	}
+	return false
+}
+
 // Outage says which sources of a job the answering region goes on without.
 type Outage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -534,7 +603,7 @@ type Outage struct {
 
 func (x *Outage) Reset() {
 	*x = Outage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -546,7 +615,7 @@ func (x *Outage) String() string {
 func (*Outage) ProtoMessage() {}
 
 func (x *Outage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -559,7 +628,7 @@ func (x *Outage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outage.ProtoReflect.Descriptor instead.
 func (*Outage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Outage) GetRegions() []string {
@@ -606,7 +675,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -618,7 +687,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -631,7 +700,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Progress) GetRecordsLeft() int64 {
@@ -691,7 +760,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -703,7 +772,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -716,7 +785,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Lineage) GetJob() string {
@@ -772,7 +841,7 @@ type DroppedHistory struct {
 
 func (x *DroppedHistory) Reset() {
 	*x = DroppedHistory{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +853,7 @@ func (x *DroppedHistory) String() string {
 func (*DroppedHistory) ProtoMessage() {}
 
 func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +866,7 @@ func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
 func (*DroppedHistory) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DroppedHistory) GetRegion() string {
@@ -830,7 +899,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -842,7 +911,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -855,7 +924,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Generation) GetName() string {
@@ -910,7 +979,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -922,7 +991,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -935,7 +1004,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -966,7 +1035,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -978,7 +1047,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -991,7 +1060,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -1052,7 +1121,7 @@ type SinkRepair struct {
 
 func (x *SinkRepair) Reset() {
 	*x = SinkRepair{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1133,7 @@ func (x *SinkRepair) String() string {
 func (*SinkRepair) ProtoMessage() {}
 
 func (x *SinkRepair) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1146,7 @@ func (x *SinkRepair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRepair.ProtoReflect.Descriptor instead.
 func (*SinkRepair) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SinkRepair) GetSink() string {
@@ -1188,7 +1257,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1200,7 +1269,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1213,7 +1282,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Stall) GetKind() string {
@@ -1291,7 +1360,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1303,7 +1372,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1316,7 +1385,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -1410,7 +1479,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1491,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1504,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -1483,7 +1552,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1564,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1577,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -1539,7 +1608,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1551,7 +1620,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1564,7 +1633,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -1606,7 +1675,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1618,7 +1687,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1631,7 +1700,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -1665,7 +1734,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1677,7 +1746,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +1759,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -1717,7 +1786,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1729,7 +1798,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1742,7 +1811,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -1767,13 +1836,14 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x12ValidateJobRequest\x12\x1b\n" +
 	"\tfile_name\x18\x01 \x01(\tR\bfileName\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\fR\x04file\x12\x16\n" +
-	"\x06replay\x18\x03 \x01(\bR\x06replay\"\xd2\x01\n" +
+	"\x06replay\x18\x03 \x01(\bR\x06replay\"\xee\x01\n" +
 	"\x13ValidateJobResponse\x12\x1a\n" +
 	"\bproblems\x18\x01 \x03(\tR\bproblems\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x122\n" +
 	"\bfindings\x18\x04 \x01(\v2\x16.watershed.v1.FindingsR\bfindings\x12;\n" +
-	"\aresults\x18\x05 \x03(\v2!.watershed.v1.ValidateJobResponseR\aresults\"`\n" +
+	"\aresults\x18\x05 \x03(\v2!.watershed.v1.ValidateJobResponseR\aresults\x12\x1a\n" +
+	"\bcrossing\x18F \x03(\tR\bcrossing\"`\n" +
 	"\bFindings\x12\x1e\n" +
 	"\n" +
 	"uncallable\x18\x01 \x03(\tR\n" +
@@ -1789,7 +1859,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
-	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xc7\x04\n" +
+	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xfb\x04\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1809,7 +1879,11 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\x12\x10\n" +
 	"\x03sql\x18( \x01(\tR\x03sql\x12\x16\n" +
 	"\x06doubts\x18) \x03(\tR\x06doubts\x12,\n" +
-	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\"f\n" +
+	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\x122\n" +
+	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregional\"B\n" +
+	"\bRegional\x12\x18\n" +
+	"\aregions\x18\x01 \x03(\tR\aregions\x12\x1c\n" +
+	"\telsewhere\x18\x02 \x01(\bR\telsewhere\"f\n" +
 	"\x06Outage\x12\x18\n" +
 	"\aregions\x18\x01 \x03(\tR\aregions\x12\x18\n" +
 	"\asources\x18\x02 \x01(\rR\asources\x12\x14\n" +
@@ -1954,7 +2028,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -1962,71 +2036,73 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*ApplyJobRequest)(nil),     // 3: watershed.v1.ApplyJobRequest
 	(*ApplyJobResponse)(nil),    // 4: watershed.v1.ApplyJobResponse
 	(*Job)(nil),                 // 5: watershed.v1.Job
-	(*Outage)(nil),              // 6: watershed.v1.Outage
-	(*Progress)(nil),            // 7: watershed.v1.Progress
-	(*Lineage)(nil),             // 8: watershed.v1.Lineage
-	(*DroppedHistory)(nil),      // 9: watershed.v1.DroppedHistory
-	(*Generation)(nil),          // 10: watershed.v1.Generation
-	(*Segment)(nil),             // 11: watershed.v1.Segment
-	(*LeftOut)(nil),             // 12: watershed.v1.LeftOut
-	(*SinkRepair)(nil),          // 13: watershed.v1.SinkRepair
-	(*Stall)(nil),               // 14: watershed.v1.Stall
-	(*JobSource)(nil),           // 15: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 16: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 17: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 18: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 19: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 20: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 21: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 22: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 23: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 24: watershed.v1.ShardState
+	(*Regional)(nil),            // 6: watershed.v1.Regional
+	(*Outage)(nil),              // 7: watershed.v1.Outage
+	(*Progress)(nil),            // 8: watershed.v1.Progress
+	(*Lineage)(nil),             // 9: watershed.v1.Lineage
+	(*DroppedHistory)(nil),      // 10: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 11: watershed.v1.Generation
+	(*Segment)(nil),             // 12: watershed.v1.Segment
+	(*LeftOut)(nil),             // 13: watershed.v1.LeftOut
+	(*SinkRepair)(nil),          // 14: watershed.v1.SinkRepair
+	(*Stall)(nil),               // 15: watershed.v1.Stall
+	(*JobSource)(nil),           // 16: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 17: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 18: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 19: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 20: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 21: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 22: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 23: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 24: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 25: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	2,  // 0: watershed.v1.ValidateJobResponse.findings:type_name -> watershed.v1.Findings
 	1,  // 1: watershed.v1.ValidateJobResponse.results:type_name -> watershed.v1.ValidateJobResponse
 	5,  // 2: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
 	4,  // 3: watershed.v1.ApplyJobResponse.results:type_name -> watershed.v1.ApplyJobResponse
-	15, // 4: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	12, // 5: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	14, // 6: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	22, // 7: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	8,  // 8: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
-	7,  // 9: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	13, // 10: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
-	6,  // 11: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
-	10, // 12: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	11, // 13: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	9,  // 14: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	23, // 15: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	5,  // 16: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	5,  // 17: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	24, // 18: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 19: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	3,  // 20: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	16, // 21: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	18, // 22: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	20, // 23: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 24: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	3,  // 25: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	16, // 26: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	18, // 27: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	20, // 28: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 29: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	4,  // 30: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	17, // 31: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	19, // 32: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	21, // 33: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 34: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	4,  // 35: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	17, // 36: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	19, // 37: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	21, // 38: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	29, // [29:39] is the sub-list for method output_type
-	19, // [19:29] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	16, // 4: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	13, // 5: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	15, // 6: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	23, // 7: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	9,  // 8: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	8,  // 9: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
+	14, // 10: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	7,  // 11: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
+	6,  // 12: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
+	11, // 13: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	12, // 14: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	10, // 15: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	24, // 16: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	5,  // 17: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	5,  // 18: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	25, // 19: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 20: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	3,  // 21: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	17, // 22: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	19, // 23: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	21, // 24: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 25: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	3,  // 26: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	17, // 27: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	19, // 28: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	21, // 29: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 30: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	4,  // 31: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	18, // 32: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	20, // 33: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	22, // 34: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 35: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	4,  // 36: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	18, // 37: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	20, // 38: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	22, // 39: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	30, // [30:40] is the sub-list for method output_type
+	20, // [20:30] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -2035,17 +2111,17 @@ func file_watershed_v1_job_proto_init() {
 		return
 	}
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_job_proto_msgTypes[7].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[10].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[16].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[18].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[8].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[11].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[17].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

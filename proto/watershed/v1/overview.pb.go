@@ -1085,6 +1085,7 @@ type JobOverview struct {
 	RecordsPerSecond float64          `protobuf:"fixed64,10,opt,name=records_per_second,json=recordsPerSecond,proto3" json:"records_per_second,omitempty"` // in all regions
 	RowsPerSecond    float64          `protobuf:"fixed64,11,opt,name=rows_per_second,json=rowsPerSecond,proto3" json:"rows_per_second,omitempty"`
 	Stalls           uint32           `protobuf:"varint,12,opt,name=stalls,proto3" json:"stalls,omitempty"`
+	Regional         *Regional        `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"` // unset for a global job
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1201,6 +1202,13 @@ func (x *JobOverview) GetStalls() uint32 {
 		return x.Stalls
 	}
 	return 0
+}
+
+func (x *JobOverview) GetRegional() *Regional {
+	if x != nil {
+		return x.Regional
+	}
+	return nil
 }
 
 // WatermarkHolder is the source that a job's windows wait for.
@@ -2257,7 +2265,7 @@ var File_watershed_v1_overview_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\n" +
-	"\x1bwatershed/v1/overview.proto\x12\fwatershed.v1\"%\n" +
+	"\x1bwatershed/v1/overview.proto\x12\fwatershed.v1\x1a\x16watershed/v1/job.proto\"%\n" +
 	"\x0fOverviewRequest\x12\x12\n" +
 	"\x04jobs\x18\x01 \x03(\tR\x04jobs\"\xc2\x04\n" +
 	"\x10OverviewResponse\x12\x1e\n" +
@@ -2366,7 +2374,7 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\rtables_behind\x18\a \x01(\x04R\ftablesBehind\x12\x1f\n" +
 	"\vshards_down\x18\b \x01(\rR\n" +
 	"shardsDown\x12(\n" +
-	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\"\xab\x03\n" +
+	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\"\xdf\x03\n" +
 	"\vJobOverview\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n" +
@@ -2380,7 +2388,8 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x12records_per_second\x18\n" +
 	" \x01(\x01R\x10recordsPerSecond\x12&\n" +
 	"\x0frows_per_second\x18\v \x01(\x01R\rrowsPerSecond\x12\x16\n" +
-	"\x06stalls\x18\f \x01(\rR\x06stallsB\x0f\n" +
+	"\x06stalls\x18\f \x01(\rR\x06stalls\x122\n" +
+	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregionalB\x0f\n" +
 	"\r_watermark_ms\"\xa7\x01\n" +
 	"\x0fWatermarkHolder\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x16\n" +
@@ -2512,6 +2521,7 @@ var file_watershed_v1_overview_proto_goTypes = []any{
 	(*RegionReadiness)(nil),   // 23: watershed.v1.RegionReadiness
 	(*Obstacle)(nil),          // 24: watershed.v1.Obstacle
 	nil,                       // 25: watershed.v1.Answer.CountsEntry
+	(*Regional)(nil),          // 26: watershed.v1.Regional
 }
 var file_watershed_v1_overview_proto_depIdxs = []int32{
 	2,  // 0: watershed.v1.OverviewResponse.answers:type_name -> watershed.v1.Answer
@@ -2528,26 +2538,27 @@ var file_watershed_v1_overview_proto_depIdxs = []int32{
 	7,  // 11: watershed.v1.NodeOverview.limits:type_name -> watershed.v1.LimitUse
 	10, // 12: watershed.v1.JobOverview.holder:type_name -> watershed.v1.WatermarkHolder
 	11, // 13: watershed.v1.JobOverview.waiting:type_name -> watershed.v1.WaitingRows
-	15, // 14: watershed.v1.EventsResponse.events:type_name -> watershed.v1.Event
-	4,  // 15: watershed.v1.Event.about:type_name -> watershed.v1.Subject
-	18, // 16: watershed.v1.FiguresResponse.figures:type_name -> watershed.v1.Figure
-	23, // 17: watershed.v1.ReadinessResponse.regions:type_name -> watershed.v1.RegionReadiness
-	24, // 18: watershed.v1.RegionReadiness.obstacles:type_name -> watershed.v1.Obstacle
-	0,  // 19: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
-	13, // 20: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
-	16, // 21: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
-	19, // 22: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
-	21, // 23: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
-	1,  // 24: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
-	14, // 25: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
-	17, // 26: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
-	20, // 27: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
-	22, // 28: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
-	24, // [24:29] is the sub-list for method output_type
-	19, // [19:24] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	26, // 14: watershed.v1.JobOverview.regional:type_name -> watershed.v1.Regional
+	15, // 15: watershed.v1.EventsResponse.events:type_name -> watershed.v1.Event
+	4,  // 16: watershed.v1.Event.about:type_name -> watershed.v1.Subject
+	18, // 17: watershed.v1.FiguresResponse.figures:type_name -> watershed.v1.Figure
+	23, // 18: watershed.v1.ReadinessResponse.regions:type_name -> watershed.v1.RegionReadiness
+	24, // 19: watershed.v1.RegionReadiness.obstacles:type_name -> watershed.v1.Obstacle
+	0,  // 20: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
+	13, // 21: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
+	16, // 22: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
+	19, // 23: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
+	21, // 24: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
+	1,  // 25: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
+	14, // 26: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
+	17, // 27: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
+	20, // 28: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
+	22, // 29: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
+	25, // [25:30] is the sub-list for method output_type
+	20, // [20:25] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_overview_proto_init() }
@@ -2555,6 +2566,7 @@ func file_watershed_v1_overview_proto_init() {
 	if File_watershed_v1_overview_proto != nil {
 		return
 	}
+	file_watershed_v1_job_proto_init()
 	file_watershed_v1_overview_proto_msgTypes[9].OneofWrappers = []any{}
 	file_watershed_v1_overview_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}

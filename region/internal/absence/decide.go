@@ -56,6 +56,7 @@ func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
 	}
 	for _, r := range s.regions {
 		switch patience := s.patience(g, r.Region); {
+		case g.Dormant() || (g.Regional() && r.Region != s.self):
 		case s.state.Paused(g): // nobody reads, so no source could come back
 		case !choice.Partial && s.relayed(g, r):
 			next.Sources = append(next.Sources, s.standing(g, r.Region)...)
@@ -120,7 +121,7 @@ func (s *sight) reaches(r region) bool {
 
 // absent returns the sources that are left out of a region that is not lost.
 func (s *sight) absent(g *shard.Generation, r region, patience time.Duration) (list []crdt.Source) {
-	returned := s.returned && r.Region == s.self && !Folds(g.Plan)
+	returned := s.returned && r.Region == s.self && !Folds(g.Plan) && !g.Regional()
 	if len(r.logs.Silent) == 0 && g.Absence.Empty() && !returned {
 		return nil
 	}

@@ -76,7 +76,9 @@ func ShardState(r *replica.Replica, region string, st *shard.State, g *shard.Sta
 		points := g.Points()
 		out.Points = lists.Map(points.Sources(), func(s crdt.Source) *watershedv1.SourcePoint { return Point(s, points[s]) })
 	}
-	out.Missing = lists.Strings(st.Unreachable)
+	if !g.Regional() {
+		out.Missing = lists.Strings(st.Unreachable)
+	}
 	return out
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/digest"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
@@ -60,6 +61,10 @@ type subject struct {
 	asked   digest.Range
 }
 
+func (s *subject) regional() bool { return s.spec.Plan.Scope.Regional }
+
+var errRegional = status.Error(codes.PermissionDenied, shard.ErrRegional.Error())
+
 // subjectOf returns a generation of a job as a subject; false if it has no cells, or has not arrived yet.
 func (a *Auditor) subjectOf(l registry.Lineage, of registry.Generation) (*subject, bool) {
 	g := a.router.State(0).Generation(of.ID)
@@ -71,7 +76,7 @@ func (a *Auditor) subjectOf(l registry.Lineage, of registry.Generation) (*subjec
 		s.name = of.Label()
 	}
 	for _, r := range a.region.Holders() {
-		if origin := crdt.RegionID(r.Name); !slices.Contains(s.origins, origin) {
+		if origin := crdt.RegionID(r.Name); !slices.Contains(s.origins, origin) && (!g.Regional() || r.Name == a.region.Region) {
 			s.origins = append(s.origins, origin)
 		}
 	}
@@ -94,6 +99,9 @@ func (a *Auditor) subjects(ctx context.Context, in *watershedv1.AuditRequest) (o
 		s, ok := a.subjectOf(l, g)
 		if !ok || only != nil && only.ID != g.ID {
 			continue
+		}
+		if scope := s.spec.Plan.Scope; !scope.RunsIn(a.region.RegionID()) {
+			return nil, status.Errorf(codes.FailedPrecondition, "job %s runs only in %s: ask a node there", l.Job, scope.Where())
 		}
 		if origin := crdt.RegionID(in.GetOrigin()); origin != "" {
 			if !slices.Contains(s.origins, origin) {

@@ -81,6 +81,10 @@ func (a *Auditor) Compare(ctx context.Context, in *watershedv1.AuditRequest, sen
 	return reporting(ctx, send, func(ctx context.Context, out *report) {
 		var pairs []func()
 		for _, s := range subjects {
+			if s.regional() {
+				out.gap(&watershedv1.AuditGap{Generation: s.name, Reason: "the job is regional; only a recount can check the cells"})
+				continue
+			}
 			if len(a.others()) == 0 {
 				out.gap(&watershedv1.AuditGap{Generation: s.name, Reason: "no other region holds data; only a recount can check the cells"})
 			}

@@ -23,21 +23,25 @@ const theLog = "log"
 // shardsAtOnce is how many shards one reading of the logs serves. Each needs a stream, and a connection carries only so many.
 const shardsAtOnce = 256
 
-// Recount has each origin's own region recount it, since only that one has its logs and its schema registry.
-func (a *Auditor) Recount(ctx context.Context, in *watershedv1.AuditRequest, send Send) error {
+// Recount has each origin's own region recount it, since only that one has its logs and its schema registry. abroad says that another
+// region asks.
+func (a *Auditor) Recount(ctx context.Context, in *watershedv1.AuditRequest, abroad bool, send Send) error {
 	subjects, err := a.subjects(ctx, in)
 	if err != nil {
 		return err
 	}
 	var origins []crdt.RegionID
 	for _, s := range subjects {
+		if abroad && s.regional() {
+			return errRegional
+		}
 		origins = append(origins, s.origins...)
 	}
 	slices.Sort(origins)
 	return reporting(ctx, send, func(ctx context.Context, out *report) {
 		for _, s := range subjects {
 			if len(s.spec.Plan.Stages) > 1 && in.GetOrigin() == "" {
-				out.gap(&watershedv1.AuditGap{Generation: s.name, Against: theLog, Reason: "its later stages are made of the logs of all regions, so only the first is recounted"})
+				out.gap(&watershedv1.AuditGap{Generation: s.name, Against: theLog, Reason: s.whyOnlyFirst()})
 			}
 		}
 		var running sync.WaitGroup
@@ -114,3 +118,10 @@ func (a *Auditor) recountHere(ctx context.Context, subjects []*subject, out *rep
 
 // Clean deletes the store of a recount. One stays behind if the node is killed.
 func (a *Auditor) Clean() error { return os.RemoveAll(a.o.Dir) }
+
+func (s *subject) whyOnlyFirst() string {
+	if s.regional() {
+		return "only its first stage is recounted"
+	}
+	return "its later stages are made of the logs of all regions, so only the first is recounted"
+}

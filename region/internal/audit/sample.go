@@ -96,7 +96,7 @@ func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 	for _, l := range st.Registry().Lineages() {
 		for _, g := range l.Generations {
 			s, ok := a.subjectOf(l, g)
-			if !ok {
+			if !ok || s.regional() {
 				continue
 			}
 			for _, id := range held {

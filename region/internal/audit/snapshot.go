@@ -32,13 +32,14 @@ var errEnded = status.Error(codes.Unavailable, "the replica has ended")
 
 // snapshot answers for one origin's cells, or for those of a later stage, in a replica of this node.
 type snapshot struct {
-	node    string
-	replica *replica.Replica
-	id      crdt.GenerationID
-	edge    int
-	origin  crdt.RegionID
-	trail   *trail
-	unwatch func()
+	node     string
+	replica  *replica.Replica
+	id       crdt.GenerationID
+	edge     int
+	origin   crdt.RegionID
+	regional bool
+	trail    *trail
+	unwatch  func()
 
 	mu   sync.Mutex
 	held *shard.Snapshot // nil once it is released
@@ -55,6 +56,9 @@ func (a *Auditor) Serve(r *replica.Replica, first *peerv1.DigestRequest,
 		return err
 	}
 	defer s.close()
+	if s.regional && first.GetHello().GetRegion() != a.region.Region {
+		return errRegional
+	}
 	for in := first; err == nil; in, err = stream.Recv() {
 		out, err := s.ask(stream.Context(), in)
 		if err != nil {
@@ -81,6 +85,7 @@ func (a *Auditor) snapshotOf(r *replica.Replica, id crdt.GenerationID, edge int,
 		return nil, err
 	}
 	s.held = held
+	s.regional = held.Generation(id).Regional()
 	s.unwatch = clock.Beside(context.Background(), func(ctx context.Context) {
 		for r.Damage() == nil && !clock.Closed(r.Closed()) && clock.Sleep(ctx, healthEvery) {
 		}

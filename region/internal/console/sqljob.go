@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -21,7 +22,9 @@ const textName = "text"
 type checkedJob struct {
 	outline
 	Kind, Name, Path string
-	File             string // the translation of SQL
+	File             string   // the translation of SQL
+	Where            string   // the regions that run it
+	Crossing         []string // sentences
 	Command          string
 	Sum              string // of the text; "" if the visitor may not apply it
 	Outcome          string // once it is applied
@@ -50,6 +53,8 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 		return err
 	}
 	c := &checkedJob{outline: outlineOf(j), Kind: j.Kind(), Name: j.Name, Path: jobPath(j.Name)}
+	c.Where = j.Plan().Scope.Where()
+	c.Crossing = lists.Map(j.Plan().Crossing(), sentence)
 	service, apply := v.serviceOf(j)
 	for _, w := range file.Warnings {
 		p.report(warning, w)

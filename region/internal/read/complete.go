@@ -114,6 +114,9 @@ func (s *Server) awaitComplete(ctx context.Context, q *query, by time.Time) erro
 func (s *Server) newCompletion(q *query, in *watershedv1.Completeness) (*completion, error) {
 	c := &completion{Server: s, q: q, to: in.GetToMs()}
 	all := lists.Map(s.o.Workflows.Holders(), func(r config.Region) string { return r.Name })
+	if q.serving().Regional() {
+		all = []string{s.o.Region}
+	}
 	if other, ok := lists.Find(in.GetRegions(), func(name string) bool { return !slices.Contains(all, name) }); ok {
 		return nil, status.Errorf(codes.InvalidArgument, "%.64q is not a region with data, which %s are", other, strings.Join(all, ", "))
 	}

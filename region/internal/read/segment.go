@@ -81,6 +81,9 @@ func (x *segment) wanted(v view, members []crdt.RegionID) flush.Offsets {
 	first := v.lineage.Generations[len(v.lineage.Generations)-1].Number == 1
 	for _, p := range x.seen {
 		source := answer.SourceOf(p)
+		if v.serving().Regional() && !slices.Contains(v.serving().Among(members), source.Region) {
+			continue
+		}
 		if first {
 			w[source] = max(w[source], p.GetOffset())
 			continue

@@ -115,7 +115,19 @@ func (s *Server) view(ctx context.Context, name string) (v view, err error) {
 	if err == nil && !v.serving().Spec.Needs().Shards {
 		return v, status.Errorf(codes.NotFound, "%s is a pipe: its rows are in topic %s", name, v.serving().Plan.Forwards())
 	}
+	if err == nil {
+		err = s.checkRunsHere(v)
+	}
 	return v, err
+}
+
+// checkRunsHere refuses a read of a job that runs in other regions. It is not passed on, since the rows would come through this one.
+func (s *Server) checkRunsHere(v view) error {
+	if g := v.serving(); g.Dormant() {
+		return status.Errorf(codes.FailedPrecondition, "job %s runs only in %s, and %s has none of its rows: ask a node there",
+			v.lineage.Job, g.Plan.Scope.Where(), s.o.Region)
+	}
+	return nil
 }
 
 // viewElsewhere resolves a name by what the shards other than 0 were told.
@@ -126,7 +138,7 @@ func (s *Server) viewElsewhere(name string) (view, error) {
 			continue // this node has no replica of it
 		}
 		if v, ok := toldView(st, name); ok && v.knownTo(st) {
-			return v, nil
+			return v, s.checkRunsHere(v)
 		}
 	}
 	return view{}, fmt.Errorf("shard 0: %w", replica.ErrDamaged)

@@ -59,6 +59,7 @@ func (s *Summary) judgeJobs() {
 		s.judgeWaits(j)
 		s.judgeStalls(j)
 		s.judgeStopped(j)
+		s.judgeHomes(j)
 		s.judgeWatermark(j)
 		if name != "" { // tables stall under no job's name
 			s.jobs = append(s.jobs, j.view)
@@ -88,6 +89,9 @@ func (j *job) add(r *region, told *reportv1.JobStatus, ofSources bool) {
 	r.view.RowsPerSecond += part.GetRowsPerSecond()
 	if part != nil && part.WatermarkMs != nil && (v.WatermarkMs == nil || part.GetWatermarkMs() < v.GetWatermarkMs()) {
 		v.WatermarkMs = part.WatermarkMs
+	}
+	if where := part.GetRegional(); where != nil {
+		v.Regional = &watershedv1.Regional{Regions: where.GetRegions()}
 	}
 	j.incomplete = j.incomplete || told.GetIncomplete()
 	j.stalls = append(j.stalls, lists.Map(told.GetStalls(), proto.CloneOf)...)
@@ -191,6 +195,22 @@ func (s *Summary) judgeStopped(j *job) {
 		about := &watershedv1.Subject{Region: region, Job: j.view.GetName(), Source: source}
 		s.find(decisions, "source", critical, about, "Source %s of %s is stopped%s", source, j.view.GetName(),
 			because(j.stopped[source])).Command = "watershed source show " + source
+	}
+}
+
+// judgeHomes tells of a regional job's regions that don't answer. No watermark waits for them.
+func (s *Summary) judgeHomes(j *job) {
+	where := j.view.GetRegional()
+	if where == nil {
+		return
+	}
+	runsIn := func(region string) bool { return len(where.Regions) == 0 || slices.Contains(where.Regions, region) }
+	where.Elsewhere = !runsIn(s.in.Region)
+	for _, r := range s.regions {
+		if r.silent() && !r.view.GetWitness() && runsIn(r.name) {
+			s.find(late, "regional", warning, &watershedv1.Subject{Region: r.name, Job: j.view.GetName()},
+				"Region %s does not answer, and no other takes over its part of %s", r.name, j.view.GetName()).Command = j.show()
+		}
 	}
 }
 

@@ -60,6 +60,7 @@ class ValidateJobResponse(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     FINDINGS_FIELD_NUMBER: _builtins.int
     RESULTS_FIELD_NUMBER: _builtins.int
+    CROSSING_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     @_builtins.property
     def problems(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
@@ -75,6 +76,10 @@ class ValidateJobResponse(_message.Message):
     def results(self) -> _containers.RepeatedCompositeFieldContainer[Global___ValidateJobResponse]:
         """One for each job and pipe, if SQL has several. The fields above then have the problems and warnings of all, and the first name."""
 
+    @_builtins.property
+    def crossing(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """sentences that say which fields of its records other regions get"""
+
     def __init__(
         self,
         *,
@@ -83,10 +88,11 @@ class ValidateJobResponse(_message.Message):
         name: _builtins.str = ...,
         findings: Global___Findings | None = ...,
         results: _abc.Iterable[Global___ValidateJobResponse] | None = ...,
+        crossing: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["findings", b"findings"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["findings", b"findings", "name", b"name", "problems", b"problems", "results", b"results", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["crossing", b"crossing", "findings", b"findings", "name", b"name", "problems", b"problems", "results", b"results", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -214,6 +220,7 @@ class Job(_message.Message):
     SQL_FIELD_NUMBER: _builtins.int
     DOUBTS_FIELD_NUMBER: _builtins.int
     OUTAGE_FIELD_NUMBER: _builtins.int
+    REGIONAL_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     generation: _builtins.bytes
     """(epoch, position), 16 bytes"""
@@ -261,6 +268,10 @@ class Job(_message.Message):
     def outage(self) -> Global___Outage:
         """unset unless some of its sources are left out"""
 
+    @_builtins.property
+    def regional(self) -> Global___Regional:
+        """unset for a global job"""
+
     def __init__(
         self,
         *,
@@ -280,14 +291,43 @@ class Job(_message.Message):
         sql: _builtins.str = ...,
         doubts: _abc.Iterable[_builtins.str] | None = ...,
         outage: Global___Outage | None = ...,
+        regional: Global___Regional | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "doubts", b"doubts", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "doubts", b"doubts", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___Job: _TypeAlias = Job  # noqa: Y015
+
+@_typing.final
+class Regional(_message.Message):
+    """Regional says that a job has scope: region. Each region has rows of its own records, and answers only for those."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REGIONS_FIELD_NUMBER: _builtins.int
+    ELSEWHERE_FIELD_NUMBER: _builtins.int
+    elsewhere: _builtins.bool
+    """the answering region is not one of them"""
+    @_builtins.property
+    def regions(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """that run it; none: all"""
+
+    def __init__(
+        self,
+        *,
+        regions: _abc.Iterable[_builtins.str] | None = ...,
+        elsewhere: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["elsewhere", b"elsewhere", "regions", b"regions"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Regional: _TypeAlias = Regional  # noqa: Y015
 
 @_typing.final
 class Outage(_message.Message):

@@ -1,0 +1,74 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// maxRegions bounds the regions that a file names.
+const maxRegions = 64
+
+// regionalRows is the envelope of a regional job's rows.
+const regionalRows = "regional-rows"
+
+// regionScope reads scope and regions.
+func (p *parser) regionScope(m map[string]strict.Pair) {
+	j := p.job
+	said := p.choice(m["scope"], "scope", "global", "region")
+	j.saysGlobal = said == "global"
+	j.where.Regional = said == "region"
+	regional := p.sourceMap.Either("scope: region", "scope = 'region'")
+	switch {
+	case !j.where.Regional && m["regions"].Given():
+		p.Fail(m["regions"].Key, regional+" beside it", "regions is given, but a global job runs in all of them")
+	case !j.where.Regional:
+	case !j.versions.has(plan.ScopePin):
+		p.Fail(m["scope"].Value, "global", "the job's versions know no scope of one region")
+	case m["fold"].Given():
+		p.Fail(m["scope"].Key, "windows, a select or a pipe", "a fold can't have %s: every region keeps its states, in order to take over", regional)
+	case m["regions"].Given():
+		p.regions(m["regions"])
+	}
+}
+
+func (p *parser) regions(m strict.Pair) {
+	expected := p.sourceMap.Either("a list such as [eu-west]", "names such as 'eu-west, eu-north'")
+	before := len(p.Errs)
+	items := p.Items(m.Value, "regions", expected)
+	if len(p.Errs) == before && (len(items) == 0 || len(items) > maxRegions) {
+		p.Fail(m.Value, expected, "regions has %d names, and takes 1 to %d", len(items), maxRegions)
+		return
+	}
+	var regions []crdt.RegionID
+	for _, item := range items {
+		name, ok := p.Text(item, "a member of regions", expected)
+		switch region := crdt.RegionID(name); {
+		case !ok:
+		case region.Validate() != nil:
+			p.Fail(item, "a region's name: a-z, 0-9 and dashes", "regions has %q", strict.Shorten(name))
+		case slices.Contains(regions, region):
+			p.Fail(item, "each region once", "regions has %s again", name)
+		default:
+			regions = append(regions, region)
+		}
+	}
+	slices.Sort(regions)
+	p.job.where.Regions = regions
+}
+
+// everyRegion reads emit.from.
+func (p *parser) everyRegion(from strict.Pair) bool {
+	said := p.choice(from, "emit.from", "owner", "every-region")
+	if said == "owner" && p.job.where.Regional {
+		p.Fail(from.Value, "no emit.from", "emit.from is owner, but each region sends its own rows of a regional job")
+	}
+	return said == "every-region" || p.job.where.Regional
+}
+
+// PinsAScope reports whether the versions that a job has pinned are those of a regional one.
+func PinsAScope(pins []Pinned) bool {
+	return slices.ContainsFunc(pins, func(p Pinned) bool { return p.Name == plan.ScopePin })
+}

@@ -1,0 +1,33 @@
+package emission
+
+import (
+	"errors"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// A region that comes back empty gets no state of a regional job from the others. It reads what its log still has, and a repair would
+// then retract every row of the records that are gone. So such a job's cursors say where its sources began.
+
+// ErrStateLost keeps a region from sending until an operator acts.
+var ErrStateLost = errors.New("the sink has rows of a state that this region has lost, and the log no longer begins where that state did: " +
+	"restore the region from a checkpoint, or give the job another sink")
+
+// beginningMark stands before a cursor's Beginning.
+const beginningMark = " ^ "
+
+func (r *runner) beginning(g *shard.OutletView) uint64 {
+	if !g.Regional() || r.e.c.Beginning == nil {
+		return 0
+	}
+	return r.e.c.Beginning(g.ID)
+}
+
+// beganAnew reports whether the sink's last cursor, which may be nil, is of another state than one that has sent nothing yet.
+func (r *runner) beganAnew(g *shard.OutletView, last *cursor) bool {
+	if last == nil || last.Beginning == 0 || last.Sent == crdt.MinTime {
+		return false
+	}
+	return g.Outbox.MayHaveShown() == crdt.MinTime && last.Beginning != r.beginning(g)
+}

@@ -1,0 +1,138 @@
+package service
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// regionalOf returns where an entry's job runs, or nil if it is global. first is shard 0's state, which may lack the generation.
+func regionalOf(first *shard.State, e registry.Entry) *watershedv1.Regional {
+	switch g := first.Generation(e.Generation); {
+	case g.Regional():
+		return &watershedv1.Regional{Regions: lists.Strings(g.Plan.Scope.Regions), Elsewhere: g.Dormant()}
+	case job.PinsAScope(e.Pinned):
+		return &watershedv1.Regional{}
+	}
+	return nil
+}
+
+// running returns those of some regions that run a job.
+func running(j *plan.Plan, regions []string) []string {
+	return lists.Filter(regions, func(name string) bool { return j.Scope.RunsIn(crdt.RegionID(name)) })
+}
+
+// checkScope returns why a job can't run where its file says. common is the format of all regions that have answered.
+func (s jobService) checkScope(j *plan.Plan, common uint32, regions []*watershedv1.Region) error {
+	if j.Scope.Regional && common < format.Scopes {
+		return fmt.Errorf("a regional %s needs format %d, which is not in force in every region: upgrade all nodes, and run watershed upgrade",
+			j.Kind(), format.Scopes)
+	}
+	holders := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })
+	for _, region := range j.Scope.Regions {
+		if !slices.Contains(holders, string(region)) {
+			return fmt.Errorf("regions has %s, which is no region with data; expected some of %s", region, strings.Join(holders, ", "))
+		}
+	}
+	for _, r := range regions { // one that has not answered refuses to read, later
+		residency := config.Residency{Topics: r.GetResidentTopics(), Except: r.GetResidentExcept()}
+		if err := j.CheckResidency(crdt.RegionID(r.GetName()), residency.Keeps); err != nil && !r.GetWitness() {
+			return err
+		}
+	}
+	live, others := s.liveJobs(j.Name)
+	for _, other := range others {
+		if err := errors.Join(checkEnvelope(j, other), checkEnvelope(other, j)); err != nil {
+			return err
+		}
+	}
+	return s.checkMove(live, j)
+}
+
+// checkMove refuses a file after which the generations of a job would run in different places. live may be nil.
+func (s jobService) checkMove(live, j *plan.Plan) error {
+	l, _ := s.o.Router.State(0).Registry().Lineage(j.Name)
+	switch {
+	case live == nil:
+	case live.Scope.Regional != j.Scope.Regional:
+		return fmt.Errorf("%s %s runs with another scope, which never changes: delete it first, or apply the file under another name", j.Kind(), j.Name)
+	case slices.Equal(live.Scope.Regions, j.Scope.Regions):
+	case s.replay:
+		return fmt.Errorf("a replay runs where its job does, in %s: change the regions in a step of its own", live.Scope.Where())
+	case len(l.Generations) > 1:
+		return fmt.Errorf("the regions of job %s can change only while it has one generation: watershed job show %[1]s lists those to delete", j.Name)
+	}
+	return nil
+}
+
+// checkEnvelope fails if a job would mistake another's rows: those of two regions for one, or one that two regions have sent for two.
+func checkEnvelope(reader, writer *plan.Plan) error {
+	for _, in := range reader.Sources() {
+		written := slices.Contains(writer.Emit.Topics(), in.Topic) || slices.Contains(writer.Emit.Topics(), in.CopyOf)
+		if !written || in.Envelope != plan.JobRows || reader.Scope.Regional || in.RegionalRows == writer.Scope.Regional {
+			continue
+		}
+		if in.RegionalRows {
+			return fmt.Errorf("job %s would count rows of the global job %s once for each region that sends them: give it the envelope rows",
+				reader.Name, writer.Name)
+		}
+		return fmt.Errorf("in job %s, one region's rows of the regional job %s would replace another's: give it the envelope regional-rows",
+			reader.Name, writer.Name)
+	}
+	return nil
+}
+
+// scopeWarnings tells of state that a change of regions leaves behind, and of topics that are read in both scopes.
+func (s *Server) scopeWarnings(j *plan.Plan) (warnings []string) {
+	live, others := s.liveJobs(j.Name)
+	if live != nil && !j.Scope.Covers(live.Scope) {
+		warnings = append(warnings, "a region that no longer runs it keeps its state there, unread, until it is deleted")
+	}
+	for _, other := range others {
+		home, global := j, other
+		if other.Scope.Regional {
+			home, global = other, j
+		}
+		topic, both := lists.Find(home.ReadTopics(), func(topic string) bool { return slices.Contains(global.ReadTopics(), topic) })
+		if both && home.Scope.Regional && !global.Scope.Regional && len(warnings) < maxNeighbourWarnings {
+			warnings = append(warnings, fmt.Sprintf("%s keeps topic %s in its region, but the global %s reads it too, so data of it does leave; "+
+				"residency.topics in the nodes' files forbids that", home.Name, topic, global.Name))
+		}
+	}
+	return slices.Compact(warnings)
+}
+
+// scopeLines returns what a file says to have a scope.
+func scopeLines(scope plan.Scope) string {
+	switch {
+	case !scope.Regional:
+		return ""
+	case len(scope.Regions) == 0:
+		return "scope: region\n"
+	}
+	return "scope: region\nregions: ['" + strings.Join(lists.Strings(scope.Regions), "', '") + "']\n"
+}
+
+// lostHomes warns of those of a regional job's regions that can't be reached. No stall tells of them, since nobody waits for them.
+func lostHomes(homes, unreachable []crdt.RegionID) (warnings []string) {
+	if len(homes) == 0 {
+		return []string{"it runs nowhere, since its regions were removed: delete it, or give it other regions"}
+	}
+	for _, home := range homes {
+		if slices.Contains(unreachable, home) {
+			warnings = append(warnings, fmt.Sprintf("region %s can't be reached, and no other region has its part of the job or takes it over", home))
+		}
+	}
+	return warnings
+}
