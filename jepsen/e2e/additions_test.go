@@ -45,6 +45,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{partsTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{largeSetTrial}}, // sinksTrial has Valkey
 	{trials: []func(*upgradeRun) upgradeJob{repairTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{regionalTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -106,6 +107,25 @@ func sinksTrial(u *upgradeRun) upgradeJob {
 // repairTrial repairs the topic of sinksTrial at each step, whichever builds send and read it.
 func repairTrial(u *upgradeRun) upgradeJob {
 	return upgradeJob{func(int) {}, func(int) { u.until(east, "job", "repair", "kills", "--sink", "kafka") }}
+}
+
+// regionalTrial has a job of which each region has only its own row.
+func regionalTrial(u *upgradeRun) upgradeJob {
+	return upgradeJob{func(step int) {
+		if step == 0 {
+			u.applyTo("job", "{name: apart, scope: region, sources: [{topic: apart, format: json, key: [at], aggregates: {n: count()}}], window: {global: true}}", "apart")
+		}
+		for _, region := range u.regions() {
+			noError(u.t, u.clients[region].ProduceSync(u.t.Context(), &kgo.Record{Topic: "apart", Value: fmt.Appendf(nil, `{"at":%q}`, region)}).FirstErr())
+		}
+	}, func(step int) {
+		for _, region := range u.regions() {
+			await(u.t, settleWithin, "the regional job's row in "+region, func() (bool, string) {
+				rows := string(watershed(u.t, nil, append([]string{"query", "apart"}, u.endpoint(region)...)...).stdout)
+				return strings.Count(rows, "\n") == 1 && strings.Contains(rows, fmt.Sprintf(`"at":%q,"n":%d`, region, step+1)), rows
+			})
+		}
+	}}
 }
 
 // cursorTopics lists the topics that any consumer group has offsets of.

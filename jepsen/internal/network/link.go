@@ -127,6 +127,7 @@ func (c *conditions) shape(d direction, size int, stream bool, now time.Time) (f
 // links holds the state of every direction.
 type links struct {
 	current atomic.Pointer[conditions]
+	tap     atomic.Pointer[Tap]
 	late    *delayQueue
 
 	mu     sync.Mutex

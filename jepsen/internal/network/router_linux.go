@@ -17,7 +17,8 @@ type router struct {
 	mu      sync.Mutex
 	devices map[netip.Addr]*device
 	// flows are the TCP connections. One that ends unseen stays until its ports are used again.
-	flows map[flowKey]*flow
+	flows  map[flowKey]*flow
+	tapped map[[2]netip.AddrPort]*tapped // by sender and receiver
 }
 
 type device struct {
@@ -35,7 +36,7 @@ type flow struct {
 }
 
 func newRouter(life *lifetime, links *links) *router {
-	return &router{life: life, links: links, devices: map[netip.Addr]*device{}, flows: map[flowKey]*flow{}}
+	return &router{life: life, links: links, devices: map[netip.Addr]*device{}, flows: map[flowKey]*flow{}, tapped: map[[2]netip.AddrPort]*tapped{}}
 }
 
 // attach routes what a host's device sends, and what is sent to its address.
@@ -85,6 +86,7 @@ func (r *router) admit(from *device, p packet) *device {
 	if to == nil || !p.isTCP() {
 		return to
 	}
+	r.watchLocked(direction{from.host, to.host}, p)
 	key, flags := keyOf(p), p.flags()
 	switch f := r.flows[key]; {
 	case flags&(syn|ack) == syn:

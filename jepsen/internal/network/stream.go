@@ -171,8 +171,12 @@ func (st *stream) copy(d direction, src, dst *net.TCPConn) {
 	)
 	defer writer.Wait()
 	buf := make([]byte, chunkSize)
+	see := st.links.watcher(d)
 	for {
 		n, err := src.Read(buf)
+		if see != nil {
+			see(buf[:n])
+		}
 		if waiting.Load() == 0 && len(st.links.current.Load().of[d]) == 0 {
 			st.deliver(d, chunk{data: buf[:n], err: err}, dst)
 		} else {

@@ -29,7 +29,7 @@ func (p *Play) audit(ctx context.Context) {
 	s.Eventually(ctx, verdict.Drain, "the audit of all jobs", func(ctx context.Context) error {
 		jobs, err := c.ListJobs(ctx)
 		for _, j := range jobs {
-			if err == nil && !a.done[j.GetName()] {
+			if err == nil && !a.done[j.GetName()] && !j.GetRegional().GetElsewhere() {
 				err = a.audit(ctx, j.GetName())
 			}
 		}

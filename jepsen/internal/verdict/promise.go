@@ -23,6 +23,7 @@ var (
 	Ledger       = Promise{"ledger", "a write that a takeover drops is in the divergence ledger, and no other is"}
 	Retries      = Promise{"retries", "a write counts once, in whichever region it is retried"}
 	CRDTs        = Promise{"crdts", "counters, sets and registers end as their writes say"}
+	Residency    = Promise{"residency", "a regional job has the rows of its own region's records, and none of their values leaves"}
 	Processes    = Promise{"processes", "no node crashes, races, or outgrows its memory"}
 	Service      = Promise{"service", "service continues while a majority is well, and new rows come while a region or broker is lost"}
 	Drain        = Promise{"drain", "when the faults end, everything catches up by itself"}
@@ -31,4 +32,4 @@ var (
 
 // Promises lists all promises, in the order of reports.
 var Promises = []Promise{Answers, Complete, Accounts, Monotonic, Convergence, Output, Switches, Functions, Durable, Linearizable, OneOwner, Ledger,
-	Retries, CRDTs, Processes, Service, Drain, Upgrade}
+	Retries, CRDTs, Residency, Processes, Service, Drain, Upgrade}

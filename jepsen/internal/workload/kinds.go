@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/workload/owned"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/pipes"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/registry"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/residency"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/sinks"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/stages"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/switches"
@@ -27,7 +28,7 @@ import (
 
 // Kinds lists all workloads.
 var Kinds = []stage.Kind{windows.Kind, aggregates.Kind, sinks.Kind, switches.Kind, stages.Kind, stages.Chains, stages.Star, auctions.Kind,
-	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind}
+	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind, residency.Kind}
 
 // Find returns a workload by its name.
 func Find(name string) (stage.Kind, error) {
