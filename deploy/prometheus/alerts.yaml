@@ -135,6 +135,16 @@ groups:
           summary: "Rows of {{ $labels.job_name }} are not sent from {{ $value }} shards of {{ $labels.region }}: {{ $labels.reason }}."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#rows-wait
 
+      - alert: WatershedRecordsInvalid
+        expr: >-
+          sum by (job, region, job_name) (rate(watershed_job_records_total{outcome="invalid"}[15m]))
+          / sum by (job, region, job_name) (rate(watershed_job_records_total[15m])) > 0.001
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the records of {{ $labels.job_name }} in {{ $labels.region }} are invalid, and do not count."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#records-are-invalid
+
       # The counter begins with the first such row, which increase() does not see.
       - alert: WatershedRowsRejected
         expr: >-

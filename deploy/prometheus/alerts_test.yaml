@@ -423,6 +423,23 @@ tests:
               summary: "2 sources of a are stopped, and are not read."
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-source-is-stopped
 
+  - name: many invalid records are told of, and a stray one is not
+    interval: 1m
+    input_series:
+      - {series: 'watershed_job_records_total{job="w", region="a", instance="a-1", job_name="surge", outcome="aggregated"}', values: "0+900x20"}
+      - {series: 'watershed_job_records_total{job="w", region="a", instance="a-1", job_name="surge", outcome="invalid"}', values: "0+100x20"}
+      - {series: 'watershed_job_records_total{job="w", region="a", instance="a-1", job_name="fares", outcome="aggregated"}', values: "0+900x20"}
+      - {series: 'watershed_job_records_total{job="w", region="a", instance="a-1", job_name="fares", outcome="invalid"}', values: "0x9 1x10"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: WatershedRecordsInvalid}
+      - eval_time: 20m
+        alertname: WatershedRecordsInvalid
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, job_name: surge}
+            exp_annotations:
+              summary: "10% of the records of surge in a are invalid, and do not count."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#records-are-invalid
+
   - name: the first rejected row is told of, and so is each later one
     interval: 1m
     input_series:
