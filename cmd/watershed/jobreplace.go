@@ -125,6 +125,11 @@ func (o *replaceOptions) ask(ctx context.Context, c *client.Client, file *sqljob
 	if file.Several && file.Pipe {
 		return nil, nil
 	}
+	if j, err := ofJobs.parse(file.Name, file.Text); err == nil {
+		if _, err := c.ShowJobBriefly(ctx, j.Name); status.Code(err) == codes.NotFound { // a failed Replay would leave a line in the audit log
+			return nil, nil
+		}
+	}
 	in := proto.CloneOf(o.replay)
 	in.FileName, in.File, in.IfChanged, in.DryRun = file.Name, file.Text, true, dryRun
 	answer, err := c.ReplayJob(ctx, in)
