@@ -67,25 +67,26 @@ func (x *OverviewRequest) GetJobs() []string {
 
 // OverviewResponse takes at most 64 KiB. If necessary, it lists fewer than 20 of a kind; the counts are always whole.
 type OverviewResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
-	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"` // the answering node's
-	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
-	TimeMs        int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	Answers       []*Answer              `protobuf:"bytes,5,rep,name=answers,proto3" json:"answers,omitempty"` // always five: serving, late, apart, decisions, changes
-	Regions       []*RegionOverview      `protobuf:"bytes,6,rep,name=regions,proto3" json:"regions,omitempty"` // in the order of the answering node's file
-	Links         []*RegionLink          `protobuf:"bytes,7,rep,name=links,proto3" json:"links,omitempty"`     // one for each ordered pair of regions that hold data
-	Shards        uint32                 `protobuf:"varint,8,opt,name=shards,proto3" json:"shards,omitempty"`
-	Owners        []int32                `protobuf:"zigzag32,9,rep,packed,name=owners,proto3" json:"owners,omitempty"`             // for each shard, the index in regions of its owner; -1: none is known
-	Jobs          []*JobOverview         `protobuf:"bytes,10,rep,name=jobs,proto3" json:"jobs,omitempty"`                          // the 20 worst, the worst first
-	JobCount      uint32                 `protobuf:"varint,11,opt,name=job_count,json=jobCount,proto3" json:"job_count,omitempty"` // with pipes, and generations that do not serve
-	Tables        []*TableOverview       `protobuf:"bytes,12,rep,name=tables,proto3" json:"tables,omitempty"`                      // the 20 with the most writes
-	TableCount    uint32                 `protobuf:"varint,13,opt,name=table_count,json=tableCount,proto3" json:"table_count,omitempty"`
-	Events        []*Event               `protobuf:"bytes,14,rep,name=events,proto3" json:"events,omitempty"`   // the newest 20 of the last hour, the newest first
-	Unknown       []string               `protobuf:"bytes,15,rep,name=unknown,proto3" json:"unknown,omitempty"` // a sentence for each region or node that is left out, with the reason; at most 20
-	Version       string                 `protobuf:"bytes,16,opt,name=version,proto3" json:"version,omitempty"` // the answering node's
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Deployment       string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	Region           string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"` // the answering node's
+	Node             string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	TimeMs           int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	Answers          []*Answer              `protobuf:"bytes,5,rep,name=answers,proto3" json:"answers,omitempty"` // always five: serving, late, apart, decisions, changes
+	Regions          []*RegionOverview      `protobuf:"bytes,6,rep,name=regions,proto3" json:"regions,omitempty"` // in the order of the answering node's file
+	Links            []*RegionLink          `protobuf:"bytes,7,rep,name=links,proto3" json:"links,omitempty"`     // one for each ordered pair of regions that hold data
+	Shards           uint32                 `protobuf:"varint,8,opt,name=shards,proto3" json:"shards,omitempty"`
+	Owners           []int32                `protobuf:"zigzag32,9,rep,packed,name=owners,proto3" json:"owners,omitempty"`             // for each shard, the index in regions of its owner; -1: none is known
+	Jobs             []*JobOverview         `protobuf:"bytes,10,rep,name=jobs,proto3" json:"jobs,omitempty"`                          // the 20 worst, the worst first
+	JobCount         uint32                 `protobuf:"varint,11,opt,name=job_count,json=jobCount,proto3" json:"job_count,omitempty"` // with pipes, and generations that do not serve
+	Tables           []*TableOverview       `protobuf:"bytes,12,rep,name=tables,proto3" json:"tables,omitempty"`                      // the 20 with the most writes
+	TableCount       uint32                 `protobuf:"varint,13,opt,name=table_count,json=tableCount,proto3" json:"table_count,omitempty"`
+	Events           []*Event               `protobuf:"bytes,14,rep,name=events,proto3" json:"events,omitempty"`                                              // the newest 20 of the last hour, the newest first
+	Unknown          []string               `protobuf:"bytes,15,rep,name=unknown,proto3" json:"unknown,omitempty"`                                            // a sentence for each region or node that is left out, with the reason; at most 20
+	Version          string                 `protobuf:"bytes,16,opt,name=version,proto3" json:"version,omitempty"`                                            // the answering node's
+	OtherGenerations uint32                 `protobuf:"varint,70,opt,name=other_generations,json=otherGenerations,proto3" json:"other_generations,omitempty"` // those in job_count that are replaying, replaced or retired
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *OverviewResponse) Reset() {
@@ -228,6 +229,13 @@ func (x *OverviewResponse) GetVersion() string {
 		return x.Version
 	}
 	return ""
+}
+
+func (x *OverviewResponse) GetOtherGenerations() uint32 {
+	if x != nil {
+		return x.OtherGenerations
+	}
+	return 0
 }
 
 // Answer is the answer to one question.
@@ -549,6 +557,7 @@ type RegionOverview struct {
 	RecordsPerSecond float64 `protobuf:"fixed64,13,opt,name=records_per_second,json=recordsPerSecond,proto3" json:"records_per_second,omitempty"` // taken from its own logs, by all jobs
 	RowsPerSecond    float64 `protobuf:"fixed64,14,opt,name=rows_per_second,json=rowsPerSecond,proto3" json:"rows_per_second,omitempty"`          // sent to sinks
 	WritesPerSecond  float64 `protobuf:"fixed64,15,opt,name=writes_per_second,json=writesPerSecond,proto3" json:"writes_per_second,omitempty"`    // to tables, by its clients
+	NoCheckpoints    bool    `protobuf:"varint,70,opt,name=no_checkpoints,json=noCheckpoints,proto3" json:"no_checkpoints,omitempty"`             // it has said that it has no place for them
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -686,6 +695,13 @@ func (x *RegionOverview) GetWritesPerSecond() float64 {
 		return x.WritesPerSecond
 	}
 	return 0
+}
+
+func (x *RegionOverview) GetNoCheckpoints() bool {
+	if x != nil {
+		return x.NoCheckpoints
+	}
+	return false
 }
 
 type NodeOverview struct {
@@ -2267,7 +2283,7 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\n" +
 	"\x1bwatershed/v1/overview.proto\x12\fwatershed.v1\x1a\x16watershed/v1/job.proto\"%\n" +
 	"\x0fOverviewRequest\x12\x12\n" +
-	"\x04jobs\x18\x01 \x03(\tR\x04jobs\"\xc2\x04\n" +
+	"\x04jobs\x18\x01 \x03(\tR\x04jobs\"\xef\x04\n" +
 	"\x10OverviewResponse\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -2288,7 +2304,8 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"tableCount\x12+\n" +
 	"\x06events\x18\x0e \x03(\v2\x13.watershed.v1.EventR\x06events\x12\x18\n" +
 	"\aunknown\x18\x0f \x03(\tR\aunknown\x12\x18\n" +
-	"\aversion\x18\x10 \x01(\tR\aversion\"\xa3\x02\n" +
+	"\aversion\x18\x10 \x01(\tR\aversion\x12+\n" +
+	"\x11other_generations\x18F \x01(\rR\x10otherGenerations\"\xa3\x02\n" +
 	"\x06Answer\x12\x1a\n" +
 	"\bquestion\x18\x01 \x01(\tR\bquestion\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\tR\x05level\x12\x12\n" +
@@ -2316,7 +2333,7 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x05table\x18\a \x01(\tR\x05table\x12\x16\n" +
 	"\x06shards\x18\b \x03(\rR\x06shards\x12\x1f\n" +
 	"\vshard_count\x18\t \x01(\rR\n" +
-	"shardCount\"\xc6\x03\n" +
+	"shardCount\"\xed\x03\n" +
 	"\x0eRegionOverview\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\awitness\x18\x02 \x01(\bR\awitness\x12\x14\n" +
@@ -2333,7 +2350,8 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\vreplication\x18\f \x01(\rR\vreplication\x12,\n" +
 	"\x12records_per_second\x18\r \x01(\x01R\x10recordsPerSecond\x12&\n" +
 	"\x0frows_per_second\x18\x0e \x01(\x01R\rrowsPerSecond\x12*\n" +
-	"\x11writes_per_second\x18\x0f \x01(\x01R\x0fwritesPerSecond\"\xda\x04\n" +
+	"\x11writes_per_second\x18\x0f \x01(\x01R\x0fwritesPerSecond\x12%\n" +
+	"\x0eno_checkpoints\x18F \x01(\bR\rnoCheckpoints\"\xda\x04\n" +
 	"\fNodeOverview\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02up\x18\x02 \x01(\bR\x02up\x12\x12\n" +

@@ -96,6 +96,18 @@ func TestTheNewestRowsComeFirstAndCanBeFiltered(t *testing.T) {
 	a.page(jobPath("fares")).says("00:01:00 Lima 0.333 complete")
 }
 
+func TestAJobThatHasFallenQuietShowsItsNewestRows(t *testing.T) {
+	for _, last := range []int{90, 50, -700, -1_000_000} { // minutes; the watermark is at 100
+		a := newJobAPI(t)
+		a.rows = 3000
+		a.row = func(i int) *watershedv1.Row {
+			age := (a.rows - 1 - i) / 100
+			return fareRow(last-age, fmt.Sprintf("age-%d-%d", age, i%100), crdt.Int(1))
+		}
+		a.page(jobPath("fares")).says("age-0-0", "The newest 50 rows")
+	}
+}
+
 func TestAJobsPageReadsFewOfAMillionRows(t *testing.T) {
 	a, row := newJobAPI(t), fareRow(100, "many", crdt.Int(1))
 	a.job.Columns.Selected = true

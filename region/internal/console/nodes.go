@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -21,8 +22,8 @@ type nodesOfRegion struct {
 type nodeRow struct {
 	*watershedv1.NodeOverview
 	Badge   badge
-	Limit   string // the name of the fullest
-	Percent int64  // of that limit
+	Limit   []string // the name of the fullest, in the parts between which a line may break
+	Percent int64    // of that limit
 }
 
 func loadNodes(v *visit) (view, error) {
@@ -49,7 +50,8 @@ func newNodeRow(n *watershedv1.NodeOverview) nodeRow {
 	row := nodeRow{NodeOverview: n, Badge: nodeState(n)}
 	for _, l := range slices.Backward(n.Limits) {
 		if percent := 100 * l.Used / max(l.Limit, 1); percent >= row.Percent {
-			row.Limit, row.Percent = l.Name, percent
+			row.Limit = strings.SplitAfter(l.Name, "_")
+			row.Percent = percent
 		}
 	}
 	return row

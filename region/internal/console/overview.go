@@ -40,6 +40,8 @@ type overviewPage struct {
 	Holders []string  // the regions that hold data
 	Links   []linkRow // one for each holder
 	Events  []eventRow
+
+	Checkpoints bool // the node's own region can take one
 }
 
 type answerLine struct {
@@ -88,6 +90,9 @@ func loadOverview(v *visit) (view, error) {
 	trim(figures.GetFigures())
 	for _, r := range o.Regions {
 		p.Regions = append(p.Regions, newRegionRow(o, r, figures.GetFigures()))
+		if r.Name == o.Region {
+			p.Checkpoints = !r.Witness && !r.NoCheckpoints
+		}
 	}
 	for _, region := range p.Holders {
 		p.Links = append(p.Links, linkRow{region, lists.Map(p.Holders, func(peer string) *linkCell {
@@ -95,7 +100,7 @@ func loadOverview(v *visit) (view, error) {
 		})})
 	}
 	lead := fmt.Sprintf("%s · %s · %s · %s",
-		plural(len(o.Regions), "region"), plural(o.Shards, "shard"), plural(o.JobCount, "job"), plural(o.TableCount, "table"))
+		plural(len(o.Regions), "region"), plural(o.Shards, "shard"), plural(o.JobCount-o.OtherGenerations, "job"), plural(o.TableCount, "table"))
 	return view{Title: "Overview", Lead: lead, Data: p}, nil
 }
 

@@ -55,6 +55,7 @@ type view struct {
 	Data   any    // for the page's template
 	Still  bool   // the script does not refresh it
 	status int    // 0: 200
+	csv    []byte // if set, the browser saves it, and stays on its page
 }
 
 // screen is what a template gets.
@@ -101,6 +102,10 @@ func (c console) serve(p page) http.HandlerFunc {
 			http.Redirect(w, r, loginFor(r), http.StatusSeeOther)
 		case err != nil:
 			render(w, "problem.html", screen{problem(err, r), p.section, v})
+		case shown.csv != nil:
+			w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+			w.Header().Set("Content-Disposition", `attachment; filename="result.csv"`)
+			w.Write(shown.csv)
 		default:
 			render(w, p.template, screen{shown, p.section, v})
 		}

@@ -35,6 +35,21 @@ func TestTheOverviewSaysWhatIsWrongAndLinksToIt(t *testing.T) {
 	}
 }
 
+func TestACheckpointIsOfferedOnlyWhereItHasAPlace(t *testing.T) {
+	for _, none := range []bool{false, true} {
+		f, o := newFake(t), troubled(8)
+		for _, r := range o.Regions {
+			r.NoCheckpoints = (r.Name == o.Region) == none
+		}
+		f.show(o)
+		for _, path := range []string{"/", nodesPath} {
+			if offered := strings.Contains(f.get(path).html, "Checkpoint…"); offered == none {
+				t.Errorf("%s: offered is %v", path, offered)
+			}
+		}
+	}
+}
+
 func TestPagesDoWithoutDetailsThatTheNodeCannotGet(t *testing.T) {
 	f := newFake(t)
 	f.show(troubled(8))

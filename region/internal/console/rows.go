@@ -86,11 +86,14 @@ func (r *liveRows) newest(ctx context.Context, key []*watershedv1.KeyFilter, wat
 	if r.step > 0 && watermark > crdt.MinTime && watermark < crdt.MaxTime {
 		starts = []*int64{new(watermark - r.step), new(watermark - chartedSteps*r.step), nil}
 	}
-	for _, after := range starts {
+	for i, after := range starts {
 		if len(rows) >= enoughRows || cut || after == nil && len(rows) > 0 {
 			break
 		}
 		more, tooMany, err := r.scan(ctx, key, after)
+		if tooMany && len(rows) == 0 && i > 0 {
+			more, tooMany, err = r.lastRows(ctx, key, more, *starts[i-1])
+		}
 		if err != nil {
 			return nil, false, err
 		}
@@ -101,6 +104,27 @@ func (r *liveRows) newest(ctx context.Context, key []*watershedv1.KeyFilter, wat
 	}
 	slices.SortStableFunc(rows, func(a, b *watershedv1.Row) int { return cmp.Compare(b.GetWindowEndMs(), a.GetWindowEndMs()) })
 	return rows, cut, nil
+}
+
+// lastRows finds the newest rows, given those of a scan that was cut, and a time after which no window has any. A scan that finds
+// nothing costs little, so it goes back from that time in steps that double, but never further than halfway.
+func (r *liveRows) lastRows(ctx context.Context, key []*watershedv1.KeyFilter, rows []*watershedv1.Row, none int64) (_ []*watershedv1.Row, cut bool, _ error) {
+	many := rows[0].GetWindowEndMs() - 1
+	for back := chartedSteps * r.step; none-many > r.step; back *= 2 {
+		back = min(back, (none-many)/2)
+		after := none - back
+		more, tooMany, err := r.scan(ctx, key, &after)
+		switch {
+		case tooMany:
+			rows = more
+			many = after
+		case err != nil || len(more) > 0:
+			return more, false, err
+		default:
+			none = after
+		}
+	}
+	return rows, true, nil
 }
 
 // scan returns the first rows of the windows that end after a time. It reads any replica, so it needs no majority and hurries no worker.

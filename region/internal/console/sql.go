@@ -1,10 +1,12 @@
 package console
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"regexp"
 	"strings"
 	"time"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/query"
@@ -29,6 +32,7 @@ const (
 	resultRows  = 1000
 	resultBytes = 1 << 20 // of a result's cells, each counted as at least cellMarkup
 	cellMarkup  = 32
+	savedBytes  = 4 << 20 // of a result as CSV
 
 	listedRelations = 100
 	listedColumns   = 50
@@ -42,6 +46,7 @@ type sqlPage struct {
 	Notices  []badge
 	Result   *queryResult
 	Checked  *checkedJob
+	saved    []byte // the result as CSV, if that was asked for
 
 	Relations   []query.Relation
 	More        int    // relations that are not listed
@@ -133,6 +138,9 @@ func (p *sqlPage) run(v *visit) (view, error) {
 	if status.Code(err) == codes.Unauthenticated {
 		return view{}, err
 	}
+	if p.saved != nil {
+		return view{csv: p.saved}, nil
+	}
 	if err != nil {
 		p.report(critical, status.Convert(err).Message())
 	}
@@ -202,24 +210,57 @@ func (p *sqlPage) query(v *visit, statement *sql.Select) error {
 		User: cmp.Or(v.who.GetName(), "watershed"), Database: "watershed", Version: "Watershed " + v.who.GetVersion(), Now: began,
 		Notice: func(text string) { p.Notices = append(p.Notices, badge{warning, sentence(text)}) },
 	}
-	r := &queryResult{Grid: grid{Label: "Result", Columns: lists.Map(q.Columns, func(c query.Column) gridColumn { return gridColumn{Name: c.Name} })}}
-	bytes := 0
-	for row, err := range q.Rows(v.ctx, session, nil) {
-		if err != nil && v.ctx.Err() != nil {
-			return errors.New("the query has not ended within a minute: narrow it, or run it with watershed sql")
-		} else if err != nil {
+	names := lists.Map(q.Columns, func(c query.Column) string { return c.Name })
+	if rows := q.Rows(v.ctx, session, nil); v.PostForm.Has("save") {
+		err = p.save(names, rows)
+	} else {
+		err = p.show(names, rows, began)
+	}
+	if err != nil && v.ctx.Err() != nil {
+		return errors.New("the query has not ended within a minute: narrow it, or run it with watershed sql")
+	}
+	return err
+}
+
+func (p *sqlPage) show(names []string, rows iter.Seq2[[]crdt.Value, error], began time.Time) error {
+	r := &queryResult{Grid: grid{Label: "Result", Columns: lists.Map(names, func(name string) gridColumn { return gridColumn{Name: name} })}}
+	used := 0
+	for row, err := range rows {
+		if err != nil {
 			return err
 		}
-		r.Cut = len(r.Grid.Rows) == resultRows || bytes >= resultBytes
+		r.Cut = len(r.Grid.Rows) == resultRows || used >= resultBytes
 		if r.Cut {
 			break
 		}
 		r.Grid.add(lists.Map(row, func(value crdt.Value) gridCell {
 			c := valueCell(value)
-			bytes += max(len(c.Text), cellMarkup)
+			used += max(len(c.Text), cellMarkup)
 			return c
 		}))
 	}
 	r.Took, p.Result = time.Since(began).Milliseconds(), r
+	return nil
+}
+
+// save keeps all rows or none, since a file can't say that it lacks some.
+func (p *sqlPage) save(names []string, rows iter.Seq2[[]crdt.Value, error]) error {
+	var file bytes.Buffer
+	out := output.NewValues(&file, output.CSV, names)
+	for row, err := range rows {
+		if err != nil {
+			return err
+		}
+		if err := out.Add(row); err != nil {
+			return err
+		}
+		if file.Len() > savedBytes {
+			return fmt.Errorf("the result has more than %s: narrow the query, or save it with watershed sql --output csv", size(savedBytes))
+		}
+	}
+	if err := out.Close(); err != nil {
+		return err
+	}
+	p.saved = file.Bytes()
 	return nil
 }

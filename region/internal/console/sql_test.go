@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"regexp"
 	"strings"
@@ -49,6 +50,17 @@ func TestAResultIsCutInRowsAndInBytes(t *testing.T) {
 		t.Fatalf("it has read %d rows", a.sent)
 	}
 	a.page(sqlPath, "text", "SELECT "+strings.Repeat("city, ", 99)+"city FROM fares").says("The first 35 rows").within(2 * resultBytes)
+}
+
+func TestAResultIsSavedWholeOrNotAtAll(t *testing.T) {
+	a, row := newJobAPI(t), fareRow(1, strings.Repeat("x", 5000), crdt.Int(7))
+	a.rows = resultRows + 1
+	a.row = func(int) *watershedv1.Row { return row }
+	got := a.post(sqlPath, url.Values{"text": {"SELECT n, '=1+1' AS sum FROM fares"}, "save": {""}})
+	if got.html != "n,sum\n"+strings.Repeat("7,'=1+1\n", a.rows) || !strings.HasPrefix(got.Header.Get("Content-Disposition"), "attachment") {
+		t.Errorf("%v %.100q", got.Header, got.html)
+	}
+	a.page(sqlPath, "text", "SELECT city FROM fares", "save", "").says("narrow the query, or save it with")
 }
 
 func TestErrorsStandAtTheirPlaces(t *testing.T) {

@@ -132,6 +132,7 @@ func (s *Summary) judgeStandbys() {
 			about := &watershedv1.Subject{Region: r.name, Job: o.GetJob()}
 			s.find(serving, "standby", o.GetLevel(), about, "%s", o.GetText()).Command = "watershed region ready " + r.name
 		}
+		r.view.NoCheckpoints = slices.Contains(absent["checkpoints"], r.name)
 	}
 	if regions := slices.Compact(absent["mirror"]); len(regions) > 0 {
 		s.calm[serving] += " " + sentence("Not every topic is mirrored to %s", and(regions))

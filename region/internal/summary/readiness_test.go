@@ -58,3 +58,13 @@ func TestALostRegionWaitsForADecisionAndIsNoStallOfEachJob(t *testing.T) {
 		t.Errorf("%v\n%v", answers[1], answers[3])
 	}
 }
+
+func TestTheOverviewTellsOfMissingBackupsAndOfGenerationsThatDoNotServe(t *testing.T) {
+	w := newWorld(6)
+	w.node("b0").Trial = &reportv1.Trial{Obstacles: []*watershedv1.Obstacle{{Check: "checkpoints", Level: note}}}
+	told := w.node("a0").Status
+	told.Jobs = append(told.Jobs, &reportv1.JobStatus{Job: &watershedv1.JobOverview{Name: "surge-1", State: "replaced"}})
+	if o := w.overview(); o.Regions[0].NoCheckpoints || !o.Regions[1].NoCheckpoints || o.JobCount != 2 || o.OtherGenerations != 1 {
+		t.Error(o)
+	}
+}

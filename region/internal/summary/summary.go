@@ -97,6 +97,11 @@ func (s *Summary) overview(names []string, most int) *watershedv1.OverviewRespon
 		Tables: first(s.tables, most), TableCount: uint32(len(s.tables)),
 		Events: first(s.events, most), Unknown: first(s.unknown, most),
 	}
+	for _, j := range s.jobs {
+		if slices.Contains([]string{"replaying", "replaced", "retired"}, j.GetState()) {
+			out.OtherGenerations++
+		}
+	}
 	if len(names) > 0 {
 		named := lists.Filter(s.jobs, func(j *watershedv1.JobOverview) bool { return slices.Contains(names, j.GetName()) })
 		out.Jobs = first(named, most*MaxJobs/Worst)
