@@ -191,6 +191,9 @@ func (c *conversion) fit(v crdt.Value) crdt.Value {
 	if ok && decimal.Fits(d, c.column.Precision) {
 		return d
 	}
+	if c.mistyped != "" {
+		return crdt.Null()
+	}
 	return c.refuse("a number that is too large")
 }
 

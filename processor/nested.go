@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -92,11 +93,11 @@ func (c *conversion) whole(d decode.Document) crdt.Value {
 	case v.IsNull():
 		return v
 	case n == nil && c.mistyped != "" && c.column.Type == plan.Text && v.Kind() != crdt.KindText:
-		return crdt.Text(d.Compact())
+		return crdt.Text(d.Compact(expr.FloatText))
 	case n == nil:
 		return c.single(v)
 	case n.Form == plan.JSONForm:
-		return crdt.Text(d.Compact())
+		return crdt.Text(d.Compact(nil))
 	case n.Form == plan.RowForm && d.IsObject():
 		return c.row(d)
 	case n.Form == plan.MapForm && d.IsObject():

@@ -38,11 +38,12 @@ func TestANestedValueMustHaveTheTypesOfItsParts(t *testing.T) {
 	})
 }
 
+// The conversions are those of Flink 2.2.1.
 func TestMistypedValuesAreConvertedOnRequest(t *testing.T) {
 	checkSeen(t, "mistyped: convert", [][3]string{
 		{"int", `" 12"`, "12"}, {"int", `-2.7`, "-2"}, {"int", `"2.7"`, "a text"}, {"float", `"1e2"`, "100"}, {"float", `"NaN"`, "a text"},
 		{"bool", `"TRUE"`, "true"}, {"bool", `1`, "false"}, {"text", `1.50`, `"1.50"`}, {"text", `{"a": [true, " "]}`, `"{\"a\":[true,\" \"]}"`},
-		{"{array: int}", `["1"]`, "[1]"},
+		{"{array: int}", `["1"]`, "[1]"}, {"text", `[1.50,1e-5 ,10]`, `"[1.5,1.0E-5,10]"`}, {"decimal(4,2)", `1000`, "null"}, {"float", `".5"`, "0.5"},
 	})
 	checkSeen(t, "mistyped: null", [][3]string{{"int", `"x"`, "null"}, {"int", `[]`, "null"}, {"{array: int}", `["x","2"]`, "[null,2]"}})
 }

@@ -45,7 +45,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{partsTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{largeSetTrial}}, // sinksTrial has Valkey
 	{trials: []func(*upgradeRun) upgradeJob{repairTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{regionalTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{regionalTrial, nestedTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -257,6 +257,13 @@ func elementsTrial(u *upgradeRun) upgradeJob {
 		line: func(n int) string {
 			return fmt.Sprintf(`{"op":"c","after":{"shop":%d,"price":"%d.50","items":[9,%d,1]}}`, n%3, n, n%5)
 		}}.trial(u)
+}
+
+// nestedTrial keeps objects in cells.
+func nestedTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "nested", source: "format: json, columns: {items: {array: {map: int}}}, mistyped: convert, time: {of: n + 1, unit: ms}, " +
+		"explode: {of: items}, key: [who], aggregates: {latest: last(list($item))}",
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d,"items":[{},{"n":"%[1]d"}]}`, n, n%7) }}.trial(u)
 }
 
 // syntaxTrial has an alias, and a list beyond the limits of an expression.

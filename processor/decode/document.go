@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"strconv"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 )
@@ -120,21 +121,30 @@ func (d Document) Value() crdt.Value {
 	return crdt.Unusable(notFinite)
 }
 
-// Compact returns the document without spaces between its parts, and with the fewest escapes. Numbers stay as they are written.
-func (d Document) Compact() string {
+// Compact returns the document without spaces between its parts, and with the fewest escapes. respell, if set, writes the numbers
+// within it that have a fraction or an exponent.
+func (d Document) Compact(respell func(float64) string) string {
 	out := make([]byte, 0, len(d))
 	for i := 0; i < len(d); i = skipSpace(d, i+1) {
-		if d[i] != '"' {
-			out = append(out, d[i])
-			continue
-		}
 		start := i
-		for i++; d[i] != '"'; i++ {
-			if d[i] == '\\' {
-				i++
+		switch c := d[i]; {
+		case c == '"':
+			for i++; d[i] != '"'; i++ {
+				if d[i] == '\\' {
+					i++
+				}
 			}
+			out = d[start : i+1].Value().AppendJSON(out)
+		case respell != nil && (d.IsObject() || d.IsArray()) && (c == '-' || c-'0' <= 9):
+			i += bytes.IndexAny(d[i:], ",]} \t\r\n") - 1
+			number := borrow(d[start : i+1])
+			if f, err := strconv.ParseFloat(number, 64); err == nil && strings.ContainsAny(number, ".eE") {
+				number = respell(f)
+			}
+			out = append(out, number...)
+		default:
+			out = append(out, c)
 		}
-		out = d[start : i+1].Value().AppendJSON(out)
 	}
 	return borrow(out)
 }

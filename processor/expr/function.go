@@ -107,6 +107,7 @@ var basicFunctions = map[string]function{
 	"entries":    {usage: "entries(object)", takes: []Type{aList}, gives: List, evaluate: fnEntries},
 	"numbered":   {usage: "numbered(list)", takes: []Type{aList}, gives: List, evaluate: ofList(fnNumbered)},
 	"pluck":      {usage: "pluck(list, index)", takes: []Type{aList, Number}, gives: List, evaluate: ofList(fnPluck)},
+	"compact":    {usage: "compact(list)", takes: []Type{aList}, gives: List, evaluate: ofList(fnCompact)},
 	"chain":      {usage: "chain(list, list)", takes: []Type{aList, aList}, gives: List, evaluate: ofList(fnChain)},
 	"join_items": {usage: "join_items(list, separator)", takes: []Type{aList, Text, Text}, optional: 1, gives: Text, evaluate: ofList(fnJoinItems)},
 	"steps":      {usage: "steps(first, last, step)", takes: []Type{Number, Number, Number}, gives: List, evaluate: fnSteps},

@@ -114,6 +114,10 @@ func fnPluck(list, index, _ crdt.Value) (crdt.Value, string) {
 	return crdt.ListOf(items...), ""
 }
 
+func fnCompact(list, _, _ crdt.Value) (crdt.Value, string) {
+	return crdt.ListOf(slices.DeleteFunc(slices.Collect(list.Items()), crdt.Value.IsNull)...), ""
+}
+
 func fnChain(a, b, _ crdt.Value) (crdt.Value, string) {
 	if b.Kind() != crdt.KindList {
 		return b, noList

@@ -124,9 +124,12 @@ func fnWithin(x, least, most crdt.Value) (crdt.Value, string) {
 	return x, ""
 }
 
-// fnFloatText writes a float as Java does: 3.0, 0.001, 1.0E7.
 func fnFloatText(x, _, _ crdt.Value) (crdt.Value, string) {
-	f := asFloat(x)
+	return crdt.Text(FloatText(asFloat(x))), ""
+}
+
+// FloatText writes a float as Java does: 3.0, 0.001, 1.0E7.
+func FloatText(f float64) string {
 	format := byte('E')
 	if size := math.Abs(f); size == 0 || (size >= 1e-3 && size < 1e7) {
 		format = 'f'
@@ -138,5 +141,5 @@ func fnFloatText(x, _, _ crdt.Value) (crdt.Value, string) {
 	if n, err := strconv.Atoi(exponent); err == nil {
 		digits += "E" + strconv.Itoa(n)
 	}
-	return crdt.Text(digits), ""
+	return digits
 }

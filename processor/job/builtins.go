@@ -46,6 +46,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), importedFuncti
 	{"function.ceil", 1, 1},
 	{"function.chain", 1, format.Imports},
 	{"function.coalesce", 1, 1},
+	{"function.compact", 1, format.Imports},
 	{"function.concat", 1, 8},
 	{"function.day", 1, 8},
 	{"function.decimal", 1, 8},

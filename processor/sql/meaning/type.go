@@ -166,6 +166,9 @@ func (t Type) IsTimestamp() bool { return t.kind == timestamp || t.kind == insta
 // IsInstant reports whether the type is a timestamp that the session's zone is applied to.
 func (t Type) IsInstant() bool { return t.kind == instant }
 
+// IsArray reports whether the type is one of arrays.
+func (t Type) IsArray() bool { return t.kind == array }
+
 // IsMap reports whether the type is a map.
 func (t Type) IsMap() bool { return t.kind == mapping }
 

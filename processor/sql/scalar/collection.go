@@ -22,6 +22,7 @@ var collectionFunctions = map[string]function{
 	"array_length":    {"array_length(array)", []Kind{List, Int}, 1, arrayLength},
 	"array_contains":  {"array_contains(array, x)", []Kind{List, Any}, 0, arraySearch},
 	"array_position":  {"array_position(array, x)", []Kind{List, Any}, 0, arraySearch},
+	"array_compact":   {"array_compact(array)", []Kind{List}, 0, keepingType("compact")},
 	"array_join":      {"array_join(array, separator)", []Kind{List, Text, Text}, 1, as("join_items", Text)},
 	"array_to_string": {"array_to_string(array, separator)", []Kind{List, Text, Text}, 1, as("join_items", Text)},
 	"map_keys":        {"map_keys(map)", []Kind{List}, 0, mapParts(0)},
