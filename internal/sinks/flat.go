@@ -2,6 +2,7 @@ package sinks
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"regexp"
 	"slices"
@@ -26,10 +27,11 @@ type Flat struct {
 	Key     []FlatColumn
 
 	// Only Kafka has the rest.
-	KeyFormat    string // json, avro or text
+	KeyFormat    string // json, avro, text or raw
 	OmitKey      bool   // a record's value lacks the columns of its key
 	Times        string // how JSON has them: iso, sql or numbers
-	TextDecimals bool   // JSON has them in quotes
+	KeyTimes     string
+	TextDecimals bool // JSON has them in quotes
 }
 
 // FlatColumn is a column of flat rows, or a part of a nested one.
@@ -57,6 +59,18 @@ const (
 	maxFlatDepth  = 16
 	maxFlatDigits = 76
 )
+
+// String returns the column's type for messages.
+func (c FlatColumn) String() string {
+	text := c.Type
+	if c.Digits > 0 {
+		text = fmt.Sprintf("decimal(%d,%d)", c.Digits, c.Places)
+	}
+	if c.NotNull {
+		text += " not null"
+	}
+	return text
+}
 
 // IsBound reports whether the column is a bound of the row's window.
 func (c FlatColumn) IsBound() bool { return c.From == WindowStart || c.From == WindowEnd }
@@ -92,6 +106,9 @@ func parseFlat(m map[string]Field, j *Job, forms []string, only ...string) *Flat
 	f := &Flat{Upsert: form.Choice(forms...) == "upsert"}
 	if j.Columns() == nil { // a mistake is reported
 		return f
+	}
+	if slices.Contains(j.Keys, WindowStart) || slices.Contains(j.Keys, WindowEnd) {
+		form.Fail("another name for it", "a member of the job's key is named as a window's bound")
 	}
 	members := flatMembers(j)
 	if m["columns"].Given() {
@@ -169,8 +186,10 @@ func parseFlatPart(f Field, depth int) FlatColumn {
 		if m["from"].Given() {
 			c.From, _ = m["from"].Text("a member of the job's rows")
 		}
-		if m["type"].Given() || (depth > 0 && m["type"].Require("a type")) {
+		if m["type"].Given() {
 			c.parseType(m["type"])
+		} else if depth > 0 {
+			c.Type = "any"
 		}
 		switch of := m["of"]; {
 		case !of.Given() || depth == maxFlatDepth:
@@ -265,7 +284,7 @@ func Rekeyed(s, other Sink, sameWindows bool) string {
 		return "has rows of another form: keep the form, or name another target"
 	case !mine.Upsert:
 		return ""
-	case !reflect.DeepEqual(mine.Key, theirs.Key) || mine.KeyFormat != theirs.KeyFormat || mine.Times != theirs.Times || mine.TextDecimals != theirs.TextDecimals:
+	case !reflect.DeepEqual(mine.Key, theirs.Key) || mine.KeyFormat != theirs.KeyFormat || mine.KeyTimes != theirs.KeyTimes || mine.TextDecimals != theirs.TextDecimals:
 		return "has the key (" + strings.Join(namesOf(theirs.Key), ", ") + "): keep its columns, their types and how they are written, or name another target"
 	case !sameWindows && mine.keyHas(WindowStart) != mine.keyHas(WindowEnd):
 		return "has only one bound in its key, which can't tell the new windows from the old: keep the windows, or name another target"

@@ -111,14 +111,15 @@ func parseKafka(f Field, j *Job) described {
 }
 
 // flatTopicFields are the fields that need a form.
-var flatTopicFields = []string{"columns", "key", "key_format", "omit_key", "times", "decimals"}
+var flatTopicFields = []string{"columns", "key", "key_format", "omit_key", "times", "key_times", "decimals"}
 
 // parseEncoding reads how flat rows become records.
 func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 	f := s.Flat
-	f.KeyFormat = cmp.Or(m["key_format"].Choice("json", "avro", "text"), recordformat.Names[s.Format], "json")
+	f.KeyFormat = cmp.Or(m["key_format"].Choice("json", "avro", "text", "raw"), recordformat.Names[s.Format], "json")
 	f.OmitKey = m["omit_key"].Flag()
 	f.Times = cmp.Or(m["times"].Choice("iso", "sql", "numbers"), "iso")
+	f.KeyTimes = cmp.Or(m["key_times"].Choice("iso", "sql", "numbers"), f.Times)
 	f.TextDecimals = m["decimals"].Choice("number", "text") == "text"
 	switch {
 	case s.Format == recordformat.Protobuf:
@@ -127,8 +128,13 @@ func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 		m["form"].Fail("every-region as emit.from", "upserts can't come from the owner alone: the topics of two regions have no last record in common")
 	case f.Upsert && s.ByShard():
 		m["partition_by"].Fail("key", "upserts can't be partitioned by shard: a split would move keys")
-	case f.KeyFormat == "text" && f.Columns != nil && len(f.Key) != 1:
-		m["key_format"].Fail("a key of one column", "a key of %d columns can't be one text", len(f.Key))
+	case f.Columns == nil || f.KeyFormat == "json" || f.KeyFormat == "avro":
+	case len(f.Key) != 1:
+		m["key_format"].Fail("a key of one column", "a key of %d columns can't be %s", len(f.Key), f.KeyFormat)
+	case f.KeyFormat == "raw" && !slices.Contains([]string{"text", "int", "bigint"}, f.Key[0].Type):
+		m["key_format"].Fail("text, int or bigint", "a raw key can't be %s", f.Key[0].Type)
+	case f.Key[0].Type == "any":
+		m["key_format"].Fail("its type among the sink's columns", `as a text, the key %s could not tell 7 from "7"`, f.Key[0].Name)
 	}
 	if s.HasSchema() {
 		checkAvro(m["form"], f.Values())

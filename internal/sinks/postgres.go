@@ -132,7 +132,10 @@ func (s PostgresSink) checkFlat(m map[string]Field) {
 	if s.Append {
 		m["mode"].Fail("one of them", "the sink has the mode append, and the form upsert")
 	}
-	for _, c := range s.Flat.Columns {
+	for i, c := range s.Flat.Columns {
+		if slices.ContainsFunc(s.Flat.Columns[:i], func(earlier FlatColumn) bool { return earlier.From == c.From }) {
+			m["form"].Fail("it once; the table can generate the other", "two columns are from %s", c.From)
+		}
 		if notIdentifier(c.Name) || slices.Contains(systemColumns, c.Name) {
 			m["form"].Fail("at most 63 bytes, and none of "+strings.Join(systemColumns, ", "), "a table can't have a column %q", m["form"].Shorten(c.Name))
 		}

@@ -55,6 +55,10 @@ func (s *stage) assign(e sql.Expr, to sql.Type) (sql.Expr, error) {
 	}
 	same := have.Kind == want.Kind
 	switch {
+	case want.IsDate():
+		same = have.IsDate()
+	case want.Kind == scalar.List: // the cast leaves what has its type
+		same = false
 	case want.Kind == scalar.Decimal:
 		same = same && (want.Scale < 0 || want.Scale == have.Scale)
 	case want.Kind == scalar.Text: // a length is not checked
@@ -96,7 +100,7 @@ func (s *stage) isKeyedBy(key []int) bool {
 	if !s.grouped || slices.ContainsFunc(s.items, computes) {
 		return false
 	}
-	rest, apart := s.windows.apart(lists.Map(key, func(i int) sql.Expr { return s.items[i].Expr }))
+	rest, apart := s.windows.apart(s.itemsAt(key))
 	if s.windows != nil && (!apart || (s.windows.call.Kind == "session" && len(key)-len(rest) < 2)) {
 		return false
 	}
@@ -112,14 +116,18 @@ func (s *stage) isOwnBound(item sql.Item) bool {
 // keepLast returns the last row of each key, which is the items at some positions. So that key names a row, and a sink can retract by it.
 // If it tells windows apart, rows stay in theirs. bounds then has, for each item, the bound that it equals, or "".
 func (s *stage) keepLast(key []int, at sql.Node) (_ *stage, bounds []string, err error) {
+	if s.cuts() && !s.combines() {
+		return nil, nil, orAsColumns(sql.Errorf(at, sql.Unsupported, "GROUP BY the windows", "a primary key of records in windows is not supported"), s.windows)
+	}
+	call := &sql.Call{Pos: at.Place(), Name: "row_number", Over: &sql.Over{Pos: at.Place()}}
+	r := &ranking{call: call, n: 1, place: newPlace(call)}
+	r.order = lists.Map(s.recency(key, at), func(e sql.Expr) sql.Order { return sql.Order{Expr: e, Descending: true} })
 	if s.combines() || s.in.table {
-		if s, err = s.close(); err != nil {
+		if s, err = s.close(r.parts()...); err != nil {
 			return nil, nil, err
 		}
 	}
-	call := &sql.Call{Pos: at.Place(), Name: "row_number", Over: &sql.Over{Pos: at.Place()}}
-	r := &ranking{call: call, n: 1, place: newPlace(call), order: s.in.logOrder(at)}
-	inKey := lists.Map(key, func(i int) sql.Expr { return s.items[i].Expr })
+	inKey := s.itemsAt(key)
 	_, windowed := s.windows.apart(lists.Filter(inKey, func(e sql.Expr) bool { return isBound(s.windows.nameOf(e)) }))
 	windowed = windowed && s.windows.call.Kind != "session"
 
@@ -142,14 +150,29 @@ func (s *stage) keepLast(key []int, at sql.Node) (_ *stage, bounds []string, err
 	return s, bounds, err
 }
 
-// logOrder returns the order in which a topic's last record comes first. It is nil where the order of events is that, or must stand for it.
-func (s *source) logOrder(at sql.Node) []sql.Order {
-	if s.before != nil || s.time == recordTime || s.sharesOffsets() {
-		return nil
+// recency returns what is greatest in the last row of a key. It is nil where the engine's own order of rows tells that, or must stand for it.
+func (s *stage) recency(key []int, at sql.Node) []sql.Expr {
+	inKey := func(e sql.Expr) bool { return indexOf(s.itemsAt(key), e) >= 0 }
+	switch {
+	case s.readsTopic() && !s.in.table && s.in.time != recordTime && !s.in.sharesOffsets():
+		return s.in.position(at)
+	case s.grouped && s.windows == nil && s.ranking == nil && s.union == nil && !lists.All(s.groups, inKey): // these rows have no time
+		return lists.Map(s.in.position(at), func(e sql.Expr) sql.Expr { return callAt(at, "max", e) })
 	}
-	return lists.Map([]string{recordTime, "$offset"}, func(name string) sql.Order {
-		return sql.Order{Expr: s.find(sql.Name{Written: name}).at(at), Descending: true}
-	})
+	return nil
+}
+
+// position returns what sorts the source's records as its log does, or its rows as their events.
+func (s *source) position(at sql.Node) []sql.Expr {
+	if s.before != nil {
+		order := &column{Expr: scalar.Field(scalar.Type{Kind: scalar.Text}, "$order"), name: "order"}
+		return []sql.Expr{order.at(at)}
+	}
+	return []sql.Expr{s.find(sql.Name{Written: recordTime}).at(at), s.find(sql.Name{Written: "$offset"}).at(at)}
+}
+
+func (s *stage) itemsAt(positions []int) []sql.Expr {
+	return lists.Map(positions, func(i int) sql.Expr { return s.items[i].Expr })
 }
 
 // asValues returns an expression in which the bounds of the windows are columns like others. w may be nil.
@@ -199,10 +222,10 @@ func (s *stage) outputs(v *sql.CreateView, bounds []string) (list []output, _ er
 		}
 		if bounds != nil && bounds[i] != "" {
 			o.Member = bounds[i]
-		} else if earlier := indexOf(expressions(s.items[:i]), item.Expr); earlier >= 0 { // only the first can be in the key
+		} else if earlier := indexOf(expressions(s.items[:i]), item.Expr); earlier >= 0 && indexOf(s.groups, item.Expr) >= 0 { // only the first can be in the key
 			o.Member = list[earlier].Member
 		}
-		o.typ, _ = s.typeOfItem(item.Expr) // the job's own type stands for that of an alias; a mistake is reported later
+		o.typ, _ = s.typeOfItem(item.Expr) // a mistake is reported later
 		list = append(list, o)
 	}
 	return list, nil

@@ -43,20 +43,26 @@ func (s *script) adoptKey() {
 	}
 }
 
+// isShaped reports whether the view declares columns or has a flat sink.
+func (s *script) isShaped() bool { return declares(s.view) || s.hasForm("append", "upsert") }
+
 // shape returns the last stage as the view declares it and its flat sinks need it, and notes its columns.
 func (s *script) shape(last *stage) (*stage, error) {
-	if !declares(s.view) && !s.hasForm("append", "upsert") {
+	if !s.isShaped() {
 		return last, nil
 	}
 	if s.version < scalar.Corrected { // no job runs with it
 		return nil, sql.Errorf(s.view, sql.Unsupported, "", "the first translation has no flat rows")
 	}
 	last, bounds, err := last.declare(s.view)
-	if err == nil && s.hasForm("append") && !s.hasForm("upsert") && last.dropsRepeats() {
-		last, err = last.reader()
-	}
 	if err != nil {
 		return nil, err
+	}
+	appends := s.hasForm("append") && !s.hasForm("upsert")
+	if (appends && last.dropsRepeats()) || slices.ContainsFunc(last.items, last.needsReader) {
+		if last, err = last.reader(); err != nil {
+			return nil, err
+		}
 	}
 	s.outputs, err = last.outputs(s.view, bounds)
 	return last, err
@@ -65,7 +71,7 @@ func (s *script) shape(last *stage) (*stage, error) {
 // dropsRepeats reports whether the stage keeps one of each key's records for all time. As the last stage it would send its row again
 // with each repeat. A stage after it gets only changes.
 func (s *stage) dropsRepeats() bool {
-	return s.grouped && s.windows == nil && !s.plain && lists.All(s.items, func(item sql.Item) bool { return first(item.Expr, isAggregate) == nil })
+	return s.grouped && s.windows == nil && lists.All(s.items, func(item sql.Item) bool { return first(item.Expr, isAggregate) == nil })
 }
 
 // flatten adds the view's columns and key to the fields of a sink, if that is flat.
@@ -81,6 +87,9 @@ func (s *script) flatten(fields *node, c *sql.CreateSink) error {
 	if key == nil && form.Text == "upsert" {
 		key = s.view.Key
 	}
+	if format := sinkOption(c, "key_format"); format.Text == "raw" && key != nil && slices.Contains(shortIntegers, s.output(key[0]).def.Type.Name) {
+		return sql.Errorf(format, sql.Unsupported, "INT or BIGINT", "a raw key of less than 32 bits is not supported")
+	}
 	if key != nil {
 		fields.parts = lists.Filter(fields.parts, func(n *node) bool { return n.name != "key" })
 		fields.add(list(key[0], "key", lists.Map(key, s.spelled)...))
@@ -92,8 +101,12 @@ func (s *script) flatten(fields *node, c *sql.CreateSink) error {
 
 // spelled returns the name of a column as flat rows have it. The job's parser reports one that is unknown.
 func (s *script) spelled(name sql.Name) *node {
+	return text(name, "", cmp.Or(s.output(name).Name, name.Written))
+}
+
+func (s *script) output(name sql.Name) output {
 	o, _ := lists.Find(s.outputs, func(o output) bool { return o.Name == name.Written || o.def.Name.Text == name.Text })
-	return text(name, "", cmp.Or(o.Name, name.Written))
+	return o
 }
 
 // sendEverywhere gives each region its own whole topic, if the job has a flat one and its view does not say otherwise.
@@ -108,32 +121,60 @@ func (s *script) sendEverywhere(root *node) {
 
 // node returns the column's entry in a sink's columns.
 func (o output) node() *node {
-	at := cmp.Or(o.def.Name.Pos, sql.Pos{Line: 1, Column: 1})
-	n := mapping(at, o.Name)
-	if o.Member != o.Name {
-		n.add(text(at, "from", o.Member))
+	n := typeNode(o.Name, o.def, o.typ)
+	if o.Member == o.Name {
+		return n
 	}
-	if name := flatType(o.def.Type, o.typ); name != "" {
-		if o.def.NotNull {
-			name += " not null"
-		}
-		n.add(text(at, "type", name))
+	if n.kind != mappingKind {
+		n = mapping(n, o.Name, text(n, "type", n.value))
 	}
-	if len(n.parts) == 1 && n.part("type") != nil {
-		return text(at, o.Name, n.parts[0].value)
-	}
+	n.parts = slices.Insert(n.parts, 0, text(n, "from", o.Member))
 	return n
 }
+
+// typeNode returns the type of a column or of a part of one, as it is declared or else as the query gives it.
+func typeNode(name string, def sql.ColumnDef, t scalar.Type) *node {
+	at := cmp.Or(def.Name.Pos, def.Type.Pos, sql.Pos{Line: 1, Column: 1})
+	typ := flatType(def.Type, t)
+	if typ == "" {
+		return mapping(at, name)
+	}
+	if def.NotNull {
+		typ += " not null"
+	}
+	if t.Nested == nil {
+		return text(at, name, typ)
+	}
+	part := func(name string, i int) *node {
+		declared := sql.ColumnDef{Name: sql.Name{Pos: at}}
+		if i < len(def.Type.Parts) {
+			declared = def.Type.Parts[i]
+		}
+		return typeNode(name, declared, t.Nested.Parts[i])
+	}
+	if !t.Is(scalar.RowForm) {
+		return mapping(at, name, text(at, "type", typ), part("of", len(t.Nested.Parts)-1))
+	}
+	of := mapping(at, "of")
+	for i, member := range t.Nested.Names {
+		of.add(part(member.Written, i))
+	}
+	return tall(mapping(at, name, text(at, "type", typ), of))
+}
+
+var shortIntegers = []string{"tinyint", "smallint", "int2"}
 
 // flatType returns what a sink calls the type of a column, or "" if it is not known. declared may be zero.
 func flatType(declared sql.Type, t scalar.Type) string {
 	switch name := declared.Name; {
-	case slices.Contains([]string{"tinyint", "smallint", "int", "integer", "int2", "int4"}, name):
+	case slices.Contains(shortIntegers, name) || name == "int" || name == "integer" || name == "int4":
 		return "int"
 	case name == "real" || name == "float" || name == "float4":
 		return "float"
-	case name == "date":
-		return name
+	case t.Is(scalar.RowForm) || t.Is(scalar.ArrayForm) || t.Is(scalar.MapForm):
+		return string(t.Nested.Form)
+	case name == "date" || (name == "" && t.IsDate()):
+		return "date"
 	case t.Kind == scalar.Decimal && t.Scale >= 0:
 		return fmt.Sprintf("decimal(%d,%d)", slices.Concat(declared.Args, []int{max(38, t.Scale)})[0], t.Scale)
 	case t.Kind == scalar.Time:

@@ -92,7 +92,7 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 	if err := p.defineAll(file.relations); err != nil {
 		return nil, err
 	}
-	s, err := p.query(q, slices.Clone(p.defined), !declares(file.view), nil)
+	s, err := p.query(q, slices.Clone(p.defined), !file.isShaped(), nil)
 	if err = cmp.Or(p.lost, err); err != nil {
 		return nil, err
 	}

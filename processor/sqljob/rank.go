@@ -248,7 +248,7 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 	}
 	n := scalar.Whole(int64(r.n))
 	switch {
-	case r.order == nil:
+	case len(r.order) == 0:
 		return scalar.Aggregate{Name: "last", Args: []scalar.Expr{x}}
 	case r.ties():
 		return either("topn", "bottomn", x, by, n, scalar.Quoted("ties"))
@@ -276,7 +276,7 @@ func wasEventTime(e sql.Expr) bool {
 // by returns the one value that rows are ranked by, and whether the greatest comes first. Null comes last, unless NULLS FIRST is written.
 func (r *ranking) by(s *stage) (_ scalar.Expr, greatest bool, err error) {
 	order := r.order
-	if order == nil {
+	if len(order) == 0 {
 		return scalar.Expr{}, false, nil
 	}
 	// Of equal rows an aggregate keeps the earliest anyway.

@@ -73,6 +73,10 @@ func (w *simWorld) check() {
 		})
 	}
 	for _, sent := range streams {
+		if w.sink == upserts {
+			w.compareRows("the last record", compacted(sent))
+			continue
+		}
 		if w.sink.readable() {
 			w.compareRows("the one rule", highest(sent))
 		}

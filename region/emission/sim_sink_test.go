@@ -24,10 +24,11 @@ const (
 	topics          simSink = "topics"     // one in each region
 	writeOnlyTopics simSink = "write-only" // which they may not read
 	oldTopics       simSink = "old"        // in a format without repairs
+	upserts         simSink = "upserts"    // a compacted topic in each region, which gets all rows and no sweeps
 	oneTable        simSink = "table"      // of current rows, as in PostgreSQL; it may lose commits
 )
 
-func (s simSink) readable() bool { return s == topics || s == oneTable }
+func (s simSink) readable() bool { return s == topics || s == oneTable || s == upserts }
 
 func (s simSink) format() uint32 {
 	if s == oldTopics {
@@ -92,6 +93,17 @@ func (w *simWorld) table() map[simRow]simSent {
 		}
 	}
 	return rows
+}
+
+// compacted returns the last version of each row, whatever its rank.
+func compacted(sent []simSent) map[simRow]simSent {
+	last := map[simRow]simSent{}
+	for _, s := range sent {
+		if !emit.IsSweep(&s.held.Row) {
+			last[s.row] = s
+		}
+	}
+	return last
 }
 
 // Open implements emit.Opener.
@@ -210,6 +222,9 @@ func (t simTarget) Scan(_ context.Context, _ int64, see func(*emit.Held) error) 
 	held := lists.Filter(then.sent(), func(s simSent) bool { return s.region == t.r.name })
 	if !t.History() {
 		held = slices.Collect(maps.Values(then.table()))
+	}
+	if t.r.w.sink == upserts {
+		held = slices.Collect(maps.Values(compacted(held)))
 	}
 	for _, s := range held {
 		err = errors.Join(err, see(s.held))

@@ -84,13 +84,19 @@ func TestSinksEqualTheQueryAfterAnySimulatedHistory(t *testing.T) {
 	}
 }
 
+// A consumer that knows no ranks and no sweeps has the query's rows too, if it reads one region's topic.
+func TestTheLastRecordOfAKeyIsRightAfterAnySimulatedHistory(t *testing.T) {
+	long.Test(t, "it plays many random histories")
+	simulate(t, upserts, *simSeeds/2)
+}
+
 func simulate(t *testing.T, sink simSink, seeds uint64) {
 	for _, name := range slices.Sorted(maps.Keys(simJobs)) {
 		for _, day := range []simDay{forward, rewrites, takeovers} {
 			if strings.HasSuffix(name, "global") && day == forward { // it has no next window
 				continue
 			}
-			if simJobs[name].computed != "" && sink == oldTopics {
+			if simJobs[name].computed != "" && (sink == oldTopics || sink == upserts) {
 				continue
 			}
 			if name == "stages every region" && sink == oneTable || name == "having global" && day == takeovers && !sink.readable() {
@@ -143,6 +149,9 @@ const simRecords = 30
 
 func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) *simWorld {
 	w := &simWorld{t: t, rng: rand.New(rand.NewPCG(seed, 4)), day: day, computed: j.computed != "", sink: sink, outlet: job.KafkaKind, now: time.Now()}
+	if sink == upserts && !strings.Contains(j.emit, "every-region") {
+		j.emit += ", from: every-region"
+	}
 	for i := range 2 + w.rng.IntN(2) {
 		file := computedFile(j.computed)
 		if j.computed == "" {

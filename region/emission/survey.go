@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -101,17 +102,18 @@ func (s *survey) newSorter() *repair.Sorter {
 }
 
 // run fills in the results. The topics of an outlet get the same rows in one transaction, so the first stands for all. Only people make
-// them differ, so only their requests read the others.
+// them differ, so only their requests read the others. But a flat topic keeps its rows by other rules, and stands for none.
 func (s *survey) run(ctx context.Context) error {
-	sinks := uint32(len(s.g.Plan.Emit.SinksOf(s.r.sink)))
-	if sinks == 1 || s.unread || !(s.dry || s.g.Outbox.Debt.Causes.Has(outbox.Requested)) {
+	all := s.g.Plan.Emit.SinksOf(s.r.sink)
+	flat := slices.ContainsFunc(all, func(sink job.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
+	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.Debt.Causes.Has(outbox.Requested)) {
 		s.keep = s.differences.Add
 		return s.runSink(ctx, 0)
 	}
 	union := s.newSorter()
 	defer union.Close()
 	s.keep = union.Add
-	for place := range sinks {
+	for place := range uint32(len(all)) {
 		if err := s.runSink(ctx, place); err != nil {
 			return err
 		}

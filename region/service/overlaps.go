@@ -1,12 +1,14 @@
 package service
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/sharing"
 )
 
 // maxNeighbourWarnings is about how many warnings name other jobs.
@@ -39,6 +41,12 @@ func (s *Server) checkSinks(file string, j *plan.Plan) (problems, warnings []str
 		warnings = strings.Split(err.Error(), "\n")
 	} else if err != nil {
 		problems = strings.Split(err.Error(), "\n")
+	}
+	for i := 0; live != nil && i < len(j.Emit.Sinks); i++ {
+		sink := j.Emit.Sinks[i]
+		if why := sharing.Rekeyed(sink, j, live); why != "" {
+			problems = append(problems, fmt.Sprintf("%s: the sink %s %s %s", file, sink.Kind(), sink.Target(), why))
+		}
 	}
 	replaces := func(o job.Overlap) bool { return o.Replaces }
 	for _, other := range others {

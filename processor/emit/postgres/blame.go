@@ -38,7 +38,8 @@ func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) err
 	defer cancel()
 	var guilty bool
 	var err error
-	switch column := slices.IndexFunc(o.table.columns, func(c column) bool { return c.name == e.ColumnName }); {
+	named := func(c column) bool { return c.name == e.ColumnName || (c.inTable != "" && c.inTable == e.ColumnName) }
+	switch column := slices.IndexFunc(o.table.columns, named); {
 	case e.Code == notNull && (column == 0 || column == 1) && row.Global():
 		return fmt.Errorf("%w: a global window has no bounds; use UNIQUE NULLS NOT DISTINCT in place of a primary key or NOT NULL", e)
 	case e.Code == notNull && column >= o.table.identity && row.Hidden:
@@ -62,7 +63,7 @@ func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) err
 
 // varying lists the columns that differ from row to row.
 func (t *table) varying() []string {
-	return lists.Map(t.columns[:len(t.columns)-constants], func(c column) string { return c.name })
+	return lists.Map(t.columns[:len(t.columns)-constants], func(c column) string { return c.inTable })
 }
 
 // checksValues reports whether the CHECK constraint of an error reads a column that differs from row to row. The error has no name of one

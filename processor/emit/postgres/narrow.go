@@ -41,7 +41,7 @@ func sizeOf(sized string) (size, scale int) {
 // narrowingOf returns nil for a column that keeps or refuses every value.
 func narrowingOf(c column) narrowing {
 	changes := func(code, verb, text string) *pgconn.PgError {
-		return &pgconn.PgError{Code: code, Message: fmt.Sprintf("column %s is %s, which would %s %.60q", quote(c.name), c.Sized, verb, text)}
+		return &pgconn.PgError{Code: code, Message: fmt.Sprintf("column %s is %s, which would %s %.60q", quote(c.inTable), c.Sized, verb, text)}
 	}
 	size, scale := sizeOf(c.Sized)
 	rounding := func(keeps keeping) narrowing {
@@ -57,6 +57,13 @@ func narrowingOf(c column) narrowing {
 		return rounding(inFloat(32, c.estimate))
 	case c.Type == "double precision" && c.gives != job.RowFloat:
 		return rounding(inFloat(64, c.estimate))
+	case c.Type == "date" && c.gives == job.RowTime:
+		return func(text string, _ bool) *pgconn.PgError {
+			if !strings.HasSuffix(text, "T00:00:00.000Z") {
+				return changes("22008", "cut", text)
+			}
+			return nil
+		}
 	case size < 0 || strings.HasSuffix(c.Type, "[]"):
 	case c.Type == "numeric":
 		return rounding(inDecimal(scale, c.estimate))

@@ -55,7 +55,8 @@ func (t *target) declare(ctx context.Context, tx pgx.Tx, after int64) error {
 		return fmt.Sprintf("coalesce((extract(epoch FROM t.%s) * 1000)::bigint, '%d')", name, null)
 	}
 	values := t.table.printed(func(_ int, c column) string { return "t." + quote(c.name) })
-	for _, name := range t.others {
+	relation, null := t.table.whole(t.others)
+	for _, name := range null {
 		values = fmt.Sprintf("CASE WHEN t.%s IS NULL THEN %s END", quote(name), values)
 	}
 	staged := t.spec.Staged()
@@ -73,7 +74,7 @@ func (t *target) declare(ctx context.Context, tx pgx.Tx, after int64) error {
 	b.Queue("SET LOCAL enable_nestloop = off") // without statistics, the planner would compare each row with all claims
 	b.Queue(fmt.Sprintf(`DECLARE held NO SCROLL CURSOR FOR SELECT %s FROM %s AS t %s
 		WHERE t.generation = $1 AND (t.window_end > $2::text::%s OR t.window_end IS NULL)`,
-		strings.Join(selected, ", "), t.table, t.joinClaims(), t.table.columns[1].Type), t.spec.GenerationName(), end.Format(time.RFC3339Nano))
+		strings.Join(selected, ", "), relation, t.joinClaims(), t.table.columns[1].Type), t.spec.GenerationName(), end.Format(time.RFC3339Nano))
 	return tx.SendBatch(ctx, &b).Close()
 }
 
@@ -128,7 +129,7 @@ func (t *target) page(ctx context.Context, tx pgx.Tx, see func(*emit.Held) error
 
 // instant reports whether the job's times are timestamps in a column.
 func (c column) instant() bool {
-	return c.gives == job.RowTime && slices.Contains(timeShape.takes, c.Type)
+	return c.gives == job.RowTime && (slices.Contains(timeShape.takes, c.Type) || c.Type == "date")
 }
 
 // spellings returns the members of a key that a cell may stand for.

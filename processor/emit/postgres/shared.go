@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -58,7 +60,7 @@ func (c column) sameName(other column) bool { return c.name == other.name }
 // unfitForSharing says what is wrong with a column that would do for the job alone, or returns "". The table would reject a row, and keep
 // the one that it corrects.
 func (t *table) unfitForSharing(f databaseColumn, others []*plan.Stage) string {
-	at := slices.IndexFunc(t.columns, func(c column) bool { return c.name == f.Name })
+	at := slices.IndexFunc(t.columns, func(c column) bool { return c.inTable == f.Name })
 	if at < 0 {
 		return ""
 	}
@@ -95,7 +97,7 @@ func outgrows(now, was job.RowType, stored string) bool {
 // toAdd returns the job's values that the table has no column for, if the role may add them.
 func (t *table) toAdd(ctx context.Context, tx pgx.Tx, has []databaseColumn) (missing []column, err error) {
 	for _, c := range t.columns[t.identity : t.identity+t.values] {
-		if !slices.ContainsFunc(has, func(f databaseColumn) bool { return f.Name == c.name }) {
+		if c.inTable != "" && !slices.ContainsFunc(has, func(f databaseColumn) bool { return f.Name == c.inTable }) {
 			missing = append(missing, c)
 		}
 	}
@@ -121,7 +123,7 @@ func (t *table) extend(ctx context.Context, tx pgx.Tx) error {
 	}
 	var clauses []string
 	for _, c := range missing {
-		clauses = append(clauses, "ADD COLUMN IF NOT EXISTS "+quote(c.name)+" "+c.create)
+		clauses = append(clauses, "ADD COLUMN IF NOT EXISTS "+quote(c.inTable)+" "+c.create)
 	}
 	_, err = tx.Exec(ctx, fmt.Sprintf("SET LOCAL lock_timeout = '2s'; ALTER TABLE %s %s; SET LOCAL lock_timeout TO DEFAULT", t, strings.Join(clauses, ", ")))
 	if err != nil {
@@ -135,9 +137,9 @@ func (t *table) extend(ctx context.Context, tx pgx.Tx) error {
 func (t *table) othersColumns(ctx context.Context, tx pgx.Tx, others []*plan.Stage) (names []string, err error) {
 	var theirs []string
 	for _, other := range others {
-		for _, c := range other.ValueColumns() {
-			if !slices.ContainsFunc(t.columns, column{name: c.Name}.sameName) {
-				theirs = append(theirs, c.Name)
+		for _, name := range t.filledBy(other) {
+			if !slices.ContainsFunc(t.columns, func(c column) bool { return c.inTable == name }) {
+				theirs = append(theirs, name)
 			}
 		}
 	}
@@ -151,4 +153,14 @@ func (t *table) othersColumns(ctx context.Context, tx pgx.Tx, others []*plan.Sta
 		}
 	}
 	return names, err
+}
+
+// filledBy returns the table's columns that get the values of another generation.
+func (t *table) filledBy(other *plan.Stage) []string {
+	for _, sink := range other.Plan.Emit.SinksOf(job.OutletOf(t.sink)) {
+		if flat := sinks.TraitsOf(sink).Flat; flat != nil {
+			return namesOf(flat.Columns)
+		}
+	}
+	return lists.Map(other.ValueColumns(), func(c job.RowColumn) string { return c.Name })
 }

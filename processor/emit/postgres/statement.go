@@ -31,21 +31,39 @@ func selectFromArrays(columns []column) string {
 // insert returns the statement that adds rows. In a table of current rows they replace those that rank lower, and those of
 // another generation, and reset some columns that they have no values for.
 func (t *table) insert(reset []string) string {
-	var names, set []string
-	for _, name := range reset {
-		set = append(set, quote(name)+" = DEFAULT")
+	rows := selectFromArrays(t.columns[:len(t.columns)-constants])
+	if t.flat != nil {
+		return t.insertFlat(rows, reset)
 	}
-	for _, c := range t.columns {
+	return t.insertVersions(rows, ">", reset)
+}
+
+// insertVersions is insert for the rows of a query, into the table that has their ranks. outranks is the comparison by which one wins.
+func (t *table) insertVersions(rows, outranks string, reset []string) string {
+	var names, changing []string
+	for _, c := range t.versionColumns() {
 		if names = append(names, c.name); !c.unique {
-			set = append(set, quote(c.name)+" = excluded."+quote(c.name))
+			changing = append(changing, c.name)
 		}
 	}
-	sql := fmt.Sprintf("INSERT INTO %s AS t (%s) %s ON CONFLICT (%s) ", t, list(names), selectFromArrays(t.columns[:len(t.columns)-constants]), list(t.unique()))
+	sql := fmt.Sprintf("INSERT INTO %s AS t (%s) %s ON CONFLICT (%s) ", t.versions(), list(names), rows, list(t.unique()))
 	if t.appends {
 		return sql + "DO NOTHING"
 	}
-	return sql + "DO UPDATE SET " + strings.Join(set, ", ") +
-		" WHERE excluded.generation <> t.generation OR (excluded.epoch, excluded.revision, excluded.complete) > (t.epoch, t.revision, t.complete)"
+	return sql + "DO UPDATE SET " + assignments(changing, reset) + " WHERE excluded.generation <> t.generation OR " +
+		"(excluded.epoch, excluded.revision, excluded.complete) " + outranks + " (t.epoch, t.revision, t.complete)"
+}
+
+// assignments returns what follows DO UPDATE SET.
+func assignments(changing, reset []string) string {
+	var set []string
+	for _, name := range reset {
+		set = append(set, quote(name)+" = DEFAULT")
+	}
+	for _, name := range changing {
+		set = append(set, quote(name)+" = excluded."+quote(name))
+	}
+	return strings.Join(set, ", ")
 }
 
 // remove returns the statement that deletes retracted rows. nulls has an n for each column of the identity that is null in
@@ -69,7 +87,7 @@ func (t *table) remove(nulls string) string {
 		which = fmt.Sprintf(`t.window_end > r.window_start AND t.window_start < r.window_end AND CASE WHEN %s AND %s THEN %s
 			ELSE (NOT r.retracted OR t.window_start >= r.window_start AND t.window_end <= r.window_end) AND `+ranks+" END", equal[0], equal[1], which, ">")
 	}
-	return fmt.Sprintf("DELETE FROM %s AS t USING (%s) AS r WHERE %s", t, selectFromArrays(columns), strings.Join(append(equal[2:], which), " AND "))
+	return t.delete(fmt.Sprintf("USING (%s) AS r WHERE %s", selectFromArrays(columns), strings.Join(append(equal[2:], which), " AND ")))
 }
 
 // arrays gathers the arguments of one statement, column by column.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -59,7 +60,8 @@ func typesOf(c job.RowColumn, key bool) columnTypes {
 
 // column is a column that the outlet writes.
 type column struct {
-	name string
+	name    string
+	inTable string // the same, unless the table is flat: then its name there, or ""
 	columnTypes
 	unique   bool        // is part of the unique index
 	gives    job.RowType // of a key or value
@@ -97,11 +99,13 @@ type table struct {
 	appends      bool
 	sessions     bool   // a row replaces those that it overlaps
 	shard        string // what the rows of a later stage call theirs; else ""
+	sink         job.PostgresSink
+	flat         *sinks.Flat // nil, unless the table has only some of the columns
 }
 
 func newTable(spec emit.Spec, sink job.PostgresSink) *table {
 	stage := spec.Stage
-	t := &table{schema: sink.Schema, name: sink.Table, appends: sink.Append, sessions: stage.Window.Kind == keyspace.Session && !sink.Append}
+	t := &table{sink: sink, schema: sink.Schema, name: sink.Table, appends: sink.Append, sessions: stage.Window.Kind == keyspace.Session && !sink.Append}
 	add := func(name string, s columnTypes, unique bool) {
 		t.columns = append(t.columns, column{name: name, columnTypes: s, unique: unique})
 	}
@@ -133,6 +137,12 @@ func newTable(spec emit.Spec, sink job.PostgresSink) *table {
 	}
 	add("epoch", countShape, t.appends)
 	add("generation", nameShape, t.appends)
+	for i, c := range t.columns {
+		t.columns[i].inTable = c.name
+	}
+	if sink.Flat != nil {
+		t.flatten(sink.Flat)
+	}
 	return t
 }
 
@@ -197,13 +207,21 @@ func createIfMissing(ctx context.Context, tx pgx.Tx, name, columns string) error
 	return err
 }
 
-// prepare creates what is missing, and checks the table. Only one that the job's generations share gains columns.
-func (t *table) prepare(ctx context.Context, tx pgx.Tx, shared bool) error {
+// define returns the definition of a new table.
+func (t *table) define() string {
+	if t.flat != nil {
+		return t.defineFlat()
+	}
 	var columns strings.Builder
 	for _, c := range t.columns {
 		fmt.Fprintf(&columns, "%s %s, ", quote(c.name), c.create)
 	}
-	if err := createIfMissing(ctx, tx, t.String(), columns.String()+"UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")"); err != nil {
+	return columns.String() + "UNIQUE NULLS NOT DISTINCT (" + list(t.unique()) + ")"
+}
+
+// prepare creates what is missing, and checks the table. Only one that the job's generations share gains columns.
+func (t *table) prepare(ctx context.Context, tx pgx.Tx, shared bool) error {
+	if err := createIfMissing(ctx, tx, t.String(), t.define()); err != nil {
 		return err
 	}
 	if shared {
@@ -213,6 +231,11 @@ func (t *table) prepare(ctx context.Context, tx pgx.Tx, shared bool) error {
 	}
 	if err := t.inspect(ctx, tx); err != nil {
 		return err
+	}
+	if t.flat != nil {
+		if err := createIfMissing(ctx, tx, t.versions(), t.defineVersions()); err != nil {
+			return err
+		}
 	}
 	if err := createIfMissing(ctx, tx, t.siblingName(cursorsTable), cursorsColumns); err != nil {
 		return err
@@ -245,7 +268,7 @@ func (t *table) checkUnaltered(ctx context.Context, tx pgx.Tx) error {
 	defer cancel()
 	has, err := t.describe(ctx, tx)
 	for _, c := range t.columns {
-		if err == nil && !slices.ContainsFunc(has, func(f databaseColumn) bool { return f.Name == c.name && f.storedType == c.storedType }) {
+		if err == nil && c.inTable != "" && !slices.ContainsFunc(has, func(f databaseColumn) bool { return f.Name == c.inTable && f.storedType == c.storedType }) {
 			return fmt.Errorf("table %s was altered", t)
 		}
 	}
@@ -260,16 +283,19 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx, wrong ...string) error {
 		return err
 	}
 	for at, c := range t.columns {
-		i := slices.IndexFunc(has, func(f databaseColumn) bool { return f.Name == c.name })
+		if c.inTable == "" {
+			continue
+		}
+		i := slices.IndexFunc(has, func(f databaseColumn) bool { return f.Name == c.inTable })
 		if i < 0 {
-			wrong = append(wrong, fmt.Sprintf("it lacks the column %s %s", quote(c.name), c.create))
+			wrong = append(wrong, fmt.Sprintf("it lacks the column %s %s", quote(c.inTable), c.create))
 			continue
 		}
 		switch f := has[i]; {
 		case f.Computed:
-			wrong = append(wrong, fmt.Sprintf("its column %s is generated", quote(c.name)))
+			wrong = append(wrong, fmt.Sprintf("its column %s is generated", quote(c.inTable)))
 		case c.takes != nil && !slices.Contains(c.takes, f.Type):
-			wrong = append(wrong, fmt.Sprintf("its column %s is %s, not %s", quote(c.name), f.Type, strings.Join(c.takes, " or ")))
+			wrong = append(wrong, fmt.Sprintf("its column %s is %s, not %s", quote(c.inTable), f.Type, strings.Join(c.takes, " or ")))
 		}
 		t.columns[at].storedType = has[i].storedType
 		t.columns[at].narrows = narrowingOf(t.columns[at])
@@ -280,12 +306,16 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx, wrong ...string) error {
 			wrong = append(wrong, fmt.Sprintf("its column %s needs a value, and the job has none", quote(f.Name)))
 		}
 	}
-	indexed, err := t.indexed(ctx, tx)
+	index, key := "UNIQUE NULLS NOT DISTINCT", t.unique()
+	if t.flat != nil {
+		index, key = "PRIMARY KEY", namesOf(t.flat.Key)
+	}
+	indexed, err := t.indexed(ctx, tx, key)
 	if err != nil {
 		return err
 	}
 	if !indexed {
-		wrong = append(wrong, "it lacks UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")")
+		wrong = append(wrong, "it lacks "+index+" ("+list(key)+")")
 	}
 	if len(wrong) > 0 {
 		return fmt.Errorf("%w: table %s: %s; alter the table, or name another one", emit.ErrShape, t, strings.Join(wrong, "; "))
@@ -295,11 +325,11 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx, wrong ...string) error {
 
 // indexed reports whether the table has the unique index, and whether it also rejects two rows with nulls in the same
 // columns.
-func (t *table) indexed(ctx context.Context, tx pgx.Tx) (ok bool, err error) {
+func (t *table) indexed(ctx context.Context, tx pgx.Tx, key []string) (ok bool, err error) {
 	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index i, LATERAL (
 			SELECT array_agg(attname::text) AS names, bool_and(attnotnull) AS never_null FROM pg_attribute
 			WHERE attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts-1])) c
 		WHERE indrelid = to_regclass($1) AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL AND indexprs IS NULL
-		AND names @> $2 AND names <@ $2 AND (indnullsnotdistinct OR never_null))`, t.String(), t.unique()).Scan(&ok)
+		AND names @> $2 AND names <@ $2 AND (indnullsnotdistinct OR never_null))`, t.String(), key).Scan(&ok)
 	return ok, err
 }

@@ -68,8 +68,10 @@ func (t *target) inspect(ctx context.Context, tx pgx.Tx) error {
 	if err := table.locate(ctx, tx); err != nil {
 		return err
 	}
-	if there, err := exists(ctx, tx, table.String()); !there {
-		return err
+	for _, name := range []string{table.String(), table.versions()} {
+		if there, err := exists(ctx, tx, name); !there {
+			return err
+		}
 	}
 	if err := table.inspect(ctx, tx); err != nil {
 		return err
@@ -90,6 +92,9 @@ func (t *target) History() bool { return t.sink.Append }
 func (t *table) printed(value func(i int, c column) string) string {
 	var values []string
 	for i, c := range t.columns[t.identity : t.identity+t.values] {
+		if c.inTable == "" {
+			continue
+		}
 		v := value(t.identity+i, c)
 		if c.Type == timeShape.takes[0] { // its text depends on the session's zone
 			v = "extract(epoch FROM " + v + ")"

@@ -48,6 +48,11 @@ func (t *table) try(ctx context.Context, tx pgx.Tx, shared bool) error {
 	if _, err := t.tryRights(ctx, tx, t.siblingName(rejectedTable), nil); err != nil {
 		return err
 	}
+	if t.flat != nil {
+		if _, err := t.tryRights(ctx, tx, t.versions(), rights); err != nil {
+			return err
+		}
+	}
 	switch there, err := t.tryRights(ctx, tx, t.String(), rights); {
 	case err != nil || !there:
 		return err

@@ -70,7 +70,7 @@ func (b *binaryRows) read(ctx context.Context, format schema.Format, r *log.Reco
 	if !framed {
 		return false, nil
 	}
-	if err := b.lookUp(ctx, id); err != nil {
+	if err := lookUp(ctx, b.registry, id); err != nil {
 		return false, err
 	}
 	reader := b.readers[format]
@@ -108,11 +108,11 @@ func (b *binaryRows) read(ctx context.Context, format schema.Format, r *log.Reco
 	return true, nil
 }
 
-func (b *binaryRows) lookUp(ctx context.Context, id int32) error {
-	if b.registry == nil {
+func lookUp(ctx context.Context, registry *catalog.Catalog, id int32) error {
+	if registry == nil {
 		return stored.Unreadable(fmt.Errorf("a row has schema %d", id), "give the node schema_registries")
 	}
-	err := b.registry.LookUp(ctx, id)
+	err := registry.LookUp(ctx, id)
 	if errors.Is(err, catalog.ErrUnknown) || errors.Is(err, catalog.ErrDenied) {
 		return stored.Unreadable(err, "the nodes must be able to read the schemas of the topic's rows")
 	}

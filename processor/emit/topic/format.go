@@ -22,7 +22,7 @@ const formatHeader = "format"
 
 // formats is what an outlet needs for rows in Avro and Protobuf.
 type formats struct {
-	rows    map[int]*encode.Rows // by the number of the sink
+	rows    map[int]*encode.Rows // by the number of the sink in outlet.ranked
 	headers map[int][]byte       // of Confluent's wire format
 	readers map[schema.Format]*decode.Binary
 	shard   string // what the rows of a later stage call it
@@ -37,7 +37,7 @@ func (o *outlet) register(ctx context.Context) error {
 	if o.spec.Staged() {
 		f.shard = o.spec.ShardName()
 	}
-	for i, s := range o.sinks {
+	for i, s := range o.ranked {
 		if !s.HasSchema() {
 			continue
 		}
@@ -57,9 +57,13 @@ func (o *outlet) register(ctx context.Context) error {
 // rowsOf returns the writer of a job's rows to a topic with a schema.
 func (k *Opener) rowsOf(stage *plan.Stage, s job.KafkaSink) (*encode.Rows, error) {
 	if k.Registry == nil {
-		return nil, fmt.Errorf("topic %s gets %s, and this node has no schema registry (schema_registries in its configuration)", s.Topic, s.Format)
+		return nil, noRegistry(s.Topic, s.Format)
 	}
 	return encode.NewRows(stage, formatNamed(s.Format.String()))
+}
+
+func noRegistry(topic string, format job.Format) error {
+	return fmt.Errorf("topic %s gets %s, and this node has no schema registry (schema_registries in its configuration)", topic, format)
 }
 
 func subjectOf(s job.KafkaSink) string { return s.Topic + "-value" }

@@ -19,15 +19,13 @@ import (
 // The buffer for the next rows allows each row the size of the last ones plus rowSlack bytes, up to maxRowGuess.
 const rowSlack, maxRowGuess = 8, 4096
 
-// appendMessages makes a record of each row for each topic. Its key is the JSON of the row's key; see keyMembers. That or the shard chooses
+// appendMessages makes a record of each row for each topic that is not flat. Its key is the JSON of the row's key; see keyMembers. That or the shard chooses
 // the partition, so the rows of one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
 func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Message {
-	stage := o.spec.Stage
-	headers := []crdt.Header{
-		{Key: "job", Value: []byte(stage.Plan.Name)},
-		{Key: "generation", Value: []byte(o.generation())},
-		{Key: "epoch", Value: strconv.AppendUint(nil, o.spec.Epoch, 10)},
+	if o.ranked == nil {
+		return messages
 	}
+	headers := o.headers()
 	messages = slices.Grow(messages, len(rows)*len(o.sinks))
 	printer, staged := o.spec.Printer(), o.spec.Staged()
 	b := make([]byte, 0, len(rows)*o.rowBytes)
@@ -43,14 +41,12 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 			b = o.spec.AppendKey(b, rows[i].KeyValues[:o.keyMembers])
 			key = b[from:len(b):len(b)]
 		}
-		for k, to := range o.sinks {
-			m := log.Message{Topic: to.Topic, Partition: log.AnyPartition, Key: key, Value: value, Headers: headers}
+		for k, to := range o.ranked {
+			m := log.Message{Topic: to.Topic, Key: key, Value: value, Headers: headers}
 			if to.HasSchema() {
 				m = o.formats.message(k, to, key, &rows[i], headers)
 			}
-			if to.ByShard() {
-				m.Partition = int32(o.spec.Shard)
-			}
+			m.Partition = o.partition(to)
 			messages = append(messages, m)
 		}
 	}
@@ -58,14 +54,30 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 	return messages
 }
 
+// headers returns those of every row.
+func (o *outlet) headers() []crdt.Header {
+	return []crdt.Header{
+		{Key: "job", Value: []byte(o.spec.Stage.Plan.Name)},
+		{Key: "generation", Value: []byte(o.generation())},
+		{Key: "epoch", Value: strconv.AppendUint(nil, o.spec.Epoch, 10)},
+	}
+}
+
+func (o *outlet) partition(to job.KafkaSink) int32 {
+	if to.ByShard() {
+		return int32(o.spec.Shard)
+	}
+	return log.AnyPartition
+}
+
 // writeSweep writes a sweep to every partition that may have rows of the shard, so that the reader of any one sees it. Its key names
-// its windows: compaction keeps it until a higher sweep of the same ones comes.
+// its windows: compaction keeps it until a higher sweep of the same ones comes. A flat topic gets none.
 func (o *outlet) writeSweep(ctx context.Context, sweep job.Row) error {
 	var messages []log.Message
 	for k, m := range o.appendMessages(nil, []job.Row{sweep}) {
 		_, end := sweep.Bounds()
 		m.Key = fmt.Appendf(nil, `{"shard":%q,"sweep":%q,"window_end":%q}`, o.spec.ShardName(), emit.SweepTime(&sweep), end.Format(time.RFC3339Nano))
-		if o.sinks[k].ByShard() {
+		if o.ranked[k].ByShard() {
 			messages = append(messages, m)
 			continue
 		}

@@ -14,6 +14,12 @@ import (
 func (k *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 	for _, s := range spec.Sinks {
 		sink := s.(job.KafkaSink)
+		if sink.Flat != nil {
+			if err := k.fitFlat(ctx, spec.Stage, sink); err != nil {
+				return err
+			}
+			continue
+		}
 		if !sink.HasSchema() {
 			continue
 		}

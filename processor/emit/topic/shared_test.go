@@ -28,7 +28,7 @@ func withRegistry(t *testing.T, k *Opener) {
 		return s
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /subjects/out-value/versions", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("POST /subjects/{subject}/versions", func(w http.ResponseWriter, r *http.Request) {
 		schemas = append(schemas, read(r))
 		fmt.Fprintf(w, `{"id":%d}`, len(schemas))
 	})

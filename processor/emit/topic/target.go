@@ -17,12 +17,11 @@ const maxCompacted = 1 << 20
 // target reads a topic back. A row that retention has removed counts as missing, since nothing tells it from one that was never sent.
 type target struct {
 	stored.Topic
-	spec       emit.Spec
-	sink       job.KafkaSink
-	generation string   // as the header has it
-	keys       []string // the members of a record's key
-	json       *stored.JSON
-	binary     *binaryRows
+	ours
+	sink   job.KafkaSink
+	keys   []string // the members of a record's key
+	json   *stored.JSON
+	binary *binaryRows
 	// newest has the last window end by the hash of a record's key, if the topic is compacted. An earlier window that came again would
 	// take its place.
 	newest map[uint64]int64
@@ -32,8 +31,16 @@ type target struct {
 func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
 	sink := spec.Sinks[0].(job.KafkaSink)
 	id, _ := spec.Named()
-	t := &target{Topic: stored.Topic{Cluster: k.cluster, Name: sink.Topic}, spec: spec, sink: sink,
-		generation: hex.EncodeToString(id[:]), keys: spec.Stage.Key, json: stored.NewJSON(spec)}
+	topic := stored.Topic{Cluster: k.cluster, Name: sink.Topic}
+	own := ours{spec, hex.EncodeToString(id[:])}
+	if sink.Flat != nil {
+		rows, err := k.flatRowsOf(spec.Stage, sink)
+		if err != nil {
+			return nil, err
+		}
+		return &flatTarget{Topic: topic, ours: own, rows: rows, registry: k.Registry, own: map[int32]bool{}}, nil
+	}
+	t := &target{Topic: topic, ours: own, sink: sink, keys: spec.Stage.Key, json: stored.NewJSON(spec)}
 	if spec.Selects() && len(t.keys) > 1 {
 		t.keys = t.keys[:len(t.keys)-1]
 	}
@@ -74,8 +81,14 @@ func (t *target) Scan(ctx context.Context, after int64, see func(*emit.Held) err
 	})
 }
 
+// ours tells a generation's records from the others in its topic.
+type ours struct {
+	spec       emit.Spec
+	generation string // as the header has it
+}
+
 // epochOf returns a record's epoch, if its headers name the job and the generation.
-func (t *target) epochOf(r *log.Record) (epoch uint64, ours bool) {
+func (t *ours) epochOf(r *log.Record) (epoch uint64, ours bool) {
 	var ofJob, ofGeneration bool
 	for _, h := range r.Headers {
 		switch h.Key {

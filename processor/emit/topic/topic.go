@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
@@ -23,6 +24,7 @@ type Opener struct {
 
 	cluster log.Cluster
 	logger  hclog.Logger
+	logged  clock.Seldom
 }
 
 // NewOpener returns the opener of a node.
@@ -36,6 +38,8 @@ type outlet struct {
 	rowBytes int // what the next row is expected to take
 	spec     emit.Spec
 	sinks    []job.KafkaSink
+	ranked   []job.KafkaSink // those that get rows with their ranks
+	flat     []*flatRows     // the others, once the outlet may write
 	formats  formats
 	t        log.Transactor
 	// keyMembers is how many members of a row's key make its record's key, if not all. A select's last one, row, counts only if it is alone.
@@ -54,6 +58,9 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 			return nil, fmt.Errorf("a %s sink is not a Kafka topic", s.Kind())
 		}
 		o.sinks = append(o.sinks, sink)
+		if sink.Flat == nil {
+			o.ranked = append(o.ranked, sink)
+		}
 	}
 	var err error
 	o.t, err = k.cluster.Transact(ctx, spec.ID(), k.logger)
@@ -80,6 +87,12 @@ func (o *outlet) check(ctx context.Context) error {
 		case s.ByShard() && t.Partitions > 0 && uint32(t.Partitions) <= o.spec.Shard:
 			return fmt.Errorf("%w: topic %s has no partition %d, where shard %[3]d writes with partition_by: shard: give it a partition for each shard",
 				emit.ErrShape, s.Topic, o.spec.Shard)
+		case s.Flat != nil:
+			f, err := o.opener.registerFlat(ctx, o.spec.Stage, s)
+			if err != nil {
+				return err
+			}
+			o.flat = append(o.flat, f)
 		}
 	}
 	return o.register(ctx)
@@ -103,9 +116,13 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	messages := spareMessages.Get().(*[]log.Message)
 	defer spareMessages.Put(messages)
 	*messages = o.appendMessages((*messages)[:0], rows)
-	defer clear(*messages)
-	if o.formats.err != nil {
-		return o.formats.err
+	defer func() { clear(*messages) }()
+	err := o.formats.err
+	for i := 0; i < len(o.flat) && err == nil; i++ {
+		*messages, err = o.appendFlat(*messages, o.flat[i], rows)
+	}
+	if err != nil {
+		return err
 	}
 	return o.t.Write(ctx, *messages)
 }

@@ -37,7 +37,7 @@ func (r *result) addSink(to *object) {
 const otherSinks = "kafka, upsert-kafka, or jdbc for PostgreSQL; or blackhole, and a CREATE SINK in what `watershed job import` prints"
 
 // sinkFormats has Watershed's name for each of Flink's.
-var sinkFormats = map[string]string{"json": "json", "avro-confluent": "avro", "raw": "text"}
+var sinkFormats = map[string]string{"json": "json", "avro-confluent": "avro", "raw": "raw"}
 
 func (o *options) flinkKafka(upserts bool) {
 	format := o.oneOf([]string{"json", "avro-confluent"}, "format", "value.format", "format.type")
@@ -46,10 +46,16 @@ func (o *options) flinkKafka(upserts bool) {
 		refuse(o.table.Name, "PRIMARY KEY (...) NOT ENFORCED", "a table of upsert-kafka has no primary key")
 	}
 	o.setForm(upserts)
+	times := "iso"
 	if format != "json" {
 		o.set("kafka.format", sinkFormats[format])
 	} else if o.oneOf([]string{"sql", "iso-8601"}, ofValue("json.timestamp-format.standard")...) == "sql" {
-		o.set("kafka.times", "sql")
+		times = "sql"
+		o.set("kafka.times", times)
+	}
+	ofKey := strings.TrimSuffix(o.oneOf([]string{"sql", "iso-8601"}, "key.json.timestamp-format.standard"), "-8601")
+	if keyFormat == "json" && ofKey != times {
+		o.set("kafka.key_times", ofKey)
 	}
 	if fields := o.take("key.fields"); !upserts {
 		o.setKey("kafka", fields)

@@ -152,6 +152,11 @@ func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 		return "would get rows of a job with stages or a join, and of one without: only the first have a shard, and sweeps; name another target. " +
 			"A ttl counts as a stage here, and so does the retention of a table"
 	}
+	for _, sink := range j.Emit.SinksOf(outlet) {
+		if why := Rekeyed(sink, j, other); why != "" {
+			return why
+		}
+	}
 	sink := j.Emit.SinksOf(outlet)[0]
 	if why := sinks.Misfit(sink, other.Emit.SinksOf(outlet)[0], j.Last().Key, other.Last().Key); why != "" {
 		return why
@@ -159,6 +164,24 @@ func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 	if correction && !slices.Equal(j.Last().KeyColumns(), other.Last().KeyColumns()) {
 		return fmt.Sprintf("has rows with the key (%s), which a generation with the key (%s) can't retract: switch at next, or name another target",
 			keyOf(other), keyOf(j))
+	}
+	return ""
+}
+
+// Rekeyed is sinks.Rekeyed for a sink of a file, and those of another file.
+func Rekeyed(sink job.Sink, j, other *plan.Plan) string {
+	mine, theirs := j.Last().Window, other.Last().Window
+	sameZone := mine.Zone.String() == theirs.Zone.String()
+	mine.Zone = theirs.Zone
+	for _, before := range other.Emit.Sinks {
+		if why := sinks.Rekeyed(sink, before, sameZone && mine == theirs); why != "" {
+			return why
+		}
+		// The order of its members chooses a row's shard, and the records of two shards have no order.
+		flat := sinks.TraitsOf(sink).Flat
+		if flat != nil && flat.Upsert && sink.Target() == before.Target() && !slices.Equal(j.Last().KeyColumns(), other.Last().KeyColumns()) {
+			return fmt.Sprintf("has rows with the key (%s), not (%s): keep its order and its types, or name another target", keyOf(other), keyOf(j))
+		}
 	}
 	return ""
 }

@@ -36,14 +36,21 @@ func (*Topic) Close() {}
 // Records calls see with all that was committed before the call. It waits for open transactions, since they hide what other writers
 // have committed after them. A topic that does not exist is empty.
 func (t *Topic) Records(ctx context.Context, see func(*log.Record) error) error {
-	err := t.records(ctx, see)
+	return t.eachPartition(ctx, func(read partition) error { return read(see) })
+}
+
+// partition calls see with the records of one partition, in order. It can be called again.
+type partition func(see func(*log.Record) error) error
+
+func (t *Topic) eachPartition(ctx context.Context, use func(partition) error) error {
+	err := t.partitions(ctx, use)
 	if errors.Is(err, log.ErrDenied) {
 		return Unreadable(err, "allow the nodes to read topic "+t.Name)
 	}
 	return err
 }
 
-func (t *Topic) records(ctx context.Context, see func(*log.Record) error) error {
+func (t *Topic) partitions(ctx context.Context, use func(partition) error) error {
 	spans, err := t.Cluster.Spans(ctx, t.Name)
 	if errors.Is(err, log.ErrUnknownTopic) {
 		return t.confirmMissing(ctx, err)
@@ -60,16 +67,26 @@ func (t *Topic) records(ctx context.Context, see func(*log.Record) error) error 
 		if !ok {
 			return fmt.Errorf("%s does not say where it ends", p)
 		}
-		for at := span.Start; at < max(end.Committed, end.Written); {
-			records, next, err := t.fetch(ctx, p, at)
-			for i := 0; i < len(records) && err == nil; i++ {
-				err = see(&records[i])
-			}
-			if err != nil {
-				return err
-			}
-			at = next
+		err := use(func(see func(*log.Record) error) error {
+			return t.read(ctx, p, span.Start, max(end.Committed, end.Written), see)
+		})
+		if err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+func (t *Topic) read(ctx context.Context, p log.Partition, at, end int64, see func(*log.Record) error) error {
+	for at < end {
+		records, next, err := t.fetch(ctx, p, at)
+		for i := 0; i < len(records) && err == nil; i++ {
+			err = see(&records[i])
+		}
+		if err != nil {
+			return err
+		}
+		at = next
 	}
 	return nil
 }

@@ -1,0 +1,100 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Two teams may have one total, which is the key of the second view.
+const flatViews = `CREATE SOURCE goals (team TEXT, n INT) WITH (format = 'json');
+CREATE MATERIALIZED VIEW team_totals AS SELECT team, sum(n) AS n FROM goals WHERE n < %d GROUP BY team HAVING sum(n) > 0;
+CREATE MATERIALIZED VIEW by_total (PRIMARY KEY (n)) AS SELECT * FROM team_totals;
+CREATE MATERIALIZED VIEW teams AS SELECT DISTINCT team FROM goals;
+CREATE SINK FROM team_totals WITH (kafka.topic = 'totals', kafka.form = 'upsert');
+CREATE SINK FROM by_total WITH (kafka.topic = 'by-total', kafka.form = 'upsert');
+CREATE SINK FROM teams WITH (kafka.topic = 'teams', kafka.form = 'append');`
+
+// compacted returns what compaction leaves of a flat topic, as "a=1 b=2". Records without a key all stay.
+func (d *dev) compacted(region, topic string) string {
+	rows := map[string]string{}
+	for line := range strings.Lines(string(must(d.t, "consume", region+"/"+topic, "--data", d.dir, "--tombstones", "--output", "jsonl"))) {
+		var r struct{ Key, Value map[string]any }
+		if err := json.Unmarshal([]byte(line), &r); err != nil {
+			d.t.Fatalf("%s: %v", line, err)
+		}
+		switch key := fmt.Sprint(r.Key); {
+		case r.Key == nil:
+			rows[fmt.Sprint(len(rows))] = fmt.Sprint(r.Value["team"])
+		case r.Value == nil:
+			delete(rows, key)
+		default:
+			rows[key] = fmt.Sprint(r.Value["team"], "=", r.Value["n"])
+		}
+	}
+	return strings.Join(slices.Sorted(maps.Values(rows)), " ")
+}
+
+func TestFlatTopicsAreRightThroughALostRegionARepairAndASwitch(t *testing.T) {
+	t.Parallel()
+	binary(t)
+	file := func(below int) string {
+		name := filepath.Join(t.TempDir(), "goals.sql")
+		if err := os.WriteFile(name, fmt.Appendf(nil, flatViews, below), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	d := startDev(t, t.TempDir(), "--nodes", "1", "--shards", "2", "--partitions", "1", "--witness", "witness", "--job", file(100))
+	clients := newTraffic(t, d.deployment, nil).clients
+	produce := func(region string, r *kgo.Record) {
+		if err := clients[region].ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	score := func(region, team string, n int) {
+		produce(region, &kgo.Record{Topic: "goals", Value: fmt.Appendf(nil, `{"team":%q,"n":%d}`, team, n)})
+	}
+	has := func(topic, want string, regions ...string) {
+		t.Helper()
+		for _, region := range regions {
+			await(t, settleWithin, region+"/"+topic+" to have "+want, func() (bool, string) {
+				got := d.compacted(region, topic)
+				return got == want, got
+			})
+		}
+	}
+	score(east, "a", 1)
+	score(east, "c", 50)
+	has("by-total", "a=1 c=50", west)
+	score(west, "b", 1)
+	has("totals", "a=1 b=1 c=50", east, west)
+	has("by-total", "b=1 c=50", east, west)
+
+	d.killAll(east)
+	score(west, "b", -1)
+	score(west, "d", 2)
+	has("totals", "a=1 c=50 d=2", west)
+	d.restartAll(east)
+	has("by-total", "a=1 c=50 d=2", east, west)
+
+	produce(west, &kgo.Record{Topic: "totals", Key: []byte(`{"team":"a"}`)})
+	d.until(west, "job", "repair", "team_totals")
+	has("totals", "a=1 c=50 d=2", east, west)
+
+	changed := file(10)
+	if r := watershed(t, nil, append([]string{"job", "apply", changed}, d.endpoint(west)...)...); !strings.Contains(string(r.stderr), "nothing was applied") {
+		t.Errorf("without --replace: %s%s", r.stdout, r.stderr)
+	}
+	d.until(west, "job", "apply", changed, "--replace")
+	has("totals", "a=1 d=2", east, west)
+	has("by-total", "a=1 d=2", east, west)
+	has("teams", "a b c d", east, west)
+}

@@ -1,0 +1,161 @@
+package topic
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"strconv"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/encode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// The headers that flat records have beside those of every row. nameHeader has the row's window and key, which a repair can't learn
+// from the columns.
+const (
+	revisionHeader = "revision"
+	completeHeader = "complete"
+	nameHeader     = "row"
+)
+
+// flatRows makes the records of a flat topic.
+type flatRows struct {
+	sink       job.KafkaSink
+	key, value flatPart
+}
+
+// flatPart writes the keys or the values.
+type flatPart struct {
+	*encode.Flat // nil if records have no key
+	subject      string
+	header       []byte // of Confluent's wire format, once the schema is registered
+}
+
+func (k *Opener) flatRowsOf(stage *plan.Stage, s job.KafkaSink) (*flatRows, error) {
+	key, value, err := encode.NewFlat(stage, s)
+	f := &flatRows{s, flatPart{Flat: key, subject: s.Topic + "-key"}, flatPart{Flat: value, subject: subjectOf(s)}}
+	if err == nil && f.withSchemas() != nil && k.Registry == nil {
+		err = noRegistry(s.Topic, job.Avro)
+	}
+	return f, err
+}
+
+func (f *flatRows) withSchemas() (parts []*flatPart) {
+	for _, p := range []*flatPart{&f.key, &f.value} {
+		if p.Flat != nil && p.Schema != nil {
+			parts = append(parts, p)
+		}
+	}
+	return parts
+}
+
+// registerFlat is flatRowsOf for writing.
+func (k *Opener) registerFlat(ctx context.Context, stage *plan.Stage, s job.KafkaSink) (*flatRows, error) {
+	f, err := k.flatRowsOf(stage, s)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range f.withSchemas() {
+		id, err := k.Registry.Register(ctx, p.subject, p.Schema)
+		if err != nil {
+			return nil, misfitIfIncompatible(err)
+		}
+		p.header = schema.AppendHeader(nil, schema.Avro, id, nil)
+	}
+	return f, nil
+}
+
+// fitFlat is Fit for one flat topic.
+func (k *Opener) fitFlat(ctx context.Context, stage *plan.Stage, s job.KafkaSink) error {
+	f, err := k.flatRowsOf(stage, s)
+	if err != nil {
+		return err
+	}
+	for _, p := range f.withSchemas() {
+		if err := k.Registry.CheckCompatible(ctx, p.subject, p.Schema); err != nil {
+			return misfitIfIncompatible(err)
+		}
+	}
+	return nil
+}
+
+// arena holds the bytes of many records, so that they share allocations.
+type arena []byte
+
+// arenaBytes is the size of one allocation, and arenaSlack what is left of it when the next one begins.
+const arenaBytes, arenaSlack = 32 << 10, 1 << 10
+
+// free returns an empty slice to append to, which then goes to keep.
+func (a *arena) free() []byte {
+	if cap(*a) < arenaSlack {
+		*a = make([]byte, 0, arenaBytes)
+	}
+	return *a
+}
+
+func (a *arena) keep(b []byte) []byte {
+	*a = b[len(b):]
+	return b[:len(b):len(b)]
+}
+
+// of returns a row's key or value.
+func (p *flatPart) of(row *job.Row, a *arena) ([]byte, error) {
+	if p.Flat == nil || p.IsNull(row) {
+		return nil, nil
+	}
+	b, err := p.Append(append(a.free(), p.header...), row)
+	return a.keep(b), err
+}
+
+// appendFlat makes the records of rows for a flat topic. A retraction is a tombstone, or nothing where rows are appended.
+func (o *outlet) appendFlat(messages []log.Message, f *flatRows, rows []job.Row) (_ []log.Message, err error) {
+	var a arena
+	common := o.headers()
+	headers := make([]crdt.Header, 0, len(rows)*(len(common)+3))
+	for i := range rows {
+		row := &rows[i]
+		if row.Hidden && !f.sink.Flat.Upsert {
+			o.warnOfRetraction(f.sink, row)
+			continue
+		}
+		m := log.Message{Topic: f.sink.Topic, Partition: o.partition(f.sink)}
+		m.Key, err = f.key.of(row, &a)
+		if err != nil && row.Hidden { // no record can have had this key
+			continue
+		}
+		if err == nil && !row.Hidden {
+			m.Value, err = f.value.of(row, &a)
+		}
+		if err != nil {
+			return messages, fmt.Errorf("%w: topic %s, the row %.200s: %w: give the column another type, or leave such rows out",
+				emit.ErrShape, m.Topic, o.spec.AppendKey(nil, row.KeyValues), err)
+		}
+		m.Headers = append(append(headers, common...),
+			crdt.Header{Key: revisionHeader, Value: a.keep(strconv.AppendUint(a.free(), row.Revision, 10))},
+			crdt.Header{Key: completeHeader, Value: a.keep(strconv.AppendBool(a.free(), row.Complete && !row.Hidden))},
+			crdt.Header{Key: nameHeader, Value: a.keep(appendName(a.free(), row))})
+		headers = m.Headers[len(m.Headers):]
+		messages = append(messages, m)
+	}
+	return messages, nil
+}
+
+func (o *outlet) warnOfRetraction(s job.KafkaSink, row *job.Row) {
+	if o.opener.logged.Due(s.Topic) {
+		o.opener.logger.Warn("a row is gone, and a topic with the form append may still have it", "job", o.spec.Stage.Plan.Name, "topic", s.Topic,
+			"key", string(o.spec.AppendKey(nil, row.KeyValues)))
+	}
+}
+
+// appendName appends the value of nameHeader.
+func appendName(b []byte, row *job.Row) []byte {
+	var space [128]byte
+	bounds := binary.AppendVarint(binary.AppendVarint(space[:0], row.Start), row.End)
+	return base64.RawURLEncoding.AppendEncode(b, append(bounds, row.Key...))
+}

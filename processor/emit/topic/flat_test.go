@@ -1,0 +1,141 @@
+package topic
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/emit/emittest"
+	"github.com/watershed-db/watershed/processor/emit/internal/stored"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// flat returns the spec of counts by k, whose topic has some more fields.
+func flat(t testing.TB, fields string) emit.Spec {
+	j, err := job.Parse("flat.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: {k: string(k)}, aggregates: {n: count()}}],
+  window: {tumbling: 1m}, emit: {from: every-region, sinks: [{kafka: {topic: out, `+fields+`}}]}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return emit.Spec{Deployment: "test", Stage: j.Stage(), Epoch: 3, Sinks: j.Emit.Sinks}
+}
+
+const endAndCount = "columns: {until: {from: window_end, type: timestamp(3)}, k: text not null, n: int}"
+
+func version(k string, n int64) job.Row {
+	return emittest.Typed(0, uint64(n), crdt.Text(k), crdt.Int(n))
+}
+
+func retracted(row job.Row) job.Row {
+	row.Hidden = true
+	row.Values = nil
+	return row
+}
+
+// These bytes never change: topics compare keys by them, and repairs read the headers of earlier builds.
+func TestFlatRecordsHaveTheirColumnsAndNothingElse(t *testing.T) {
+	const (
+		key     = `{"until":"2024-01-01T23:51:00","k":"x"}`
+		value   = `{"until":"2024-01-01T23:51:00","k":"x","n":2}`
+		avro    = "\x02\xc0\xca\x80\xf7\x98\x63\x02x"
+		headers = " epoch=3 revision=2 complete=true row=gKH59phjwMqA95hjBXgAAQ"
+		deleted = " tombstone epoch=3 revision=3 complete=false row=gKH59phjwMqA95hjBXgAAQ"
+	)
+	for fields, want := range map[string][]string{
+		"form: append": {" " + value + headers},
+		"form: append, key: [n], key_format: raw":    {"\x00\x00\x00\x02 " + value + headers},
+		"form: append, key: [until], key_times: sql": {`{"until":"2024-01-01 23:51:00"} ` + value + headers},
+		"form: upsert":               {key + " " + value + headers, key + deleted},
+		"form: upsert, format: avro": {"\x00\x00\x00\x00\x01" + avro + " \x00\x00\x00\x00\x02" + avro + "\x02\x04" + headers, "\x00\x00\x00\x00\x01" + avro + deleted},
+	} {
+		k, _ := newKafka(t)
+		withRegistry(t, k)
+		s := flat(t, fields+", "+endAndCount)
+		succeeds(t, emittest.Send(t, k, s, "1", version("x", 2), retracted(version("x", 3))))
+		succeeds(t, emittest.Send(t, k, s, "2", emit.NewSweep(s.Stage, 0, 1, 4)))
+		var got []string
+		succeeds(t, (&stored.Topic{Cluster: k.cluster, Name: "out"}).Records(t.Context(), func(r *log.Record) error {
+			line := fmt.Sprintf("%s %s", r.Key, r.Value)
+			if r.Value == nil {
+				line += "tombstone"
+			}
+			for _, h := range r.Headers[2:] {
+				line += fmt.Sprintf(" %s=%s", h.Key, h.Value)
+			}
+			got = append(got, line)
+			return nil
+		}))
+		if !slices.Equal(got, want) {
+			t.Errorf("%s:\n%q, want\n%q", fields, got, want)
+		}
+	}
+}
+
+func TestARepairOfUpsertsGoesByTheLastRecordOfEachKey(t *testing.T) {
+	for _, format := range []string{"json", "avro"} {
+		k, addrs := newKafka(t)
+		withRegistry(t, k)
+		fields := "form: upsert, key_format: json, format: " + format + ", " + endAndCount
+		s := flat(t, fields)
+		rows := []job.Row{version("equal", 5), version("set back", 5), version("deleted", 5), version("overwritten", 5)}
+		succeeds(t, emittest.Send(t, k, s, "1", rows...))
+		emittest.Compare(t, k, s, emittest.Verdicts{Equal: 4}, rows...)
+		emittest.Compare(t, k, flat(t, strings.Replace(fields, "n: int", "m: {from: n, type: int}", 1)), emittest.Verdicts{Different: 4}, rows...)
+
+		// A region from old disks writes lower ranks.
+		succeeds(t, emittest.Send(t, k, s, "2", version("set back", 2), retracted(version("deleted", 2)), version("stale", 1)))
+		other, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.DefaultProduceTopic("out"))
+		succeeds(t, err)
+		defer other.Close()
+		succeeds(t, other.ProduceSync(t.Context(), kgo.KeyStringRecord(`{"until":"2024-01-01T23:51:00","k":"overwritten"}`, "{}"), kgo.KeyStringRecord("theirs", "{}")).FirstErr())
+		emittest.Compare(t, k, s, emittest.Verdicts{Equal: 1, Different: 1, Missing: 2, Stale: 1}, rows...)
+	}
+}
+
+func TestTheLastRecordsAreFoundWithFewKeysInMemory(t *testing.T) {
+	k, _ := newKafka(t)
+	var rows []job.Row
+	for i := range 60 {
+		rows = append(rows, version(fmt.Sprint(i%20), int64(i/20)))
+	}
+	succeeds(t, emittest.Send(t, k, flat(t, "form: upsert, omit_key: true"), "1", rows...))
+	var got string
+	succeeds(t, (&stored.Topic{Cluster: k.cluster, Name: "out"}).LastRecords(t.Context(), 4, func(r *log.Record) error {
+		got += string(r.Value)
+		return nil
+	}))
+	if got != strings.Repeat(`{"n":2}`, 20) {
+		t.Error(got)
+	}
+}
+
+func TestAValueThatItsColumnCantHoldStopsTheTopic(t *testing.T) {
+	k, _ := newKafka(t)
+	withRegistry(t, k)
+	s := flat(t, "form: upsert, format: avro, "+endAndCount)
+	keyless := emittest.Typed(0, 1, crdt.Null(), crdt.Int(1))
+	for want, row := range map[string]job.Row{"n int can't hold 2147483648": version("x", 1<<31), "k text not null can't hold null": keyless} {
+		if err := emittest.Send(t, k, s, "1", row); !errors.Is(err, emit.ErrShape) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+	succeeds(t, emittest.Send(t, k, s, "1", retracted(keyless))) // as when the job is corrected
+}
+
+func FuzzTheNameOfAFlatRow(f *testing.F) {
+	target := flatTarget{ours: ours{spec: flat(f, "form: append")}}
+	f.Add(appendName(nil, new(version("x", 1))))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var row, again job.Row
+		if target.readName(text, &row) && (!target.readName(appendName(nil, &row), &again) || fmt.Sprint(row) != fmt.Sprint(again)) {
+			t.Errorf("%v comes back as %v", row, again)
+		}
+	})
+}

@@ -1,0 +1,168 @@
+package encode
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/big"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// Flat writes the keys or the values of a flat topic's records. It is immutable and safe for concurrent use.
+//
+// A topic compares keys by their bytes, so those of a row never change.
+type Flat struct {
+	Schema *schema.Schema // nil unless the format is Avro
+
+	sink    *sinks.Flat
+	format  string // json, avro, text or raw
+	times   string
+	columns []sinks.FlatColumn
+	members []Member
+	exact   bool // two rows must stay different, so no digit may be dropped
+}
+
+// NewFlat returns the writers of a sink's keys and values. key is nil if records have none.
+func NewFlat(stage *plan.Stage, s job.KafkaSink) (key, value *Flat, err error) {
+	value = &Flat{sink: s.Flat, format: cmp.Or(s.Format, job.JSON).String(), times: s.Flat.Times, columns: s.Flat.Values()}
+	if s.Flat.Key != nil {
+		key = &Flat{sink: s.Flat, format: s.Flat.KeyFormat, times: s.Flat.KeyTimes, columns: s.Flat.Key, exact: s.Flat.Upsert}
+		err = key.prepare(stage)
+	}
+	return key, value, errors.Join(err, value.prepare(stage))
+}
+
+func (f *Flat) prepare(stage *plan.Stage) (err error) {
+	f.members = lists.Map(f.columns, func(c sinks.FlatColumn) Member { return MemberOf(stage, c.From) })
+	if f.format == "avro" {
+		f.Schema, err = schema.Parse(schema.Avro, []schema.File{{Name: "row.avro", Text: flatSchema(f.columns)}})
+	}
+	return err
+}
+
+// IsNull reports whether the row's record has null in place of bytes.
+func (f *Flat) IsNull(row *job.Row) bool {
+	return (f.format == "text" || f.format == "raw") && !f.exact && f.members[0](row).IsNull()
+}
+
+// Append appends a row's columns, without a header. It fails for a value that its column can't hold.
+func (f *Flat) Append(b []byte, row *job.Row) ([]byte, error) {
+	object := f.format == "json"
+	if object {
+		b = append(b, '{')
+	}
+	for i := range f.columns {
+		c, v := &f.columns[i], f.members[i](row)
+		var ok bool
+		switch {
+		case object:
+			b, ok = f.appendJSON(appendLabel(b, c.Name), c, v)
+		case f.format == "avro":
+			b, ok = f.appendAvro(b, c, v)
+		default:
+			b, ok = f.appendBare(b, c, v)
+		}
+		if !ok {
+			return b, fmt.Errorf("the column %s %s can't hold %.60s", c.Name, c, v.AppendJSON(nil))
+		}
+	}
+	if object {
+		b = append(b, '}')
+	}
+	return b, nil
+}
+
+const (
+	milliMicros = 1000
+	dayMicros   = 24 * 3600 * 1000 * milliMicros
+)
+
+// inType returns a value that is not null in the one kind of its column's type, and whether it is of that type. A time is its microseconds.
+func inType(c *sinks.FlatColumn, v crdt.Value) (_ crdt.Value, ok bool) {
+	kind := v.Kind()
+	number := kind == crdt.KindInt || kind == crdt.KindFloat || kind == crdt.KindDecimal || kind == crdt.KindBig
+	switch c.Type {
+	case "boolean":
+		return v, kind == crdt.KindBool
+	case "int", "bigint":
+		v = v.Canonical()
+		return v, v.Kind() == crdt.KindInt && (c.Type == "bigint" || v.Int() == int64(int32(v.Int())))
+	case "float", "double":
+		return v, number
+	case "decimal":
+		if c.Digits == 0 || !number {
+			return v, number
+		}
+		return withPlaces(v, c.Places)
+	case "text":
+		return v, kind == crdt.KindText || kind == crdt.KindRaw
+	case "date", "timestamp", "timestamptz":
+		layout := time.RFC3339
+		if len(v.Text()) == len(time.DateOnly) { // as nested values have dates
+			layout = time.DateOnly
+		}
+		t, err := time.Parse(layout, v.Text())
+		return crdt.Int(t.UnixMicro()), kind == crdt.KindText && err == nil && (c.Type != "date" || t.UnixMicro()%dayMicros == 0)
+	case "array", "map", "row":
+		return v, kind == crdt.KindList && v.IsObject() == (c.Type != "array")
+	}
+	return v, true
+}
+
+// withPlaces returns a number as a decimal with some places, and whether it has no more.
+func withPlaces(v crdt.Value, places int) (crdt.Value, bool) {
+	if v.Kind() == crdt.KindDecimal && v.Scale() == places {
+		return v, true
+	}
+	units, ok := new(big.Rat).SetString(string(v.AppendJSON(nil)))
+	if !ok {
+		return v, false
+	}
+	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(places)), nil)
+	units.Mul(units, new(big.Rat).SetInt(unit))
+	v, ok = crdt.BigDecimalOf(units.Num(), places)
+	return v, ok && units.IsInt()
+}
+
+// millis returns the milliseconds of a time, and whether they will do.
+func (f *Flat) millis(micros crdt.Value) (int64, bool) {
+	return time.UnixMicro(micros.Int()).UnixMilli(), !f.exact || micros.Int()%milliMicros == 0
+}
+
+// part is an item of an array, an entry of a map, or a member of a row.
+type part struct {
+	name   string
+	column *sinks.FlatColumn
+	value  crdt.Value
+}
+
+// partsOf returns those of a nested value. A row's go by position, as in SQL, and it has none if their number is wrong.
+func partsOf(c *sinks.FlatColumn, v crdt.Value) (parts []part, ok bool) {
+	if c.Type == "array" {
+		for item := range v.Items() {
+			parts = append(parts, part{"", &c.Parts[0], item})
+		}
+		return parts, true
+	}
+	for name, member := range v.Members() {
+		parts = append(parts, part{name, &c.Parts[0], member})
+	}
+	if c.Type == "map" {
+		return parts, true
+	}
+	if len(parts) != len(c.Parts) {
+		return nil, false
+	}
+	for i := range parts {
+		parts[i].name = c.Parts[i].Name
+		parts[i].column = &c.Parts[i]
+	}
+	return parts, true
+}

@@ -1,0 +1,96 @@
+package encode
+
+import (
+	"bytes"
+	"encoding/binary"
+	"strconv"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
+)
+
+// appendLabel appends the name of the next member of the object that b ends in.
+func appendLabel(b []byte, name string) []byte {
+	if b[len(b)-1] != '{' {
+		b = append(b, ',')
+	}
+	return append(crdt.AppendQuoted(b, name), ':')
+}
+
+// appendJSON appends a value, and reports whether its column can hold it. JSON has a null for every column.
+func (f *Flat) appendJSON(b []byte, c *sinks.FlatColumn, v crdt.Value) ([]byte, bool) {
+	if v.IsNull() {
+		return v.AppendJSON(b), true
+	}
+	v, ok := inType(c, v)
+	switch {
+	case !ok:
+		return b, false
+	case c.Parts != nil:
+		return f.appendNestedJSON(b, c, v)
+	case c.Type == "date" || c.Type == "timestamp" || c.Type == "timestamptz":
+		return f.appendTime(b, c.Type, v)
+	case c.Type == "decimal" && f.sink.TextDecimals:
+		return append(v.AppendJSON(append(b, '"')), '"'), true
+	}
+	from := len(b)
+	b = v.AppendJSON(b)
+	if (c.Type == "float" || c.Type == "double") && !bytes.ContainsAny(b[from:], ".e") { // readers without a schema go by the point
+		b = append(b, ".0"...)
+	}
+	return b, true
+}
+
+func (f *Flat) appendNestedJSON(b []byte, c *sinks.FlatColumn, v crdt.Value) ([]byte, bool) {
+	brackets := "{}"
+	if c.Type == "array" {
+		brackets = "[]"
+	}
+	b = append(b, brackets[0])
+	parts, ok := partsOf(c, v)
+	for i := 0; i < len(parts) && ok; i++ {
+		if c.Type != "array" {
+			b = appendLabel(b, parts[i].name)
+		} else if i > 0 {
+			b = append(b, ',')
+		}
+		b, ok = f.appendJSON(b, parts[i].column, parts[i].value)
+	}
+	return append(b, brackets[1]), ok
+}
+
+// timeLayouts has the layout of each type that is a text, by a sink's times.
+var timeLayouts = map[string]map[string]string{
+	"iso":     {"date": time.DateOnly, "timestamp": "2006-01-02T15:04:05.999999", "timestamptz": "2006-01-02T15:04:05.999999Z"},
+	"sql":     {"date": time.DateOnly, "timestamp": "2006-01-02 15:04:05.999999", "timestamptz": "2006-01-02 15:04:05.999999Z"},
+	"numbers": {"timestamptz": "2006-01-02T15:04:05.000000Z"},
+}
+
+// epochDay is the number of 1970-01-01, if the first day of the year 1 has the number 1.
+const epochDay = 719163
+
+func (f *Flat) appendTime(b []byte, typ string, micros crdt.Value) ([]byte, bool) {
+	if layout := timeLayouts[f.times][typ]; layout != "" {
+		return append(time.UnixMicro(micros.Int()).UTC().AppendFormat(append(b, '"'), layout), '"'), true
+	}
+	if typ == "date" {
+		return strconv.AppendInt(b, micros.Int()/dayMicros+epochDay, 10), true
+	}
+	ms, ok := f.millis(micros)
+	return strconv.AppendInt(b, ms, 10), ok
+}
+
+// appendBare appends a text as it is, a raw integer with its high byte first, and another value as in JSON, without quotes.
+func (f *Flat) appendBare(b []byte, c *sinks.FlatColumn, v crdt.Value) ([]byte, bool) {
+	switch typed, ok := inType(c, v); {
+	case c.Type == "text":
+		return append(b, v.Text()...), ok
+	case f.format == "raw" && c.Type == "int":
+		return binary.BigEndian.AppendUint32(b, uint32(typed.Int())), ok
+	case f.format == "raw":
+		return binary.BigEndian.AppendUint64(b, uint64(typed.Int())), ok
+	}
+	text, ok := f.appendJSON(nil, c, v)
+	return append(b, bytes.Trim(text, `"`)...), ok && !v.IsNull()
+}
