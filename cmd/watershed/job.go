@@ -324,7 +324,7 @@ func newJobApply() *cobra.Command {
 		Short: "Start jobs in every region, or change them",
 		Long: "Apply job files. When the command returns, each job runs in every region that can be reached. The other regions\n" +
 			"are listed, and learn of it later. Applying the same file again changes nothing. If any file has a problem, none\n" +
-			"is applied. A file whose name ends in .sql is a job in SQL.\n\n" +
+			"is applied. A file whose name ends in .sql is SQL, and may have several jobs.\n\n" +
 			"A file that changes what a running job means is refused without --replace. With it, the command replays the log\n" +
 			"beside the running job, waits until that has caught up, prints the diff, and switches. It takes the flags of job\n" +
 			"replay and job switch. If it is interrupted, the replay goes on, and the same command continues.",

@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/rowdiff"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/rowquery"
 	"github.com/watershed-db/watershed/proto/client"
@@ -39,7 +40,7 @@ func newJobDiff() *cobra.Command {
 		Args:              exactArgs(2),
 		ValidArgsFunction: completeJobs,
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
-			in = rowdiff.Request{Old: args[0], New: args[1], Samples: int(samples)}
+			in = rowdiff.Request{Old: strict.JobName(args[0]), New: strict.JobName(args[1]), Samples: int(samples)}
 			now := time.Now()
 			in.From, err = rowquery.Time("--from", from, now)
 			if err == nil {

@@ -57,8 +57,8 @@ func newJobShow() *cobra.Command {
 		Use:   "show NAME",
 		Short: "Show a job: its sources, counts, shards and file",
 		Long: "Show a job as the answering region sees it: its position in each source, what became of the records, and the\n" +
-			"state of each shard and stage. With --output json or jsonl, also its file. If the job was replayed, also its generations, how\n" +
-			"far each is behind, and which serves which windows. NAME-v2 shows the sources and shards of that generation.\n\n" +
+			"state of each shard and stage, and its SQL. With --output json or jsonl, also its job file. If it was replayed, also its generations,\n" +
+			"how far each is behind, and which serves which windows. NAME-v2 shows the sources and shards of that generation.\n\n" +
 			"The table fits 100 columns: it wraps long lines, and names the columns that it leaves out. Scripts should read JSON.",
 		Example:           "  watershed job show surge --endpoint 127.0.0.1:7401\n  watershed job show surge --wide | less -S",
 		Args:              exactArgs(1),
@@ -90,8 +90,28 @@ func newJobShow() *cobra.Command {
 			p.Width = 0
 		}
 		addShown(p, j, jobview.NewOpenWindows(answer), answer.GetShards())
-		return p.Print(cmd.OutOrStdout())
+		if err := p.Print(cmd.OutOrStdout()); err != nil {
+			return err
+		}
+		return printSQL(cmd, j.SQL)
 	})
+}
+
+// printSQL prints what a job's author wrote, if that is SQL. No line is wrapped, since messages name them by their numbers.
+func printSQL(cmd *cobra.Command, text string) error {
+	if text == "" {
+		return nil
+	}
+	text = strings.ReplaceAll(strings.TrimRight(text, "\n"), "\t", "    ")
+	for line := range strings.SplitSeq("\n"+text, "\n") {
+		if line != "" {
+			line = output.Printable(line)
+		}
+		if _, err := fmt.Fprintln(cmd.OutOrStdout(), line); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states []*watershedv1.ShardState) {

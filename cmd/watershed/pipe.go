@@ -63,6 +63,7 @@ type pipeJSON struct {
 	LeftOut    []jobview.LeftOut `json:"left_out,omitempty"`
 	Stalls     []jobview.Stall   `json:"stalls,omitempty"`
 	File       string            `json:"file,omitempty"`
+	SQL        string            `json:"sql,omitempty"`
 }
 
 // pipeSourceJSON is how far a pipe has come in a source. Only the source's own region knows Behind, Worker and State.
@@ -155,6 +156,7 @@ func newPipeShow() *cobra.Command {
 		}
 		p := newPipeJSON(answer)
 		p.File = string(answer.GetFile())
+		p.SQL = answer.GetSql()
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, p)
 		}
@@ -175,6 +177,9 @@ func newPipeShow() *cobra.Command {
 		if err := t.Flush(); err != nil {
 			return err
 		}
-		return output.Text(cmd.OutOrStdout(), append(lists.Map(p.LeftOut, jobview.LeftOut.Line), jobview.StallLines(p.Stalls)...)...)
+		if err := output.Text(cmd.OutOrStdout(), append(lists.Map(p.LeftOut, jobview.LeftOut.Line), jobview.StallLines(p.Stalls)...)...); err != nil {
+			return err
+		}
+		return printSQL(cmd, p.SQL)
 	})
 }

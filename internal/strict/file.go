@@ -17,8 +17,14 @@ var nameForm = regexp.MustCompile(`^[a-z0-9-]{1,63}$`)
 // IsName reports whether s is a name as NameExpected describes it.
 func IsName(s string) bool { return nameForm.MatchString(s) }
 
-// JobName returns the name of the job that a view of SQL is. SQL has no dashes in plain names, and a job's name has no underscores.
-func JobName(view string) string { return strings.ReplaceAll(view, "_", "-") }
+// JobName returns the name of the job that a view of SQL is. SQL has no dashes in plain names, and a job's name has no underscores
+// or capitals. What can name no job stays as it is, for messages.
+func JobName(view string) string {
+	if name := strings.ReplaceAll(strings.ToLower(view), "_", "-"); strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == "" {
+		return name
+	}
+	return view
+}
 
 // Name reads a name as NameExpected describes it. It returns the text even if that is not a valid name.
 func (r *Reader) Name(n *yaml.Node, what string) string {

@@ -18,6 +18,17 @@ type Deployment struct {
 	Accepts func(j *job.Job) (bool, error)
 }
 
+// OfNode returns the Deployment that a node is in: with a format in force, and the file of what runs under each name.
+func OfNode(inForce uint32, running func(name string) []byte) Deployment {
+	return Deployment{
+		Running: func(j *job.Job) ([]byte, error) { return running(j.Name), nil },
+		Accepts: func(j *job.Job) (bool, error) {
+			_, err := job.ParsePinned(j.Name, j.File, job.BuiltinsAt(inForce))
+			return err == nil, nil
+		},
+	}
+}
+
 // OpenAt is OpenAll for a file that goes to a deployment. SQL gets its first translation if that is running, or if the nodes take no other.
 // They are asked only if the translations differ.
 func OpenAt(d Deployment, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {

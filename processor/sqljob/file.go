@@ -139,9 +139,9 @@ func jobsOf(files []*File) string {
 }
 
 // Stopped returns the words that follow the error with which one of some files has failed, after those before it were applied.
-// They are "" if it is the only one.
+// They are "" if it is the only job of its file.
 func Stopped(files []*File, failed int) string {
-	if len(files) == 1 {
+	if !files[failed].Several {
 		return ""
 	}
 	return fmt.Sprintf("\napplied: %s; failed: %s; not tried: %s. Applying the same again goes on from there",

@@ -25,7 +25,7 @@ func (c *Client) ValidateReplay(ctx context.Context, name string, file []byte) (
 }
 
 // ApplyJob registers a job and returns when every reachable region runs it. A file that is refused is INVALID_ARGUMENT, a
-// changed meaning FAILED_PRECONDITION.
+// changed meaning FAILED_PRECONDITION. If name ends in .sql, the file is SQL, and may have several jobs: see the answer's Results.
 func (c *Client) ApplyJob(ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error) {
 	in := &watershedv1.ApplyJobRequest{FileName: name, File: file}
 	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Apply, in)

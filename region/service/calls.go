@@ -63,6 +63,7 @@ func (s *Server) finish(method string, began time.Time, err *error) {
 
 func (s *Server) unary(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (out any, err error) {
 	defer releaseSlot(ctx)
+	nameJobs(in)
 	ctx, audit := s.o.Guard.Audit(ctx, info.FullMethod, in)
 	if audit != nil {
 		defer func() {
@@ -92,6 +93,7 @@ func (s *Server) unary(ctx context.Context, in any, info *grpc.UnaryServerInfo, 
 }
 
 func (s *Server) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) (err error) {
+	stream = namingStream{stream}
 	defer s.finish(info.FullMethod, time.Now(), &err)
 	if err := router.CheckVersion(stream.Context(), info.FullMethod); err != nil {
 		return err

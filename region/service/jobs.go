@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
+	"github.com/watershed-db/watershed/processor/sqljob"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -112,7 +113,14 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.P
 // Validate implements the service.
 func (s jobService) Validate(ctx context.Context, in *watershedv1.ValidateJobRequest) (*watershedv1.ValidateJobResponse, error) {
 	s.replay = in.GetReplay()
-	j, found := s.check(ctx, in.GetFileName(), in.GetFile())
+	if name, ok := sqljob.Untranslated(in.GetFileName(), in.GetFile()); ok {
+		return s.validateSQL(ctx, name, in.GetFile())
+	}
+	return s.validate(ctx, in.GetFileName(), in.GetFile())
+}
+
+func (s jobService) validate(ctx context.Context, name string, file []byte) (*watershedv1.ValidateJobResponse, error) {
+	j, found := s.check(ctx, name, file)
 	if found.denied != nil {
 		return nil, found.denied
 	}
@@ -122,22 +130,38 @@ func (s jobService) Validate(ctx context.Context, in *watershedv1.ValidateJobReq
 		out.Name = j.Name
 		out.Crossing = j.Crossing()
 	}
+	if j != nil && !s.replay {
+		out.Findings.Refusal = status.Convert(s.sureRefusal(j)).Message()
+	}
 	return out, nil
 }
 
 // Apply implements the service.
 func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) (*watershedv1.ApplyJobResponse, error) {
-	j, found := s.check(ctx, in.GetFileName(), in.GetFile())
-	if j == nil {
-		return nil, found.refusal(codes.InvalidArgument)
+	if name, ok := sqljob.Untranslated(in.GetFileName(), in.GetFile()); ok {
+		return s.applySQL(ctx, name, in.GetFile())
 	}
-	if err := s.missingFunctionsElsewhere(ctx, in.GetFileName(), j).refusal(codes.FailedPrecondition); err != nil {
-		return nil, err
+	return s.apply(ctx, in.GetFileName(), in.GetFile())
+}
+
+// admit checks all that the registry does not.
+func (s jobService) admit(ctx context.Context, name string, file []byte) (*plan.Plan, findings, error) {
+	j, found := s.check(ctx, name, file)
+	if j == nil {
+		return nil, found, found.refusal(codes.InvalidArgument)
+	}
+	if err := s.missingFunctionsElsewhere(ctx, name, j).refusal(codes.FailedPrecondition); err != nil {
+		return nil, found, err
 	}
 	if err := s.checkApplied(j); err != nil {
-		return nil, err
+		return nil, found, err
 	}
-	if err := s.roomForJob(j.Name); err != nil {
+	return j, found, s.roomForJob(j.Name)
+}
+
+func (s jobService) apply(ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error) {
+	j, found, err := s.admit(ctx, name, file)
+	if err != nil {
 		return nil, err
 	}
 	before, _ := s.o.Router.State(0).Registry().Serving(j.Name)

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -34,6 +35,13 @@ type replayCall struct {
 
 // Replay implements the service.
 func (s lifecycleService) Replay(ctx context.Context, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {
+	if name, ok := sqljob.Untranslated(in.GetFileName(), in.GetFile()); ok {
+		return s.replaySQL(ctx, name, in)
+	}
+	return s.replay(ctx, in)
+}
+
+func (s lifecycleService) replay(ctx context.Context, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {
 	c := replayCall{jobService{Server: s.Server, replay: true}, in, &watershedv1.ReplayResponse{}}
 	l, err := c.lineage(ctx)
 	if err != nil {

@@ -30,8 +30,9 @@ def test_a_mistake_is_named_with_its_place(client: Client) -> None:
         client.jobs.apply("copy.yaml", wrong)
 
 
-def test_sql_must_be_translated_first(deployment: Deployment, client: Client) -> None:
+def test_nodes_take_sql_and_its_translation(deployment: Deployment, client: Client) -> None:
     sql = ROOT / "examples/shop/revenue.sql"
-    with pytest.raises(ValueError, match="watershed sql --explain"):
-        client.jobs.apply(sql)
+    assert client.jobs.validate(sql).name == "revenue"
     assert not client.jobs.validate("revenue.yaml", deployment.run("sql", "--explain", sql)).problems
+    with pytest.raises(Error, match=r"wrong\.sql:1:8:"):
+        client.jobs.apply("wrong.sql", "CREATE NOTHING")

@@ -1,7 +1,6 @@
 """Managing jobs and tables. The answers are the API's own messages."""
 
 import os
-from pathlib import Path
 from typing import TypeAlias
 
 from grpc import StatusCode
@@ -18,8 +17,6 @@ File: TypeAlias = str | os.PathLike[str]
 
 def read(file: File, text: str | bytes | None) -> bytes:
     """Returns the text if there is one, and else the file's."""
-    if Path(file).suffix.lower() == ".sql":
-        raise ValueError(f"{file}: nodes take only YAML; `watershed sql --explain {file}` prints the job file")
     if text is not None:
         return text.encode() if isinstance(text, str) else text
     with open(file, "rb") as opened:
@@ -27,7 +24,10 @@ def read(file: File, text: str | bytes | None) -> bytes:
 
 
 class Jobs:
-    """The jobs of a deployment. Where a method takes a file, text may stand for its contents."""
+    """The jobs of a deployment. Where a method takes a file, text may stand for its contents.
+
+    A file whose name ends in .sql is SQL. If it has several jobs, the answer's results has an answer for each.
+    """
 
     def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes

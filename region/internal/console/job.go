@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/jobview"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -73,7 +74,7 @@ func (v *visit) showJob(ctx context.Context, name string) (*watershedv1.ShowJobR
 }
 
 func loadJob(v *visit) (view, error) {
-	name := v.PathValue("name")
+	name := strict.JobName(v.PathValue("name"))
 	var o *watershedv1.OverviewResponse
 	var calls sync.WaitGroup
 	defer calls.Wait()

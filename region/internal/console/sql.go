@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"regexp"
 	"strings"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
+	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 const (
@@ -45,7 +45,7 @@ type sqlPage struct {
 	Findings []finding // errors and warnings, at their places
 	Notices  []badge
 	Result   *queryResult
-	Checked  *checkedJob
+	Checked  *checkedText
 	saved    []byte // the result as CSV, if that was asked for
 
 	Relations   []query.Relation
@@ -93,7 +93,7 @@ func loadSQL(v *visit) (view, error) {
 		if err != nil {
 			return view{}, err
 		}
-		p.Text = string(answer.GetJob().GetFile())
+		p.Text = cmp.Or(answer.GetJob().GetSql(), string(answer.GetJob().GetFile()))
 		p.checkCharacters()
 	} else if name := v.Form.Get("from"); name != "" {
 		p.Text = fmt.Sprintf("SELECT *\nFROM \"%s\"\nLIMIT 100", strings.ReplaceAll(name, `"`, `""`))
@@ -147,9 +147,6 @@ func (p *sqlPage) run(v *visit) (view, error) {
 	return p.view(v), nil
 }
 
-// beginsAsYAML matches a comment, a brace or a member's name. SQL begins with none of these.
-var beginsAsYAML = regexp.MustCompile(`^\s*(---[ \t]*\n\s*)?([#{]|["']?\w+["']?\s*:)`)
-
 func (p *sqlPage) runText(v *visit) error {
 	if len(p.Text) > sql.MaxBytes {
 		return fmt.Errorf("the text has %s, and may have at most %s", size(len(p.Text)), size(sql.MaxBytes))
@@ -157,7 +154,7 @@ func (p *sqlPage) runText(v *visit) error {
 	if !p.checkCharacters() {
 		return nil
 	}
-	if beginsAsYAML.MatchString(p.Text) {
+	if sqljob.IsYAML([]byte(p.Text)) {
 		return p.checkJob(v, ".yaml")
 	}
 	if dialect.IsScript(p.Text) {
@@ -171,7 +168,7 @@ func (p *sqlPage) runText(v *visit) error {
 		return errors.New("there is no statement: write a SELECT, or a job")
 	}
 	switch first := statements[0].(type) {
-	case *sql.CreateSource, *sql.CreateView, *sql.CreateSink:
+	case *sql.CreateSource, *sql.CreateView, *sql.CreateSink, *sql.CreateFunction:
 		return p.checkJob(v, ".sql")
 	case *sql.Select:
 		if len(statements) > 1 {

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -89,12 +88,8 @@ func TestErrorsStandAtTheirPlaces(t *testing.T) {
 }
 
 func TestACheckedJobIsAppliedAsTheCommandDoes(t *testing.T) {
-	translated, err := sqljob.Open(textName+".sql", []byte(examples["sql"]), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, c := range []struct{ text, command, method, file string }{
-		{examples["sql"], "job apply takings.sql", "JobService/Apply", string(translated.Text)},
+		{examples["sql"], "job apply takings.sql", "JobService/Apply", examples["sql"]},
 		{examples["yaml"], "job apply takings.yaml", "JobService/Apply", examples["yaml"]},
 		{"---\n# A pipe.\n" + citiesPipe, "pipe apply cities.yaml", "PipeService/Apply", "---\n# A pipe.\n" + citiesPipe},
 	} {
@@ -112,6 +107,13 @@ func TestACheckedJobIsAppliedAsTheCommandDoes(t *testing.T) {
 		a.answer("OverviewService/Caller", &watershedv1.CallerResponse{Role: "reader"})
 		a.page(sqlPath, "text", typed).says("Valid", "may not apply it").lacks("Apply ")
 	}
+}
+
+func TestTheJobsOfOneTextAreAppliedInOneCall(t *testing.T) {
+	a, text := newJobAPI(t), examples["sql"]+"CREATE MATERIALIZED VIEW all_orders AS SELECT count(*) FROM orders"
+	a.answer("JobService/Apply", &watershedv1.ApplyJobResponse{Results: []*watershedv1.ApplyJobResponse{{}, {Changed: true}}})
+	a.page(sqlPath, "text", text).says("The job takings", "The job all-orders", "Apply all 2")
+	a.page(sqlPath, "text", text, "apply", a.sumOf(text)).says("takings runs with this text already. The job all-orders is applied.", "Go to all-orders")
 }
 
 func TestATextThatWasEditedAfterItsCheckIsNotApplied(t *testing.T) {

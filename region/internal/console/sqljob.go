@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -18,16 +19,22 @@ import (
 // textName is the name of the editor's text in messages, before its extension.
 const textName = "text"
 
-// checkedJob is a job or pipe that a node has found valid.
+// checkedText is a text that a node has found valid.
+type checkedText struct {
+	Jobs    []checkedJob
+	Name    string // of its only job, or what stands for all
+	Where   string // the regions that run it
+	Command string
+	Sum     string // of the text; "" if the visitor may not apply it
+	Outcome string // once it is applied
+}
+
+// checkedJob is one of its jobs or pipes.
 type checkedJob struct {
 	outline
 	Kind, Name, Path string
 	File             string   // the translation of SQL
-	Where            string   // the regions that run it
 	Crossing         []string // sentences
-	Command          string
-	Sum              string // of the text; "" if the visitor may not apply it
-	Outcome          string // once it is applied
 }
 
 // checkJob checks the text as job validate does. If the form asks for it with the text's sum, it then applies it as job apply does. So
@@ -41,39 +48,27 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 	if err != nil {
 		return err
 	}
-	file, err := sqljob.Pick(files, "")
-	if err != nil {
-		return err
-	}
-	j, err := file.ParseEither()
+	c, j, err := describeText(files)
 	if err != nil {
 		if wantsFile {
 			p.Notices = append(p.Notices, badge{unknown, "The console reads no files. Apply this job with watershed job apply, which sends its schemas along."})
 		}
 		return err
 	}
-	c := &checkedJob{outline: outlineOf(j), Kind: j.Kind(), Name: j.Name, Path: jobPath(j.Name)}
-	c.Where = j.Plan().Scope.Where()
-	c.Crossing = lists.Map(j.Plan().Crossing(), sentence)
 	service, apply := v.serviceOf(j)
-	for _, w := range file.Warnings {
-		p.report(warning, w)
-	}
-	c.Command = v.command(c.Kind, "apply", j.Name+extension)
-	if sqljob.IsSQL(file.Name) {
-		c.File = shortened(string(file.Translation()), shownFile)
-	}
+	c.Command = v.command(j.Kind(), "apply", j.Name+extension)
+	in := &watershedv1.ApplyJobRequest{FileName: textName + extension, File: []byte(p.Text)}
 	sum, asked := fmt.Sprintf("%x", sha256.Sum256([]byte(p.Text))), v.PostForm.Get("apply")
 	if v.may(apply) {
 		c.Sum = sum
 	}
 	if asked == sum {
-		return p.applyJob(v, service, file, c)
+		return p.applyJob(v, service, in, c)
 	}
 	if asked != "" {
 		p.Notices = append(p.Notices, badge{warning, "The text has changed since it was checked, so nothing was applied."})
 	}
-	answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{FileName: file.Name, File: file.Text})
+	answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{FileName: in.FileName, File: in.File})
 	for _, problem := range answer.GetProblems() {
 		p.report(critical, problem)
 	}
@@ -86,8 +81,29 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 	return err
 }
 
-func (p *sqlPage) applyJob(v *visit, service watershedv1.JobServiceClient, file *sqljob.File, c *checkedJob) error {
-	answer, err := service.Apply(v.ctx, &watershedv1.ApplyJobRequest{FileName: file.Name, File: file.Text})
+// describeText returns the jobs of a text, and the last of them.
+func describeText(files []*sqljob.File) (c *checkedText, j *job.Job, err error) {
+	c = &checkedText{Name: fmt.Sprint("all ", len(files)), Where: "each job's regions"}
+	for _, file := range files {
+		if j, err = file.ParseEither(); err != nil {
+			return nil, nil, err
+		}
+		one := checkedJob{outline: outlineOf(j), Kind: j.Kind(), Name: j.Name, Path: jobPath(j.Name)}
+		one.Crossing = lists.Map(j.Plan().Crossing(), sentence)
+		if sqljob.IsSQL(file.Name) {
+			one.File = shortened(string(file.Translation()), shownFile)
+		}
+		if !file.Several {
+			c.Name = j.Name
+			c.Where = j.Plan().Scope.Where()
+		}
+		c.Jobs = append(c.Jobs, one)
+	}
+	return c, j, nil
+}
+
+func (p *sqlPage) applyJob(v *visit, service watershedv1.JobServiceClient, in *watershedv1.ApplyJobRequest, c *checkedText) error {
+	answer, err := service.Apply(v.ctx, in)
 	switch status.Code(err) {
 	case codes.OK:
 	case codes.Unauthenticated:
@@ -101,8 +117,16 @@ func (p *sqlPage) applyJob(v *visit, service watershedv1.JobServiceClient, file 
 		p.report(warning, w)
 	}
 	answer.Warnings = nil // they stand at their places
-	result := map[bool]string{true: " is applied.", false: " runs with this text already."}[answer.GetChanged()]
-	c.Outcome, p.Checked = withRemarks("The "+c.Kind+" "+c.Name+result, answer), c
+	results := answer.GetResults()
+	if results == nil {
+		results = append(results, answer)
+	}
+	var said []string
+	for i, j := range c.Jobs {
+		result := map[bool]string{true: " is applied.", false: " runs with this text already."}[results[i].GetChanged()]
+		said = append(said, "The "+j.Kind+" "+j.Name+result)
+	}
+	c.Outcome, p.Checked = withRemarks(strings.Join(said, " "), answer), c
 	return nil
 }
 

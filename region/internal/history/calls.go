@@ -63,6 +63,9 @@ func (c Call) ofJobs(about *watershedv1.Subject) string {
 	switch in := c.In.(type) {
 	case *watershedv1.ApplyJobRequest:
 		out, _ := c.Out.(*watershedv1.ApplyJobResponse)
+		if n := len(out.GetResults()); n > 0 { // each has an event of its own
+			return fmt.Sprintf("apply a file with %d results", n)
+		}
 		return named(&about.Job, "apply "+either(out == nil, "a "+kind+" file", kind)+" %s", out.GetJob().GetName())
 	case *watershedv1.SetDefaultsRequest:
 		return named(new(string), "set the default for unreachable regions to %s", in.GetUnreachable())

@@ -72,7 +72,8 @@ func (f *jobFile) parse() (err error) {
 	if f.pipe {
 		parse = job.ParsePipe
 	}
-	if f.job, err = parse(f.Name, f.Text); err != nil {
+	f.job, err = parse(f.Name, f.Text)
+	if err != nil {
 		return err
 	}
 	return f.job.RequireTopics(f.Name)
