@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/watershed-db/watershed/internal/leftout"
+	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -128,6 +129,8 @@ func TestClientsOfPostgreSQLReadEveryRegion(t *testing.T) {
 			t.Run(name+" in "+region, func(t *testing.T) { test(t, region) })
 		}
 	}
+	t.Run("odbc", d.odbc)
+	t.Run("postgres_fdw", d.fdw)
 	t.Run("access", d.access)
 	t.Run("stop", func(t *testing.T) {
 		conn, err := pgconn.Connect(t.Context(), d.url(east, d.token))
@@ -152,11 +155,14 @@ func (d sqlDev) psql(t *testing.T, region string) {
 	}
 	for _, psql := range slices.Compact([]string{"psql", cmp.Or(os.Getenv("WATERSHED_PSQL"), "psql")}) {
 		for command, begins := range map[string]string{
-			`\dt`:               "public|city-rides|job|watershed\npublic|visits|table|watershed\n",
-			`\d`:                "public|city-rides|job|watershed\npublic|visits|table|watershed\n",
+			`\dt`:               "public|city-rides|table|watershed\npublic|visits|table|watershed\n",
+			`\d`:                "public|city-rides|table|watershed\npublic|visits|table|watershed\n",
 			`\dt+ public.v*`:    "public|visits|table|watershed|permanent",
 			`\d "city-rides"`:   "window_start|timestamp with time zone|||\nwindow_end|timestamp with time zone|||\ncity|text|||\nrides|bigint|||\nfares|numeric|||\n",
 			`\d+ public.vis?ts`: "key|text|",
+			`\dt+ city*`:        "public|city-rides|table|watershed|permanent|heap||job\n",
+			`\du`:               "watershed|",
+			`\dp visits`:        "public|visits|table|=r/watershed|",
 			`\dn`:               "public|watershed\n",
 			`\l`:                "shop|watershed|UTF8|",
 			`SELECT window_start, rides, fares, tips FROM "city-rides" WHERE city <> 'Oslo'`: "2026-03-05 09:00:00+00|2|0.30|[1,2]\n",
@@ -179,10 +185,34 @@ func (d sqlDev) psql(t *testing.T, region string) {
 
 func (d sqlDev) python(t *testing.T, region string) {
 	python := cmp.Or(os.Getenv("WATERSHED_PYTHON"), "python3")
-	if os.Getenv("WATERSHED_PYTHON") == "" && exec.Command(python, "-c", "import psycopg, psycopg2, sqlalchemy").Run() != nil {
-		leftout.Skip(t, "SQL from Python", "set WATERSHED_PYTHON to a Python with psycopg, psycopg2 and sqlalchemy")
+	if os.Getenv("WATERSHED_PYTHON") == "" && exec.Command(python, "-c", "import asyncpg, psycopg, psycopg2, sqlalchemy").Run() != nil {
+		leftout.Skip(t, "SQL from Python", "set WATERSHED_PYTHON to a Python with asyncpg, psycopg, psycopg2 and sqlalchemy")
 	}
 	runClient(t, d.libpq(region), python, "testdata/sql/clients.py")
+}
+
+func (d sqlDev) odbc(t *testing.T) {
+	python := cmp.Or(os.Getenv("WATERSHED_PYTHON"), "python3")
+	if exec.Command(python, "-c", "import pyodbc; assert 'PostgreSQL Unicode' in pyodbc.drivers()").Run() != nil {
+		leftout.Skip(t, "SQL by ODBC", "install psqlODBC, and set WATERSHED_PYTHON to a Python with pyodbc")
+	}
+	runClient(t, d.libpq(east), python, "testdata/sql/odbc.py")
+}
+
+// fdw lets a PostgreSQL import the relations. It sends its conditions, joins and aggregates along, and fetches from cursors.
+func (d sqlDev) fdw(t *testing.T) {
+	host, port, _ := net.SplitHostPort(d.Regions[east].SQL[0])
+	got, err := selectText(t.Context(), postgres.Serve(t).DSN(), fmt.Sprintf(`CREATE EXTENSION postgres_fdw;
+		CREATE SERVER w FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '%s', port '%s', sslmode 'require', sslcert 'none', fetch_size '1');
+		CREATE USER MAPPING FOR CURRENT_USER SERVER w OPTIONS (user 'ana', password '%s');
+		IMPORT FOREIGN SCHEMA public FROM SERVER w INTO public;
+		SELECT city, fares, tips FROM "city-rides" WHERE city LIKE 'Z%%' AND rides IN (2, 3) AND window_start > '2026-03-05' AND fares > 0.1;
+		SELECT key, sum(fares) FROM "city-rides" JOIN visits ON value > rides GROUP BY 1;
+		SELECT n, (SELECT city FROM "city-rides" WHERE rides = n) FROM generate_series(1, 2) n;
+		ANALYZE visits`, host, port, d.token))
+	if want := "Zürich|0.30|[1, 2]\nhome|5.30\n1|Oslo\n2|Zürich\n"; got != want || err != nil {
+		t.Errorf("got %v\n%swant\n%s", err, got, want)
+	}
 }
 
 func (d sqlDev) jdbc(t *testing.T, region string) {

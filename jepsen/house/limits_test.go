@@ -111,8 +111,13 @@ var limitConstants = [][2]string{
 	{"the reason for discarding a conflict", "failover/MaxReason"},
 	{"calls in progress on one connection", "maxStreams"},
 
-	{"what one query holds to make a row, and to sort, group or tell rows apart", "processor/sql/query/maxQueryBytes"},
+	{"what one query holds to make a row, and to join, sort, group or tell rows apart", "processor/sql/query/maxQueryBytes"},
 	{"what all queries of a node hold for that", "processor/sql/query/maxProcessBytes"},
+	{"pairs that joins and subqueries try, and rows that series and recursion make", "maxMadeRows madePerRead"},
+	{"relations after one `FROM`, and `SELECT`s in a query", "processor/sql/query/maxRelations processor/sql/query/maxSelects"},
+	{"sets of `ROLLUP`, `CUBE` and `GROUPING SETS`", "maxGroupingSets"},
+	{"the result of `string_agg` or `array_agg`", "processor/sql/query/maxValueBytes"},
+	{"items of an array that is a parameter", "region/internal/pgwire/datum/maxItems"},
 	{"keys that a query reads one by one", "processor/sql/remote/maxKeys"},
 	{"columns of a result, and its aggregates", "processor/sql/query/maxItems crdt/MaxColumns"},
 

@@ -43,6 +43,8 @@ type Binding struct {
 	Shape   *Shape
 	// Declared says that the field has its type even where it is named plainly.
 	Declared bool
+	// Compute gives the value in place of a Slot, and only when it is needed. No job has it: reads do, for subqueries and the like.
+	Compute func(rec []crdt.Value) (crdt.Value, error)
 }
 
 // Use says where an expression stands, and what is asked of it there.
@@ -112,6 +114,8 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	switch path, named := pathOf(p.root); {
 	case named && tree.Op == Literal && k.HasFunction(nullWord):
 		return prog.converted(nullWord, constant(crdt.Null())), nil
+	case tree.Op == Computed:
+		prog.eval = tree.compute
 	case named && !g.isTotal(tree) && (!use.Aggregated || use.Scope.Record || tree.Texts == nil):
 		b, _ := use.Scope.Field(path)
 		prog.bare, prog.eval = b.Slot, use.Scope.loosen(use.Scope.bareField(b.Slot, path, prog.place))
@@ -255,6 +259,9 @@ func (c *check) field(at int, path []string, exact bool) *Node {
 	b, problem := bind(path)
 	if problem != "" {
 		return c.fail(at, "a field of "+c.Scope.What, "%s", problem)
+	}
+	if b.Compute != nil {
+		return &Node{Op: Computed, Type: b.Type, Numbers: b.Numbers, Scale: b.Scale, Time: b.Time, At: at, Name: strings.Join(path, "."), compute: b.Compute}
 	}
 	return &Node{Op: Field, Type: b.Type, Numbers: b.Numbers, Scale: b.Scale, Time: b.Time, At: at, Name: strings.Join(path, "."), Path: path, Slot: b.Slot, Texts: b.Texts,
 		Shape: b.Shape}

@@ -65,6 +65,8 @@ func (c *compiler) part(n *Node, args []evalFn) evalFn {
 		return constant(n.Value)
 	case Field:
 		return c.field(n)
+	case Computed:
+		return n.compute
 	case Unary:
 		if n.Name == "!" {
 			return not(c.truth(args[0]), c.fault(n, BadValue, "! of what is neither true nor false"))

@@ -67,6 +67,7 @@ const (
 	Convert                   // changes the kind of its one argument, by the function Name if there is one; no text writes it
 	Row                       // makes a list of its arguments
 	Index                     // Args are a list and the number of an item
+	Computed                  // a name whose Binding computes it
 )
 
 // Node is a part of a checked expression. It never changes once its Program is made.
@@ -90,6 +91,7 @@ type Node struct {
 	Path  []string   // of a Field
 	Slot  int        // of a Field, in the record or row
 
+	compute  evalFn    // of what is Computed
 	evaluate evaluator // of a Call
 	zoned    bool      // of a Call: it names a time zone
 	// A Field that is taken as a time is timed if its Scope has a slot for that; see Scope.TimeOf.

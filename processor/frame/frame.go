@@ -67,6 +67,25 @@ func New(spec *plan.Frame) *Frame {
 	return f
 }
 
+// Free returns a Frame of rows that is moved by Cover. A running one always begins with the first row.
+func Free(op crdt.Op, param aggregate.Param, running bool) *Frame {
+	spec := &plan.Frame{Aggregate: plan.Aggregate{Op: op, Param: param}, From: -plan.MaxFrameRows}
+	if running {
+		spec.From = plan.Unbounded
+	}
+	f := New(spec)
+	f.Reset()
+	return f
+}
+
+// Size returns about how many bytes the frame holds.
+func (f *Frame) Size() int {
+	if r, ok := f.sum.(*running); ok {
+		return f.bytes + r.cell.Size()
+	}
+	return f.bytes
+}
+
 // Running reports whether no value ever leaves the frame.
 func (f *Frame) Running() bool { return f.spec.From == plan.Unbounded }
 
@@ -126,8 +145,10 @@ func (f *Frame) Push(v Value) {
 
 // Slide moves the frame to a record. It reports whether the frame is right, which it is not if it would take more than MaxBytes.
 // That depends only on the values from the frame's first bound on, so not on where the sequence began.
-func (f *Frame) Slide(of Value) bool {
-	from, to := f.bounds(of)
+func (f *Frame) Slide(of Value) bool { return f.Cover(f.bounds(of)) }
+
+// Cover is Slide to the values from one place to another. Neither place may go back.
+func (f *Frame) Cover(from, to int64) bool {
 	for f.first+f.inside < len(f.held) && f.place(f.held[f.first+f.inside]) <= to {
 		f.enter()
 	}

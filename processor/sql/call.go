@@ -45,9 +45,7 @@ func (p *parser) call() Expr {
 		c.Filter = p.expr()
 		p.expect(")")
 	}
-	if p.creating {
-		c.Over = p.over()
-	}
+	c.Over = p.over()
 	return c
 }
 

@@ -283,7 +283,7 @@ func (p *parser) functionBody() Expr {
 	}
 	t := p.advance()
 	s := scanner{rest: " " + t.text, at: t.Pos} // in place of its quote
-	inner := &parser{tokens: s.tokens(), creating: true}
+	inner := &parser{tokens: s.tokens()}
 	inner.expect("select")
 	e := inner.expr()
 	inner.take(";")

@@ -61,7 +61,7 @@ func (p *parser) comparison() Expr {
 	if p.seesQuantifier() {
 		return p.anyOrAll(t.Pos, t.text, false, x)
 	}
-	if p.creating && p.seesAny("any", "some", "all") && p.peek(1).is("(") && (p.peek(2).is("select") || p.peek(2).is("with")) {
+	if p.seesAny("any", "some", "all") && p.peek(1).is("(") && (p.peek(2).is("select") || p.peek(2).is("with")) {
 		return p.quantified(t, x)
 	}
 	if p.sees("any", "(") || p.sees("all", "(") {
@@ -109,7 +109,7 @@ func (p *parser) match() Expr {
 	}
 	switch t.text {
 	case "in":
-		if p.creating && p.seesSubquery() {
+		if p.seesSubquery() {
 			x = &Subquery{Pos: t.Pos, In: x, Query: p.subquery()}
 		} else {
 			x = &In{t.Pos, x, enclosed(p, p.expr)}
@@ -203,10 +203,8 @@ func (p *parser) operand() Expr {
 	case p.take("null"):
 		return &Literal{Pos: t.Pos}
 	case p.sees("select"):
-		p.requireCreate("a subquery")
 		fail(t, Syntax, "parentheses of its own around it", "a subquery can't begin here")
-	case p.sees("exists", "(") || (p.creating && p.seesSubquery()):
-		p.requireCreate("a subquery")
+	case p.sees("exists", "(") || p.seesSubquery():
 		exists := p.take("exists")
 		return &Subquery{Pos: t.Pos, Exists: exists, Query: p.subquery()}
 	case p.sees("("):

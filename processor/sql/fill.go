@@ -3,7 +3,7 @@ package sql
 // Fill returns the tree of an expression that the program itself has written, with args in place of $1, $2 and so on. All its own parts
 // have the place of at. Parameters beyond args stay. It panics if the text is no expression.
 func Fill(at Node, text string, args ...Expr) Expr {
-	p := &parser{tokens: scan(text), creating: true}
+	p := &parser{tokens: scan(text)}
 	for i := range p.tokens {
 		p.tokens[i].Pos = at.Place()
 	}

@@ -7,13 +7,6 @@ import (
 
 var windows = setOf("tumble hop cumulate session")
 
-// requireCreate refuses in a read what comes next.
-func (p *parser) requireCreate(what string) {
-	if !p.creating {
-		refuse(p.next(), what, oneRelation)
-	}
-}
-
 // with reads the views before a SELECT.
 func (p *parser) with() []*CreateView {
 	if !p.take("with") {
@@ -84,13 +77,12 @@ var afterQuery = strings.Fields(") union intersect except order limit offset fet
 
 func (p *parser) from() *From {
 	f := new(From)
-	switch t := p.next(); {
+	switch {
 	case p.seesFunction():
 		p.tableFunction(f)
 	case p.seesLateral():
-		p.requireCreate(strings.ToUpper(t.text))
 		p.lateral(f)
-	case p.creating && p.sees("(") && !p.seesSubquery():
+	case p.sees("(") && !p.seesSubquery():
 		p.expect("(")
 		p.nested(func() Expr {
 			f = p.joins()
@@ -108,7 +100,7 @@ func (p *parser) from() *From {
 	}
 	p.asOf(f)
 	f.As = p.alias()
-	if p.creating && f.As.Text != "" && p.sees("(") {
+	if f.As.Text != "" && p.sees("(") {
 		f.Columns = enclosed(p, func() Name { return p.label("the name of a column") })
 	}
 	p.asOf(f)
@@ -118,7 +110,6 @@ func (p *parser) from() *From {
 // asOf reads FOR SYSTEM_TIME. Flink has it before the alias, and others after it.
 func (p *parser) asOf(f *From) {
 	if f.AsOf == nil && p.sees("for", "system_time") {
-		p.requireCreate("FOR SYSTEM_TIME")
 		p.expect("for", "system_time", "as", "of")
 		f.AsOf = p.expr()
 	}
@@ -127,7 +118,6 @@ func (p *parser) asOf(f *From) {
 func (p *parser) relation(f *From) {
 	const what = "the name of a source, job or table"
 	if p.sees("(") {
-		p.requireCreate("a subquery")
 		f.Name.Pos = p.next().Pos
 		f.Query = p.subquery()
 		return
@@ -150,7 +140,6 @@ func (p *parser) relation(f *From) {
 func (p *parser) fromList() *From {
 	f := p.joins()
 	for p.sees(",") {
-		p.requireCreate("JOIN, which a comma after FROM stands for,")
 		j := &Join{Pos: p.operator().Pos, Type: "inner", Left: f}
 		j.Right = p.joins()
 		f = &From{Name: Name{Pos: j.Pos}, Join: j}
@@ -162,7 +151,6 @@ func (p *parser) fromList() *From {
 func (p *parser) joins() *From {
 	f := p.from()
 	for p.seesAny("join", "inner", "left", "right", "full", "cross", "natural") {
-		p.requireCreate("JOIN")
 		j := p.join(f)
 		f = &From{Name: Name{Pos: j.Pos}, Join: j}
 	}

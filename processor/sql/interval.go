@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"math"
 	"math/big"
 	"regexp"
 	"slices"
@@ -92,8 +93,12 @@ func intervalOf(at Pos, written string) *Interval {
 		fail(at, WrongValue, expected, "%s is no interval", token{kind: word, written: written})
 	}
 	var months, millis big.Rat
+	var days int64
 	add := func(amount string, unit Interval) {
 		n, _ := new(big.Rat).SetString(amount)
+		if whole, _ := n.Float64(); math.Abs(whole) <= maxMillis/day {
+			days += int64(whole * float64(unit.Millis/day))
+		}
 		months.Add(&months, new(big.Rat).Mul(n, big.NewRat(unit.Months, 1)))
 		millis.Add(&millis, n.Mul(n, big.NewRat(unit.Millis, 1)))
 	}
@@ -118,7 +123,7 @@ func intervalOf(at Pos, written string) *Interval {
 	if months.Num().CmpAbs(big.NewInt(maxMonths)) > 0 || millis.Num().CmpAbs(big.NewInt(maxMillis)) > 0 {
 		wrong("at most 10,000 years")
 	}
-	return &Interval{at, months.Num().Int64(), millis.Num().Int64()}
+	return &Interval{at, months.Num().Int64(), millis.Num().Int64(), days}
 }
 
 // AsInterval returns the interval that an expression is, or that a text in quotes spells.

@@ -22,6 +22,7 @@ type Over struct {
 type Frame struct {
 	Pos
 	Range    bool
+	Groups   bool // it counts runs of equal rows; only in reads
 	From, To Bound
 }
 
@@ -64,7 +65,7 @@ func (p *parser) windowParts(o *Over) {
 		o.PartitionBy = list(p, p.expr)
 	}
 	o.OrderBy = p.orderBy()
-	if p.seesAny("rows", "range") {
+	if p.seesAny("rows", "range") || (p.reading && p.sees("groups")) {
 		o.Frame = p.frame()
 	}
 	if t := p.next(); !p.take("exclude", "no", "others") && p.seesAny("groups", "exclude") {
@@ -75,7 +76,7 @@ func (p *parser) windowParts(o *Over) {
 
 func (p *parser) frame() *Frame {
 	t := p.advance()
-	f := &Frame{Pos: t.Pos, Range: t.is("range"), To: Bound{Pos: t.Pos}}
+	f := &Frame{Pos: t.Pos, Range: t.is("range"), Groups: t.is("groups"), To: Bound{Pos: t.Pos}}
 	between := p.take("between")
 	f.From = p.bound()
 	if between {
@@ -110,7 +111,7 @@ func (p *parser) bound() Bound {
 
 // seesWindows reports whether the clause WINDOW comes next. Elsewhere that word is a name.
 func (p *parser) seesWindows() bool {
-	return p.creating && p.sees("window") && p.peek(1).isName() && p.peek(2).is("as")
+	return p.sees("window") && p.peek(1).isName() && p.peek(2).is("as")
 }
 
 // namedWindow is an entry of WINDOW.

@@ -95,7 +95,6 @@ type parser struct {
 	reading                    bool    // the statement is a read, which has syntax that jobs lack
 	intervals                  map[int]string
 	script                     *Script // nil in Watershed's own SQL
-	creating                   bool    // within CREATE, where a query may do more than a read
 }
 
 func (p *parser) next() token { return p.peek(0) }
@@ -203,10 +202,14 @@ func (p *parser) label(what string) Name {
 
 func (p *parser) statement() Statement {
 	t := p.next()
-	p.creating = p.sees("create")
+	p.reading = !p.sees("create")
 	switch {
-	case p.sees("select"):
+	case p.beginsQuery(0), p.sees("("):
 		return p.query()
+	case p.sees("declare"):
+		return p.declare()
+	case p.seesAny("fetch", "move"):
+		return p.fetch()
 	case p.take("create"):
 		return p.create(t.Pos)
 	case p.take("set"):
@@ -215,6 +218,8 @@ func (p *parser) statement() Statement {
 		return &Set{Pos: t.Pos, Name: p.setting(), Reset: true}
 	case p.take("close", "all"), p.take("unlisten", "*"): // pools send these to clean a connection
 		return &Control{Pos: t.Pos, Verb: strings.ToUpper(t.text)}
+	case p.take("close"):
+		return &Control{Pos: t.Pos, Verb: "CLOSE", Name: p.name("the name of a cursor, or ALL").Text}
 	case p.take("show"):
 		return &Show{t.Pos, p.setting()}
 	case p.sees("execute", "statement", "set"), p.sees("begin", "statement", "set"), p.sees("execute", "insert"):

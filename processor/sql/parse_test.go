@@ -127,6 +127,8 @@ func TestATextBeyondABoundIsRefused(t *testing.T) {
 		"nested joins": "1; CREATE VIEW v AS SELECT 1 FROM " + strings.Repeat("(", n),
 		"unions":       "1; CREATE VIEW v AS SELECT 1" + strings.Repeat(" UNION SELECT 1", n),
 		"subqueries":   "1; CREATE VIEW v AS " + strings.Repeat("(SELECT ", n),
+		"sets":         "1 GROUP BY " + strings.Repeat("GROUPING SETS (", n),
+		"VALUES":       strings.Repeat("(VALUES (", n),
 		"tokens":       "a IN (" + strings.Repeat("1,", maxTokens) + "1)",
 		"bytes":        "'" + strings.Repeat("a", MaxBytes) + "'",
 	} {

@@ -17,8 +17,8 @@ type Quantified struct {
 	X, Of Expr
 }
 
-// maxSets bounds the grouping sets of a query.
-const maxSets = 256
+// maxGroupingSets bounds the grouping sets of a query.
+const maxGroupingSets = 256
 
 // beginsQuery reports whether a query begins n tokens ahead.
 func (p *parser) beginsQuery(n int) bool {
@@ -177,8 +177,8 @@ func (p *parser) crossed(some, others [][]int) (sets [][]int) {
 }
 
 func (p *parser) withSets(sets [][]int, more ...[]int) [][]int {
-	if len(sets)+len(more) > maxSets {
-		fail(p.next(), TooComplex, "", "GROUP BY has more than %d sets", maxSets)
+	if len(sets)+len(more) > maxGroupingSets {
+		fail(p.next(), TooComplex, "", "GROUP BY has more than %d sets", maxGroupingSets)
 	}
 	return append(sets, more...)
 }

@@ -54,7 +54,7 @@ type Skipped struct {
 func ParseScript(text string) (*Script, error) {
 	return catch(func() *Script {
 		s := new(Script)
-		p := &parser{tokens: scanAs(text, true), creating: true, script: s}
+		p := &parser{tokens: scanAs(text, true), script: s}
 		p.takeHints()
 		for p.next().kind != end {
 			// The inserts of a script are applied together anyway.

@@ -12,7 +12,7 @@ func (p *parser) query() *Select {
 	if p.sees("for") {
 		refuse(p.next(), "FOR after a query", "no locks: a read changes nothing")
 	}
-	if p.creating && p.seesAny("union", "intersect", "except") {
+	if p.seesAny("union", "intersect", "except") {
 		fail(p.next(), Syntax, "parentheses around the query that has them", "ORDER BY or LIMIT stands before %s", strings.ToUpper(p.next().text))
 	}
 	// A query in parentheses may have these clauses already.
@@ -47,7 +47,7 @@ func (p *parser) intersection() *Select { return p.compound(p.simpleQuery, "inte
 // compound reads queries with operators of one precedence between them, which group to the left.
 func (p *parser) compound(operand func() *Select, operators ...string) *Select {
 	s := operand()
-	for p.creating && p.seesAny(operators...) {
+	for p.seesAny(operators...) {
 		t := p.operator()
 		c := &Compound{Pos: t.Pos, Op: strings.ToUpper(t.text), Left: s}
 		c.All = !p.take("distinct") && p.take("all")
@@ -76,7 +76,11 @@ func (p *parser) simpleQuery() *Select {
 	if !p.take("all") {
 		s.Distinct = p.take("distinct")
 	}
-	s.Items = list(p, p.item)
+	if p.reading && p.at >= 3 && p.tokens[p.at-3].is("exists") && p.sees("from") { // there the list means nothing
+		s.Items = []Item{{Expr: &Literal{Pos: s.Pos}}}
+	} else {
+		s.Items = list(p, p.item)
+	}
 	if p.take("from") {
 		s.From = p.fromList()
 	}
@@ -167,7 +171,7 @@ func (p *parser) limits(s *Select) {
 			if !p.take("row") {
 				p.expect("rows")
 			}
-			s.WithTies = p.creating && p.take("with", "ties")
+			s.WithTies = p.take("with", "ties")
 			if !s.WithTies {
 				p.expect("only")
 			}

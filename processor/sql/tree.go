@@ -2,7 +2,7 @@
 // neither names nor types. What the grammar lacks is refused by name. The package is pure.
 package sql
 
-// Statement is *Select, *CreateSource, *CreateView, *CreateSink, *CreateFunction, *Set, *Show or *Control.
+// Statement is *Select, *CreateSource, *CreateView, *CreateSink, *CreateFunction, *Declare, *Fetch, *Set, *Show or *Control.
 type Statement interface{ Node }
 
 // Node is a part of a text.
@@ -18,7 +18,7 @@ type Name struct {
 	Written string // before folding: the fields of records tell upper case from lower
 }
 
-// Select is a query. Only within CREATE can it have With, Compound, a join, a subquery, AsOf and Over: a read is of at most one relation.
+// Select is a query.
 type Select struct {
 	Pos
 	With          []*CreateView
@@ -174,10 +174,10 @@ type Show struct {
 type Control struct {
 	Pos
 	Verb string // BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE, ROLLBACK TO, DEALLOCATE, DISCARD, CLOSE or UNLISTEN, also where a synonym is written
-	Name string // a savepoint, the statement of DEALLOCATE, or what is discarded; "" for all
+	Name string // a savepoint, a cursor, the statement of DEALLOCATE, or what is discarded; "" for all
 }
 
-// Expr is *Literal, *Interval, *Column, *Ref, *Star, *Param, *Unary, *Binary, *In, *Subquery, *Case, *Cast, *Index or *Call. What these can say has no
+// Expr is *Literal, *Interval, *Column, *Ref, *Star, *Param, *Unary, *Binary, *In, *Subquery, *Quantified, *Case, *Cast, *Index or *Call. What these can say has no
 // node of its own: BETWEEN is two comparisons, and NOT IN, NOT LIKE and IS NOT are a NOT around the rest.
 type Expr interface{ Node }
 
@@ -203,6 +203,7 @@ type Literal struct {
 type Interval struct {
 	Pos
 	Months, Millis int64
+	Days           int64 // the part of Millis that is written as whole days or weeks, which a read counts by its session's calendar
 }
 
 // Column is a name, or several joined by dots.

@@ -29,15 +29,8 @@ type lack struct {
 
 func (l lack) what(t token) string { return cmp.Or(l.name, strings.ToUpper(t.text)) }
 
-const (
-	oneRelation = "one source, job or table after FROM"
-	topn        = "an aggregate with GROUP BY, such as topn(x, by, 10) for a ranking"
-)
-
 // lacking is what may follow a part of a statement.
 var lacking = []lack{
-	{[]string{"union", "intersect", "except"}, "", "one SELECT"},
-	{[]string{"over"}, "OVER", topn},
 	{[]string{"into"}, "SELECT INTO", "CREATE MATERIALIZED VIEW name AS SELECT ..., in a job's file"},
 	{[]string{"collate"}, "", "no collation: texts compare by their bytes"},
 	{[]string{"similar"}, "SIMILAR TO", "LIKE, or ~ with a regular expression"},
@@ -56,11 +49,8 @@ var lackingStatements = []lack{
 	{[]string{"insert"}, "", "CREATE SINK in a job's file, or `watershed table` to write to a table"},
 	{[]string{"update", "delete", "merge", "truncate"}, "", "`watershed table` to write to a table"},
 	{[]string{"drop", "alter"}, "", "`watershed job apply` or `watershed job delete`"},
-	{[]string{"with"}, "WITH before SELECT", "one SELECT with " + oneRelation},
-	{[]string{"("}, "a query in parentheses", "one SELECT"},
 	{[]string{"copy"}, "", "SELECT, or `watershed query --output csv`"},
 	{[]string{"explain"}, "", "`watershed sql --explain FILE`"},
-	{[]string{"declare", "fetch", "move", "close"}, "a cursor", "SELECT: its rows stream, and a driver can ask for some at a time"},
 	{[]string{"prepare", "execute"}, "", "a driver's prepared statements"},
-	{strings.Fields("values table call do grant revoke listen unlisten notify lock vacuum analyze refresh comment use"), "", "SELECT"},
+	{strings.Fields("table call do grant revoke listen unlisten notify lock vacuum analyze refresh comment use"), "", "SELECT"},
 }

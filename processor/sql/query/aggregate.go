@@ -6,91 +6,132 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// aggregation is one call of an aggregate.
+// aggregation is one call of an aggregate. Most are columns of cells, as in jobs. Others gather their rows, and finish them at the end.
 type aggregation struct {
-	scalar.Aggregate
-	at sql.Node
-
-	// These are set only for a run.
+	at     *sql.Call
+	id     string // equal for equal calls
+	gives  scalar.Type
 	op     crdt.Op
 	param  aggregate.Param
 	args   []*term // as the op takes them: nothing, a value, or what ranks and what is kept
 	filter *term   // nil without
+
+	finish   finisher // nil unless it gathers
+	kept     []*term  // args, then what they are sorted by
+	order    ordering
+	nulls    bool
+	fraction *term // of a percentile
 }
 
-// aggregate returns the field that holds the result of a call.
-func (g *grouping) aggregate(c *sql.Call) (scalar.Expr, error) {
-	if !g.standsAlone(c) { // a column keeps the type that clients know
-		if x, ok, err := scalar.Newest.ExactMean(c, g.rows, g.scope); ok {
+// aggregate translates a call of an aggregate over the rows of s. add returns where the result of an aggregation will be. A call that
+// stands alone is a column, and keeps the type that clients know.
+func (s scope) aggregate(c *sql.Call, alone bool, add func(*aggregation) (scalar.Expr, error)) (scalar.Expr, error) {
+	if c.Name == "listagg" { // as jobs may call it
+		renamed := *c
+		renamed.Name = "string_agg"
+		if len(c.Args) == 1 {
+			renamed.Args = []sql.Expr{c.Args[0], &sql.Literal{Pos: c.Pos, Kind: sql.String, Text: ","}}
+		}
+		c = &renamed
+	}
+	// Some aggregates are expressions of others.
+	parts := func(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
+		if !isAggregate(e) {
+			return scalar.Expr{}, false, nil
+		}
+		part := *e.(*sql.Call)
+		part.Distinct = c.Distinct
+		x, err := s.aggregate(&part, false, add)
+		return x, true, err
+	}
+	plain := *c
+	plain.Distinct = c.Distinct && slices.Contains([]string{"count", "min", "max"}, c.Name)
+	plain.OrderBy = nil
+	plain.Over = nil
+	if other := scalar.OfIntervals(&plain, s.answer); other != nil {
+		return s.reader.Translate(other, scalar.Type{}, parts)
+	}
+	if other := scalar.Composed(&plain); other != nil && gatherers[c.Name].finish == nil {
+		return s.reader.Translate(other, scalar.Type{}, parts)
+	}
+	if !alone {
+		if x, ok, err := scalar.Newest.ExactMean(&plain, s.answer, parts); ok {
 			return x, err
 		}
 	}
-	call, err := scalar.TranslateAggregate(c, g.rows)
+	a, err := s.aggregation(c, plain)
 	if err != nil {
 		return scalar.Expr{}, err
 	}
-	x, err := g.add(c, call)
-	if err != nil || call.Name != "quantile" {
+	x, err := add(a)
+	if err != nil || a.op != crdt.OpQuantile {
 		return x, err
 	}
 	minimum, maximum := scalar.Extremes(c)
-	least, err := g.aggregate(minimum)
+	least, err := s.aggregate(minimum, false, add)
 	if err != nil {
 		return x, err
 	}
-	most, err := g.aggregate(maximum)
+	most, err := s.aggregate(maximum, false, add)
 	return scalar.Clamp(x, least, most), err
 }
 
-// standsAlone reports whether an expression is a whole entry of the select list or of ORDER BY.
-func (g *grouping) standsAlone(e sql.Expr) bool {
-	return slices.ContainsFunc(g.sel.Items, func(it sql.Item) bool { return it.Expr == e }) ||
-		slices.ContainsFunc(g.sel.OrderBy, func(o sql.Order) bool { return o.Expr == e })
+// aggregation translates a call. plain is the same without what jobs lack.
+func (s scope) aggregation(c *sql.Call, plain sql.Call) (a *aggregation, err error) {
+	a = &aggregation{at: c}
+	plain.Filter = nil
+	if g, ok := gatherers[c.Name]; ok {
+		err = s.gatherer(a, g)
+	} else {
+		err = s.ofCells(a, &plain)
+	}
+	if err != nil {
+		return nil, err
+	}
+	by, err := s.results(sorted(c.OrderBy))
+	if err != nil {
+		return nil, err
+	}
+	a.kept = slices.Concat(a.args, by)
+	for i, o := range c.OrderBy {
+		a.order = append(a.order, keyOf(o, len(a.args)+i, by[i]))
+		a.id += fmt.Sprint(" by ", by[i].String(), o.Descending, o.NullsFirst)
+	}
+	if a.finish == nil && (c.OrderBy != nil || c.Distinct != plain.Distinct) {
+		a.finish = fold
+	}
+	a.id += fmt.Sprint(" distinct ", c.Distinct)
+	a.filter, err = s.condition(c.Filter, "FILTER")
+	if a.filter != nil {
+		a.id += " where " + a.filter.String()
+	}
+	return a, err
 }
 
-// add adds an aggregate unless the query has it already, and returns its field.
-func (g *grouping) add(c *sql.Call, call scalar.Aggregate) (_ scalar.Expr, err error) {
+// ofCells translates one of the aggregates of jobs.
+func (s scope) ofCells(a *aggregation, c *sql.Call) error {
+	call, err := s.reader.TranslateAggregate(c, s.answer)
+	if err != nil {
+		return err
+	}
+	a.id = call.Call().String()
+	a.gives = call.Type
 	if call.Name == "sum" && call.Type.Kind == scalar.Int { // as in PostgreSQL, so that it can't overflow
-		call.Type = scalar.Type{Kind: scalar.Decimal}
+		a.gives = scalar.Type{Kind: scalar.Decimal}
 	}
-	i := slices.IndexFunc(g.aggregates, func(a *aggregation) bool { return a.Call().Equal(call.Call()) && a.Where.Equal(call.Where) })
-	if i >= 0 {
-		return g.field(ofGroup, len(g.keys)+i, call.Type), nil
+	if a.gives.Kind == scalar.Unknown {
+		a.gives = textType
 	}
-	if len(g.aggregates) == crdt.MaxColumns {
-		return scalar.Expr{}, sql.Errorf(c, sql.TooComplex, "", "the query has more than %d aggregates", crdt.MaxColumns)
-	}
-	a := &aggregation{Aggregate: call, at: c}
-	g.aggregates = append(g.aggregates, a)
-	if g.running {
-		err = a.compile(g.planner)
-	}
-	return g.field(ofGroup, len(g.keys)+len(g.aggregates)-1, call.Type), err
-}
-
-func (a *aggregation) compile(p *planner) (err error) {
-	if !a.Where.IsZero() {
-		a.filter, err = p.compile(a.Where.As(boolType), a.at)
-		if err != nil {
-			return err
-		}
-	}
-	args := make([]*term, len(a.Args))
-	for i, x := range a.Args {
-		if args[i], err = p.compile(x, a.at); err != nil {
-			return err
-		}
-	}
-	a.op = crdt.OpRecords
+	args, err := each(call.Args, func(x scalar.Expr) (*term, error) { return s.compile(x, c) })
+	a.op = crdt.OpCount
 	if len(args) == 0 {
-		return nil
+		return err
 	}
-	a.op, _ = crdt.ParseOp(a.Name)
+	a.op, _ = crdt.ParseOp(call.Name)
 	switch spec := a.op.Spec(); {
 	case spec.Takes != aggregate.Ranked:
 		a.args = args[:1]
@@ -98,6 +139,9 @@ func (a *aggregation) compile(p *planner) (err error) {
 		a.args = args
 	default: // topn(x, by, n)
 		a.args = []*term{args[1], args[0]}
+	}
+	if !s.running {
+		return nil
 	}
 	return a.setParam(args[len(a.args):])
 }
@@ -107,8 +151,8 @@ func (a *aggregation) setParam(terms []*term) error {
 	if len(terms) == 0 {
 		return nil
 	}
-	if slices.ContainsFunc(terms, func(t *term) bool { return expr.Tree(t.program).Fields() != nil }) {
-		return sql.Errorf(a.at, sql.WrongValue, "a constant or a parameter", "the last argument of %s reads a column", a.Name)
+	if slices.ContainsFunc(terms, func(t *term) bool { return t.Fields() != nil }) {
+		return sql.Errorf(a.at, sql.WrongValue, "a constant or a parameter", "the last argument of %s reads a column", a.at.Name)
 	}
 	values := make([]crdt.Value, len(terms))
 	if err := evalAll(values, terms, nil); err != nil {
@@ -118,36 +162,42 @@ func (a *aggregation) setParam(terms []*term) error {
 	switch {
 	case a.op.Spec().Parameter == aggregate.Fraction:
 		if n.Kind() != crdt.KindFloat || n.Float() < 0 || n.Float() > 1 {
-			return sql.Errorf(a.at, sql.WrongValue, "0 to 1", "the fraction of %s is %s", a.Name, show(n))
+			return sql.Errorf(a.at, sql.WrongValue, "0 to 1", "the fraction of %s is %s", a.at.Name, show(n))
 		}
 		a.param = aggregate.At(n.Float())
 	case n.Kind() != crdt.KindInt || n.Int() < 1 || n.Int() > aggregate.MaxLength:
-		return sql.Errorf(a.at, sql.WrongValue, fmt.Sprint("1 to ", aggregate.MaxLength), "the length of %s is %s", a.Name, show(n))
+		return sql.Errorf(a.at, sql.WrongValue, fmt.Sprint("1 to ", aggregate.MaxLength), "the length of %s is %s", a.at.Name, show(n))
 	case ties && values[1].Text() != "ties":
-		return sql.Errorf(a.at, sql.WrongValue, "'ties'", "the last argument of %s is %s", a.Name, show(values[1]))
+		return sql.Errorf(a.at, sql.WrongValue, "'ties'", "the last argument of %s is %s", a.at.Name, show(values[1]))
 	default:
 		a.param = aggregate.Keep(int(n.Int()), ties)
 	}
 	return nil
 }
 
-// add adds a row to a column of a cell, and returns the bytes of its value.
-func (a *aggregation) add(cell *crdt.Cell, col int, row []crdt.Value, at crdt.Order) (int, error) {
+// value returns what a cell takes of a row. That is null if the row does not count.
+func (a *aggregation) value(row []crdt.Value) (crdt.Value, error) {
 	if ok, err := a.filter.holds(row); !ok {
-		return 0, err
+		return crdt.Null(), err
 	}
 	var args [2]crdt.Value
 	if err := evalAll(args[:], a.args, row); err != nil {
-		return 0, err
+		return crdt.Null(), err
+	}
+	return a.checked(args[:len(a.args)])
+}
+
+func (a *aggregation) checked(args []crdt.Value) (crdt.Value, error) {
+	if len(args) == 0 { // count(*)
+		return crdt.Bool(true), nil
 	}
 	v := args[0]
 	if !v.IsNull() && a.op.Spec().Takes.Ranks() {
-		v = crdt.ListOf(args[:len(a.args)]...)
+		v = crdt.ListOf(args...)
 	}
 	v, err := crdt.Check(a.op, v)
 	if err != nil {
-		return 0, sql.Errorf(a.at, badData, "", "%v", err)
+		return v, sql.Errorf(a.at, badData, "", "%v", err)
 	}
-	cell.Add(col, v, at)
-	return len(v.Text()), nil
+	return v, nil
 }

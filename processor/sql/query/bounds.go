@@ -1,6 +1,7 @@
 package query
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -14,21 +15,74 @@ import (
 // Bounds only spare the scan some rows. WHERE is still checked on each row that it gives, so a bound may be wider than its condition, and
 // what is not understood here bounds nothing.
 
-// bounds returns what WHERE allows of each column.
-func (p *planner) bounds() []Bound {
-	all := make([]Bound, len(p.relation.Columns))
-	for i, b := range p.boundsOf(p.sel.Where) {
-		if b.Values != nil {
-			b.Values = lists.Filter(b.Values, b.encloses)
-			slices.SortFunc(b.Values, crdt.Compare)
-			b = Bound{Values: slices.CompactFunc(append([]crdt.Value{}, b.Values...), equal)}
-		}
-		if len(b.Values) > 0 {
-			b.Low, b.High = b.Values[0], b.Values[len(b.Values)-1]
-		}
-		all[i] = b
+// equality says that a join pairs only rows with equal values in two slots.
+type equality [2]*slot
+
+// equalityOf reports whether a condition is an equality of two columns that SQL compares as they are.
+func (l *level) equalityOf(c *condition) (equality, bool) {
+	b, ok := c.written.(*sql.Binary)
+	if !ok || b.Op != "=" || c.sides == nil || c.sides[0].Path() == nil || c.sides[1].Path() == nil {
+		return equality{}, false
 	}
-	return all
+	x, y := l.slotOf(b.X), l.slotOf(b.Y)
+	return equality{x, y}, x != nil && y != nil && x.Type.Kind == y.Type.Kind
+}
+
+// narrow finds the bounds of the slots. asked has those of the result's columns.
+//
+// No bound allows null. So where a scan leaves out a row, and an outer join puts nulls in its place, those fail as the row would have.
+func (p *selection) narrow(asked map[int]Bound) {
+	always := slices.Concat(p.where, p.from.always())
+	sure := p.boundsOfAll(always)
+	if p.groups == nil && p.windows.calls == nil && p.distinctOn == nil && !p.Limited() {
+		for i, b := range asked {
+			if s := p.slotOf(p.list[i].expr); s != nil {
+				sure[s.index] = sure[s.index].and(b)
+			}
+		}
+	}
+	for _, c := range always {
+		if e, ok := p.equalityOf(c); ok {
+			e.pass(sure, sure)
+		}
+	}
+	p.bounds = maps.Clone(sure)
+	for _, e := range p.equalities { // what these bound may still be null in the result, so it bounds nothing further
+		e.pass(sure, p.bounds)
+	}
+}
+
+// pass gives each of the two slots the bound of the other.
+func (e equality) pass(from, to map[int]Bound) {
+	for i, s := range e {
+		if b, ok := from[e[1-i].index]; ok {
+			to[s.index] = to[s.index].and(b)
+		}
+	}
+}
+
+func (l *level) boundsOfAll(all []*condition) map[int]Bound {
+	bounds := map[int]Bound{}
+	for _, c := range all {
+		if c.bounds == nil {
+			c.bounds = l.boundsOf(c.written)
+		}
+		bounds = joined(bounds, c.bounds, true)
+	}
+	return bounds
+}
+
+// tidied returns a bound as a Scan has it.
+func (b Bound) tidied() Bound {
+	if b.Values != nil {
+		b.Values = lists.Filter(b.Values, b.encloses)
+		slices.SortFunc(b.Values, crdt.Compare)
+		b = Bound{Values: slices.CompactFunc(append([]crdt.Value{}, b.Values...), equal)}
+	}
+	if len(b.Values) > 0 {
+		b.Low, b.High = b.Values[0], b.Values[len(b.Values)-1]
+	}
+	return b
 }
 
 func equal(a, b crdt.Value) bool { return crdt.Compare(a, b) == 0 }
@@ -56,20 +110,22 @@ func (b Bound) and(o Bound) Bound {
 	return b
 }
 
-// boundsOf returns the bounds of a condition by the index of their column. Their Values are neither sorted nor within Low and High.
-func (p *planner) boundsOf(e sql.Expr) map[int]Bound {
+// boundsOf returns the bounds of a condition by the index of their slot. Their Values are neither sorted nor within Low and High.
+func (l *level) boundsOf(e sql.Expr) map[int]Bound {
 	switch e := e.(type) {
+	case *sql.Quantified:
+		return l.among(e)
 	case *sql.In:
-		return p.compared(e.X, "=", e.List...)
+		return l.compared(e.X, "=", e.List...)
 	case *sql.Binary:
 		if e.Op == "AND" || e.Op == "OR" {
-			return joined(p.boundsOf(e.X), p.boundsOf(e.Y), e.Op == "AND")
+			return joined(l.boundsOf(e.X), l.boundsOf(e.Y), e.Op == "AND")
 		}
 		switch mirrored, ok := mirrors[e.Op]; {
-		case ok && has(e.Y, is[*sql.Column]):
-			return p.compared(e.Y, mirrored, e.X)
+		case ok && has(e.Y, isColumn):
+			return l.compared(e.Y, mirrored, e.X)
 		case ok:
-			return p.compared(e.X, e.Op, e.Y)
+			return l.compared(e.X, e.Op, e.Y)
 		}
 	}
 	return nil
@@ -97,27 +153,50 @@ func joined(x, y map[int]Bound, and bool) map[int]Bound {
 	return out
 }
 
+// boundable returns the slot that an expression is, and reports whether it is one whose values compare as they are.
+func (l *level) boundable(e sql.Expr) (*slot, bool) {
+	s := l.slotOf(e)
+	if s == nil {
+		return nil, false
+	}
+	t := s.Type
+	return s, t.Kind != scalar.Any && t.Kind != scalar.List && !t.IsInterval() && !t.IsJSON() && !(t.IsLocal() && l.reader.Zone != "")
+}
+
+// among returns the bound of x = ANY (an array of texts or integers).
+func (l *level) among(e *sql.Quantified) map[int]Bound {
+	s, ok := l.boundable(e.X)
+	if !ok || e.All || e.Op != "=" || (s.Type.Kind != scalar.Text && s.Type.Kind != scalar.Int) {
+		return nil
+	}
+	array, err := l.constants().term(e.Of, scalar.ArrayOf(s.Type))
+	if err != nil || array.needs != 0 || array.Type.Element().Kind != s.Type.Kind {
+		return nil
+	}
+	v, err := array.eval(nil)
+	if err != nil {
+		return nil
+	}
+	return map[int]Bound{s.index: {Values: slices.AppendSeq([]crdt.Value{}, v.Items())}}
+}
+
 // compared returns the bound of a comparison with a constant, or with any of several.
-func (p *planner) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Bound {
+func (l *level) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Bound {
 	call, epoch := x.(*sql.Call)
 	if epoch = epoch && op != "=" && isEpoch(call); epoch {
 		x = call.Args[1]
 	}
-	c, ok := x.(*sql.Column)
+	s, ok := l.boundable(x)
 	if !ok {
 		return nil
 	}
-	i, _ := p.column(c) // WHERE is checked already
-	t := p.relation.Columns[i].Type
-	if t.Kind == scalar.Any || t.Kind == scalar.List {
-		return nil
-	}
+	i, t := s.index, s.Type
 	if epoch {
 		t = scalar.Type{Kind: scalar.Float}
 	}
 	values := make([]crdt.Value, len(with))
 	for j, e := range with {
-		if values[j], ok = p.bounding(e, t, epoch); !ok {
+		if values[j], ok = l.bounding(e, t, epoch); !ok {
 			return nil
 		}
 		// Bounds compare texts, and those with microseconds don't sort among the others. So the bound widens to whole milliseconds.
@@ -143,12 +222,15 @@ func (p *planner) compared(x sql.Expr, op string, with ...sql.Expr) map[int]Boun
 
 // bounding returns the value of a constant that is compared with a value of a type. It reports whether that comparison is crdt.Compare,
 // which it is not where SQL converts one side. With roughly, every number is taken as a float.
-func (p *planner) bounding(e sql.Expr, t scalar.Type, roughly bool) (crdt.Value, bool) {
+func (l *level) bounding(e sql.Expr, t scalar.Type, roughly bool) (crdt.Value, bool) {
 	if roughly {
-		e = &sql.Cast{Pos: e.Place(), X: e, To: sql.Type{Name: "float8"}}
+		e = castTo("float8", e)
 	}
-	x, err := p.term(e, t, p.constants)
-	if err != nil || x.Type.Kind != t.Kind && (x.Type.Kind != scalar.Int || t.Kind != scalar.Decimal) {
+	x, err := l.constants().term(e, t)
+	if err == nil && x.Type.IsLocal() && t.Kind == scalar.Time {
+		x, err = l.constants().as(e, t) // by the session's zone
+	}
+	if err != nil || x.needs != 0 || x.Type.Kind != t.Kind && (x.Type.Kind != scalar.Int || t.Kind != scalar.Decimal) {
 		return crdt.Null(), false
 	}
 	v, err := x.eval(nil)

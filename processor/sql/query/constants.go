@@ -1,15 +1,16 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/pace"
-	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
 // Parameters and the functions of the session are written into the expressions as constants, so each run translates the query again. That
@@ -40,10 +41,13 @@ const maxRefused = 32
 // describe finds the types of the query's parameters and columns.
 func (q *Query) describe(ctx context.Context) error {
 	refused := map[sql.Pos]int{}
-	plan := func() (*plan, error) {
+	plan := func() (*table, error) {
 		for {
-			p := &planner{Query: q, meter: pace.NewMeter(ctx), refused: refused, texts: map[sql.Pos]bool{}}
-			plan, err := p.plan()
+			p := q.planner(ctx, Session{})
+			p.refused = refused
+			p.texts = map[sql.Pos]bool{}
+			plan, err := p.query(q.sel, surroundings{})
+			p.memory.release()
 			at, ok := errors.AsType[*sql.Error](err)
 			if !ok || !p.texts[at.Pos] || refused[at.Pos] == len(standIns[scalar.Text])-1 || len(refused) > maxRefused {
 				return plan, err
@@ -63,47 +67,37 @@ func (q *Query) describe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for i, it := range p.items {
-		t := p.values[i].Type
-		c := Column{Name: it.name, Type: scalar.Type{Kind: t.Kind, Scale: t.Scale}}
-		if t.Kind == scalar.Decimal && has(it.expr, is[*sql.Param]) {
-			c.Type.Scale = -1 // it may depend on the parameter's value
+	for _, c := range p.columns {
+		c.Type = c.Type.Declared()
+		if catalog.IsReference(c.Type) {
+			c.Type = textType
+		}
+		if c.Type.Kind == scalar.Decimal && len(q.Params) > 0 {
+			c.Type.Scale = -1 // it may depend on a parameter's value
 		}
 		q.Columns = append(q.Columns, c)
 	}
 	return nil
 }
 
-// constants is the scope in which nothing is read from a row. The other scopes end in it.
-func (p *planner) constants(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
-	if err := p.meter.Check(); err != nil {
-		return scalar.Expr{}, true, err
+// literal counts a constant, and reads those that only queries have: arrays, and names that stand for numbers of the catalog.
+func (s scope) literal(e *sql.Literal, want scalar.Type) (x scalar.Expr, ok bool, err error) {
+	s.literals += len(e.Text) + 1
+	switch {
+	case s.literals > sql.MaxConstantBytes:
+		err = sql.TooManyConstants(e)
+	case e.Kind == sql.String && want.Is(scalar.ArrayForm):
+		x, err = s.arrayLiteral(e, want)
+	case e.Kind == sql.String && catalog.IsReference(want):
+		x, err = s.reference(e, want)
+	default:
+		return x, false, nil
 	}
-	switch e := e.(type) {
-	case *sql.Literal:
-		p.literals += len(e.Text) + 1
-		if p.literals > sql.MaxConstantBytes {
-			return scalar.Expr{}, true, sql.TooManyConstants(e)
-		}
-	case *sql.Param:
-		x, err := p.param(e, want)
-		return x, true, err
-	case *sql.Call:
-		if e.Name == "current_setting" {
-			x, err := p.setting(e)
-			return x, true, err
-		}
-		if v, t := p.ofSession(e.Name); !v.IsNull() && len(e.Args) == 0 {
-			x, err := constant(e, v, t)
-			return x, true, err
-		}
-	case *sql.Column:
-		return scalar.Expr{}, true, sql.Errorf(e, wrongReference, "a constant or a parameter", "a column can't stand here")
-	}
-	return scalar.Expr{}, false, nil
+	return x, true, err
 }
 
-func (p *planner) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
+func (l *level) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
+	p := l.planner
 	i := e.Number - 1
 	if i < 0 || i >= maxParams || p.running && i >= len(p.args) {
 		return scalar.Expr{}, sql.Errorf(e, unknownParam, "", "there is no parameter $%d", e.Number)
@@ -117,6 +111,9 @@ func (p *planner) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
 		if p.written > maxWritten {
 			return scalar.Expr{}, sql.Errorf(e, sql.TooComplex, "", "the parameters have more than %d MiB in all places where they stand", maxWritten>>20)
 		}
+		if v.Kind() == crdt.KindList {
+			return l.list(v, p.Params[i]), nil
+		}
 		return constant(e, v, p.Params[i])
 	}
 	for len(p.Params) <= i {
@@ -124,13 +121,16 @@ func (p *planner) param(e *sql.Param, want scalar.Type) (scalar.Expr, error) {
 	}
 	t := &p.Params[i]
 	if t.Kind == scalar.Unknown {
-		t.Kind = want.Kind
+		*t = want.Declared()
 	}
 	if t.Kind == scalar.Decimal {
 		t.Scale = -1
 	}
 	if t.Kind == scalar.Time {
-		return scalar.Null.As(scalar.Type{Kind: scalar.Time, Micros: true}), nil
+		t.Micros = !t.IsDate()
+	}
+	if t.IsInterval() || t.IsJSON() {
+		return scalar.Null.As(*t), nil
 	}
 	p.texts[e.Pos] = t.Kind == scalar.Text
 	if tries := standIns[t.Kind]; tries != nil {
@@ -151,8 +151,6 @@ func constant(at sql.Node, v crdt.Value, t scalar.Type) (scalar.Expr, error) {
 		}
 		t.Micros = true
 		return scalar.Call("timestamp_us", t, scalar.Quoted(v.Text())), nil
-	case crdt.KindList:
-		return scalar.Expr{}, sql.Errorf(at, sql.Unsupported, "a parameter for each item", "a list is not supported as a parameter")
 	case crdt.KindBool:
 		kind = scalar.Bool
 	case crdt.KindInt:
@@ -169,11 +167,14 @@ func constant(at sql.Node, v crdt.Value, t scalar.Type) (scalar.Expr, error) {
 // ofSession returns what a function without arguments says of the session, or null if there is no such function.
 func (p *planner) ofSession(function string) (crdt.Value, scalar.Type) {
 	s := p.session
+	local := time.UnixMilli(times.ToLocal(s.Now.UnixMilli(), cmp.Or(s.Zone, time.UTC)))
 	switch function {
-	case "now", "current_timestamp", "localtimestamp", "transaction_timestamp", "statement_timestamp", "clock_timestamp":
+	case "now", "current_timestamp", "transaction_timestamp", "statement_timestamp", "clock_timestamp":
 		return Time(s.Now.UnixMilli()), timeType
 	case "current_date":
-		return Time(s.Now.Truncate(24 * time.Hour).UnixMilli()), timeType
+		return Time(local.Truncate(24 * time.Hour).UnixMilli()), scalar.Date
+	case "localtimestamp":
+		return Time(local.UnixMilli()), scalar.LocalTime
 	case "version":
 		return crdt.Text(s.Version), textType
 	case "current_user", "session_user", "current_role", "user":
@@ -185,40 +186,31 @@ func (p *planner) ofSession(function string) (crdt.Value, scalar.Type) {
 	case "pg_advisory_unlock_all": // pools send it; there are no locks
 		return crdt.Text(""), textType
 	case "current_schema":
-		return crdt.Text(schema), textType
+		return crdt.Text(catalog.Public), textType
 	}
 	return crdt.Null(), scalar.Type{}
 }
 
-// setting translates current_setting(name) and current_setting(name, missing_ok).
-func (p *planner) setting(c *sql.Call) (scalar.Expr, error) {
-	if len(c.Args) != 1 && len(c.Args) != 2 {
-		return scalar.Expr{}, sql.Errorf(c, sql.UnknownFunction, "current_setting('name')", "current_setting with %d arguments", len(c.Args))
+// setting translates current_setting of a constant as a constant.
+func (s scope) setting(c *sql.Call) (scalar.Expr, error) {
+	x, err := s.function(c, catalog.Functions[c.Name])
+	if err != nil || !s.running {
+		return scalar.Quoted("UTC"), err // it may be used as a zone
 	}
-	name, err := p.evaluate(c.Args[0], textType, "the name of a setting")
-	mayLack := crdt.Null()
-	if err == nil && len(c.Args) == 2 {
-		mayLack, err = p.evaluate(c.Args[1], boolType, "argument 2 of current_setting")
+	t, err := s.compile(x, c)
+	if err != nil {
+		return x, err
 	}
-	switch {
-	case err != nil:
-		return scalar.Expr{}, err
-	case !p.running:
-		return constant(c, crdt.Text("UTC"), textType) // it may be used as a zone
-	case p.session.Setting != nil:
-		if value, ok := p.session.Setting(name.Text()); ok {
-			return constant(c, crdt.Text(value), textType)
-		}
+	v, err := t.eval(nil)
+	if err != nil {
+		return x, err
 	}
-	if name.IsNull() || mayLack.Bool() {
-		return constant(c, crdt.Null(), textType)
-	}
-	return scalar.Expr{}, sql.Errorf(c, unknownSetting, "", "there is no setting %q", strict.Shorten(name.Text()))
+	return constant(c, v, textType)
 }
 
 // evaluate returns the value of an expression that reads no row. While the query is described that is null. what names its place.
 func (p *planner) evaluate(e sql.Expr, want scalar.Type, what string) (crdt.Value, error) {
-	t, err := p.typed(e, want, p.constants, what)
+	t, err := p.level(surroundings{}).constants().typed(e, want, what)
 	if err != nil || !p.running {
 		return crdt.Null(), err
 	}

@@ -1,83 +1,168 @@
 package query
 
 import (
+	"encoding/binary"
 	"slices"
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// grouping makes a row of each group: its keys, then its aggregates.
+// grouping makes a row of each group: its keys, the number of its set, then its aggregates.
 type grouping struct {
-	*planner
+	*level
 	keys       []*term
+	sets       [][]int // indexes of keys
 	aggregates []*aggregation
+	alone      []sql.Expr // the whole entries of the statement's select list and ORDER BY
 }
+
+// ofGroups stands for the origins of a group's values.
+const ofGroups = ^outside
 
 func isAggregate(e sql.Expr) bool {
 	c, ok := e.(*sql.Call)
-	return ok && scalar.IsAggregate(c)
+	return ok && c.Over == nil && (scalar.IsAggregate(c) || gatherers[c.Name].finish != nil)
+}
+
+func isGrouping(e sql.Expr) bool {
+	c, ok := e.(*sql.Call)
+	return ok && c.Name == "grouping"
 }
 
 // group translates GROUP BY. It returns nil if the query neither groups nor aggregates.
-func (p *planner) group(items []item) (*grouping, error) {
-	s := p.sel
-	if len(s.GroupBy) == 0 && s.Having == nil && !slices.ContainsFunc(items, func(it item) bool { return has(it.expr, isAggregate) }) &&
-		!slices.ContainsFunc(s.OrderBy, func(o sql.Order) bool { return has(o.Expr, isAggregate) }) {
+func (p *selection) group() (*grouping, error) {
+	entries := slices.Concat(lists.Map(p.list, func(it item) sql.Expr { return it.expr }), sorted(p.OrderBy), p.DistinctOn)
+	if p.GroupBy == nil && p.Sets == nil && p.Having == nil && !slices.ContainsFunc(entries, func(e sql.Expr) bool { return has(e, isAggregate) }) {
 		return nil, nil
 	}
-	g := &grouping{planner: p}
-	for _, e := range s.GroupBy {
-		if !is[*sql.Column](e) || p.nameOf(e) == "" { // here a column goes before an item of the same name
-			i, err := p.itemOf(items, e, "GROUP BY")
-			if err != nil {
-				return nil, err
-			}
-			if i >= 0 {
-				e = items[i].expr
-			}
-		}
-		key, err := p.result(e, p.rows)
+	g := &grouping{level: p.level}
+	if p.Select == p.sel {
+		g.alone = entries
+	}
+	keys, err := each(p.GroupBy, func(e sql.Expr) (int, error) {
+		key, err := p.groupKey(e)
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
-		g.keys = append(g.keys, key)
+		if g.keyOf(key.Expr) < 0 {
+			g.keys = append(g.keys, key)
+		}
+		return g.keyOf(key.Expr), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, set := range p.Sets {
+		g.sets = append(g.sets, lists.Map(set, func(i int) int { return keys[i] }))
+	}
+	if g.sets == nil {
+		g.sets = [][]int{keys}
 	}
 	return g, nil
 }
 
-// scope is that of the rows of groups. It adds the aggregates that it meets.
-func (g *grouping) scope(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
-	if isAggregate(e) {
-		x, err := g.aggregate(e.(*sql.Call))
+// groupKey translates an entry of GROUP BY. There a column goes before an item of the same name.
+func (p *selection) groupKey(e sql.Expr) (*term, error) {
+	if c, ok := e.(*sql.Column); ok {
+		if n, err := p.resolve(c); err != nil || n.expr != nil {
+			return p.rows().result(e)
+		}
+	}
+	i, err := p.itemOf(p.list, e, "GROUP BY")
+	if err != nil {
+		return nil, err
+	}
+	if i >= 0 {
+		e = p.list[i].expr
+	}
+	return p.rows().result(e)
+}
+
+// keyOf returns the index of a key, or -1. Translations are compared, so that t.a is a.
+func (g *grouping) keyOf(x scalar.Expr) int {
+	return slices.IndexFunc(g.keys, func(key *term) bool { return key.Equal(x) })
+}
+
+func (g *grouping) width() int { return len(g.keys) + 1 + len(g.aggregates) }
+
+// answer translates keys and aggregates, and refuses other columns.
+func (g *grouping) answer(e sql.Expr) (x scalar.Expr, ok bool, err error) {
+	switch {
+	case isAggregate(e):
+		x, err = g.rows().aggregate(e.(*sql.Call), slices.Contains(g.alone, e), g.add)
 		return x, true, err
+	case isGrouping(e):
+		x, err = g.leftOut(e.(*sql.Call))
+		return x, true, err
+	case slices.ContainsFunc(g.keys, func(key *term) bool { return key.at == e }) && (len(g.sets) > 1 || !isUntyped(e)):
+	case !has(e, isColumn) || has(e, isAggregate) || has(e, is[*sql.Subquery]):
+		return x, false, nil
 	}
-	if !has(e, is[*sql.Column]) || has(e, isAggregate) {
-		return g.constants(e, want)
-	}
-	// Translations are compared, so that t.a is a. What fails here fails again in one of its parts, or is no key.
-	x, err := scalar.Translate(e, scalar.Type{}, g.rows)
-	if i := slices.IndexFunc(g.keys, func(key *term) bool { return key.Equal(x) }); i >= 0 && err == nil {
+	x, err = g.rows().translate(e, scalar.Type{}) // what fails here fails again in one of its parts, or is no key
+	if i := g.keyOf(x); i >= 0 && err == nil {
 		if x.Type.Kind == scalar.Unknown { // a cast may change the type, and not the translation
 			x.Type = g.keys[i].Type
 		}
-		return g.field(ofGroup, i, x.Type), true, nil
+		return g.field(ofGroup, i, x.Type, ofGroups), true, nil
 	}
-	if !is[*sql.Column](e) {
-		return g.constants(e, want)
+	if !is[*sql.Ref](e) {
+		return x, false, nil
 	}
-	if err == nil {
-		err = sql.Errorf(e, sql.WrongGrouping, "it in GROUP BY, or in an aggregate such as max("+g.nameOf(e)+")", "column %s has no single value in a group", g.nameOf(e))
+	name := g.nameOf(e)
+	return x, true, sql.Errorf(e, sql.WrongGrouping, "it in GROUP BY, or in an aggregate such as max("+name+")", "column %s has no single value in a group", name)
+}
+
+// add adds an aggregate unless the query has it already, and returns its field.
+func (g *grouping) add(a *aggregation) (scalar.Expr, error) {
+	if needsOf(a.args) == outside {
+		return scalar.Expr{}, sql.Errorf(a.at, sql.Unsupported, "it in a subquery after FROM, or in WITH", "an aggregate of an outer query is not supported in a subquery")
 	}
-	return x, true, err
+	i := slices.IndexFunc(g.aggregates, func(other *aggregation) bool { return other.id == a.id })
+	if i < 0 {
+		i = len(g.aggregates)
+		g.aggregates = append(g.aggregates, a)
+	}
+	if i == crdt.MaxColumns {
+		return scalar.Expr{}, sql.Errorf(a.at, sql.TooComplex, "", "the query has more than %d aggregates", crdt.MaxColumns)
+	}
+	return g.field(ofGroup, len(g.keys)+1+i, a.gives, ofGroups), nil
+}
+
+// maxGroupingArguments is PostgreSQL's limit.
+const maxGroupingArguments = 31
+
+// leftOut translates grouping(a, b), which has a bit for each key that the row's set lacks.
+func (g *grouping) leftOut(c *sql.Call) (scalar.Expr, error) {
+	args, err := g.rows().results(c.Args)
+	if err != nil {
+		return scalar.Expr{}, err
+	}
+	keys := lists.Map(args, func(t *term) int { return g.keyOf(t.Expr) })
+	if len(keys) == 0 || len(keys) > maxGroupingArguments || slices.Contains(keys, -1) {
+		return scalar.Expr{}, sql.Errorf(c, sql.WrongGrouping, "", "grouping takes 1 to %d expressions of GROUP BY", maxGroupingArguments)
+	}
+	return g.compute(c.Name+idOf(args), scalar.Integer, ofGroups, func(row []crdt.Value) (crdt.Value, error) {
+		var bits int64
+		for _, key := range keys {
+			bits <<= 1
+			if !slices.Contains(g.sets[row[len(g.keys)].Int()], key) {
+				bits |= 1
+			}
+		}
+		return crdt.Int(bits), nil
+	}), nil
 }
 
 // group is what is known of one group so far.
 type group struct {
-	keys []crdt.Value
-	cell *crdt.Cell
+	keys     []crdt.Value
+	set      int
+	cell     *crdt.Cell
+	gathered []gathering // one for each aggregate; nil until one gathers
 }
 
 // groupBytes is about what a group takes beside its values and its cell.
@@ -98,63 +183,94 @@ type groups struct {
 }
 
 func newGroups(g *grouping, m *memory, next step) *groups {
-	s := &groups{grouping: g, next: next, memory: m, index: map[string]int{}, row: make([]crdt.Value, len(g.keys)+len(g.aggregates))}
+	s := &groups{grouping: g, next: next, memory: m, index: map[string]int{}, row: make([]crdt.Value, g.width())}
 	s.order.Source = &crdt.Source{}
 	for _, a := range g.aggregates {
-		s.schema.Ops, s.schema.Params = append(s.schema.Ops, a.op), append(s.schema.Params, a.param)
+		s.schema.Ops = append(s.schema.Ops, a.op)
+		s.schema.Params = append(s.schema.Params, a.param)
 	}
 	return s
 }
 
 func (s *groups) add(row []crdt.Value) error {
-	keys := s.row[:len(s.keys)]
-	taken, err := s.memory.evalAll(keys, s.keys, row)
+	taken, err := s.memory.evalAll(s.row, s.keys, row)
 	defer s.memory.give(taken)
-	if err != nil {
-		return err
-	}
-	s.id = appendID(s.id[:0], keys)
-	i, ok := s.index[string(s.id)]
-	if !ok {
-		i, s.index[string(s.id)] = len(s.all), len(s.all)
-		s.all = append(s.all, group{clone(keys), crdt.NewCell(&s.schema)})
-		if err := s.memory.take(s.all[i].size() + len(s.id)); err != nil {
-			return err
-		}
-	}
-	cell := s.all[i].cell
-	before := cell.Size()
 	s.order.Offset++
-	for col, a := range s.aggregates {
-		added, err := a.add(cell, col, row, s.order)
-		if err == nil && added >= largeValue { // a thousand such values must not all come before they are counted
-			size := cell.Size()
-			err, before = s.memory.take(size-before), size
+	for set := 0; set < len(s.sets) && err == nil; set++ {
+		var g *group
+		if g, err = s.groupOf(set); err == nil {
+			err = s.addTo(g, row)
 		}
+	}
+	return err
+}
+
+// groupOf returns the group of a set for the keys in s.row.
+func (s *groups) groupOf(set int) (*group, error) {
+	s.id = binary.AppendUvarint(s.id[:0], uint64(set))
+	for _, key := range s.sets[set] {
+		s.id = s.row[key].AppendKey(s.id)
+	}
+	if i, ok := s.index[string(s.id)]; ok {
+		return &s.all[i], s.tick()
+	}
+	g := group{keys: make([]crdt.Value, len(s.keys)), set: set, cell: crdt.NewCell(&s.schema)}
+	for _, key := range s.sets[set] {
+		g.keys[key] = s.row[key].Clone()
+	}
+	s.index[string(s.id)] = len(s.all)
+	s.all = append(s.all, g)
+	return &s.all[len(s.all)-1], s.memory.take(g.size() + len(s.id))
+}
+
+func (s *groups) addTo(g *group, row []crdt.Value) error {
+	before := g.cell.Size()
+	for col, a := range s.aggregates {
+		if a.finish != nil {
+			if err := s.gather(g, col, row); err != nil {
+				return err
+			}
+			continue
+		}
+		v, err := a.value(row)
 		if err != nil {
 			return err
 		}
+		g.cell.Add(col, v, s.order)
+		if len(v.Text()) >= largeValue { // a thousand such values must not all come before they are counted
+			size := g.cell.Size()
+			if err := s.memory.take(size - before); err != nil {
+				return err
+			}
+			before = size
+		}
 	}
-	return s.memory.take(cell.Size() - before)
+	return s.memory.take(g.cell.Size() - before)
+}
+
+func (s *groups) gather(g *group, col int, row []crdt.Value) error {
+	if g.gathered == nil {
+		g.gathered = make([]gathering, len(s.aggregates))
+		if err := s.memory.take(len(g.gathered) * int(unsafe.Sizeof(gathering{}))); err != nil {
+			return err
+		}
+	}
+	return g.gathered[col].add(s.aggregates[col], row, s.memory)
 }
 
 func (g group) size() int { return groupBytes + sizeOf(g.keys) + g.cell.Size() }
 
 func (s *groups) end() error {
-	if len(s.all) == 0 && len(s.keys) == 0 { // aggregates of no rows have a row too
-		s.all = append(s.all, group{cell: crdt.NewCell(&s.schema)})
-		if err := s.memory.take(s.all[0].size()); err != nil {
-			return err
+	for set, keys := range s.sets {
+		if len(keys) == 0 { // aggregates of no rows have a row too
+			if _, err := s.groupOf(set); err != nil {
+				return err
+			}
 		}
 	}
 	for i, g := range s.all {
-		results := s.row[copy(s.row, g.keys):]
-		for col, a := range s.aggregates {
-			v, err := conform(a.at, g.cell.Result(col), a.Type)
-			if err != nil {
-				return err
-			}
-			results[col] = v
+		if err := s.fill(g); err != nil {
+			return err
 		}
 		s.all[i] = group{}
 		s.memory.give(g.size() - groupBytes) // so that sorting can have it
@@ -165,10 +281,20 @@ func (s *groups) end() error {
 	return s.next.end()
 }
 
-// appendID appends bytes that are equal for rows whose values are equal.
-func appendID(b []byte, row []crdt.Value) []byte {
-	for _, v := range row {
-		b = v.AppendKey(b)
+// fill makes the row of a group.
+func (s *groups) fill(g group) (err error) {
+	copy(s.row, g.keys)
+	s.row[len(s.keys)] = crdt.Int(int64(g.set))
+	results := s.row[len(s.keys)+1:]
+	for col, a := range s.aggregates {
+		if a.finish != nil && g.gathered != nil {
+			results[col], err = s.finish(a, g.gathered[col].rows)
+		} else {
+			results[col], err = conform(a.at, g.cell.Result(col), a.gives)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return b
+	return s.tick()
 }

@@ -20,12 +20,11 @@ type relations []Relation
 func (r relations) Relations(context.Context) ([]Relation, error) { return r, nil }
 
 var (
-	floatType = scalar.Type{Kind: scalar.Float}
 	moneyType = scalar.Type{Kind: scalar.Decimal, Scale: 2}
 
 	nine    = time.Date(2026, 3, 5, 9, 0, 0, 0, time.UTC)
 	session = Session{User: "ada", Database: "watershed", Version: "PostgreSQL 16.0", Now: nine.Add(150 * time.Minute),
-		Setting: func(name string) (string, bool) { return "160000", name == "server_version_num" }}
+		Settings: map[string]string{"server_version_num": "160000"}}
 )
 
 func hour(n int) crdt.Value { return Time(nine.Add(time.Duration(n) * time.Hour).UnixMilli()) }

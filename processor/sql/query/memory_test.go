@@ -102,7 +102,7 @@ func TestAQueryFailsBeyond64MiB(t *testing.T) {
 
 func TestOneRowFailsBeforeItHasMoreThan64MiB(t *testing.T) {
 	// The division at the end is not reached.
-	for _, form := range [][3]string{{`SELECT `, `label, `, `1 / n FROM numbers`}, {`SELECT 1 FROM numbers GROUP BY `, `label, `, `1 / n`},
+	for _, form := range [][3]string{{`SELECT `, `label, `, `1 / n FROM numbers`}, {`SELECT 1 FROM numbers GROUP BY `, `CASE WHEN n < # THEN label END, `, `1 / n`},
 		{`SELECT `, `max(label) FILTER (WHERE n < #), `, `max(1 / n) FROM numbers`}} {
 		text := form[0]
 		for i := range 70 {

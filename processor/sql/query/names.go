@@ -2,98 +2,106 @@ package query
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
 )
 
-// schema is the one schema, which holds all relations.
-const schema = "public"
-
-// nothing is what a SELECT without FROM reads: one row without columns.
-var nothing = Relation{Scan: func(_ context.Context, s Scan) error { return s.Row(nil) }}
-
-// find returns the relation that FROM names. An underscore may stand for a dash, which would need quotes.
-func find(ctx context.Context, source Source, from *sql.From) (Relation, error) {
-	switch {
-	case from == nil:
-		return nothing, nil
-	case from.Window != nil:
-		return Relation{}, sql.Errorf(from.Window, sql.Unsupported, "GROUP BY date_bin(INTERVAL '5' MINUTE, window_start, '2000-01-03'), or a job with these windows",
-			"%s is for jobs, not for reads", strings.ToUpper(from.Window.Kind))
-	case from.Schema.Text != "" && from.Schema.Text != schema:
-		return Relation{}, sql.Errorf(from.Schema, sql.UnknownTable, schema+", which has all jobs and tables", "there is no schema %q", strict.Shorten(from.Schema.Text))
-	}
-	all, err := candidates(ctx, source, from.Name.Text)
-	if err != nil {
-		return Relation{}, err
-	}
-	name := from.Name.Text
-	r, ok := lists.Find(all, func(r Relation) bool { return r.Name == name })
-	if !ok {
-		r, ok = lists.Find(all, func(r Relation) bool { return undashed(r.Name) == name })
-	}
-	switch {
-	case !ok:
-		names := lists.Map(all, func(r Relation) string { return undashed(r.Name) })
-		return r, sql.Errorf(from.Name, sql.UnknownTable, "", "there is no job or table %q%s", strict.Shorten(name), strict.DidYouMean(name, names))
-	case r.NoRows != "":
-		return r, sql.Errorf(from.Name, noRows, "", "%s", r.NoRows)
-	}
-	return r, nil
+// name is a column that a clause can name.
+type name struct {
+	relation, column string   // relation is "" for a column that USING has merged
+	expr             sql.Expr // over slots
+	merged           bool     // it is found only after its relation's name
 }
 
-// candidates returns relations among which a name is, or else all.
-func candidates(ctx context.Context, source Source, name string) ([]Relation, error) {
-	if finder, ok := source.(Finder); ok && !strings.HasSuffix(name, "_table") { // that may be a table with a job's name
-		dashed := strings.ReplaceAll(name, "_", "-")
-		some, err := finder.Find(ctx, dashed)
-		if err != nil || slices.ContainsFunc(some, func(r Relation) bool { return r.Name == dashed }) {
-			return some, err
+// under returns the names after a relation's name, or for "" those that need none.
+func under(names []name, relation string) []name {
+	return lists.Filter(names, func(n name) bool {
+		if relation == "" {
+			return !n.merged
+		}
+		return n.relation == undashed(relation)
+	})
+}
+
+// pick returns the name of a column, which is zero if there is none. A name in lower case also finds a column with capitals.
+func pick(names []name, column sql.Name) (name, error) {
+	found := lists.Filter(names, func(n name) bool { return n.column == column.Text })
+	expected := "the name of its relation before it"
+	if found == nil {
+		found = lists.Filter(names, func(n name) bool { return strings.ToLower(n.column) == column.Text })
+		if spellings := slices.Compact(columnsOf(found)); len(spellings) > 1 {
+			expected = `"` + strings.Join(spellings, `" or "`) + `", in quotes`
 		}
 	}
-	return source.Relations(ctx)
+	switch len(found) {
+	case 0:
+		return name{}, nil
+	case 1:
+		return found[0], nil
+	}
+	return name{}, sql.Errorf(column, ambiguousColumn, expected, "column %s is ambiguous", column.Text)
 }
 
-func undashed(name string) string { return strings.ReplaceAll(name, "-", "_") }
-
-// qualifier checks the names before that of a column.
-func (q *Query) qualifier(path []sql.Name) error {
-	if len(path) == 2 && path[0].Text == schema {
-		path = path[1:]
-	}
-	if len(path) == 0 {
-		return nil
-	}
-	if from := q.sel.From; from != nil && len(path) == 1 && undashed(path[0].Text) == undashed(cmp.Or(from.As.Text, from.Name.Text)) {
-		return nil
-	}
-	return sql.Errorf(path[0], sql.UnknownTable, "", "FROM has no %q", strict.Shorten(path[0].Text))
+func columnsOf(names []name) []string {
+	return lists.Map(names, func(n name) string { return n.column })
 }
 
-// column returns the index of a column in the relation. A name in lower case also finds a column with capitals, if there is only one.
-func (q *Query) column(c *sql.Column) (int, error) {
+// split returns the names of a column and of its relation, without a schema and a database.
+func split(c *sql.Column) (relation, column sql.Name) {
 	last := len(c.Path) - 1
-	if err := q.qualifier(c.Path[:last]); err != nil {
-		return 0, err
+	switch {
+	case last > 1 && !catalog.IsSchema(c.Path[last-2].Text):
+		relation = sql.Name{Pos: c.Pos, Text: c.Path[last-2].Text + "." + c.Path[last-1].Text}
+	case last > 0:
+		relation = c.Path[last-1]
 	}
-	name, names := c.Path[last].Text, lists.Map(q.relation.Columns, func(c Column) string { return c.Name })
-	if i := slices.Index(names, name); i >= 0 {
-		return i, nil
+	return relation, c.Path[last]
+}
+
+// resolve returns what a column stands for in this level. That is zero if it may be of an outer one.
+func (l *level) resolve(c *sql.Column) (name, error) {
+	if n, ok := l.resolved[c]; ok {
+		return n, nil
 	}
-	switch like := lists.Filter(names, func(n string) bool { return strings.ToLower(n) == name }); {
-	case len(like) == 1:
-		return slices.Index(names, like[0]), nil
-	case len(like) > 1:
-		return 0, sql.Errorf(c, ambiguousColumn, `"`+strings.Join(like, `" or "`)+`", in quotes`, "column %s is ambiguous", name)
+	relation, column := split(c)
+	names := under(l.visible, relation.Text)
+	n, err := pick(names, column)
+	if err == nil && n.expr == nil && relation.Text != "" && names != nil {
+		err = l.unknown(c)
+	}
+	if err == nil {
+		l.resolved[c] = n
+	}
+	return n, err
+}
+
+// slotOf returns the slot that an expression is, or nil.
+func (l *level) slotOf(e sql.Expr) *slot {
+	switch e := e.(type) {
+	case *sql.Column:
+		n, _ := l.resolve(e) // its translation reports the error
+		return l.slotOf(n.expr)
+	case *sql.Ref:
+		return e.To.(*slot)
+	}
+	return nil
+}
+
+func (l *level) unknown(c *sql.Column) error {
+	relation, column := split(c)
+	names := columnsOf(under(l.visible, relation.Text))
+	switch {
+	case len(names) == 0 && relation.Text != "":
+		return sql.Errorf(relation, sql.UnknownTable, "", "FROM has no %q", strict.Shorten(relation.Text))
 	case len(names) == 0:
-		return 0, sql.Errorf(c, sql.UnknownColumn, "FROM and a job or table, or a text in single quotes", "unknown column %q", strict.Shorten(name))
+		return sql.Errorf(c, sql.UnknownColumn, "FROM and a job or table, or a text in single quotes", "unknown column %q", strict.Shorten(column.Text))
 	}
-	return 0, sql.Errorf(c, sql.UnknownColumn, "one of "+strings.Join(names, ", "), "unknown column %q%s", strict.Shorten(name), strict.DidYouMean(name, names))
+	return sql.Errorf(c, sql.UnknownColumn, "one of "+strings.Join(names, ", "), "unknown column %q%s", strict.Shorten(column.Text), strict.DidYouMean(column.Text, names))
 }
 
 // item is one column of the result.
@@ -106,19 +114,19 @@ type item struct {
 const maxItems = 1664
 
 // items returns the select list, with a relation's columns for each star.
-func (q *Query) items() (items []item, err error) {
-	for _, it := range q.sel.Items {
+func (l *level) items(s *sql.Select) (items []item, err error) {
+	for _, it := range s.Items {
 		star, ok := it.Expr.(*sql.Star)
 		switch {
 		case !ok:
-			items = append(items, item{cmp.Or(it.As.Text, q.nameOf(it.Expr), weakNameOf(it.Expr)), it.Expr})
-		case q.sel.From == nil:
+			items = append(items, item{cmp.Or(it.As.Text, l.nameOf(it.Expr), weakNameOf(it.Expr)), it.Expr})
+		case l.leaves == 0:
 			return nil, sql.Errorf(star, sql.Syntax, "FROM and a job or table", "* has no columns")
-		case star.Of.Text != "" && q.qualifier([]sql.Name{star.Of}) != nil:
-			return nil, q.qualifier([]sql.Name{star.Of})
+		case star.Of.Text != "" && under(l.visible, star.Of.Text) == nil:
+			return nil, sql.Errorf(star, sql.UnknownTable, "", "FROM has no %q", strict.Shorten(star.Of.Text))
 		default:
-			for _, c := range q.relation.Columns {
-				items = append(items, item{c.Name, &sql.Column{Pos: star.Pos, Path: []sql.Name{{Pos: star.Pos, Text: c.Name}}}})
+			for _, n := range under(l.visible, star.Of.Text) {
+				items = append(items, item{n.column, placed(n.expr, star)})
 			}
 		}
 		if len(items) > maxItems {
@@ -129,26 +137,49 @@ func (q *Query) items() (items []item, err error) {
 }
 
 // nameOf returns the name that PostgreSQL takes from a column or a function for an item without AS, or "".
-func (q *Query) nameOf(e sql.Expr) string {
+func (l *level) nameOf(e sql.Expr) string {
 	switch e := e.(type) {
 	case *sql.Column:
-		if i, err := q.column(e); err == nil {
-			return q.relation.Columns[i].Name
-		}
+		n, _ := l.resolve(e) // its translation reports the error
+		return cmp.Or(n.column, e.Path[len(e.Path)-1].Text)
+	case *sql.Ref:
+		return l.slotOf(e).Name
+	case *sql.Subquery:
+		return l.nameOfSubquery(e)
 	case *sql.Call:
 		return e.Name
 	case *sql.Cast:
-		return q.nameOf(e.X)
+		return l.nameOf(e.X)
 	case *sql.Index:
-		return q.nameOf(e.X)
+		if e.Dot {
+			return e.At.(*sql.Literal).Text
+		}
+		return l.nameOf(e.X)
 	case *sql.Case:
-		return q.nameOf(e.Else)
+		return l.nameOf(e.Else)
 	case *sql.Binary:
 		if e.Op == "AT TIME ZONE" {
 			return "timezone"
 		}
 	}
 	return ""
+}
+
+func (p *planner) nameOfSubquery(e *sql.Subquery) string {
+	s := e.Query
+	for s.Compound != nil {
+		s = s.Compound.Left
+	}
+	switch {
+	case e.Exists:
+		return "exists"
+	case e.Array:
+		return "array"
+	case e.In != nil || s.Items == nil:
+		return ""
+	}
+	first := s.Items[0]
+	return cmp.Or(first.As.Text, p.level(surroundings{}).nameOf(first.Expr), weakNameOf(first.Expr))
 }
 
 // typeNames has PostgreSQL's own names for the types that the standard names otherwise.
@@ -162,7 +193,12 @@ var typeNames = map[string]string{
 func weakNameOf(e sql.Expr) string {
 	switch e := e.(type) {
 	case *sql.Cast:
+		if e.To.Name == "array" {
+			return weakNameOf(&sql.Cast{To: e.To.Parts[0].Type})
+		}
 		return cmp.Or(typeNames[e.To.Name], e.To.Name)
+	case *sql.Interval:
+		return "interval"
 	case *sql.Case:
 		return "case"
 	}

@@ -1,162 +1,175 @@
 package query
 
 import (
-	"math"
 	"slices"
 	"strconv"
 
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/pace"
-	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
-// plan is a translated query.
-type plan struct {
-	items    []item
-	where    *term     // nil without
-	grouping *grouping // nil without
-	having   *term     // nil without
-	// values are the items, then what only ORDER BY needs. They read the rows of groups if there is a grouping, else the relation's.
+// selection is a translated SELECT.
+type selection struct {
+	*sql.Select
+	scope  // of the select list
+	from   *node
+	where  []*condition
+	having *term // nil without
+	list   []item
+	// values are the items, then what only ORDER BY and DISTINCT ON need. They read the rows of groups if there are any, else the level's.
 	values        []*term
-	order         []sortKey
-	offset, limit int64
+	order         ordering
+	distinctOn    []int // indexes of values
+	offset, limit *term // nil without
+
+	// These are made for the first run.
+	gate     []*condition // the part of WHERE that reads no row
+	producer producer
 }
 
-// noLimit is the limit of a query without one.
-const noLimit = math.MaxInt64
-
-// planner translates a query, either to describe it or to run it.
-type planner struct {
-	*Query
-	meter    *pace.Meter             // translating a large query takes seconds, and so may one row
-	fields   map[string]expr.Binding // by their names in translations
-	literals int                     // bytes of constants that were translated
-
-	running bool
-	session Session
-	args    []crdt.Value
-	written int          // bytes of args in translations
-	checker expr.Checker // one for all terms, which so share its limits
-
-	// While the query is described, by the place of a parameter:
-	texts   map[sql.Pos]bool // it is a text
-	refused map[sql.Pos]int  // how many of its stand-ins did not fit
-}
-
-func (p *planner) plan() (_ *plan, err error) {
-	defer p.meter.Stop()
-	s, out := p.sel, &plan{}
-	p.fields = map[string]expr.Binding{}
-	out.items, err = p.items()
-	if err != nil {
-		return nil, err
+// query translates a query of any form.
+func (p *planner) query(s *sql.Select, around surroundings) (*table, error) {
+	p.selects++
+	if p.selects > maxSelects {
+		return nil, sql.Errorf(s, sql.TooComplex, "", "the query has more than %d SELECTs", maxSelects)
 	}
-	out.where, err = p.condition(s.Where, p.rows, "WHERE")
-	if err != nil {
-		return nil, err
+	if s.With != nil {
+		return p.withQueries(s, around)
 	}
-	out.grouping, err = p.group(out.items)
-	if err != nil {
-		return nil, err
-	}
-	scope := p.rows
-	if out.grouping != nil {
-		scope = out.grouping.scope
-	}
-	for _, it := range out.items {
-		t, err := p.result(it.expr, scope)
+	l := p.level(around)
+	if s.Compound == nil && s.Values == nil {
+		from, err := l.fromClause(s.From)
 		if err != nil {
 			return nil, err
 		}
-		out.values = append(out.values, t)
+		return l.selection(s, from)
 	}
-	out.having, err = p.condition(s.Having, scope, "HAVING")
+	body := func() (*table, error) {
+		if s.Values != nil {
+			return p.level(around).valuesList(s)
+		}
+		return p.compound(s.Compound, around)
+	}
+	if s.OrderBy == nil && !s.Limited() {
+		return body()
+	}
+	all := sql.AllOf(s)
+	from, err := l.leaf(all.From, body)
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range s.OrderBy {
-		i, err := p.sortBy(out, o.Expr, scope)
-		if err != nil {
+	return l.selection(&sql.Select{Pos: s.Pos, Items: all.Items, OrderBy: s.OrderBy, Limit: s.Limit, Offset: s.Offset, WithTies: s.WithTies}, from)
+}
+
+func (l *level) selection(s *sql.Select, from *node) (*table, error) {
+	l.visible = from.names
+	p := &selection{Select: s, scope: l.rows(), from: from}
+	for _, clause := range []func() error{p.planRows, p.planValues, p.planOrder, p.planLimits} {
+		if err := clause(); err != nil {
 			return nil, err
 		}
-		out.order = append(out.order, sortKey{i, o.Descending, o.NullsFirst, out.values[i].Type.Micros})
 	}
-	out.offset, err = p.count(s.Offset, "OFFSET", negativeOffset, 0)
+	t := &table{run: p.run, untyped: map[int]sql.Expr{}}
+	for i, it := range p.list {
+		t.columns = append(t.columns, Column{it.name, p.values[i].Type})
+		if isUntyped(it.expr) {
+			t.untyped[i] = it.expr
+		}
+	}
+	return t, nil
+}
+
+func (p *selection) planRows() (err error) {
+	p.list, err = p.items(p.Select)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	out.limit, err = p.count(s.Limit, "LIMIT", negativeLimit, noLimit)
-	return out, err
-}
-
-// rows is the scope of the relation's rows.
-func (p *planner) rows(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
-	c, ok := e.(*sql.Column)
-	if !ok {
-		return p.constants(e, want)
-	}
-	i, err := p.column(c)
+	p.where, err = p.conditions(p.Where, "WHERE")
 	if err != nil {
-		return scalar.Expr{}, true, err
+		return err
 	}
-	return p.field(ofRelation, i, p.relation.Columns[i].Type), true, nil
+	p.groups, err = p.group()
+	return err
 }
 
-// result translates an expression that may be of any type. One that has none is a text.
-func (p *planner) result(e sql.Expr, s scalar.Scope) (*term, error) {
-	t, err := p.term(e, scalar.Type{}, s)
-	if err == nil && t.Type.Kind == scalar.Unknown {
-		t.Type = textType
+func (p *selection) planValues() (err error) {
+	grouped := p.scope
+	p.windows = &windowing{scope: grouped}
+	p.sets = &expansion{scope: p.scope}
+	p.values, err = each(p.list, func(it item) (*term, error) { return p.result(it.expr) })
+	if err != nil {
+		return err
 	}
-	return t, err
+	p.having, err = grouped.condition(p.Having, "HAVING")
+	return err
 }
 
-func (p *planner) condition(e sql.Expr, s scalar.Scope, clause string) (*term, error) {
+func (p *selection) planOrder() error {
+	for _, e := range p.DistinctOn {
+		i, err := p.valueOf(e, "DISTINCT ON")
+		if err != nil {
+			return err
+		}
+		p.distinctOn = append(p.distinctOn, i)
+	}
+	unsorted := slices.Clone(p.distinctOn)
+	for _, o := range p.OrderBy {
+		i, err := p.valueOf(o.Expr, "ORDER BY")
+		if err != nil {
+			return err
+		}
+		if len(unsorted) > 0 && !slices.Contains(p.distinctOn, i) {
+			return sql.Errorf(o.Expr, wrongReference, "", "ORDER BY must begin with the expressions of DISTINCT ON")
+		}
+		unsorted = slices.DeleteFunc(unsorted, func(k int) bool { return k == i })
+		p.order = append(p.order, keyOf(o, i, p.values[i]))
+	}
+	return nil
+}
+
+func (p *selection) planLimits() (err error) {
+	if p.WithTies && p.order == nil {
+		return sql.Errorf(p.Limit, sql.Syntax, "ORDER BY before it", "WITH TIES needs an order")
+	}
+	p.offset, err = p.number(p.Offset)
+	if err != nil {
+		return err
+	}
+	p.limit, err = p.number(p.Limit)
+	return err
+}
+
+// number translates a number of rows, and returns nil for nil. The cast rounds a fraction, and gives a parameter its type.
+func (l *level) number(e sql.Expr) (*term, error) {
 	if e == nil {
 		return nil, nil
 	}
-	return p.typed(e, boolType, s, "the condition of "+clause)
+	return l.constants().term(castTo("bigint", e), intType)
 }
 
-// count returns the number of LIMIT or OFFSET. Null is as if the clause were left out.
-func (p *planner) count(e sql.Expr, clause string, negative sql.Code, without int64) (int64, error) {
-	if e == nil {
-		return without, nil
+// valueOf returns the index of an entry of a clause among the values, and adds it if it is none of them.
+func (p *selection) valueOf(e sql.Expr, clause string) (int, error) {
+	i, err := p.itemOf(p.list, e, clause)
+	var t *term
+	if i >= 0 {
+		t = p.values[i]
+	} else if err == nil {
+		t, err = p.result(e)
 	}
-	// The cast rounds a fraction, and gives a parameter its type.
-	v, err := p.evaluate(&sql.Cast{Pos: e.Place(), X: e, To: sql.Type{Pos: e.Place(), Name: "bigint"}}, intType, clause)
-	switch {
-	case err != nil || v.IsNull():
-		return without, err
-	case v.Int() < 0:
-		return 0, sql.Errorf(e, negative, "", "%s must not be negative", clause)
-	}
-	return v.Int(), nil
-}
-
-// sortBy returns the index of an entry of ORDER BY among the plan's values, and adds it if it is none of them.
-func (p *planner) sortBy(out *plan, e sql.Expr, s scalar.Scope) (int, error) {
-	if i, err := p.itemOf(out.items, e, "ORDER BY"); i >= 0 || err != nil {
-		return i, err
-	}
-	t, err := p.result(e, s)
 	if err != nil {
 		return 0, err
 	}
-	if i := slices.IndexFunc(out.values, func(v *term) bool { return v.Equal(t.Expr) }); i >= 0 {
+	if i := slices.IndexFunc(p.values, func(v *term) bool { return v.Equal(t.Expr) && v.Type.IsInterval() == t.Type.IsInterval() }); i >= 0 {
 		return i, nil
 	}
-	if p.sel.Distinct {
+	if p.Distinct {
 		return 0, sql.Errorf(e, wrongReference, "", "with DISTINCT, ORDER BY takes only what is in the select list")
 	}
-	out.values = append(out.values, t)
-	return len(out.values) - 1, nil
+	p.values = append(p.values, t)
+	return len(p.values) - 1, nil
 }
 
 // itemOf returns the index of the item that an expression names by its position or its name, or -1.
-func (p *planner) itemOf(items []item, e sql.Expr, clause string) (int, error) {
+func (p *selection) itemOf(items []item, e sql.Expr, clause string) (int, error) {
 	if l, ok := e.(*sql.Literal); ok {
 		n, err := strconv.Atoi(l.Text)
 		if l.Kind != sql.Number || err != nil {
@@ -185,20 +198,6 @@ func (p *planner) itemOf(items []item, e sql.Expr, clause string) (int, error) {
 }
 
 // same reports whether two items are one expression, or one column however it is written.
-func (p *planner) same(a, b sql.Expr) bool {
-	return sql.Equal(a, b) || is[*sql.Column](a) && is[*sql.Column](b) && p.nameOf(a) == p.nameOf(b)
-}
-
-func is[T sql.Expr](e sql.Expr) bool {
-	_, ok := e.(T)
-	return ok
-}
-
-// has reports whether any part of an expression matches.
-func has(e sql.Expr, match func(sql.Expr) bool) (found bool) {
-	sql.Walk(e, func(part sql.Expr) bool {
-		found = found || match(part)
-		return !found
-	})
-	return found
+func (l *level) same(a, b sql.Expr) bool {
+	return (sql.Equal(a, b) && !has(a, isWindow)) || (l.slotOf(a) != nil && l.slotOf(a) == l.slotOf(b))
 }

@@ -15,9 +15,12 @@ import (
 // The codes of errors that only a query has.
 const (
 	ambiguousColumn sql.Code = "42702"
+	duplicateAlias  sql.Code = "42712"
+	wrongRecursion  sql.Code = "42P19"
+	wrongWindow     sql.Code = "42P20"
+	manyRows        sql.Code = "21000"
 	wrongReference  sql.Code = "42P10"
 	unknownParam    sql.Code = "42P02"
-	unknownSetting  sql.Code = "42704"
 	noRows          sql.Code = "42809"
 	badData         sql.Code = "22000"
 	outOfRange      sql.Code = "22003"
@@ -28,12 +31,22 @@ const (
 	tooLarge        sql.Code = "54000"
 )
 
+// codeOf returns the code of an *sql.Error, and "" for others.
+func codeOf(err error) sql.Code {
+	if e, ok := errors.AsType[*sql.Error](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
 // Session is what a query knows of its caller.
 type Session struct {
 	User, Database, Version string
 	Now                     time.Time
-	// Setting answers current_setting. It may be nil.
-	Setting func(name string) (value string, ok bool)
+	Zone                    *time.Location    // one of internal/zone; nil for UTC
+	Settings                map[string]string // for current_setting and pg_settings
+	// Set runs set_config, and returns the new value. It may be nil.
+	Set func(name, value string, local bool) (string, error)
 	// Notice takes what the caller should show beside the rows, such as a region that can't be reached. It may be nil. It is called only
 	// while Rows is asked for a row, or is being stopped.
 	Notice func(text string)
@@ -44,17 +57,14 @@ type Query struct {
 	Columns []Column
 	Params  []scalar.Type // none is Unknown
 
-	sel      *sql.Select
-	relation Relation
+	sel       *sql.Select
+	source    Source
+	relations map[string]Relation // by the names that the text has for them
 }
 
 // Prepare checks a SELECT. It infers the types of the parameters that params lacks or gives as Unknown.
 func Prepare(ctx context.Context, source Source, s *sql.Select, params []scalar.Type) (*Query, error) {
-	relation, err := find(ctx, source, s.From)
-	if err != nil {
-		return nil, err
-	}
-	q := &Query{Params: slices.Clone(params), sel: s, relation: relation}
+	q := &Query{Params: slices.Clone(params), sel: s, source: source, relations: map[string]Relation{}}
 	if err := q.describe(ctx); err != nil {
 		return nil, err
 	}

@@ -3,22 +3,13 @@ package query
 import (
 	"context"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/jepsen/postgres"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // writer writes random rows with salesColumns, and random queries over them.
@@ -151,93 +142,4 @@ func TestNarrowingNeverChangesAResult(t *testing.T) {
 	if narrowed < queries/4 {
 		t.Errorf("only %d of %d queries were narrowed", narrowed, queries)
 	}
-}
-
-func TestRandomQueriesAnswerAsPostgreSQLDoes(t *testing.T) {
-	conn, err := pgx.Connect(t.Context(), postgres.Serve(t).DSN()+"?timezone=UTC")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close(t.Context())
-	w := newWriter(2)
-	rows := w.rows(80)
-	values := lists.Map(rows, func(row []crdt.Value) string {
-		return "(" + strings.Join(lists.Map(row, func(v crdt.Value) string { return strings.ReplaceAll(string(v.AppendJSON(nil)), `"`, "'") }), ",") + ")"
-	})
-	_, err = conn.Exec(t.Context(), `CREATE TABLE sales (window_start timestamptz, country text COLLATE "C", "shopId" bigint, total numeric(12,2),
-		share float8, complete boolean); INSERT INTO sales VALUES `+strings.Join(values, ","))
-	if err != nil {
-		t.Fatal(err)
-	}
-	source := relations{holding("sales", salesColumns, rows, nil)}
-	const queries = 3000
-	filled, wrong := 0, 0
-	for i := 0; i < queries && wrong < 8; i++ {
-		text := w.query()
-		if i == 0 {
-			text = `SELECT *, true, -total, 'a'::varchar, '2026-03-05'::timestamp with time zone, window_start AT TIME ZONE 'UTC', trim(country),
-				CASE WHEN complete THEN 1 ELSE total END FROM sales ORDER BY 1, 2, 3, 4, 5, 6`
-		}
-		want := conn.PgConn().ExecParams(t.Context(), text, nil, nil, nil, nil)
-		fields := slices.Clone(want.FieldDescriptions())
-		result := want.Read()
-		if len(result.Rows) > 0 {
-			filled++
-		}
-		if diff := difference(source, text, fields, result); diff != "" {
-			t.Errorf("%s\n%s", text, diff)
-			wrong++
-		}
-	}
-	if wrong == 0 && filled < queries/2 {
-		t.Errorf("only %d of %d queries have rows", filled, queries)
-	}
-}
-
-// difference returns how the answer to a query differs from PostgreSQL's, or "".
-func difference(source Source, text string, fields []pgconn.FieldDescription, want *pgconn.Result) string {
-	q, err := prepare(source, text)
-	var rows [][]crdt.Value
-	if err == nil {
-		rows, err = all(q)
-	}
-	if err != nil || want.Err != nil {
-		if refused, ok := want.Err.(*pgconn.PgError); ok && strings.HasPrefix(answer(source, text), refused.Code) {
-			return ""
-		}
-		return fmt.Sprintf("the error is %v, want %v", err, want.Err)
-	}
-	names := lists.Map(q.Columns, func(c Column) string { return c.Name })
-	if wanted := lists.Map(fields, func(f pgconn.FieldDescription) string { return f.Name }); !slices.Equal(names, wanted) {
-		return fmt.Sprintf("the columns are %q, want %q", names, wanted)
-	}
-	if len(rows) != len(want.Rows) {
-		return fmt.Sprintf("%d rows, want %d", len(rows), len(want.Rows))
-	}
-	for i, row := range rows {
-		for j, v := range row {
-			if !agrees(v, q.Columns[j], want.Rows[i][j], fields[j].DataTypeOID) {
-				return fmt.Sprintf("row %d has %s in column %d, want %q", i+1, plain(v), j+1, want.Rows[i][j])
-			}
-		}
-	}
-	return ""
-}
-
-// agrees compares a value with PostgreSQL's text. A mean has fewer places here, and a float is summed without rounding.
-func agrees(v crdt.Value, c Column, want []byte, oid uint32) bool {
-	switch kind := c.Type.Kind; {
-	case v.IsNull() || want == nil:
-		return v.IsNull() && want == nil
-	case kind == scalar.Bool:
-		return plain(v)[:1] == string(want)
-	case kind == scalar.Time:
-		ms, _ := Millis(v)
-		return time.UnixMilli(ms).UTC().Format(time.DateTime) == strings.TrimSuffix(string(want), "+00")
-	case kind == scalar.Text:
-		return v.Text() == string(want) && (oid == pgtype.TextOID || oid == pgtype.VarcharOID)
-	}
-	x, _ := strconv.ParseFloat(plain(v), 64)
-	y, err := strconv.ParseFloat(string(want), 64)
-	return err == nil && math.Abs(x-y) < 1e-8
 }

@@ -1,12 +1,10 @@
 package query
 
 import (
-	"context"
 	"errors"
-	"slices"
+	"math"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -17,66 +15,66 @@ type step interface {
 	end() error
 }
 
-// run calls out with each row of the result.
-func (q *Query) run(ctx context.Context, s Session, args []crdt.Value, out func([]crdt.Value) error) error {
-	if len(args) != len(q.Params) {
-		return sql.Errorf(q.sel, unknownParam, "", "the query has %d parameters, and %d are given", len(q.Params), len(args))
-	}
-	planner := &planner{Query: q, meter: pace.NewMeter(ctx), running: true, session: s, args: args, checker: newChecker()}
-	planner.checker.Interrupt = planner.meter.Check
-	p, err := planner.plan()
-	if err != nil || p.limit == 0 {
+// run is that of the SELECT's table.
+func (p *selection) run(r request) error {
+	last, err := p.page(r.row)
+	if err != nil || last.left == 0 {
 		return err
 	}
-	memory := &memory{at: q.sel}
+	memory := p.memory.part()
 	defer memory.release()
-	first := q.steps(ctx, p, memory, out)
-	scan := Scan{Bounds: planner.bounds(), Notice: s.Notice, Row: func(row []crdt.Value) error {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		return first.add(row)
-	}}
-	planner.meter.Stop()
-	if scan.Notice == nil {
-		scan.Notice = func(string) {}
-	}
-	if !slices.ContainsFunc(scan.Bounds, Bound.empty) {
-		err = q.relation.Scan(ctx, scan)
-	}
-	if err == nil {
+	first := p.steps(memory, last)
+	if err = p.read(r, first); err == nil {
 		err = first.end()
 	}
-	switch {
-	case errors.Is(err, ErrEnough):
+	if last.full && errors.Is(err, ErrEnough) { // else it is that of a query further out
 		return nil
-	case errors.Is(err, ErrGone):
-		return sql.Errorf(q.sel.From.Name, sql.UnknownTable, "", "%s was deleted", q.relation.Name)
-	case errors.Is(err, ErrChanged):
-		e := sql.Errorf(q.sel.From.Name, sql.Unsupported, "", "%s has other columns than when the query was prepared: prepare it again", q.relation.Name)
-		e.Cause = err
-		return e
 	}
 	return err
 }
 
-// steps returns the first step of a plan. They are made from the last.
-func (q *Query) steps(ctx context.Context, p *plan, m *memory, out func([]crdt.Value) error) step {
-	for i, c := range q.Columns {
-		p.values[i].Type = c.Type // a parameter's value may have given it another
+// read gives a step the rows of FROM that pass WHERE.
+func (p *selection) read(r request, first step) error {
+	if p.row == nil { // by now it is known which slots are used
+		p.row = make([]crdt.Value, len(p.slots))
+		p.narrow(r.bounds)
+		var others []*condition
+		p.gate, others = divide(p.where, outside)
+		p.producer = p.arrange(p.from, others, r.again)
 	}
-	var s step = &page{ctx: ctx, skip: p.offset, left: p.limit, width: len(q.Columns), out: out}
+	if ok, err := p.holds(p.gate); !ok {
+		return err
+	}
+	return p.producer(func() error { return first.add(p.row) })
+}
+
+// steps returns the first step of a SELECT. They are made from the last.
+func (p *selection) steps(m *memory, last *page) step {
+	var s step = last
 	if p.order != nil {
-		s = &sorter{keys: p.order, most: p.offset + min(p.limit, noLimit-p.offset), memory: m, next: s}
+		most := last.skip + min(last.left, noLimit-last.skip)
+		if p.WithTies {
+			most = noLimit
+		}
+		s = &sorter{planner: p.planner, keys: p.order, most: most, memory: m, next: s}
 	}
-	if q.sel.Distinct {
-		s = &distinct{seen: map[string]struct{}{}, memory: m, step: s}
+	if p.Distinct {
+		s = distinct{newTally(m).firsts(s.add), s}
+	}
+	if p.distinctOn != nil {
+		s = &leaders{on: p.distinctOn, order: p.order, index: map[string]int{}, memory: m, next: s}
 	}
 	s = &projection{terms: p.values, row: make([]crdt.Value, len(p.values)), memory: m, step: s}
-	if p.grouping != nil {
-		s = newGroups(p.grouping, m, filter{p.having, s})
+	if p.sets.calls != nil {
+		s = expander{p.sets, s}
 	}
-	return filter{p.where, s}
+	if p.windows.calls != nil {
+		s = p.windows.step(m.part(), s)
+	}
+	if p.groups != nil {
+		s = newGroups(p.groups, m, filter{p.having, s})
+	}
+	return s
 }
 
 // filter passes on the rows of which a condition is true.
@@ -111,48 +109,114 @@ func (p *projection) add(row []crdt.Value) error {
 
 // distinct passes on the first of equal rows.
 type distinct struct {
-	seen   map[string]struct{}
-	id     []byte
-	memory *memory
+	firsts sink
 	step
 }
 
-func (d *distinct) add(row []crdt.Value) error {
-	d.id = appendID(d.id[:0], row)
-	if _, again := d.seen[string(d.id)]; again {
+func (d distinct) add(row []crdt.Value) error { return d.firsts(row) }
+
+// leaders is the step of DISTINCT ON. It holds one row for each key: the first by ORDER BY.
+type leaders struct {
+	on     []int
+	order  ordering
+	index  map[string]int
+	rows   [][]crdt.Value
+	id     []byte
+	memory *memory
+	next   step
+}
+
+func (l *leaders) add(row []crdt.Value) error {
+	l.id = l.id[:0]
+	for _, i := range l.on {
+		l.id = row[i].AppendKey(l.id)
+	}
+	i, known := l.index[string(l.id)]
+	if !known {
+		l.index[string(l.id)] = len(l.rows)
+		l.rows = append(l.rows, clone(row))
+		return l.memory.take(entryBytes + len(l.id) + sliceBytes + sizeOf(row))
+	}
+	if l.order.compare(row, l.rows[i]) >= 0 {
 		return nil
 	}
-	if err := d.memory.take(entryBytes + len(d.id)); err != nil {
-		return err
-	}
-	d.seen[string(d.id)] = struct{}{}
-	return d.step.add(row)
+	l.memory.give(sizeOf(l.rows[i]))
+	l.rows[i] = clone(row)
+	return l.memory.take(sizeOf(row))
 }
+
+func (l *leaders) end() error {
+	for i, row := range l.rows {
+		l.rows[i] = nil
+		l.memory.give(sizeOf(row)) // so that sorting can have it
+		if err := l.next.add(row); err != nil {
+			return err
+		}
+	}
+	return l.next.end()
+}
+
+// noLimit is the limit of a query without one.
+const noLimit = math.MaxInt64
 
 // page is the last step: OFFSET and LIMIT.
 type page struct {
-	ctx        context.Context
+	of         *selection
 	skip, left int64
-	width      int // of the result
-	out        func([]crdt.Value) error
+	last       []crdt.Value // the row that others may tie with. The sorter holds it
+	full       bool
+	out        sink
+}
+
+func (p *selection) page(out sink) (*page, error) {
+	skip, err := p.offset.count("OFFSET", negativeOffset, 0)
+	if err != nil {
+		return nil, err
+	}
+	left, err := p.limit.count("LIMIT", negativeLimit, noLimit)
+	return &page{of: p, skip: skip, left: left, out: out}, err
+}
+
+// count returns the number of LIMIT or OFFSET. Null is as if the clause were left out.
+func (t *term) count(clause string, negative sql.Code, without int64) (int64, error) {
+	if t == nil {
+		return without, nil
+	}
+	v, err := t.eval(nil)
+	switch {
+	case err != nil || v.IsNull():
+		return without, err
+	case v.Int() < 0:
+		return 0, sql.Errorf(t.at, negative, "", "%s must not be negative", clause)
+	}
+	return v.Int(), nil
 }
 
 func (p *page) add(row []crdt.Value) error {
+	if err := p.of.tick(); err != nil {
+		return err
+	}
 	if p.skip > 0 {
 		p.skip--
 		return nil
 	}
-	if err := p.ctx.Err(); err != nil {
-		return err
+	if p.left <= 0 && p.of.order.compare(p.last, row) != 0 {
+		return p.stop()
 	}
-	if err := p.out(row[:p.width]); err != nil {
+	if err := p.out(row[:len(p.of.list)]); err != nil {
 		return err
 	}
 	p.left--
-	if p.left == 0 {
-		return ErrEnough
+	p.last = row
+	if p.left == 0 && !p.of.WithTies {
+		return p.stop()
 	}
 	return nil
+}
+
+func (p *page) stop() error {
+	p.full = true
+	return ErrEnough
 }
 
 func (p *page) end() error { return nil }

@@ -1,5 +1,5 @@
-// Package query runs one SELECT over one relation, and answers as PostgreSQL would. It has no evaluator of its own: expressions are
-// translated to those of jobs, and aggregates are those of cells.
+// Package query runs a SELECT over jobs, tables and the catalog, and answers as PostgreSQL would. It has no evaluator of its own: expressions are
+// translated to those of jobs, aggregates are those of cells, and frames those of OVER in jobs.
 package query
 
 import (

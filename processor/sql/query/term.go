@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -13,24 +15,34 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
+// evaluator computes a value from a row.
+type evaluator = func(row []crdt.Value) (crdt.Value, error)
+
 // term is a translated expression over a row.
 type term struct {
 	scalar.Expr
 	meter   *pace.Meter
 	at      sql.Node
-	program *expr.Program // nil while the query is described
-	bare    bool          // it is a value of the row as it is
+	needs   origins
+	program evaluator // nil while the query is described
+	bare    bool      // it is a value of the row as it is
 }
 
-// The rows that a field can be of.
+// field is a name in translations.
+type field struct {
+	expr.Binding
+	needs origins
+}
+
+// What a field can be of.
 const (
 	ofRelation = "c"
 	ofGroup    = "g"
+	ofFunction = "f"
 )
 
-// field returns the expression that reads value i of a row.
-func (p *planner) field(of string, i int, t scalar.Type) scalar.Expr {
-	b := expr.Binding{Slot: i, Type: expr.Number | expr.Null, Time: t.Kind == scalar.Time}
+func bindingOf(t scalar.Type) expr.Binding {
+	b := expr.Binding{Type: expr.Number | expr.Null, Time: t.Kind == scalar.Time}
 	switch {
 	case t.Kind == scalar.Int:
 		b.Numbers = expr.Integers
@@ -41,34 +53,139 @@ func (p *planner) field(of string, i int, t scalar.Type) scalar.Expr {
 	case t.Kind != scalar.Decimal: // its uses are checked in SQL's terms already
 		b.Type = expr.Any | expr.List
 	}
+	return b
+}
+
+// field returns the expression that reads value i of a row.
+func (l *level) field(of string, i int, t scalar.Type, needs origins) scalar.Expr {
 	name := of + strconv.Itoa(i)
-	p.fields[name] = b
+	b := bindingOf(t)
+	b.Slot = i
+	l.fields[name] = field{b, needs}
 	return scalar.Field(t, name)
 }
 
+// compute returns an expression for what no job can write. Two with the same id are equal, as GROUP BY needs; "" equals no other.
+func (l *level) compute(id string, t scalar.Type, needs origins, f evaluator) scalar.Expr {
+	name, known := l.computed[id]
+	if !known || id == "" {
+		name = ofFunction + strconv.Itoa(len(l.fields))
+		b := bindingOf(t)
+		b.Compute = f
+		l.fields[name] = field{b, needs}
+		l.computed[id] = name
+	}
+	return scalar.Field(t, name)
+}
+
+// apply returns the call of a function in Go.
+func (l *level) apply(function string, t scalar.Type, args []*term, f evaluator) scalar.Expr {
+	return l.compute(function+idOf(args), t, needsOf(args), func(row []crdt.Value) (crdt.Value, error) {
+		values := make([]crdt.Value, len(args))
+		taken, err := l.memory.evalAll(values, args, row)
+		defer l.memory.give(taken)
+		if err != nil {
+			return crdt.Null(), err
+		}
+		return f(values)
+	})
+}
+
+// idOf returns a text that is equal for equal terms.
+func idOf(terms []*term) string {
+	return "(" + strings.Join(lists.Map(terms, (*term).String), ", ") + ")"
+}
+
+func needsOf(terms []*term) (all origins) {
+	for _, t := range terms {
+		all |= t.needs
+	}
+	return all
+}
+
+func (l *level) needs(x scalar.Expr) (all origins) {
+	for _, name := range x.Fields() {
+		all |= l.fields[name].needs
+	}
+	return all
+}
+
+func (s scope) translate(e sql.Expr, want scalar.Type) (scalar.Expr, error) {
+	return s.reader.Translate(e, want, s.answer)
+}
+
 // term translates an expression. One that has no type of its own gets want.
-func (p *planner) term(e sql.Expr, want scalar.Type, s scalar.Scope) (*term, error) {
-	x, err := scalar.Translate(e, want, s)
+func (s scope) term(e sql.Expr, want scalar.Type) (*term, error) {
+	x, err := s.translate(e, want)
 	if err != nil {
 		return nil, err
 	}
 	if x.Type.Kind == scalar.Unknown {
 		x.Type = want
 	}
-	return p.compile(x, e)
+	return s.compile(x, e)
 }
 
 // typed is term for an expression that must be of one type. what names its place.
-func (p *planner) typed(e sql.Expr, want scalar.Type, s scalar.Scope, what string) (*term, error) {
-	t, err := p.term(e, want, s)
+func (s scope) typed(e sql.Expr, want scalar.Type, what string) (*term, error) {
+	t, err := s.term(e, want)
+	switch {
+	case err != nil:
+		return nil, err
+	case t.Type.Kind == scalar.Any:
+		t.Type = want
+	case t.Type.Kind != want.Kind:
+		return nil, sql.Errorf(e, sql.WrongType, want.String(), "%s is %s", what, t.Type)
+	}
+	return t, nil
+}
+
+// result translates an expression that may be of any type. One that has none is a text.
+func (s scope) result(e sql.Expr) (*term, error) {
+	t, err := s.term(e, scalar.Type{})
+	if err == nil && t.Type.Kind == scalar.Unknown {
+		t.Type = textType
+	}
+	return t, err
+}
+
+func (s scope) results(list []sql.Expr) ([]*term, error) { return each(list, s.result) }
+
+// as translates an expression, and gives it a type that it has in common with others.
+func (s scope) as(e sql.Expr, t scalar.Type) (*term, error) {
+	x, err := s.reader.TranslateAs(e, t, s.answer)
 	if err != nil {
 		return nil, err
 	}
-	if t.Type.Kind != want.Kind && t.Type.Kind != scalar.Any {
-		return nil, sql.Errorf(e, sql.WrongType, want.String(), "%s is %s", what, t.Type)
+	return s.compile(x, e)
+}
+
+// alike translates expressions to the type that they have in common. what names their place.
+func (s scope) alike(list []sql.Expr, what string) ([]*term, error) {
+	t, err := scalar.Newest.Common(list, s.answer, what)
+	if err != nil {
+		return nil, err
 	}
-	t.Type = want
-	return t, nil
+	return each(list, func(e sql.Expr) (*term, error) { return s.as(e, t) })
+}
+
+// condition returns nil for a nil expression.
+func (s scope) condition(e sql.Expr, clause string) (*term, error) {
+	if e == nil {
+		return nil, nil
+	}
+	return s.typed(e, boolType, "the condition of "+clause)
+}
+
+// each maps a list, up to the first error.
+func each[E, T any](list []E, f func(E) (T, error)) (out []T, err error) {
+	out = make([]T, len(list))
+	for i, e := range list {
+		if out[i], err = f(e); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
 }
 
 func newChecker() expr.Checker {
@@ -76,38 +193,41 @@ func newChecker() expr.Checker {
 		HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
 }
 
-func (p *planner) compile(x scalar.Expr, at sql.Node) (*term, error) {
-	t := &term{Expr: x, meter: p.meter, at: at}
-	if !p.running {
+func (l *level) compile(x scalar.Expr, at sql.Node) (*term, error) {
+	t := &term{Expr: x, meter: l.meter, at: at, needs: l.needs(x)}
+	if !l.running {
 		return t, nil
 	}
-	fields := expr.Scope{What: "the row", Field: func(path []string) (expr.Binding, string) { return p.fields[path[0]], "" }}
-	t.bare = x.Path() != nil
-	if t.bare { // most are, and a read of one key would spend its time parsing them
-		t.program, _ = expr.Named(x.Path(), fields)
+	if path := x.Path(); path != nil { // most are, and a read of one key would spend its time parsing them
+		f := l.fields[path[0]]
+		t.program = f.Compute
+		t.bare = f.Compute == nil
+		if t.bare {
+			t.program = func(row []crdt.Value) (crdt.Value, error) { return row[f.Slot], nil }
+		}
 		return t, nil
 	}
-	parsed, problem := p.checker.Parse(x.String(), "the expression")
+	fields := expr.Scope{What: "the row", Field: func(path []string) (expr.Binding, string) { return l.fields[path[0]].Binding, "" }}
+	parsed, problem := l.checker.Parse(x.String(), "the expression")
 	if problem != nil {
 		return nil, sql.Errorf(at, sql.TooComplex, problem.Expected, "%s", problem.What)
 	}
-	program, problems := p.checker.Check(parsed, expr.Use{Where: "the expression", Scope: fields, Want: expr.Any | expr.List})
+	program, problems := l.checker.Check(parsed, expr.Use{Where: "the expression", Scope: fields, Want: expr.Any | expr.List})
 	if problems != nil {
 		return nil, sql.Errorf(at, sql.WrongValue, problems[0].Expected, "%s", problems[0].What)
 	}
-	t.program = program
+	t.program = program.Eval
 	return t, nil
 }
 
 // eval returns the term's value, as a Column of its type holds it.
 func (t *term) eval(row []crdt.Value) (crdt.Value, error) {
 	if !t.bare {
-		defer t.meter.Stop()
 		if err := t.meter.Check(); err != nil {
 			return crdt.Null(), err
 		}
 	}
-	v, err := t.program.Eval(row)
+	v, err := t.program(row)
 	if err != nil {
 		return v, cmp.Or(t.meter.Check(), t.failure(err)) // a search may have been interrupted
 	}

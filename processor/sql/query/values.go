@@ -44,6 +44,9 @@ func Conform(v crdt.Value, t scalar.Type) (crdt.Value, bool) {
 			return crdt.Text(string(v.AppendJSON(nil))), true
 		}
 	case scalar.Time:
+		if kind == crdt.KindText && len(v.Text()) == len(time.DateOnly) { // so an array holds a date
+			return crdt.Text(v.Text() + "T00:00:00.000Z"), true
+		}
 		return v, kind == crdt.KindText
 	case scalar.List:
 		return v, kind == crdt.KindList

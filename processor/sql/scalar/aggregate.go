@@ -90,11 +90,6 @@ func (v Version) TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
 	return a, t.err
 }
 
-// TranslateAggregate is that of the Newest version.
-func TranslateAggregate(c *sql.Call, s Scope) (Aggregate, error) {
-	return Newest.TranslateAggregate(c, s)
-}
-
 func (t *translator) aggregate(c *sql.Call) Aggregate {
 	spec, ok := aggregates[c.Name]
 	a, given := Aggregate{Name: spec.name, Type: Type{Kind: spec.gives, tally: spec.gives == Int}}, len(c.Args)

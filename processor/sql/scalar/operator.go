@@ -137,11 +137,17 @@ func (t *translator) concatenation(e *sql.Binary) Expr {
 	if x.Type.json && y.Type.json {
 		return t.fail(e, sql.Unsupported, "json_object(...), or casts to text", "|| of JSON is not supported")
 	}
+	if t.reader != nil && x.root.form == textForm && y.root.form == textForm { // drivers put patterns together so
+		return Quoted(x.root.name + y.root.name)
+	}
+	if x.Type.Is(ArrayForm) && x.Type.holds(y.Type) { // here null is as an empty array
+		return Call("coalesce", x.Type, Call("chain", x.Type, x, y), x, y)
+	}
 	kinds := []Kind{x.Type.Kind, y.Type.Kind}
 	if slices.Contains(kinds, List) || !slices.ContainsFunc(kinds, func(k Kind) bool { return k == Text || k == Any || k == Unknown }) {
 		return t.fail(e, sql.WrongType, "a text on one side", "|| between %s and %s", x.Type, y.Type)
 	}
-	return Infix(asText(x), "+", asText(y), typ)
+	return Infix(asText(t.reader.printed(x)), "+", asText(t.reader.printed(y)), typ)
 }
 
 func (t *translator) arithmetic(e *sql.Binary) Expr {

@@ -59,6 +59,7 @@ func (v Version) TranslateAs(e sql.Expr, typ Type, s Scope) (Expr, error) {
 type translator struct {
 	version Version
 	scope   Scope
+	reader  *Reader // nil in a job
 	err     error
 	parts   int // translated so far; BETWEEN and CASE x WHEN have their operand several times
 	listed  int // bytes of the constants in lists
@@ -97,7 +98,12 @@ func (t *translator) node(e sql.Expr, want Type) Expr {
 	case ok:
 		return x
 	}
+	if x, ok := t.inSession(e, want); ok {
+		return x
+	}
 	switch e := e.(type) {
+	case translated:
+		return e.x
 	case *sql.Literal:
 		return t.literal(e, want)
 	case *sql.Unary:
@@ -173,6 +179,9 @@ func (t *translator) together(list []sql.Expr, want Type, what string) (out []Ex
 			all = both
 		}
 	}
+	for i := 0; i < len(out) && clash == nil; i++ {
+		out[i] = t.reader.meet(out[i], all)
+	}
 	return out, all, clash
 }
 
@@ -221,7 +230,7 @@ func (t *translator) index(e *sql.Index) Expr {
 		return t.part(e, list)
 	}
 	at := t.typed(e.At, Int, "the index")
-	if n, ok := integer(at); !ok || n < 1 {
+	if n, ok := integer(at); (!ok && t.reader == nil) || (ok && n < 1) {
 		return t.fail(e.At, sql.Unsupported, "a constant from 1", "this index is not supported")
 	}
 	return item(list, fromZero(at))

@@ -68,7 +68,7 @@ func (t *translator) printed(list []sql.Expr) []Expr {
 	for i, arg := range list {
 		switch args[i] = t.expr(arg, Type{Kind: Text}); args[i].Type.Kind {
 		case Time:
-			args[i] = asText(args[i])
+			args[i] = asText(t.reader.printed(args[i]))
 		case Bool: // t or f
 			args[i] = Call("left", Type{Kind: Text}, asText(args[i]), Whole(1))
 		}

@@ -32,6 +32,7 @@ type Type struct {
 	Micros bool // a Time that may have microseconds
 	// Nested is what a List holds, or nil if that is not known.
 	Nested *Nested
+	Alias  string // only in reads: a type of PostgreSQL's catalog with values of this Kind, such as oid
 
 	local    bool // a Time that PostgreSQL has without a zone, which AT TIME ZONE reads as a local one
 	fraction bool // an Int that is no integer to PostgreSQL, as what extract gives: / keeps the fraction
@@ -148,6 +149,9 @@ func common(a, b Type) (Type, bool) {
 	both.Micros = a.Micros || b.Micros
 	both.exact = b.exact && (a.exact || a.Kind == Int)
 	both.wide = both.exact && (a.wide || b.wide)
+	if a.Alias == b.Alias {
+		both.Alias = a.Alias
+	}
 	both.json = a.json && b.json
 	both.date = a.date && b.date
 	both.narrow = a.narrow && b.narrow

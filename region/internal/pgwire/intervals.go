@@ -10,11 +10,10 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
-// An interval is no value, but a part of a statement. So a statement that takes intervals is read again for each Bind.
+// An interval may have months, which no value has. It is rather a part of a statement. So a statement that takes intervals is read again for each Bind.
 
 func (s *statement) takesIntervals() bool {
-	_, selects := s.command.(*sql.Select)
-	return selects && slices.Contains(s.oids, pgtype.IntervalOID)
+	return s.command != nil && slices.Contains(s.oids, pgtype.IntervalOID)
 }
 
 // readWithIntervals sets the command for these arguments. Without arguments, each interval is a second.

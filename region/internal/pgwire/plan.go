@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
-	"github.com/watershed-db/watershed/region/internal/pgwire/catalog"
 )
 
 // rows yields the rows of a statement. An error is the last item.
@@ -23,13 +21,11 @@ type plan struct {
 	columns  []query.Column
 	params   []scalar.Type
 	rows     func(ctx context.Context, args []crdt.Value) rows
-	act      func() (tag string, err error)
-	tag      string // of rows; "" for SELECT and their number
-	recovers bool   // it may run in an aborted transaction
+	act      func(by *portal) (tag string, err error)
+	tag      string  // of rows
+	formats  formats // of its rows in a simple query
+	recovers bool    // it may run in an aborted transaction
 }
-
-// command is a sql.Statement or a *catalog.Query, or nil for an empty statement.
-type command any
 
 var (
 	text = scalar.Type{Kind: scalar.Text}
@@ -38,37 +34,27 @@ var (
 
 	errWrite = errorf(readOnly, "SELECT; use `watershed job apply` for jobs, `watershed table` for tables, or write a record to a topic",
 		"this port only reads")
-	errCatalog = errorf(sql.Unsupported, `psql's \d, or a driver's calls for tables and columns`, "this query of the system catalogs is not supported")
 )
 
-// read returns the commands of a text. There is at least one.
-func read(text string) ([]command, error) {
+// read returns the commands of a text. There is at least one, which is nil for an empty text.
+func read(text string) ([]sql.Statement, error) {
 	if !utf8.ValidString(text) {
 		return nil, errorf(notUTF8, "", "the statement is not in UTF-8")
-	}
-	if q := catalog.Match(text); q != nil {
-		return []command{q}, nil
 	}
 	statements, err := sql.Parse(text)
 	switch {
 	case err != nil && write.MatchString(text):
 		return nil, errWrite
-	case err != nil && catalog.Mentions(text):
-		return nil, errCatalog
 	case err != nil:
 		return nil, err
 	case len(statements) == 0:
-		return []command{nil}, nil
+		return []sql.Statement{nil}, nil
 	}
-	all := make([]command, len(statements))
-	for i, s := range statements {
-		all[i] = s
-	}
-	return all, nil
+	return statements, nil
 }
 
 // plan checks a command. params has the types that the client has given.
-func (c *session) plan(ctx context.Context, what command, params []scalar.Type) (*plan, error) {
+func (c *session) plan(ctx context.Context, what sql.Statement, params []scalar.Type) (*plan, error) {
 	control, _ := what.(*sql.Control)
 	recovers := what == nil || control != nil && (control.Verb == "COMMIT" || strings.HasPrefix(control.Verb, "ROLLBACK"))
 	if c.state == aborted && !recovers {
@@ -79,17 +65,16 @@ func (c *session) plan(ctx context.Context, what command, params []scalar.Type) 
 		return &plan{recovers: recovers}, nil
 	case *sql.Select:
 		return c.planSelect(ctx, s, params)
-	case *catalog.Query:
-		return &plan{
-			columns: s.Columns, params: slices.Repeat([]scalar.Type{text}, s.Params),
-			rows: func(ctx context.Context, args []crdt.Value) rows { return s.Rows(ctx, c.source, c.caller(), args) },
-		}, nil
+	case *sql.Declare:
+		return c.planDeclare(ctx, s, params)
+	case *sql.Fetch:
+		return c.planFetch(ctx, s)
 	case *sql.Show:
 		return c.settings.planShow(s.Name)
 	case *sql.Set:
-		return &plan{act: func() (string, error) { return c.settings.run(s) }}, nil
+		return &plan{act: func(*portal) (string, error) { return c.settings.run(s) }}, nil
 	case *sql.Control:
-		return &plan{recovers: recovers, act: func() (string, error) { return c.control(s) }}, nil
+		return &plan{recovers: recovers, act: func(*portal) (string, error) { return c.control(s) }}, nil
 	}
 	return nil, errWrite
 }
@@ -99,14 +84,11 @@ func (c *session) planSelect(ctx context.Context, s *sql.Select, params []scalar
 	defer cancel(nil)
 	defer c.interruptible(cancel)()
 	q, err := query.Prepare(ctx, c.source, s, params)
-	switch {
-	case err != nil && s.From != nil && catalog.Mentions("from "+strings.TrimPrefix(s.From.Schema.Text+"."+s.From.Name.Text, ".")):
-		return nil, errCatalog
-	case err != nil:
+	if err != nil {
 		return nil, causeOf(ctx, err)
 	}
 	return &plan{
-		columns: q.Columns, params: q.Params,
+		tag: "SELECT", columns: q.Columns, params: q.Params,
 		rows: func(ctx context.Context, args []crdt.Value) rows { return q.Rows(ctx, c.caller(), args) },
 	}, nil
 }
@@ -135,13 +117,18 @@ func (c *session) control(s *sql.Control) (tag string, err error) {
 		}
 		c.settings.end(tag == "COMMIT")
 		c.state = idle
-		c.closePortals()
+		c.endTransaction(tag == "COMMIT")
 	case "SAVEPOINT", "RELEASE", "ROLLBACK TO":
 		if c.state == idle {
 			return "", errorf(noTransaction, "BEGIN first", "%s can only be used in transaction blocks", s.Verb)
 		}
 		c.state, tag = inTransaction, strings.TrimSuffix(tag, " TO")
 	case "CLOSE":
+		if s.Name != "" {
+			_, err = c.cursor(s.Name)
+			c.closePortal(s.Name)
+			return "CLOSE CURSOR", err
+		}
 		c.closePortals()
 		tag = "CLOSE CURSOR ALL"
 	case "DISCARD":

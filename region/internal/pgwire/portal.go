@@ -23,17 +23,18 @@ type portal struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	next    func() ([]crdt.Value, error, bool) // nil before the first row and after the last
-	stop    func()                             // releases what next holds
-	fetched time.Time
-	ended   bool
+	next        func() ([]crdt.Value, error, bool) // nil before the first row and after the last
+	stop        func()                             // releases what next holds
+	fetched     time.Time
+	ended       bool
+	held, lasts bool // it is a cursor WITH HOLD; and its transaction has committed
 }
 
 // open makes a portal, in place of any that has its name.
 func (c *session) open(ctx context.Context, name string, s *statement, args []crdt.Value, f formats) *portal {
 	c.closePortal(name)
 	p := &portal{of: s, plan: s.plan, args: args, fields: f.fields(s.plan.columns)}
-	p.ctx, p.cancel = context.WithCancelCause(ctx)
+	p.begin(ctx)
 	c.portals[name] = p
 	return p
 }
@@ -56,6 +57,11 @@ func (c *session) closePortals() {
 	for name := range c.portals {
 		c.closePortal(name)
 	}
+}
+
+func (p *portal) begin(ctx context.Context) {
+	p.ctx, p.cancel = context.WithCancelCause(ctx)
+	p.ended = false
 }
 
 // end releases what a portal holds. It gives no more rows.
@@ -88,11 +94,11 @@ func (c *session) fetch(p *portal, most int) (err error) {
 			c.out.send(&pgproto3.PortalSuspended{})
 			return nil
 		}
-		if tag == "" {
-			tag = "SELECT " + strconv.Itoa(n)
+		if tag != "SHOW" {
+			tag += " " + strconv.Itoa(n)
 		}
 	case p.plan.act != nil:
-		tag, err = p.plan.act()
+		tag, err = p.plan.act(p)
 	default:
 		c.out.send(&pgproto3.EmptyQueryResponse{})
 		return nil
@@ -104,27 +110,37 @@ func (c *session) fetch(p *portal, most int) (err error) {
 }
 
 func (c *session) sendRows(p *portal, most int) (n int, err error) {
-	if p.ended {
-		return 0, nil
-	}
-	if p.next == nil {
-		p.next, p.stop = iter.Pull2(p.plan.rows(p.ctx, p.args))
-	}
 	defer c.interruptible(p.cancel)()
+	zone := c.settings.zone()
 	for ; most == 0 || n < most; n++ {
-		row, err, more := p.next()
-		if !more {
-			p.end()
-			return n, nil
+		row, err := p.pull()
+		if row == nil {
+			return n, err
 		}
-		if err != nil || p.ctx.Err() != nil {
-			p.of.stale = errors.Is(err, query.ErrChanged)
-			return n, causeOf(p.ctx, err)
-		}
-		if err := c.out.row(p.fields, row); err != nil {
+		if err := c.out.row(p.fields, row, zone); err != nil {
 			return n, err
 		}
 	}
 	p.fetched = time.Now()
 	return n, nil
+}
+
+// pull returns the next row, or nil after the last.
+func (p *portal) pull() ([]crdt.Value, error) {
+	if p.ended {
+		return nil, nil
+	}
+	if p.next == nil {
+		p.next, p.stop = iter.Pull2(p.plan.rows(p.ctx, p.args))
+	}
+	row, err, more := p.next()
+	switch {
+	case !more:
+		p.end()
+	case err != nil || p.ctx.Err() != nil:
+		p.of.stale = errors.Is(err, query.ErrChanged)
+		p.held = false // else its rows would seem to end here
+		return nil, causeOf(p.ctx, err)
+	}
+	return row, nil
 }

@@ -60,7 +60,10 @@ func TestSimpleQueriesAnswerAsPostgreSQLDoes(t *testing.T) {
 
 		{"SET application_name = 'a'; SHOW application_name", "<SET> [application_name] (a) <SHOW> ready:I"},
 		{"SET TIME ZONE 'utc'; SET DateStyle TO ISO, DMY; SHOW TIME ZONE", "<SET> <SET> [TimeZone] (UTC) <SHOW> ready:I"},
-		{"SET TIME ZONE 'Europe/Berlin'", "ERROR:0A000 ready:I"},
+		{"SET TIME ZONE 'asia/kolkata'; SELECT max(window_start) FROM rides", "<SET> [max] (2026-03-05 15:30:00+05:30) <SELECT 1> ready:I"},
+		{"SET TIME ZONE -8; SELECT max(window_start) FROM rides", "<SET> [max] (2026-03-05 02:00:00-08) <SELECT 1> ready:I"},
+		{"SET TIME ZONE 'Mars/Olympus'", "ERROR:22023 ready:I"},
+		{"SELECT set_config('timezone', 'GMT', false) AS z", "[z] (UTC) <SELECT 1> ready:I"},
 		{"SET statement_timeout = 'soon'", "ERROR:22023 ready:I"},
 		{"SHOW nothing", "ERROR:42704 ready:I"},
 		{"DISCARD ALL; SHOW application_name", "<DISCARD ALL> [application_name] () <SHOW> ready:I"},
@@ -77,8 +80,8 @@ func TestSimpleQueriesAnswerAsPostgreSQLDoes(t *testing.T) {
 
 		{"INSERT INTO rides VALUES (1)", "ERROR:25006 ready:I"},
 		{"SELECT 1 AS a; CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM rides", "[a] (1) <SELECT 1> ERROR:25006 ready:I"},
-		{"SELECT * FROM pg_catalog.pg_proc", "ERROR:0A000 ready:I"},
-		{"SELECT a.x FROM pg_class a JOIN pg_type b ON true", "ERROR:0A000 ready:I"},
+		{"SELECT proname FROM pg_catalog.pg_proc", "[proname] <SELECT 0> ready:I"},
+		{"SELECT a.x FROM pg_class a JOIN pg_type b ON true", "ERROR:42703 ready:I"},
 		{"SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'", "[extversion] <SELECT 0> ready:I"},
 	} {
 		c.ask(step[0], step[1])
@@ -150,7 +153,7 @@ func TestStatementsAreDescribedBoundAndClosed(t *testing.T) {
 	c.round("ERROR:08P01 ready:I", bind("", "s", "2"))
 	c.round("ERROR:22P02 ready:I", bind("", "s", "two", "2026-03-06"))
 	c.round("ERROR:42601 ready:I", parse("", "SELECT 1; SELECT 2"))
-	c.round("ERROR:0A000 ready:I", parse("", "SELECT $1", pgtype.TextArrayOID))
+	c.round("ERROR:0A000 ready:I", parse("", "SELECT $1", pgtype.PointOID))
 	c.round("CloseComplete ERROR:26000 ready:I", &pgproto3.Close{ObjectType: 'S', Name: "s"}, bind("", "s"))
 	c.round("ParseComplete BindComplete NoData EmptyQueryResponse ready:I",
 		parse("", ""), bind("", ""), &pgproto3.Describe{ObjectType: 'P'}, execute("", 0))
@@ -186,4 +189,22 @@ func TestAStatementFollowsItsRemadeJobIfItsColumnsStay(t *testing.T) {
 	}
 	c.round("BindComplete NoticeResponse (1) <SELECT 1> ready:I", bind("", "n"), execute("", 0))
 	c.round("ERROR:0A000 ready:I", bind("", "all"), execute("", 0))
+}
+
+func TestACursorGivesItsRowsInPartsAndHoldsNothingAfterwards(t *testing.T) {
+	p := serve(t)
+	c := p.logIn()
+	c.ask("DECLARE a CURSOR FOR SELECT 1", "ERROR:25P01 ready:I")
+	c.ask("BEGIN; DECLARE a CURSOR FOR SELECT n FROM numbers; FETCH 2 FROM a", "<BEGIN> <DECLARE CURSOR> [n] (1) (2) <FETCH 2> ready:T")
+	c.ask("MOVE 3 IN a; FETCH a; MOVE BACKWARD ALL IN a; FETCH NEXT a", "<MOVE 3> [n] (6) <FETCH 1> <MOVE 0> [n] (1) <FETCH 1> ready:T")
+	c.round("ParseComplete BindComplete <DECLARE CURSOR> ready:T",
+		parse("", "DECLARE b CURSOR WITH HOLD FOR SELECT 6 / (3 - n) AS n FROM numbers WHERE n = ANY ($1)"), bind("", "", "{1,2,3}"), execute("", 0))
+	c.ask("FETCH b; COMMIT; FETCH a", "[n] (3) <FETCH 1> <COMMIT> ERROR:34000 ready:I")
+	p.holds(1, 1)
+	c.ask("FETCH ALL b", "[n] (6) ERROR:22012 ready:I")
+	c.ask("FETCH ALL b", "ERROR:34000 ready:I")
+	c.ask("BEGIN; DECLARE a CURSOR WITH HOLD FOR SELECT 1; ROLLBACK; CLOSE a", "<BEGIN> <DECLARE CURSOR> <ROLLBACK> ERROR:34000 ready:I")
+	c.ask("DECLARE a CURSOR WITH HOLD FOR SELECT n FROM stuck; SET statement_timeout = 1", "<DECLARE CURSOR> <SET> ready:I")
+	c.ask("FETCH a", "[n] ERROR:57014 ready:I")
+	p.holds(1, 0)
 }

@@ -197,7 +197,7 @@ func (c *session) finish(began time.Time, err error) {
 		r := response(err, "ERROR")
 		code = r.Code
 		c.out.send(r)
-		c.closePortals()
+		c.endTransaction(false)
 		if c.state == inTransaction {
 			c.state = aborted
 		}
@@ -210,7 +210,7 @@ func (c *session) ready() {
 	c.skipping = false
 	if c.state == idle {
 		c.settings.end(true)
-		c.closePortals()
+		c.endTransaction(true)
 	}
 	for name, value := range c.settings.news() {
 		c.out.send(&pgproto3.ParameterStatus{Name: name, Value: withoutZeros(value)})
@@ -236,7 +236,7 @@ func (c *session) interruptible(cancel context.CancelCauseFunc) (done func()) {
 func (c *session) caller() query.Session {
 	return query.Session{
 		User: c.user, Database: c.database, Version: "PostgreSQL " + serverVersion + " (Watershed " + c.server.o.Version + ")",
-		Now: time.Now(), Setting: c.settings.get,
+		Now: time.Now(), Zone: c.settings.zone(), Settings: c.settings.now, Set: c.settings.setConfig,
 		Notice: func(text string) {
 			c.out.send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: withoutZeros(text)})
 		},

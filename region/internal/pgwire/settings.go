@@ -2,14 +2,17 @@ package pgwire
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"maps"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
 )
@@ -30,13 +33,14 @@ type setting struct {
 
 func either(forms string) *regexp.Regexp { return regexp.MustCompile(`(?i)^(` + forms + `)$`) }
 
-// known has the settings that clients read or set. Of those that can change, only statement_timeout has an effect.
+// known has the settings that clients read or set. Of those that can change, only statement_timeout and TimeZone have an effect.
 var known = []setting{
 	{"application_name", "", true, nil},
 	{"bytea_output", "hex", false, nil},
 	{"client_encoding", "UTF8", true, either("utf-?8|unicode")},
 	{"client_min_messages", "notice", false, nil},
 	{"DateStyle", "ISO, MDY", true, either("iso(, *(mdy|dmy|ymd))?")},
+	{"default_table_access_method", "heap", false, either("heap")},
 	{"default_transaction_isolation", "read committed", false, either("read (un)?committed")},
 	{"default_transaction_read_only", "on", true, either("on|off|true|false")},
 	{"extra_float_digits", "1", false, nil},
@@ -55,7 +59,7 @@ var known = []setting{
 	{"server_version_num", "150000", false, either("150000")},
 	{"standard_conforming_strings", "on", true, either("on|true")},
 	{"statement_timeout", "0", false, nil},
-	{"TimeZone", "UTC", true, either(`(etc/)?(utc|gmt)|[+-]?00?(:00)?`)},
+	{"TimeZone", "UTC", true, nil},
 	{"transaction_isolation", "read committed", false, either("read (un)?committed")},
 	{"transaction_read_only", "on", false, either("on|off|true|false")},
 }
@@ -72,15 +76,16 @@ type settings struct {
 	now, first, told map[string]string
 	before           map[string]string // at BEGIN; nil outside a transaction
 	hidden           map[string]string // the values that SET LOCAL has replaced
+	location         *time.Location    // that zone returned last
 }
 
 // startOption matches a setting in the startup parameter `options`.
 var startOption = regexp.MustCompile(`(?:-c\s*|--)(\w+)=(\S*)`)
 
-// newSettings takes the settings of a startup message. It ignores those that can't be set: drivers send their machine's time zone and
-// encoding unasked, and follow what they are told.
+// newSettings takes the settings of a startup message. It ignores those that can't be set, and a time zone outside `options`: drivers
+// send their machine's zone and encoding unasked, and follow what they are told.
 func newSettings(given map[string]string) *settings {
-	s := &settings{now: map[string]string{}, told: map[string]string{}, hidden: map[string]string{}}
+	s := &settings{now: map[string]string{}, told: map[string]string{}, hidden: map[string]string{}, location: time.UTC}
 	for _, k := range known {
 		s.now[k.name] = k.value
 	}
@@ -88,16 +93,50 @@ func newSettings(given map[string]string) *settings {
 		_ = s.assign(m[1], m[2])
 	}
 	for name, value := range given {
-		_ = s.assign(name, value)
+		if !strings.EqualFold(name, "TimeZone") {
+			_ = s.assign(name, value)
+		}
 	}
 	s.first = maps.Clone(s.now)
 	return s
 }
 
-func (s *settings) get(name string) (string, bool) {
+// setConfig runs set_config.
+func (s *settings) setConfig(name, value string, local bool) (string, error) {
 	k, err := settingOf(name)
-	return s.now[k.name], err == nil
+	if err == nil {
+		_, err = s.run(&sql.Set{Name: name, Values: []string{value}, Local: local})
+	}
+	return s.now[k.name], err
 }
+
+// zone returns the session's time zone.
+func (s *settings) zone() *time.Location {
+	if name := s.now["TimeZone"]; name != s.location.String() {
+		s.location, _ = zone.Load(name) // assign has checked it
+	}
+	return s.location
+}
+
+// wholeHours matches a zone that is given by its distance from UTC. A bare number counts eastward, and other forms westward.
+var wholeHours = regexp.MustCompile(`(?i)^(utc|gmt)?([+-]?\d\d?)(:00)?$`)
+
+// zoneNamed returns the name that internal/zone has for a zone, and reports whether it has one.
+func zoneNamed(name string) (string, bool) {
+	if m := wholeHours.FindStringSubmatch(name); m != nil {
+		west, _ := strconv.Atoi(m[2])
+		if name == m[2] {
+			west = -west
+		}
+		name = fmt.Sprintf("Etc/GMT%+d", west)
+	}
+	if utc.MatchString(name) {
+		return "UTC", true
+	}
+	return lists.Find(zone.Names(), func(known string) bool { return strings.EqualFold(known, name) })
+}
+
+var utc = either(`(etc/)?(utc|gmt(\+0)?)|local`)
 
 func (s *settings) reset() {
 	maps.Copy(s.now, s.first)
@@ -160,7 +199,11 @@ func (s *settings) assign(name, value string) error {
 	case k.same != nil && k.same.MatchString(value):
 		return nil
 	case k.name == "TimeZone":
-		return errorf(sql.Unsupported, "AT TIME ZONE in the query", "the time zone is always UTC")
+		known, ok := zoneNamed(value)
+		if !ok {
+			return errorf(sql.WrongValue, "a name such as 'Europe/Zurich'", "unknown time zone %.64q", value)
+		}
+		value = known
 	case k.same != nil:
 		return errorf(sql.Unsupported, "", "%s is always %s", k.name, k.value)
 	case len(value) > maxSetting || k.name == "statement_timeout" && !isTime:

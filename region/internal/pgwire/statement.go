@@ -3,6 +3,7 @@ package pgwire
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -10,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/region/internal/pgwire/datum"
@@ -30,7 +32,7 @@ const (
 // statement is a prepared statement.
 type statement struct {
 	text    string
-	command command
+	command sql.Statement // nil for an empty one
 	plan    *plan
 	oids    []uint32 // of the parameters
 	size    int
@@ -76,7 +78,7 @@ func (c *session) query(ctx context.Context, text string) error {
 		if len(plan.params) > 0 {
 			return errorf("42P02", "", "there is no parameter $%d", len(plan.params))
 		}
-		p := c.open(ctx, "", &statement{plan: plan}, nil, nil)
+		p := c.open(ctx, "", &statement{text: text, plan: plan}, nil, plan.formats)
 		if plan.rows != nil {
 			c.out.describe(p.fields)
 		}
@@ -125,9 +127,9 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 	untyped := func(oid uint32) bool { return oid == 0 || oid == pgtype.UnknownOID }
 	given := make([]scalar.Type, len(s.oids))
 	for i, oid := range s.oids {
-		p, ok := datum.ParameterOf(oid)
+		p, ok := datum.ParameterOf(oid, time.UTC)
 		if !ok && !untyped(oid) {
-			return errorf(sql.Unsupported, "a text, a number, a boolean or a time", "parameter $%d has the type %d", i+1, oid)
+			return errorf(sql.Unsupported, "a text, a number, a boolean, a time, or an array of these", "parameter $%d has the type %d", i+1, oid)
 		}
 		given[i] = p.Type
 	}
@@ -135,7 +137,7 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 	if err != nil {
 		return err
 	}
-	if s.plan != nil && !slices.Equal(s.plan.columns, plan.columns) {
+	if s.plan != nil && !sameColumns(s.plan.columns, plan.columns) {
 		return errOtherColumns // the client still expects the old ones
 	}
 	s.plan, s.stale = plan, false
@@ -144,11 +146,16 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 		if untyped(oid) {
 			s.oids[i] = pgtype.TextOID
 			if i < len(plan.params) {
-				s.oids[i] = datum.TypeOf(plan.params[i]).OID
+				s.oids[i] = catalog.TypeOf(plan.params[i]).OID
 			}
 		}
 	}
 	return nil
+}
+
+// sameColumns reports whether a client can't tell two lists of columns apart.
+func sameColumns(a, b []query.Column) bool {
+	return slices.Equal(formats(nil).fields(a), formats(nil).fields(b))
 }
 
 func (c *session) bind(ctx context.Context, m *pgproto3.Bind) error {
@@ -180,12 +187,12 @@ func (c *session) bind(ctx context.Context, m *pgproto3.Bind) error {
 	}
 	args := make([]crdt.Value, len(s.oids))
 	for i, b := range m.Parameters {
-		p, ok := datum.ParameterOf(s.oids[i])
+		p, ok := datum.ParameterOf(s.oids[i], c.settings.zone())
 		if ok {
 			args[i], ok = p.Read(b, formats(m.ParameterFormatCodes).binary(i))
 		}
 		if !ok {
-			return errorf(invalidParameter, "", "parameter $%d is not a valid %s: %.64q", i+1, datum.TypeOf(p.Type).Name, b)
+			return errorf(invalidParameter, "", "parameter $%d is not a valid %s: %.64q", i+1, catalog.TypeOf(p.Type).Name, b)
 		}
 	}
 	if err := c.bindIntervals(ctx, s, args); err != nil {
@@ -211,7 +218,7 @@ func (f formats) binary(i int) bool {
 func (f formats) fields(columns []query.Column) []field {
 	fields := make([]field, len(columns))
 	for i, c := range columns {
-		fields[i] = field{c.Name, datum.TypeOf(c.Type), f.binary(i)}
+		fields[i] = field{c.Name, catalog.TypeOf(c.Type), f.binary(i)}
 	}
 	return fields
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
 	"github.com/watershed-db/watershed/region/internal/pgwire/datum"
 )
 
@@ -123,7 +124,7 @@ func (w *writer) flush() {
 // field says how a column is sent.
 type field struct {
 	name     string
-	of       datum.Type
+	of       catalog.Type
 	inBinary bool
 }
 
@@ -145,7 +146,7 @@ func (w *writer) describe(fields []field) {
 }
 
 // row sends a DataRow. It writes the values in place, since there may be millions.
-func (w *writer) row(fields []field, values []crdt.Value) (err error) {
+func (w *writer) row(fields []field, values []crdt.Value, zone *time.Location) (err error) {
 	const null = 1<<32 - 1
 	b := append(w.pending, 'D', 0, 0, 0, 0)
 	b = binary.BigEndian.AppendUint16(b, uint16(len(fields)))
@@ -155,7 +156,7 @@ func (w *writer) row(fields []field, values []crdt.Value) (err error) {
 			continue
 		}
 		start := len(b)
-		if b, err = datum.Append(b, values[i], f.of, f.inBinary); err != nil {
+		if b, err = datum.Append(b, values[i], f.of, datum.Form{Binary: f.inBinary, Zone: zone}); err != nil {
 			return errorf(dataException, "", "column %s: %v", f.name, err)
 		}
 		binary.BigEndian.PutUint32(b[start-4:], uint32(len(b)-start))

@@ -29,6 +29,12 @@ public class Client {
         Statement parts = c.createStatement();
         parts.setFetchSize(1);
         same(read(parts.executeQuery("SELECT city FROM \"city-rides\" ORDER BY 1"), "city"), "[Oslo, Z\u00fcrich]");
+        parts.execute("SET TIME ZONE 'Pacific/Honolulu'");
+        PreparedStatement some = c.prepareStatement(
+            "SELECT array_agg(rides) n, min(window_start::date) d FROM \"city-rides\" WHERE city = ANY (?) AND window_start::date = ?");
+        some.setArray(1, c.createArrayOf("text", new String[] {"Oslo", "Bern"}));
+        some.setDate(2, java.sql.Date.valueOf("2026-03-04"));
+        same(read(some.executeQuery(), "n", "d"), "[{1} 2026-03-04]");
         c.commit();
     }
 
@@ -38,10 +44,19 @@ public class Client {
         same(read(m.getTables(null, null, "%", new String[] {"VIEW"}), "TABLE_NAME"), "[]");
         same(read(m.getColumns(null, "public", "city-rides", "%s"), "COLUMN_NAME", "TYPE_NAME", "DATA_TYPE"),
             "[rides int8 " + Types.BIGINT + ", fares numeric " + Types.NUMERIC + ", tips jsonb " + Types.OTHER + "]");
-        same(read(m.getSchemas(), "TABLE_SCHEM"), "[public]");
+        same(read(m.getSchemas(), "TABLE_SCHEM"), "[information_schema, pg_catalog, public]");
         same(read(m.getCatalogs(), "TABLE_CAT"), "[shop]");
         same(read(m.getPrimaryKeys(null, "public", "visits"), "COLUMN_NAME"), "[]");
         same(m.getSQLKeywords(), "ilike,limit,offset");
+        for (ResultSet none : List.of(m.getImportedKeys(null, "public", "visits"), m.getExportedKeys(null, "public", "visits"),
+                m.getIndexInfo(null, "public", "visits", false, false), m.getBestRowIdentifier(null, "public", "visits", 0, true),
+                m.getFunctions(null, null, "%"), m.getFunctionColumns(null, null, "%", "%"), m.getProcedures(null, null, "%"), m.getUDTs(null, null, "%", null))) {
+            same(read(none), "[]");
+        }
+        same(read(m.getTablePrivileges(null, "public", "visits"), "PRIVILEGE"), "[SELECT]");
+        same(read(m.getColumnPrivileges(null, "public", "visits", "key"), "PRIVILEGE"), "[SELECT]");
+        same("" + read(m.getTypeInfo(), "TYPE_NAME", "DATA_TYPE").contains("_int8 " + Types.ARRAY), "true");
+        same(m.getMaxTableNameLength() + " " + m.getDefaultTransactionIsolation(), "63 " + Connection.TRANSACTION_READ_COMMITTED);
     }
 
     static String read(ResultSet r, String... columns) throws SQLException {

@@ -2,6 +2,7 @@
 package datum
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -13,78 +14,61 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/times"
 )
 
-// Type is a type of PostgreSQL.
-type Type struct {
-	OID         uint32
-	Name, Short string // as SQL writes it, and as pg_type has it
-	Size        int16  // -1 if it varies
-}
-
-var (
-	boolean     = Type{pgtype.BoolOID, "boolean", "bool", 1}
-	bigint      = Type{pgtype.Int8OID, "bigint", "int8", 8}
-	double      = Type{pgtype.Float8OID, "double precision", "float8", 8}
-	numeric     = Type{pgtype.NumericOID, "numeric", "numeric", -1}
-	text        = Type{pgtype.TextOID, "text", "text", -1}
-	timestamptz = Type{pgtype.TimestamptzOID, "timestamp with time zone", "timestamptz", 8}
-	jsonb       = Type{pgtype.JSONBOID, "jsonb", "jsonb", -1}
-)
-
-// Types lists the types that columns have.
-func Types() []Type { return []Type{boolean, bigint, double, numeric, text, timestamptz, jsonb} }
-
-// TypeOf returns the type of a column. One whose values may be of any kind is jsonb, which tells numbers from texts.
-func TypeOf(t scalar.Type) Type {
-	switch t.Kind {
-	case scalar.Bool:
-		return boolean
-	case scalar.Int:
-		return bigint
-	case scalar.Float:
-		return double
-	case scalar.Decimal:
-		return numeric
-	case scalar.Time:
-		return timestamptz
-	case scalar.List, scalar.Any:
-		return jsonb
-	}
-	return text
+// Form says how values are written.
+type Form struct {
+	Binary bool
+	Zone   *time.Location // of instants in text
 }
 
 const (
 	// epoch is the start of the year 2000 in Unix microseconds. Binary times count from it.
-	epoch = 946_684_800_000_000
+	epoch        = 946_684_800_000_000
+	microsPerDay = 86_400_000_000
 	// jsonbVersion begins a binary jsonb.
 	jsonbVersion = 1
 )
 
 // Append appends a value of a column of a type. The value is not null.
-func Append(b []byte, v crdt.Value, t Type, inBinary bool) ([]byte, error) {
+func Append(b []byte, v crdt.Value, t catalog.Type, f Form) ([]byte, error) {
+	inBinary := f.Binary
 	switch kind := v.Kind(); {
-	case t == text && kind == crdt.KindText:
+	case t == catalog.Char && inBinary:
+		return append(b, (v.Text() + "\x00")[0]), nil
+	case (t == catalog.Text || t == catalog.Char || t == catalog.JSON || (t == catalog.Interval && !inBinary)) && kind == crdt.KindText:
 		return append(b, v.Text()...), nil
-	case t == jsonb && inBinary:
+	case t == catalog.JSONB && inBinary:
 		return v.AppendJSON(append(b, jsonbVersion)), nil
-	case t == jsonb:
+	case t == catalog.JSONB:
 		return v.AppendJSON(b), nil
-	case t == boolean && kind == crdt.KindBool:
+	case t == catalog.Bool && kind == crdt.KindBool:
 		return append(b, boolByte(v.Bool(), inBinary)), nil
-	case t == bigint && kind == crdt.KindInt && inBinary:
+	case t == catalog.Bigint && kind == crdt.KindInt && inBinary:
 		return binary.BigEndian.AppendUint64(b, uint64(v.Int())), nil
-	case t == bigint && kind == crdt.KindInt:
+	case t == catalog.OID && kind == crdt.KindInt && inBinary:
+		return binary.BigEndian.AppendUint32(b, uint32(v.Int())), nil
+	case (t == catalog.Bigint || t == catalog.OID) && kind == crdt.KindInt:
 		return strconv.AppendInt(b, v.Int(), 10), nil
-	case t == double && kind == crdt.KindFloat:
+	case t == catalog.Double && kind == crdt.KindFloat:
 		return appendFloat(b, v.Float(), inBinary), nil
-	case t == numeric && kind == crdt.KindFloat:
+	case t == catalog.Numeric && kind == crdt.KindFloat:
 		return appendNumeric(b, strconv.FormatFloat(v.Float(), 'f', -1, 64), inBinary)
-	case t == numeric && kind == crdt.KindDecimal:
+	case t == catalog.Numeric && kind == crdt.KindDecimal:
 		return appendNumeric(b, string(v.AppendJSON(nil)), inBinary)
-	case t == timestamptz && kind == crdt.KindText:
-		return appendTime(b, v.Text(), inBinary)
+	case (t == catalog.Timestamptz || t == catalog.Timestamp || t == catalog.Date) && kind == crdt.KindText:
+		return appendTime(b, v.Text(), t, f)
+	case t == catalog.Interval:
+		if us, ok := times.ParseInterval(v.Text()); ok { // its microseconds, days and months
+			b = binary.BigEndian.AppendUint64(b, uint64(us%microsPerDay))
+			return append(binary.BigEndian.AppendUint32(b, uint32(us/microsPerDay)), 0, 0, 0, 0), nil
+		}
+	case kind == crdt.KindList:
+		if element, ok := catalog.ElementOf(t.OID); ok {
+			return appendArray(b, v, element, f)
+		}
 	}
 	return b, fmt.Errorf("%.64s is not of the type %s", v.AppendJSON(nil), t.Name)
 }
@@ -118,16 +102,24 @@ func appendNumeric(b []byte, digits string, inBinary bool) ([]byte, error) {
 	whole, places, _ := strings.Cut(digits, ".")
 	units, _ := new(big.Int).SetString(whole+places, 10)
 	n := pgtype.Numeric{Int: units, Exp: -int32(len(places)), Valid: true}
-	return pgtype.NumericCodec{}.PlanEncode(nil, numeric.OID, pgtype.BinaryFormatCode, n).Encode(n, b)
+	return pgtype.NumericCodec{}.PlanEncode(nil, pgtype.NumericOID, pgtype.BinaryFormatCode, n).Encode(n, b)
 }
 
-func appendTime(b []byte, value string, inBinary bool) ([]byte, error) {
+func appendTime(b []byte, value string, of catalog.Type, f Form) ([]byte, error) {
 	t, err := time.Parse(time.RFC3339, value)
 	switch {
 	case err != nil:
 		return b, err
-	case inBinary:
+	case f.Binary && of == catalog.Date:
+		return binary.BigEndian.AppendUint32(b, uint32((t.UnixMicro()-epoch)/microsPerDay)), nil
+	case f.Binary:
 		return binary.BigEndian.AppendUint64(b, uint64(t.UnixMicro()-epoch)), nil
+	case of == catalog.Date:
+		return t.AppendFormat(b, time.DateOnly), nil
+	case of == catalog.Timestamp:
+		return t.AppendFormat(b, "2006-01-02 15:04:05.999999"), nil
 	}
-	return t.AppendFormat(b, "2006-01-02 15:04:05.999999-07"), nil // with a Z, JDBC fails and psycopg2 reads another time
+	b = t.In(f.Zone).AppendFormat(b, "2006-01-02 15:04:05.999999-07:00:00") // with a Z, JDBC fails and psycopg2 reads another time
+	zero := []byte(":00")
+	return bytes.TrimSuffix(bytes.TrimSuffix(b, zero), zero), nil
 }

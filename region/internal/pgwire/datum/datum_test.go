@@ -3,10 +3,13 @@ package datum
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 func decimal(s string) crdt.Value {
@@ -17,38 +20,43 @@ func decimal(s string) crdt.Value {
 func TestValuesAreWrittenAsPostgreSQLDoesAndReadBack(t *testing.T) {
 	wide := strings.Repeat("9", 60) + "." + strings.Repeat("1", 20)
 	for _, c := range []struct {
-		of   Type
+		of   catalog.Type
 		v    crdt.Value
 		want string
 	}{
-		{boolean, crdt.Bool(false), "f"},
-		{bigint, crdt.Int(-1 << 63), "-9223372036854775808"},
-		{double, crdt.Float(1e14), "100000000000000"},
-		{double, crdt.Float(1e15), "1e+15"},
-		{double, crdt.Float(-0.00001), "-1e-05"},
-		{numeric, decimal("0.30"), "0.30"},
-		{numeric, decimal("0.00"), "0.00"},
-		{numeric, decimal("-0.000000007"), "-0.000000007"},
-		{numeric, decimal("100000000"), "100000000"},
-		{numeric, decimal(wide), wide},
-		{text, crdt.Text(" é "), " é "},
-		{jsonb, crdt.Text("7"), `"7"`},
-		{jsonb, crdt.Float(0.1), "0.1"},
-		{timestamptz, crdt.Text("2026-03-05T09:00:00.000Z"), "2026-03-05 09:00:00+00"},
-		{timestamptz, crdt.Text("1969-12-31T23:59:59.990Z"), "1969-12-31 23:59:59.99+00"},
+		{catalog.Bool, crdt.Bool(false), "f"},
+		{catalog.Bigint, crdt.Int(-1 << 63), "-9223372036854775808"},
+		{catalog.Double, crdt.Float(1e14), "100000000000000"},
+		{catalog.Double, crdt.Float(1e15), "1e+15"},
+		{catalog.Double, crdt.Float(-0.00001), "-1e-05"},
+		{catalog.Numeric, decimal("0.30"), "0.30"},
+		{catalog.Numeric, decimal("0.00"), "0.00"},
+		{catalog.Numeric, decimal("-0.000000007"), "-0.000000007"},
+		{catalog.Numeric, decimal("100000000"), "100000000"},
+		{catalog.Numeric, decimal(wide), wide},
+		{catalog.Text, crdt.Text(" é "), " é "},
+		{catalog.JSONB, crdt.Text("7"), `"7"`},
+		{catalog.JSONB, crdt.Float(0.1), "0.1"},
+		{catalog.Timestamptz, crdt.Text("2026-03-05T09:00:00.000Z"), "2026-03-05 09:00:00+00"},
+		{catalog.Timestamptz, crdt.Text("1969-12-31T23:59:59.990Z"), "1969-12-31 23:59:59.99+00"},
+		{catalog.Timestamp, crdt.Text("2026-03-05T09:00:00.000Z"), "2026-03-05 09:00:00"},
+		{catalog.Date, crdt.Text("1969-12-31T00:00:00.000Z"), "1969-12-31"},
+		{arrayOf(scalar.Int), crdt.ListOf(), "{}"},
+		{arrayOf(scalar.Int), crdt.ListOf(crdt.Int(1), crdt.Null()), "{1,NULL}"},
+		{arrayOf(scalar.Text), crdt.ListOf(crdt.Text(""), crdt.Text("null"), crdt.Text(`a,"\`), crdt.Text("é")), `{"","null","a,\"\\",é}`},
 	} {
 		for _, inBinary := range []bool{false, true} {
-			b, err := Append(nil, c.v, c.of, inBinary)
+			b, err := Append(nil, c.v, c.of, Form{inBinary, time.UTC})
 			if err != nil || !inBinary && string(b) != c.want {
 				t.Errorf("%s is written as %q, %v", c.want, b, err)
 			}
-			p, _ := ParameterOf(c.of.OID)
+			p, _ := ParameterOf(c.of.OID, time.UTC)
 			if back, ok := p.Read(b, inBinary); !ok || crdt.Compare(back, c.v) != 0 {
 				t.Errorf("%s is read back as %s (binary: %t)", c.want, back.AppendJSON(nil), inBinary)
 			}
 		}
 	}
-	if _, err := Append(nil, crdt.Text("7"), bigint, false); err == nil {
+	if _, err := Append(nil, crdt.Text("7"), catalog.Bigint, Form{}); err == nil {
 		t.Error("a text is written as a bigint")
 	}
 }
@@ -69,14 +77,14 @@ func TestParametersAreReadOrRefused(t *testing.T) {
 		{pgtype.NumericOID, true, "\x00\x09\x00\x00\x00\x00\x00\x00\x00\x01", refused}, // digits are missing
 		{pgtype.TextOID, false, "\xff", refused},
 		{pgtype.DateOID, true, "\x00\x00\x00\x1f", `"2000-02-01T00:00:00.000Z"`},
-		{pgtype.DateOID, false, "2026-03-05 +01", `"2026-03-04T23:00:00.000Z"`},
+		{pgtype.DateOID, false, "2026-03-05 +01", `"2026-03-05T00:00:00.000Z"`},
 		{pgtype.TimestamptzOID, false, "2026-03-05T09:00:00.1239+05:30", `"2026-03-05T03:30:00.123900Z"`},
 		{pgtype.TimestamptzOID, true, "\x7f\xff\xff\xff\xff\xff\xff\xff", refused}, // infinity
 		{pgtype.JSONBOID, false, "Oslo", `"Oslo"`},
 		{pgtype.JSONBOID, false, "[1]", refused},
 		{pgtype.UUIDOID, false, "A0EEBC999C0B4EF8BB6D6BB9BD380A11", `"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"`},
 	} {
-		p, _ := ParameterOf(c.oid)
+		p, _ := ParameterOf(c.oid, time.UTC)
 		got := refused
 		if v, ok := p.Read([]byte(c.sent), c.inBinary); ok {
 			got = string(v.AppendJSON(nil))
@@ -85,4 +93,23 @@ func TestParametersAreReadOrRefused(t *testing.T) {
 			t.Errorf("%q of type %d is read as %s; want %s", c.sent, c.oid, got, c.want)
 		}
 	}
+}
+
+func arrayOf(k scalar.Kind) catalog.Type { return catalog.TypeOf(scalar.ArrayOf(scalar.Type{Kind: k})) }
+
+func FuzzArray(f *testing.F) {
+	texts := arrayOf(scalar.Text)
+	f.Add([]byte(`{a, "b\"" ,NULL}`), false)
+	f.Add(appendBinaryArray(nil, [][]byte{{'a'}, nil}, catalog.Text.OID), true)
+	f.Fuzz(func(t *testing.T, sent []byte, inBinary bool) {
+		p, _ := ParameterOf(texts.OID, time.UTC)
+		v, ok := p.Read(sent, inBinary)
+		if !ok || v.IsNull() {
+			return
+		}
+		written, err := Append(nil, v, texts, Form{Binary: !inBinary})
+		if back, _ := p.Read(written, !inBinary); err != nil || back != v {
+			t.Fatalf("%q is written as %q: %v", sent, written, err)
+		}
+	})
 }

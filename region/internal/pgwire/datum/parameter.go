@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/times"
 )
@@ -29,24 +30,33 @@ var (
 	asText = Parameter{scalar.Type{Kind: scalar.Text}, parseText, func(b []byte) (crdt.Value, bool) { return parseText(string(b)) }}
 	asInt  = Parameter{scalar.Type{Kind: scalar.Int}, parseInt, decodeInt}
 	asReal = Parameter{scalar.Type{Kind: scalar.Float}, parseFloat, decodeFloat}
-	asTime = Parameter{scalar.Type{Kind: scalar.Time}, parseTime, decodeTime}
 
 	parameters = map[uint32]Parameter{
-		pgtype.TextOID: asText, pgtype.VarcharOID: asText, pgtype.BPCharOID: asText, pgtype.NameOID: asText,
+		pgtype.TextOID: asText, pgtype.VarcharOID: asText, pgtype.BPCharOID: asText, pgtype.NameOID: asText, pgtype.QCharOID: asText,
 		pgtype.Int2OID: asInt, pgtype.Int4OID: asInt, pgtype.Int8OID: asInt, pgtype.OIDOID: asInt,
 		pgtype.Float4OID: asReal, pgtype.Float8OID: asReal,
-		pgtype.TimestampOID: asTime, pgtype.TimestamptzOID: asTime, pgtype.DateOID: asTime,
-		pgtype.BoolOID:     {scalar.Type{Kind: scalar.Bool}, parseBool, decodeBool},
-		pgtype.NumericOID:  {scalar.Type{Kind: scalar.Decimal, Scale: -1}, crdt.ParseDecimal, decodeNumeric},
-		pgtype.JSONBOID:    {scalar.Type{Kind: scalar.Any}, parseJSON, decodeJSON},
-		pgtype.IntervalOID: {asText.Type, parseInterval, decodeInterval},
-		pgtype.UUIDOID:     {asText.Type, parseUUID, decodeUUID},
+		pgtype.TimestamptzOID: {Type: scalar.Type{Kind: scalar.Time}, binary: decodeTime}, // its text depends on the zone
+		pgtype.TimestampOID:   {scalar.LocalTime, parseLocal(0), decodeTime},
+		pgtype.DateOID:        {scalar.Date, parseLocal(24 * time.Hour), decodeTime},
+		pgtype.JSONOID:        asText,
+		pgtype.BoolOID:        {scalar.Type{Kind: scalar.Bool}, parseBool, decodeBool},
+		pgtype.NumericOID:     {scalar.Type{Kind: scalar.Decimal, Scale: -1}, crdt.ParseDecimal, decodeNumeric},
+		pgtype.JSONBOID:       {scalar.Type{Kind: scalar.Any}, parseJSON, decodeJSON},
+		pgtype.IntervalOID:    {asText.Type, parseInterval, decodeInterval},
+		pgtype.UUIDOID:        {asText.Type, parseUUID, decodeUUID},
 	}
 )
 
-// ParameterOf returns the reader of a type, and reports whether parameters may have that type.
-func ParameterOf(oid uint32) (Parameter, bool) {
+// ParameterOf returns the reader of a type, and reports whether parameters may have that type. An instant without an offset is in zone.
+func ParameterOf(oid uint32, zone *time.Location) (Parameter, bool) {
+	if element, ok := catalog.ElementOf(oid); ok && element != catalog.Interval {
+		p, ok := ParameterOf(element.OID, zone)
+		return p.array(), ok
+	}
 	p, ok := parameters[oid]
+	if oid == pgtype.TimestamptzOID {
+		p.text = parseInstant(zone)
+	}
 	return p, ok
 }
 
@@ -125,14 +135,14 @@ func decodeNumeric(b []byte) (crdt.Value, bool) {
 		return crdt.Null(), false
 	}
 	var n pgtype.Numeric
-	err := pgtype.NumericCodec{}.PlanScan(nil, numeric.OID, pgtype.BinaryFormatCode, &n).Scan(b, &n)
+	err := pgtype.NumericCodec{}.PlanScan(nil, pgtype.NumericOID, pgtype.BinaryFormatCode, &n).Scan(b, &n)
 	if err != nil || n.Int == nil { // NaN and the infinities have no digits
 		return crdt.Null(), false
 	}
 	return crdt.ParseDecimal(n.Int.String() + "e" + strconv.Itoa(int(n.Exp)))
 }
 
-// timeLayouts are the forms in which drivers write times and dates. A time without a zone is in UTC.
+// timeLayouts are the forms in which drivers write times and dates.
 var timeLayouts = func() (all []string) {
 	for _, clock := range [...]string{" 15:04:05", "T15:04:05", " 15:04", "T15:04", ""} {
 		for _, zone := range [...]string{"Z07", "Z07:00", "", "Z07:00:00", "Z0700", " Z07", " Z07:00"} {
@@ -142,13 +152,34 @@ var timeLayouts = func() (all []string) {
 	return all
 }()
 
-func parseTime(s string) (crdt.Value, bool) {
+func parseTime(s string) (t time.Time, zoned, ok bool) {
 	for _, layout := range timeLayouts {
 		if t, err := time.Parse(layout, s); err == nil {
-			return timeValue(t)
+			return t, strings.Contains(layout, "Z"), true
 		}
 	}
-	return crdt.Null(), false
+	return t, false, false
+}
+
+func parseInstant(zone *time.Location) func(string) (crdt.Value, bool) {
+	return func(s string) (crdt.Value, bool) {
+		t, zoned, ok := parseTime(s)
+		if ms := t.UnixMilli(); !zoned {
+			t = t.Add(time.Duration(times.FromLocal(ms, zone)-ms) * time.Millisecond)
+		}
+		v, inRange := timeValue(t)
+		return v, ok && inRange
+	}
+}
+
+// parseLocal reads what a clock shows, in whole units. It drops an offset, which JDBC sends with every date.
+func parseLocal(unit time.Duration) func(string) (crdt.Value, bool) {
+	return func(s string) (crdt.Value, bool) {
+		t, _, ok := parseTime(s)
+		_, offset := t.Zone()
+		v, inRange := timeValue(t.Add(time.Duration(offset) * time.Second).Truncate(unit))
+		return v, ok && inRange
+	}
 }
 
 // decodeTime reads a date, in days, or a time, in microseconds.

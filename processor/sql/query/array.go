@@ -1,0 +1,124 @@
+package query
+
+import (
+	"iter"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// Bounds of a text or an array that a query puts together.
+const (
+	maxValueBytes = 8 << 20
+	maxValueDepth = 8
+)
+
+func valueTooLarge(at sql.Node) error {
+	return sql.Errorf(at, tooLarge, "", "a value has more than %d MiB, or is more than %d arrays deep", maxValueBytes>>20, maxValueDepth)
+}
+
+func listOf(at sql.Node, items []crdt.Value) (crdt.Value, error) {
+	size := 0
+	for _, v := range items {
+		size += 8 + len(v.Text())
+		if size > maxValueBytes || (v.Kind() == crdt.KindList && v.Depth() >= maxValueDepth) {
+			return crdt.Null(), valueTooLarge(at)
+		}
+	}
+	return crdt.ListOf(items...), nil
+}
+
+// elements yields the items of an array of a type, as a Column holds them. Null has none.
+func elements(array crdt.Value, t scalar.Type) iter.Seq[crdt.Value] {
+	return func(yield func(crdt.Value) bool) {
+		for item := range array.Items() {
+			if item, _ = Conform(item, t.Element()); !yield(item) {
+				return
+			}
+		}
+	}
+}
+
+// list returns a constant array.
+func (l *level) list(v crdt.Value, t scalar.Type) scalar.Expr {
+	return l.compute("list "+v.Text(), t, 0, func([]crdt.Value) (crdt.Value, error) { return v, nil })
+}
+
+var (
+	arrayItem = regexp.MustCompile(`(?s)^\s*(?:"((?:[^"\\]|\\.)*)"|((?:[^"\\,{}\s]|\\.)(?:[^"\\,{}]|\\.)*?))\s*([,}])`)
+	escaped   = regexp.MustCompile(`(?s)\\(.)`)
+)
+
+// ArrayItems returns the texts and nulls of an array that is written as {a,"b c",NULL}. It reports whether s is one, of one dimension.
+func ArrayItems(s string) (items []crdt.Value, ok bool) {
+	rest, ok := strings.CutPrefix(strings.TrimSpace(s), "{")
+	if !ok || strings.TrimSpace(rest) == "}" {
+		return nil, ok
+	}
+	for {
+		m := arrayItem.FindStringSubmatch(rest)
+		if m == nil {
+			return nil, false
+		}
+		item := crdt.Text(escaped.ReplaceAllString(m[1]+m[2], "$1"))
+		if strings.EqualFold(m[2], "null") {
+			item = crdt.Null()
+		}
+		items = append(items, item)
+		rest = rest[len(m[0]):]
+		if m[3] == "}" {
+			return items, rest == ""
+		}
+	}
+}
+
+func (s scope) arrayLiteral(e *sql.Literal, t scalar.Type) (_ scalar.Expr, err error) {
+	items, ok := ArrayItems(e.Text)
+	if !ok {
+		return scalar.Expr{}, sql.Errorf(e, sql.WrongValue, "'{a,b}'", "'%s' is no array", strict.Shorten(e.Text))
+	}
+	element := t.Element().Widened()
+	for i, item := range items {
+		if item.IsNull() || element.Declared() == textType || !s.running {
+			continue
+		}
+		if items[i], err = s.evaluate(&sql.Literal{Pos: e.Pos, Kind: sql.String, Text: item.Text()}, element, "an item"); err != nil {
+			return scalar.Expr{}, err
+		}
+	}
+	return s.list(crdt.ListOf(items...), scalar.ArrayOf(element)), nil
+}
+
+// castArray casts each item of an array.
+func (s scope) castArray(e *sql.Cast) (scalar.Expr, error) {
+	castItem := func(x sql.Expr) sql.Expr { return &sql.Cast{Pos: e.Pos, X: x, To: e.To.Parts[0].Type} }
+	null, err := s.translate(castItem(&sql.Literal{Pos: e.Pos}), scalar.Type{})
+	if err != nil {
+		return null, err
+	}
+	to := scalar.ArrayOf(null.Type)
+	array, err := s.typed(e.X, to, "what is cast to an array")
+	if err != nil {
+		return null, err
+	}
+	over, item := s.over(e, array.Type.Element())
+	cast, err := over.result(castItem(item[0]))
+	if err != nil {
+		return null, err
+	}
+	return s.apply("cast "+e.To.String(), scalar.ArrayOf(cast.Type), []*term{array}, func(args []crdt.Value) (crdt.Value, error) {
+		if args[0].IsNull() || cast.bare {
+			return args[0], nil
+		}
+		items, err := each(slices.Collect(elements(args[0], array.Type)), func(v crdt.Value) (crdt.Value, error) { return cast.eval([]crdt.Value{v}) })
+		if err != nil {
+			return crdt.Null(), err
+		}
+		return listOf(e, items)
+	}), nil
+}

@@ -1,0 +1,184 @@
+package query
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/times"
+)
+
+// call translates the functions that only reads have. It reports whether c is one.
+func (s scope) call(c *sql.Call) (x scalar.Expr, ok bool, err error) {
+	f, ofCatalog := catalog.Functions[c.Name]
+	switch v, t := s.ofSession(c.Name); {
+	case c.Over != nil:
+		x, err = s.windows.add(c)
+	case isAggregate(c) || isGrouping(c):
+		err = sql.Errorf(c, sql.WrongGrouping, "aggregates in the select list and in HAVING, and not inside each other", "aggregate %s can't stand here", c.Name)
+	case windowFunctions[c.Name].usage != "":
+		err = sql.Errorf(c, wrongWindow, "OVER (ORDER BY ...) after it", "%s needs OVER", c.Name)
+	case isSeries(c):
+		x, err = s.sets.add(c)
+	case c.Name == "current_setting" && !slices.ContainsFunc(c.Args, func(e sql.Expr) bool { return has(e, isComputed) }):
+		x, err = s.setting(c)
+	case c.Name == "to_char" && len(c.Args) == 2:
+		return s.toChar(c)
+	case s.wholeRow(c) != nil:
+		x, err = s.rowInJSON(c, s.wholeRow(c))
+	case c.Name == "set_config":
+		x, err = s.function(c, catalog.Function{Takes: []scalar.Type{textType, textType, boolType}, Gives: textType, Call: s.setConfig})
+	case c.Name == "pg_typeof" && len(c.Args) == 1:
+		x, err = s.translate(c.Args[0], scalar.Type{})
+		x = scalar.Quoted(catalog.TypeOf(x.Type).Name)
+	case !v.IsNull() && len(c.Args) == 0:
+		x, err = constant(c, v, t)
+	case ofCatalog:
+		x, err = s.function(c, f)
+	default:
+		return x, false, nil
+	}
+	return x, true, err
+}
+
+// isComputed reports whether a node may need a row.
+func isComputed(e sql.Expr) bool { return isColumn(e) || is[*sql.Call](e) || is[*sql.Subquery](e) }
+
+// argument translates an argument of a type, or of any for the zero Type. A float stands for every number.
+func (s scope) argument(c *sql.Call, e sql.Expr, want scalar.Type) (*term, error) {
+	if want.Kind == scalar.Unknown {
+		return s.result(e)
+	}
+	t, err := s.term(e, want)
+	if err != nil {
+		return nil, err
+	}
+	switch has := t.Type.Kind; {
+	case has == scalar.Any, want.Kind == scalar.Float && (has == scalar.Int || has == scalar.Float || has == scalar.Decimal):
+		t.Type = want
+	case has != want.Kind:
+		return nil, sql.Errorf(e, sql.WrongType, want.String(), "an argument of %s is %s", c.Name, t.Type)
+	case has == scalar.Text:
+		t.Type = want
+	}
+	return t, nil
+}
+
+func (s scope) function(c *sql.Call, f catalog.Function) (scalar.Expr, error) {
+	if len(c.Args) > len(f.Takes) || len(c.Args) < len(f.Takes)-f.Optional || c.Distinct || c.Filter != nil || c.OrderBy != nil {
+		return scalar.Expr{}, sql.Errorf(c, sql.UnknownFunction, "", "%s can't be called so", c.Name)
+	}
+	args, err := each(upTo(len(c.Args)), func(i int) (*term, error) {
+		if f.Prints {
+			return s.result(castTo("text", c.Args[i]))
+		}
+		return s.argument(c, c.Args[i], f.Takes[i])
+	})
+	if err != nil {
+		return scalar.Expr{}, err
+	}
+	return s.callOf(c, c.Name, f, args...), nil
+}
+
+func (s scope) callOf(at sql.Node, name string, f catalog.Function, args ...*term) scalar.Expr {
+	return s.apply(name, f.Gives, args, func(values []crdt.Value) (crdt.Value, error) {
+		if i := slices.IndexFunc(values, crdt.Value.IsNull); i == 0 || (i > 0 && !f.Nulls) {
+			return crdt.Null(), nil
+		}
+		v, err := f.Call(s.catalog, values)
+		if e, ok := errors.AsType[*sql.Error](err); ok {
+			return v, sql.Errorf(at, e.Code, e.Expected, "%s", e.What)
+		}
+		if len(v.Text()) > maxValueBytes {
+			return v, valueTooLarge(at)
+		}
+		return v, err
+	})
+}
+
+func (p *planner) setConfig(_ *catalog.Catalog, args []crdt.Value) (crdt.Value, error) {
+	if p.session.Set == nil {
+		return crdt.Null(), sql.Errorf(p.sel, sql.Unsupported, "", "there are no settings here")
+	}
+	value, err := p.session.Set(args[0].Text(), args[1].Text(), args[2].Bool())
+	return crdt.Text(value), err
+}
+
+// cast translates the casts to arrays and intervals, and those to and from the types of the catalog. It reports whether e is one.
+func (s scope) cast(e *sql.Cast) (x scalar.Expr, ok bool, err error) {
+	to, ofCatalog := catalog.CastTarget(e.To.Name)
+	switch {
+	case e.Try:
+		return x, false, nil
+	case e.To.Name == "array" && e.To.Parts[0].Type.Parts == nil:
+		x, err = s.castArray(e)
+	case e.To.Name == "interval" && !isUntyped(e.X):
+		x, err = s.interval(e.X)
+	case ofCatalog:
+		x, err = s.reference(e.X, to)
+	case s.isReference(e.X) && slices.Contains([]string{"text", "name", "varchar", "character varying"}, e.To.Name):
+		x, err = s.nameOfReference(e.X)
+	default:
+		return x, false, nil
+	}
+	return x, true, err
+}
+
+// interval casts a text that is computed, as in (n || ' days')::interval.
+func (s scope) interval(e sql.Expr) (scalar.Expr, error) {
+	t, err := s.typed(e, textType, "what is cast to interval")
+	if err != nil {
+		return scalar.Expr{}, err
+	}
+	if t.Type.IsInterval() {
+		return t.Expr, nil
+	}
+	return s.callOf(e, "interval", catalog.Function{Gives: scalar.Interval, Call: func(_ *catalog.Catalog, args []crdt.Value) (crdt.Value, error) {
+		read, ok := sql.AsInterval(&sql.Literal{Kind: sql.String, Text: args[0].Text()})
+		if !ok || read.Months != 0 {
+			return crdt.Null(), sql.Errorf(e, sql.WrongValue, "one without months, such as '3 days'", "%s is no interval", show(args[0]))
+		}
+		return crdt.Text(times.IntervalText(1000 * read.Millis)), nil
+	}}, t), nil
+}
+
+// isReference reports whether an expression is a number of the catalog that is shown as a name.
+func (s scope) isReference(e sql.Expr) bool {
+	switch e := e.(type) {
+	case *sql.Cast:
+		to, _ := catalog.CastTarget(e.To.Name)
+		return catalog.IsReference(to)
+	case *sql.Call:
+		return catalog.IsReference(catalog.Functions[e.Name].Gives)
+	}
+	column := s.slotOf(e)
+	return column != nil && catalog.IsReference(column.Type)
+}
+
+func (s scope) nameOfReference(e sql.Expr) (scalar.Expr, error) {
+	t, err := s.result(e)
+	if err != nil {
+		return scalar.Expr{}, err
+	}
+	return s.apply("name of "+t.Type.Alias, textType, []*term{t}, func(args []crdt.Value) (crdt.Value, error) { return s.catalog.NameOf(t.Type, args[0]) }), nil
+}
+
+// reference casts a name or a number to a type of the catalog.
+func (s scope) reference(e sql.Expr, to scalar.Type) (scalar.Expr, error) {
+	want := textType
+	if !catalog.IsReference(to) {
+		want = to
+	}
+	t, err := s.term(e, want)
+	switch {
+	case err != nil:
+		return scalar.Expr{}, err
+	case t.Type.Kind == scalar.Int && to.Kind == scalar.Int:
+		return t.As(to), nil
+	}
+	t.Type = textType
+	return s.callOf(e, "to "+to.Alias, catalog.Cast(to), t), nil
+}

@@ -1,0 +1,70 @@
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// inJSON is the text of a value in JSON, also of null.
+const inJSON = "coalesce(to_json($1)::text, 'null')"
+
+func jsonType(scalar.Type) scalar.Type { return scalar.JSON }
+
+var (
+	jsonArray  = gatherer{usage: "json_agg(x ORDER BY y)", takes: []scalar.Type{{}}, as: []string{inJSON}, gives: jsonType, finish: enclosing("[", "]")}
+	jsonObject = gatherer{usage: "json_object_agg(name, x)", takes: []scalar.Type{{}, {}}, as: []string{"to_json($1::text)::text", inJSON}, nulls: true,
+		gives: jsonType, finish: enclosing("{ ", " }")}
+)
+
+// enclosing finishes json_agg and json_object_agg, whose arguments are written in JSON already.
+func enclosing(open, end string) finisher {
+	return func(a *aggregation, rows []numbered) (crdt.Value, error) {
+		entries := make([]string, len(rows))
+		size := 0
+		for i, r := range rows {
+			if r.row[0].IsNull() {
+				return crdt.Null(), sql.Errorf(a.at, sql.WrongValue, "coalesce(name, '')", "a name in %s is null", a.at.Name)
+			}
+			entries[i] = strings.Join(lists.Map(r.row[:len(a.args)], crdt.Value.Text), " : ")
+			size += len(entries[i])
+			if size > maxValueBytes {
+				return crdt.Null(), valueTooLarge(a.at)
+			}
+		}
+		return crdt.Text(open + strings.Join(entries, ", ") + end), nil
+	}
+}
+
+// wholeRow returns the columns of t if a call is to_json(t) for a relation t, and else nil.
+func (l *level) wholeRow(c *sql.Call) []name {
+	if len(c.Args) != 1 || !slices.Contains([]string{"to_json", "to_jsonb", "row_to_json"}, c.Name) {
+		return nil
+	}
+	relation, ok := c.Args[0].(*sql.Column)
+	if !ok || len(relation.Path) != 1 || l.outer.knows(relation) {
+		return nil
+	}
+	if n, err := l.resolve(relation); err != nil || n.expr != nil {
+		return nil
+	}
+	return under(l.visible, relation.Path[0].Text)
+}
+
+func (s scope) rowInJSON(c *sql.Call, columns []name) (scalar.Expr, error) {
+	if s.slotOf(columns[0].expr).of&s.nullable != 0 {
+		return scalar.Expr{}, sql.Errorf(c, sql.Unsupported, "json_build_object('a', a)", "a whole row that an outer join may lack is not supported")
+	}
+	values, err := each(columns, func(n name) (*term, error) { return s.result(sql.Fill(c, inJSON, n.expr)) })
+	return s.apply("row", scalar.JSON, values, func(values []crdt.Value) (crdt.Value, error) {
+		b := []byte{'{'}
+		for i, v := range values {
+			b = append(crdt.AppendQuoted(b, columns[i].column), ":"+v.Text()+","...)
+		}
+		return crdt.Text(string(b[:len(b)-1]) + "}"), nil
+	}), err
+}

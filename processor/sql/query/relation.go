@@ -1,0 +1,147 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
+)
+
+// named returns the job, the table or the part of the catalog that FROM names.
+func (p *planner) named(from *sql.From) (*table, error) {
+	name := from.Name.Text
+	if from.Schema.Text != "" && from.Schema.Text != catalog.Public {
+		return p.system(from)
+	}
+	r, known := p.relations[name]
+	if !known && !p.running {
+		var err error
+		r, err = p.find(from.Name)
+		if err != nil && (from.Schema.Text != "" || codeOf(err) != sql.UnknownTable || catalog.Find("", name) == nil) {
+			return nil, err
+		}
+		known = err == nil
+		if known {
+			p.relations[name] = r
+		}
+	}
+	if !known { // a job goes before a system table of its name
+		return p.system(from)
+	}
+	return &table{columns: r.Columns, run: func(asked request) error { return p.scan(r, from.Name, asked) }}, nil
+}
+
+// find returns the relation of a name. An underscore may stand for a dash, which would need quotes.
+func (p *planner) find(written sql.Name) (Relation, error) {
+	p.meter.Stop()
+	name := written.Text
+	all, err := candidates(p.ctx, p.source, name)
+	if err != nil {
+		return Relation{}, err
+	}
+	r, ok := lists.Find(all, func(r Relation) bool { return r.Name == name })
+	if !ok {
+		r, ok = lists.Find(all, func(r Relation) bool { return undashed(r.Name) == name })
+	}
+	switch {
+	case !ok:
+		names := lists.Map(all, func(r Relation) string { return undashed(r.Name) })
+		return r, sql.Errorf(written, sql.UnknownTable, "", "there is no job or table %q%s", strict.Shorten(name), strict.DidYouMean(name, names))
+	case r.NoRows != "":
+		return r, sql.Errorf(written, noRows, "", "%s", r.NoRows)
+	}
+	return r, nil
+}
+
+// candidates returns relations among which a name is. If it is neither among them nor that of a system table, they are all.
+func candidates(ctx context.Context, source Source, name string) ([]Relation, error) {
+	if finder, ok := source.(Finder); ok && !strings.HasSuffix(name, "_table") { // that may be a table with a job's name
+		dashed := strings.ReplaceAll(name, "_", "-")
+		some, err := finder.Find(ctx, dashed)
+		if err != nil || slices.ContainsFunc(some, func(r Relation) bool { return r.Name == dashed }) || catalog.Find("", name) != nil {
+			return some, err
+		}
+	}
+	return source.Relations(ctx)
+}
+
+func undashed(name string) string { return strings.ReplaceAll(name, "-", "_") }
+
+func (p *planner) scan(r Relation, at sql.Node, asked request) error {
+	s := Scan{Bounds: make([]Bound, len(r.Columns)), Notice: p.notice}
+	for i, b := range asked.bounds {
+		s.Bounds[i] = b.tidied()
+	}
+	if slices.ContainsFunc(s.Bounds, Bound.empty) {
+		return nil
+	}
+	// The relation is not to take an error of another scan for its own.
+	var failed error
+	s.Row = func(row []crdt.Value) error {
+		defer p.meter.Stop()
+		p.made -= madePerRead
+		if failed = p.meter.Check(); failed == nil {
+			failed = asked.row(row)
+		}
+		if failed == nil || errors.Is(failed, ErrEnough) {
+			return failed
+		}
+		return errFailed
+	}
+	p.meter.Stop()
+	defer p.meter.Start()
+	switch err := r.Scan(p.ctx, s); {
+	case failed != nil:
+		return failed
+	case errors.Is(err, ErrGone):
+		return sql.Errorf(at, sql.UnknownTable, "", "%s was deleted", r.Name)
+	case errors.Is(err, ErrChanged):
+		e := sql.Errorf(at, sql.Unsupported, "", "%s has other columns than when the query was prepared: prepare it again", r.Name)
+		e.Cause = err
+		return e
+	default:
+		return err
+	}
+}
+
+var errFailed = errors.New("the query has failed")
+
+// system returns a table of pg_catalog or information_schema.
+func (p *planner) system(from *sql.From) (*table, error) {
+	schema := from.Schema
+	t := catalog.Find(schema.Text, from.Name.Text)
+	switch {
+	case t == nil && catalog.IsSchema(schema.Text):
+		return nil, sql.Errorf(from.Name, sql.UnknownTable, "", "%s has no table %q here", schema.Text, strict.Shorten(from.Name.Text))
+	case t == nil:
+		return nil, sql.Errorf(schema, sql.UnknownTable, catalog.Public+", which has all jobs and tables", "there is no schema %q", strict.Shorten(schema.Text))
+	}
+	return &table{columns: lists.Map(t.Columns, func(c catalog.Column) Column { return Column(c) }), run: func(r request) error {
+		return p.catalog.Scan(t, func(row []crdt.Value) error {
+			if err := p.tick(); err != nil {
+				return err
+			}
+			return r.row(row)
+		})
+	}}, nil
+}
+
+// listRelations gives the catalog the relations that have rows.
+func (p *planner) listRelations() (listed []catalog.Relation, _ error) {
+	p.meter.Stop()
+	defer p.meter.Start()
+	all, err := p.source.Relations(p.ctx)
+	for _, r := range all {
+		if r.NoRows == "" {
+			columns := lists.Map(r.Columns, func(c Column) catalog.Column { return catalog.Column(c) })
+			listed = append(listed, catalog.Relation{Name: r.Name, Table: r.Table, Columns: columns})
+		}
+	}
+	return listed, err
+}

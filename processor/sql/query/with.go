@@ -1,0 +1,193 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/catalog"
+)
+
+// namedQuery is an entry of WITH. One that is used once streams its rows. One that is used more often runs once and holds them, so that
+// all uses see the same.
+type namedQuery struct {
+	*planner
+	surroundings // of its definition, which has the entries before it
+	name         sql.Name
+	table        *table
+	varies       bool // with the runs of the subquery that defines it
+	uses         int
+	held         *store // nil until then
+}
+
+// find returns the entry that FROM names, or nil. q may be nil.
+func (q *namedQuery) find(f *sql.From) *namedQuery {
+	if q == nil || (q.name.Text == f.Name.Text && f.Schema.Text == "") {
+		return q
+	}
+	return q.with.find(f)
+}
+
+// use returns the entry's rows for a FROM, which stands in the subquery of k.
+func (q *namedQuery) use(k *link) *table {
+	q.uses++
+	if q.varies {
+		for ; k != q.outer; k = k.scope.outer {
+			k.volatile = true
+			k.used++
+		}
+		k.used++
+	}
+	return &table{columns: q.table.columns, run: q.run}
+}
+
+func (q *namedQuery) run(r request) error {
+	if q.held == nil {
+		if q.uses == 1 && !q.varies {
+			return q.table.run(r)
+		}
+		q.held = q.newStore()
+		if err := q.table.run(request{again: q.varies, row: q.held.add}); err != nil {
+			q.drop()
+			return err
+		}
+	}
+	for _, row := range q.held.rows {
+		if err := q.spend(q.name); err != nil {
+			return err
+		}
+		if err := r.row(row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (q *namedQuery) newStore() *store {
+	return &store{memory: q.memory.part(), slots: upTo(len(q.table.columns))}
+}
+
+func (q *namedQuery) drop() {
+	if q.held != nil {
+		q.held.memory.release()
+		q.held = nil
+	}
+}
+
+// withQueries translates a query that has WITH.
+func (p *planner) withQueries(s *sql.Select, around surroundings) (*table, error) {
+	var all []*namedQuery
+	for _, v := range s.With {
+		if slices.ContainsFunc(all, func(q *namedQuery) bool { return q.name.Text == v.Name.Text }) {
+			return nil, sql.Errorf(v.Name, duplicateAlias, "another name", "WITH has %q twice", strict.Shorten(v.Name.Text))
+		}
+		before := around.outer.uses()
+		t, err := p.definition(v, s.Recursive, around)
+		if err != nil {
+			return nil, err
+		}
+		around.with = &namedQuery{planner: p, surroundings: around, name: v.Name, table: t, varies: around.outer.uses() != before}
+		all = append(all, around.with)
+	}
+	rest := *s
+	rest.With = nil
+	t, err := p.query(&rest, around)
+	if err != nil {
+		return nil, err
+	}
+	return &table{columns: t.columns, untyped: t.untyped, run: func(r request) error {
+		err := t.run(r)
+		for _, q := range all {
+			if q.varies || !r.again {
+				q.drop()
+			}
+		}
+		return err
+	}}, nil
+}
+
+func (p *planner) definition(v *sql.CreateView, recursive bool, around surroundings) (t *table, err error) {
+	names := lists.Map(v.Columns, func(c sql.ColumnDef) sql.Name { return c.Name })
+	if s := v.Select; recursive && s.Compound != nil && s.Compound.Op == "UNION" && s.With == nil && s.OrderBy == nil && !s.Limited() {
+		t, err = p.recursion(v.Name, names, s.Compound, around)
+	} else {
+		t, err = p.query(s, around)
+	}
+	if err != nil {
+		return nil, err
+	}
+	t.columns, err = renamed(t.columns, names)
+	return t, err
+}
+
+// recursion translates a UNION whose right side may read the rows that its last round has made.
+func (p *planner) recursion(name sql.Name, names []sql.Name, c *sql.Compound, around surroundings) (*table, error) {
+	first, err := p.query(c.Left, around)
+	if err != nil {
+		return nil, err
+	}
+	columns, err := renamed(first.columns, names)
+	if err != nil {
+		return nil, err
+	}
+	for i := range columns {
+		columns[i].Type = columns[i].Type.Widened()
+	}
+	k := &link{scope: p.level(around).rows()}
+	last := &namedQuery{planner: p, surroundings: k.inside(), name: name, table: &table{columns: columns}, varies: true}
+	right, err := p.query(c.Right, surroundings{outer: k, with: last})
+	if err != nil {
+		return nil, err
+	}
+	round := &table{columns: right.columns, untyped: right.untyped, run: func(r request) error {
+		if err := k.bind(nil); err != nil {
+			return err
+		}
+		return right.run(r)
+	}}
+	if last.uses == 0 {
+		return p.combined(c, first, round)
+	}
+	sides, err := p.unified(c, &table{columns: columns, run: first.run}, round)
+	if err != nil {
+		return nil, err
+	}
+	for i, column := range sides[0].columns {
+		if was := columns[i].Type; catalog.TypeOf(column.Type).OID != catalog.TypeOf(was).OID && was.Alias == "" {
+			return nil, sql.Errorf(c, sql.WrongType, "a cast on the left of UNION", "column %s begins as %s, and goes on as %s", column.Name, was, column.Type)
+		}
+	}
+	if last.uses > 1 {
+		return nil, sql.Errorf(name, wrongRecursion, "", "%s reads itself more than once", strict.Shorten(name.Text))
+	}
+	return &table{columns: columns, run: func(r request) error { return last.recur(sides[0], sides[1], c.All, r) }}, nil
+}
+
+// recur runs rounds until one makes no rows. q holds those of the round before.
+func (q *namedQuery) recur(first, next *table, all bool, r request) error {
+	var made *store
+	add := func(row []crdt.Value) error {
+		if err := made.add(row); err != nil {
+			return err
+		}
+		return r.row(row)
+	}
+	if !all {
+		seen := newTally(q.memory.part())
+		defer seen.memory.release()
+		add = seen.firsts(add)
+	}
+	defer q.drop()
+	for round := first; ; round = next {
+		made = q.newStore()
+		err := round.run(request{again: r.again || round == next, row: add})
+		q.drop()
+		q.held = made
+		if err = cmp.Or(err, q.spend(q.name)); err != nil || made.rows == nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package pgwire
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// A cursor is a portal that is opened and read by statements.
+
+func (c *session) planDeclare(ctx context.Context, d *sql.Declare, params []scalar.Type) (*plan, error) {
+	rows, err := c.planSelect(ctx, d.Select, params)
+	if err != nil {
+		return nil, err
+	}
+	return &plan{params: rows.params, act: func(by *portal) (string, error) {
+		switch {
+		case c.state == idle && !d.Hold:
+			return "", errorf(noTransaction, "BEGIN first, or WITH HOLD", "DECLARE CURSOR can only be used in transaction blocks")
+		case c.portals[d.Name] != nil:
+			return "", errorf(duplicatePortal, "", "cursor %.64q already exists", d.Name)
+		}
+		size := by.size + len(by.of.text) + parameterSize*len(rows.columns)
+		if err := c.room(size, "portals and cursors", len(c.portals), maxPortals); err != nil {
+			return "", err
+		}
+		var f formats
+		if d.Binary {
+			f = formats{pgproto3.BinaryFormat}
+		}
+		cursor := c.open(ctx, d.Name, &statement{plan: rows}, by.args, f)
+		cursor.of = by.of
+		cursor.size = size
+		cursor.held = d.Hold
+		return "DECLARE CURSOR", nil
+	}}, nil
+}
+
+func (c *session) planFetch(ctx context.Context, f *sql.Fetch) (*plan, error) {
+	if f.Move {
+		return &plan{act: func(by *portal) (string, error) { return c.move(ctx, by, f) }}, nil
+	}
+	cursor, err := c.cursor(f.Cursor)
+	if err != nil {
+		return nil, err
+	}
+	p := &plan{tag: "FETCH", columns: cursor.plan.columns}
+	if cursor.fields[0].inBinary {
+		p.formats = formats{pgproto3.BinaryFormat}
+	}
+	p.rows = func(ctx context.Context, _ []crdt.Value) rows {
+		return func(yield func([]crdt.Value, error) bool) {
+			cursor, err := c.cursor(f.Cursor) // a prepared statement outlives it
+			if err == nil && !sameColumns(cursor.plan.columns, p.columns) {
+				err = errOtherColumns
+			}
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			cursor.take(ctx, f.Count)(yield)
+		}
+	}
+	return p, nil
+}
+
+// cursor returns a portal of a SELECT. One of a FETCH could read itself.
+func (c *session) cursor(name string) (*portal, error) {
+	if p := c.portals[name]; p != nil && p.plan.tag == "SELECT" {
+		return p, nil
+	}
+	return nil, errorf(unknownPortal, "", "cursor %.64q does not exist", name)
+}
+
+// take yields the next rows of a cursor, for a statement that ends with ctx.
+func (p *portal) take(ctx context.Context, most int64) rows {
+	return func(yield func([]crdt.Value, error) bool) {
+		for range most {
+			stop := context.AfterFunc(ctx, func() { p.cancel(context.Cause(ctx)) })
+			row, err := p.pull()
+			stop()
+			p.fetched = time.Now()
+			if (row == nil && err == nil) || !yield(row, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+func (c *session) move(ctx context.Context, by *portal, f *sql.Fetch) (tag string, _ error) {
+	cursor, err := c.cursor(f.Cursor)
+	if err != nil {
+		return "", err
+	}
+	if f.Rewind { // no rows are kept, so its query runs again
+		cursor.end()
+		cursor.begin(ctx)
+		return "MOVE 0", nil
+	}
+	defer c.interruptible(by.cancel)()
+	n := 0
+	for _, err := range cursor.take(by.ctx, f.Count) {
+		if err != nil {
+			return "", err
+		}
+		n++
+	}
+	return "MOVE " + strconv.Itoa(n), nil
+}
+
+// endTransaction closes the portals, except the cursors WITH HOLD that a transaction has committed.
+func (c *session) endTransaction(committed bool) {
+	for name, p := range c.portals {
+		p.lasts = p.held && (p.lasts || committed)
+		if !p.lasts {
+			c.closePortal(name)
+		}
+	}
+}
