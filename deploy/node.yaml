@@ -1,5 +1,5 @@
 # The configuration of one node, with every field. Unchanged, it starts the only node of a region, with the Kafka of this
-# machine: watershed node --config deploy/node.yaml
+# machine: watershed node --config deploy/node.yaml. With --check, that only tries the file and all that it names.
 #
 # Settings that are commented out are examples: to use one, remove its # and that of its section. Unknown fields are refused.
 # Write durations as 15ms, 3s or 1m30s, and sizes as 512KiB, 256MiB or 1GiB.
@@ -72,7 +72,8 @@ nodes:
 # With `join: auto`, where the others reach a node that is not in `nodes`. {node} stands for its id.
 #advertise: {raft: "{node}.example.org:7400", grpc: "{node}.example.org:7401", http: "{node}.example.org:7402"}
 
-# The addresses that this node listens on, if they differ from those in `nodes` (for example behind NAT). Default: those.
+# The addresses that this node listens on, if they differ from those in `nodes` (for example behind NAT). Default: those. It waits up
+# to 30 s for their names to resolve. Nodes never dial each other through HTTPS_PROXY.
 #listen:
 #  raft: "0.0.0.0:7400"        # Raft, between nodes of the region
 #  grpc: "0.0.0.0:7401"        # clients, other nodes and other regions
@@ -180,7 +181,7 @@ kafka:
 
 # Programs with functions that jobs call (`process` in a job's source). Put them on every node of every region, in one build: use
 # the same image everywhere. Entries may have the same functions in different versions, so that old and new jobs run side by side.
-# A running node follows changes of this section (docs/guides/processors.md); all other settings need a restart.
+# A running node follows changes of this section (docs/guides/processors.md), and takes new targets. All else needs a restart.
 #processors:
 #  - command: [python3, -m, watershed_processor, zones.py]   # or [zones.jar]: see docs/guides/java.md
 #    folder: /srv/zones-1      # where the command runs. Default: the node's folder
@@ -191,7 +192,8 @@ kafka:
 #    deadline: 30s             # how long a batch may take before the process is replaced. Default: 30s
 
 # Where jobs may send rows, beside Kafka. A job names a target, never an address. Every node of every region that sends needs the same
-# names. Secrets are named, env:NAME or file:PATH, and are read again after each failure.
+# names. Secrets are named, env:NAME or file:PATH, and are read again after each failure. A running node takes a new
+# target within two seconds. One that is changed or removed stays as it was until a restart.
 #targets:
 #  postgres:                   # docs/guides/postgres.md
 #    - name: warehouse

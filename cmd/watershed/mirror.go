@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/spf13/cobra"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
@@ -36,6 +37,7 @@ const (
 
 func newMirror() *cobra.Command {
 	var file string
+	var check bool
 	cmd := &cobra.Command{
 		Use:   "mirror --config FILE",
 		Short: "Copy topics of other regions to a region's Kafka, or archive its own",
@@ -60,10 +62,14 @@ func newMirror() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if check {
+				return printChecks(cmd, file, parts.CheckMirror(cmd.Context(), c))
+			}
 			return runMirror(cmd.Context(), c, cmd.ErrOrStderr())
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "the mirror's configuration file")
+	cmd.Flags().BoolVar(&check, "check", false, "only try the file, its certificates, and the logins to all clusters")
 	return cmd
 }
 

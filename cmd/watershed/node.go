@@ -24,24 +24,32 @@ import (
 
 func newNode() *cobra.Command {
 	var file nodeFile
-	var rejoin bool
+	var rejoin, check bool
 	cmd := &cobra.Command{
 		Use:   "node --config FILE",
 		Short: "Run one node of a region",
 		Long: "Run one node of a region until SIGTERM or Ctrl-C. deploy/node.yaml describes every field of the configuration\n" +
 			"file. If the file has errors, the command reports each with its line, and starts nothing. With --node all nodes\n" +
-			"of a region can share one file. The node follows changes of `processors` in the file while it runs; other\n" +
-			"settings need a restart.",
+			"of a region can share one file. While it runs, the node follows changes of `processors` in the file, and takes\n" +
+			"new `targets`; other changes need a restart.\n" +
+			"With --check it starts no node. It tries the data folder, addresses, certificates, other nodes, Kafka, schema\n" +
+			"registries, buckets, targets and processors, prints a line for each, and exits with 1 if one fails. Run that as the\n" +
+			"node's user, with its environment. It disturbs no node that runs.",
 		Example: "  watershed node --config /etc/watershed/node.yaml\n" +
+			"  watershed node --config /etc/watershed/node.yaml --check\n" +
 			"  watershed node --config /etc/watershed/node.yaml --node watershed-0 --zone us-east-1a",
 		Args: exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if check {
+				return checkNode(cmd, file)
+			}
 			return runNode(cmd.Context(), file, rejoin, cmd.ErrOrStderr())
 		},
 	}
 	file.flags(cmd)
 	cmd.Flags().StringVar(&file.Zone, "zone", "", "this node's zone, instead of the one in the file; the node tells its region")
 	cmd.Flags().BoolVar(&rejoin, "rejoin", false, "with join: auto and an empty data folder, join again although the region has removed this node")
+	cmd.Flags().BoolVar(&check, "check", false, "only try the file and all that it names")
 	cmd.AddCommand(newNodeAdd(), newNodeDrain(), newNodeRemove())
 	return cmd
 }

@@ -97,23 +97,49 @@ func (a *Authority) Save(dir string) error {
 // PEM returns the authority's certificate.
 func (a *Authority) PEM() []byte { return encodeCertificate(a.cert.Raw) }
 
-// Issue makes a key and a certificate, and writes them to a folder. It adds the authority to the folder's CAFile, and keeps
-// the authorities already there. The name gets the authority's trust domain. hosts are names and addresses for programs
-// that check those. The certificate expires no later than the authority.
-func (a *Authority) Issue(dir string, name Name, hosts []string, v Validity) (*x509.Certificate, error) {
-	name.Trust = a.Trust
-	if err := name.Validate(); err != nil {
+// Pair is a certificate and its key, as PEM.
+type Pair struct{ Cert, Key []byte }
+
+// Leaf returns the certificate, if the key belongs to it.
+func (p Pair) Leaf() (*x509.Certificate, error) {
+	_, chain, err := parsePair(CertFile, KeyFile, p.Cert, p.Key)
+	if err != nil {
 		return nil, err
 	}
+	return chain[0], nil
+}
+
+// Issue writes a NewPair to a folder. It adds the authority to the folder's CAFile, and keeps the authorities already there.
+func (a *Authority) Issue(dir string, name Name, hosts []string, v Validity) (*x509.Certificate, error) {
+	p, err := a.NewPair(name, hosts, v)
+	if err != nil {
+		return nil, err
+	}
+	if err := AddAuthorities(dir, a.PEM()); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(WriteFile(filepath.Join(dir, KeyFile), p.Key), WriteFile(filepath.Join(dir, CertFile), p.Cert)); err != nil {
+		return nil, err
+	}
+	return p.Leaf()
+}
+
+// NewPair makes a key and a certificate. The name gets the authority's trust domain. hosts are names and addresses for programs
+// that check those. The certificate expires no later than the authority.
+func (a *Authority) NewPair(name Name, hosts []string, v Validity) (Pair, error) {
+	name.Trust = a.Trust
+	if err := name.Validate(); err != nil {
+		return Pair{}, err
+	}
 	if !a.cert.NotAfter.After(v.From) {
-		return nil, fmt.Errorf("the authority ended at %s: make a new one", stamp(a.cert.NotAfter))
+		return Pair{}, fmt.Errorf("the authority ended at %s: make a new one", stamp(a.cert.NotAfter))
 	}
 	if v.Until.After(a.cert.NotAfter) {
 		v.Until = a.cert.NotAfter
 	}
 	uri, err := url.Parse(name.String())
 	if err != nil {
-		return nil, err
+		return Pair{}, err
 	}
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "Watershed " + string(name.Role)}, NotBefore: v.From, NotAfter: v.Until, URIs: []*url.URL{uri},
@@ -128,32 +154,26 @@ func (a *Authority) Issue(dir string, name Name, hosts []string, v Validity) (*x
 		} else if isPart(strings.TrimPrefix(host, "*.")) {
 			template.DNSNames = append(template.DNSNames, host)
 		} else {
-			return nil, fmt.Errorf("host %.100q: expected a name or an IP address, without a port", host)
+			return Pair{}, fmt.Errorf("host %.100q: expected a name or an IP address, without a port", host)
 		}
 	}
-	return a.sign(dir, template)
+	return a.sign(template)
 }
 
-func (a *Authority) sign(dir string, template *x509.Certificate) (*x509.Certificate, error) {
+func (a *Authority) sign(template *x509.Certificate) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, err
+		return Pair{}, err
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
 	if err != nil {
-		return nil, err
+		return Pair{}, err
 	}
 	keyText, err := encodeKey(key)
 	if err != nil {
-		return nil, err
+		return Pair{}, err
 	}
-	if err := AddAuthorities(dir, a.PEM()); err != nil {
-		return nil, err
-	}
-	if err := errors.Join(WriteFile(filepath.Join(dir, KeyFile), keyText), WriteFile(filepath.Join(dir, CertFile), encodeCertificate(der))); err != nil {
-		return nil, err
-	}
-	return x509.ParseCertificate(der)
+	return Pair{encodeCertificate(der), keyText}, nil
 }
 
 // AddAuthorities adds the certificates of a PEM text to a folder's CAFile, skipping those already there.

@@ -31,6 +31,14 @@ type Target map[string]string
 // Targets are a node's targets of one kind, by name.
 type Targets map[string]Target
 
+// Directory has the targets of one kind. It may gain targets, but one that it has never changes: open outlets rely on their place.
+type Directory interface {
+	Now() Targets
+}
+
+// Now makes Targets a Directory that stays as it is.
+func (t Targets) Now() Targets { return t }
+
 // Lookup returns the target that a sink of a kind names.
 func (t Targets) Lookup(kind, name string) (Target, error) {
 	target, ok := t[name]

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -55,6 +56,15 @@ func New(c Config) (*Catalog, error) {
 
 // Close closes the connections that are idle.
 func (c *Catalog) Close() { c.http.CloseIdleConnections() }
+
+// Ping returns why the registry does not answer this client. It asks for a schema, as readers do; whether that exists does not matter.
+func (c *Catalog) Ping(ctx context.Context) error {
+	_, _, err := c.fetch(ctx, math.MaxInt32)
+	if errors.Is(err, ErrUnknown) || errors.Is(err, ErrDenied) {
+		return nil
+	}
+	return err
+}
 
 // Known implements schema.Writers.
 func (c *Catalog) Known(id int32) (schema.Registered, bool) {

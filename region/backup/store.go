@@ -23,6 +23,16 @@ func OpenStore(c config.Checkpoints) (objects.Store, objects.Location, error) {
 	return store, l, nil
 }
 
+// TryStore returns why a node could not write its checkpoints.
+func TryStore(ctx context.Context, c config.Config) error {
+	store, _, err := OpenStore(c.Checkpoints)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	return checkpoint.TryPrefix(ctx, store, ScopeOf(c))
+}
+
 // ScopeOf returns the scope of a node's checkpoints.
 func ScopeOf(c config.Config) checkpoint.Scope {
 	self, _ := c.Member(c.Region)

@@ -30,6 +30,18 @@ func claimPrefix(ctx context.Context, store objects.Store, s *Scope) error {
 	return checkPrefix(body, s)
 }
 
+// TryPrefix returns why a region could not keep its checkpoints in a store. It claims nothing.
+func TryPrefix(ctx context.Context, store objects.Store, s Scope) error {
+	body, _, err := store.Get(ctx, identityKey, maxSmall)
+	if err == nil {
+		err = checkPrefix(body, &s)
+	}
+	if err != nil && !errors.Is(err, objects.ErrNotFound) {
+		return err
+	}
+	return objects.CheckConditions(ctx, store, conditionsPrefix)
+}
+
 func checkPrefix(body []byte, s *Scope) error {
 	var have identity
 	if err := decode(body, &have); err != nil {

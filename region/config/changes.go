@@ -2,6 +2,32 @@ package config
 
 import "reflect"
 
+// Follow returns what is in force on a node that runs with c once it has read a changed file: the file's processors, and its new
+// targets too. All else waits for a restart.
+func (c Config) Follow(file Config) Config {
+	var targets Targets
+	for kind, list := range file.Targets {
+		had := c.Targets.Of(kind)
+		for _, t := range list {
+			if settings, ok := had[t.Name]; ok {
+				t.Settings = settings
+			}
+			targets.add(kind, t)
+		}
+	}
+	for kind, list := range c.Targets {
+		listed := file.Targets.Of(kind)
+		for _, t := range list {
+			if listed[t.Name] == nil {
+				targets.add(kind, t)
+			}
+		}
+	}
+	c.Targets = targets
+	c.Processors = file.Processors
+	return c
+}
+
 // Changes names the settings in which another configuration differs, such as log.level. A list counts as one setting.
 func (c Config) Changes(to Config) []string {
 	return changes("", reflect.ValueOf(c), reflect.ValueOf(to))

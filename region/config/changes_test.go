@@ -26,3 +26,25 @@ func TestChangesNamesEachSettingThatDiffers(t *testing.T) {
 		t.Errorf("%v; want %v", got, want)
 	}
 }
+
+func TestANodeTakesNewTargetsAndKeepsThoseItHas(t *testing.T) {
+	with := func(targets ...string) (c Config) {
+		for _, target := range targets {
+			if err := c.Targets.Add(target); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return c
+	}
+	more := with("files:new=/new", "files:lake=/lake", "postgres:db=env:DB")
+	running := with("files:lake=/lake").Follow(more)
+	if waiting := running.Changes(more); waiting != nil {
+		t.Errorf("after new targets, %v wait for a restart", waiting)
+	}
+	for _, file := range []Config{with(), with("files:new=/new", "files:lake=/other", "postgres:db=env:DB")} {
+		got := running.Follow(file)
+		if got.Changes(running) != nil || !slices.Equal(got.Changes(file), []string{"targets"}) {
+			t.Errorf("with the targets %v in its file, it has %v", file.Targets, got.Targets)
+		}
+	}
+}

@@ -28,8 +28,17 @@ func Parse(filename string, src []byte) (Config, error) { return ParseWith(filen
 
 // ParseWith is Parse with the command line's overrides.
 func ParseWith(filename string, src []byte, flags Flags) (Config, error) {
+	root, err := ReadTree(filename, src, "a node's configuration")
+	if err != nil {
+		return Config{}, err
+	}
+	return FromTree(filename, root, flags)
+}
+
+// FromTree is ParseWith for a tree that is put together from parts of a file. Errors have the places of its nodes.
+func FromTree(filename string, root *yaml.Node, flags Flags) (Config, error) {
 	var c Config
-	err := parse(filename, src, "a node's configuration", &c, func() []problem {
+	err := fill(filename, root, &c, func() []problem {
 		c.Node, c.Zone = cmp.Or(flags.Node, c.Node), cmp.Or(flags.Zone, c.Zone)
 		c.Listen.SQL = cmp.Or(c.Listen.SQL, flags.SQL)
 		c = c.Defaults()
@@ -41,15 +50,41 @@ func ParseWith(filename string, src []byte, flags Flags) (Config, error) {
 	return c, nil
 }
 
-// parse fills into from a file that should be what. problems fills in defaults and lists the rules that are broken.
-func parse(filename string, src []byte, what string, into any, problems func() []problem) error {
-	d := &decoder{strict.Reader{File: filename}, map[string]*yaml.Node{}}
+// ReadTree returns the YAML of a file that should be what, without aliases.
+func ReadTree(filename string, src []byte, what string) (*yaml.Node, error) {
+	r := strict.Reader{File: filename}
 	if len(src) > MaxFileBytes {
-		d.FailAt(1, 1, "", "the file has %d bytes, at most %d are read", len(src), MaxFileBytes)
-	} else if root := d.AnyDocument(src, "document", what); root != nil {
-		d.places[""] = root
-		d.decode(root, reflect.ValueOf(into).Elem(), "")
+		r.FailAt(1, 1, "", "the file has %d bytes, at most %d are read", len(src), MaxFileBytes)
+	} else if root := r.AnyDocument(src, "document", what); len(r.Errs) == 0 {
+		return root, nil
 	}
+	return nil, r.Errs.Sorted()
+}
+
+// Decode fills a struct from a tree, as strictly as a configuration is read.
+func Decode(filename string, root *yaml.Node, into any) error {
+	return fill(filename, root, into, func() []problem { return nil })
+}
+
+// Fields lists the names that a struct's fields have in a file.
+func Fields(of any) []string {
+	_, _, names := fieldsOf(reflect.ValueOf(of))
+	return names
+}
+
+// parse is fill for a file that should be what.
+func parse(filename string, src []byte, what string, into any, problems func() []problem) error {
+	root, err := ReadTree(filename, src, what)
+	if err != nil {
+		return err
+	}
+	return fill(filename, root, into, problems)
+}
+
+// fill fills into from a tree. problems fills in defaults and lists the rules that are broken.
+func fill(filename string, root *yaml.Node, into any, problems func() []problem) error {
+	d := &decoder{strict.Reader{File: filename}, map[string]*yaml.Node{"": root}}
+	d.decode(root, reflect.ValueOf(into).Elem(), "")
 	if len(d.Errs) == 0 {
 		for _, p := range problems() {
 			d.Fail(d.place(p.path), p.expected, "%s %s", p.path, p.what)

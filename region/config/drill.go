@@ -1,6 +1,10 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+
+	"go.yaml.in/yaml/v3"
+)
 
 // Drill says how drills reach what lies beside a deployment's API. deploy/drill.yaml describes its fields.
 type Drill struct {
@@ -26,8 +30,17 @@ type DrillCommands struct {
 
 // ParseDrill reads the configuration of drills as Parse reads a node's.
 func ParseDrill(filename string, src []byte) (Drill, error) {
+	root, err := ReadTree(filename, src, "the configuration of drills")
+	if err != nil {
+		return Drill{}, err
+	}
+	return DrillFromTree(filename, root)
+}
+
+// DrillFromTree is to ParseDrill what FromTree is to Parse.
+func DrillFromTree(filename string, root *yaml.Node) (Drill, error) {
 	var d Drill
-	err := parse(filename, src, "the configuration of drills", &d, func() []problem {
+	err := fill(filename, root, &d, func() []problem {
 		k := &checker{}
 		seen := map[string]bool{}
 		for i := range d.Regions {

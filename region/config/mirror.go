@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/sinks"
 )
@@ -82,8 +84,17 @@ func (r RecreatedTopic) TopicID() (id [16]byte) {
 
 // ParseMirror reads a mirror's configuration file as Parse reads a node's.
 func ParseMirror(filename string, src []byte) (Mirror, error) {
+	root, err := ReadTree(filename, src, "a mirror's configuration")
+	if err != nil {
+		return Mirror{}, err
+	}
+	return MirrorFromTree(filename, root)
+}
+
+// MirrorFromTree is to ParseMirror what FromTree is to Parse.
+func MirrorFromTree(filename string, root *yaml.Node) (Mirror, error) {
 	var m Mirror
-	err := parse(filename, src, "a mirror's configuration", &m, func() []problem {
+	err := fill(filename, root, &m, func() []problem {
 		or(&m.Interval, Duration(100*time.Millisecond))
 		or(&m.Heartbeat, Duration(3*time.Second))
 		or(&m.Log.Level, "info")

@@ -59,7 +59,7 @@ func (b bucketStore) Upload(ctx context.Context, key string, body func() ([]byte
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets sinks.Targets
+	targets sinks.Directory
 	rejects *emit.Rejects
 
 	mu      sync.Mutex
@@ -67,13 +67,13 @@ type Opener struct {
 }
 
 // New returns an opener. The url of a target is an absolute path, or what objects.ParseLocation reads.
-func New(targets sinks.Targets, rejects *emit.Rejects) *Opener {
+func New(targets sinks.Directory, rejects *emit.Rejects) *Opener {
 	return &Opener{targets: targets, rejects: rejects, buckets: map[string]*objects.S3{}}
 }
 
 // Check implements emit.Checker.
 func (o *Opener) Check(sink job.Sink) error {
-	target, err := o.targets.Lookup(sink.Kind(), sink.(job.FilesSink).Store)
+	target, err := o.targets.Now().Lookup(sink.Kind(), sink.(job.FilesSink).Store)
 	if url := target["url"]; filepath.IsAbs(url) {
 		err = folder(url).check()
 	}
@@ -82,7 +82,7 @@ func (o *Opener) Check(sink job.Sink) error {
 
 // Place implements emit.Locator.
 func (o *Opener) Place(sink job.Sink) string {
-	url := o.targets[sink.(job.FilesSink).Store]["url"]
+	url := o.targets.Now()[sink.(job.FilesSink).Store]["url"]
 	if filepath.IsAbs(url) {
 		return filepath.Clean(url)
 	}
@@ -127,7 +127,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 func (o *Opener) forget(sink job.FilesSink) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	url := o.targets[sink.Store]["url"]
+	url := o.targets.Now()[sink.Store]["url"]
 	if bucket := o.buckets[url]; bucket != nil {
 		bucket.Close()
 		delete(o.buckets, url)
@@ -138,7 +138,7 @@ func (o *Opener) store(ctx context.Context, sink job.FilesSink) (store, error) {
 	if err := o.Check(sink); err != nil {
 		return nil, err
 	}
-	url := o.targets[sink.Store]["url"]
+	url := o.targets.Now()[sink.Store]["url"]
 	if filepath.IsAbs(url) {
 		return folder(url), nil
 	}

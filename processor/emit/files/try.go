@@ -45,3 +45,19 @@ func (f folder) try(key string) error {
 		}
 	}
 }
+
+// Ping implements emit.Pinger. A bucket that denies access passes: the rights may be for the jobs' paths alone.
+func (o *Opener) Ping(ctx context.Context, target string) error {
+	s, err := o.store(ctx, job.FilesSink{Store: target})
+	if err != nil {
+		return err
+	}
+	if f, ok := s.(folder); ok {
+		return f.try("")
+	}
+	err = s.List(ctx, "_watershed/trial/", func(objects.Info) bool { return false })
+	if errors.Is(err, objects.ErrDenied) {
+		return nil
+	}
+	return err
+}

@@ -34,7 +34,7 @@ const (
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets sinks.Targets
+	targets sinks.Directory
 	rejects *emit.Rejects
 
 	mu    sync.Mutex
@@ -42,7 +42,7 @@ type Opener struct {
 }
 
 // New returns an opener. The dsn of a target names the secret that holds it.
-func New(targets sinks.Targets, rejects *emit.Rejects) *Opener {
+func New(targets sinks.Directory, rejects *emit.Rejects) *Opener {
 	return &Opener{targets: targets, rejects: rejects, pools: map[string]*pool{}}
 }
 
@@ -85,9 +85,9 @@ func (o *Opener) secret(sink job.PostgresSink) (log.Secret, error) {
 	listed := func(t sinks.Target) bool { return t["dsn"] == sink.DSN }
 	switch {
 	case sink.DSN == "":
-		target, err := o.targets.Lookup(sink.Kind(), sink.Database)
+		target, err := o.targets.Now().Lookup(sink.Kind(), sink.Database)
 		return log.Secret(target["dsn"]), err
-	case strings.HasPrefix(sink.DSN, "env:"), slices.ContainsFunc(slices.Collect(maps.Values(o.targets)), listed):
+	case strings.HasPrefix(sink.DSN, "env:"), slices.ContainsFunc(slices.Collect(maps.Values(o.targets.Now())), listed):
 		return log.Secret(sink.DSN), nil
 	}
 	return "", fmt.Errorf("%s is not the dsn of any of targets.postgres in the node's configuration", log.Secret(sink.DSN))

@@ -80,3 +80,13 @@ func (t *table) tryRights(ctx context.Context, tx pgx.Tx, name string, rights []
 	}
 	return there, nil
 }
+
+// Ping implements emit.Pinger.
+func (o *Opener) Ping(ctx context.Context, target string) error {
+	p, err := o.acquire(job.PostgresSink{Database: target})
+	if err != nil {
+		return err
+	}
+	defer o.release(p)
+	return explain(p.Ping(ctx))
+}

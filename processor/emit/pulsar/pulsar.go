@@ -21,7 +21,7 @@ import (
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets sinks.Targets
+	targets sinks.Directory
 	logger  hclog.Logger
 
 	mu      sync.Mutex
@@ -35,7 +35,7 @@ type place struct {
 }
 
 // New returns an opener.
-func New(targets sinks.Targets, logger hclog.Logger) *Opener {
+func New(targets sinks.Directory, logger hclog.Logger) *Opener {
 	return &Opener{targets: targets, logger: logger, clients: map[place]*pulsar.Client{}}
 }
 
@@ -54,7 +54,7 @@ func (o *Opener) Place(sink job.Sink) string {
 // find reads the secrets of a sink's target again.
 func (o *Opener) find(sink job.Sink) (p place, err error) {
 	name := sink.(job.PulsarSink).Namespace
-	t, err := o.targets.Lookup(sink.Kind(), name)
+	t, err := o.targets.Now().Lookup(sink.Kind(), name)
 	if err != nil {
 		return p, err
 	}

@@ -20,7 +20,7 @@ type target struct {
 // only the brokers' index shows that a reader has missed nothing.
 func (o *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
 	sink := spec.Sinks[0].(job.PulsarSink)
-	if o.targets[sink.Namespace]["admin_url"] == "" {
+	if o.targets.Now()[sink.Namespace]["admin_url"] == "" {
 		return nil, stored.Unreadable(errors.New("target "+sink.Namespace+" has no admin_url"), "give it one")
 	}
 	c, err := o.client(sink)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Try implements emit.Trier. A broker checks the rights when a producer connects.
@@ -14,4 +15,13 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 		out.Close()
 	}
 	return err
+}
+
+// Ping implements emit.Pinger. Only the admin API answers without a topic, so without its URL only the secrets are read.
+func (o *Opener) Ping(ctx context.Context, target string) error {
+	c, err := o.client(job.PulsarSink{Namespace: target})
+	if err != nil || o.targets.Now()[target]["admin_url"] == "" {
+		return err
+	}
+	return c.Ping(ctx)
 }

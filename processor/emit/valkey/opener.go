@@ -19,14 +19,14 @@ import (
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets sinks.Targets
+	targets sinks.Directory
 
 	mu          sync.Mutex
 	connections map[secrets]*connection // so that outlets that open after a secret has changed use the new one
 }
 
 // New returns an opener.
-func New(targets sinks.Targets) *Opener {
+func New(targets sinks.Directory) *Opener {
 	return &Opener{targets: targets, connections: map[secrets]*connection{}}
 }
 
@@ -62,7 +62,7 @@ func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
 // configure reads the secrets of a sink's target again.
 func (o *Opener) configure(sink job.Sink) (*server, error) {
 	name := sink.(job.ValkeySink).Server
-	target, err := o.targets.Lookup(sink.Kind(), name)
+	target, err := o.targets.Now().Lookup(sink.Kind(), name)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/valkey-io/valkey-go"
 
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // tryScript deletes a field that no hash has. A replica refuses that, and so does a server whose user may not write the keys.
@@ -30,4 +31,19 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 		return conn.failed(err)
 	}
 	return nil
+}
+
+// Ping implements emit.Pinger.
+func (o *Opener) Ping(ctx context.Context, target string) error {
+	s, err := o.configure(job.ValkeySink{Server: target})
+	if err != nil {
+		return err
+	}
+	conn := o.acquire(s)
+	defer conn.release()
+	if err := conn.await(ctx); err != nil {
+		return err
+	}
+	_, err = conn.inspect(ctx)
+	return err
 }

@@ -36,7 +36,7 @@ const forgetAfter = time.Hour
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets    sinks.Targets
+	targets    sinks.Directory
 	letters    DeadLetters
 	rejects    *emit.Rejects
 	client     *redial.Client
@@ -48,7 +48,7 @@ type Opener struct {
 }
 
 // New returns an opener.
-func New(targets sinks.Targets, letters DeadLetters, rejects *emit.Rejects) *Opener {
+func New(targets sinks.Directory, letters DeadLetters, rejects *emit.Rejects) *Opener {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = connections, connections
 	return &Opener{targets: targets, letters: letters, rejects: rejects, firstPause: firstPause, saved: map[string]*progress{},
@@ -62,7 +62,7 @@ func (o *Opener) Check(sink job.Sink) error {
 }
 
 func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
-	t, err := o.targets.Lookup(sink.Kind(), sink.Target())
+	t, err := o.targets.Now().Lookup(sink.Kind(), sink.Target())
 	if err != nil {
 		return nil, err
 	}

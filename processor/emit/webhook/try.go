@@ -10,6 +10,7 @@ import (
 	"net/http"
 
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // defaultPorts has the port of each scheme that an endpoint or a proxy can have.
@@ -40,4 +41,9 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 	}
 	_ = conn.Close() // it has answered
 	return nil
+}
+
+// Ping implements emit.Pinger.
+func (o *Opener) Ping(ctx context.Context, target string) error {
+	return o.Try(ctx, emit.Spec{Sinks: []job.Sink{job.WebhookSink{Endpoint: target}}})
 }

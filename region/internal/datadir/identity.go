@@ -103,6 +103,23 @@ func Open(c config.Config) (lock *os.File, err error) {
 	return lock, nil
 }
 
+// Try returns why Open would refuse the folder, other than for a process that has it open. It changes nothing.
+func Try(c config.Config) (err error) {
+	defer func() { err = Wrap(c.Data, err) }()
+	found, err := ReadIdentity(c.Data)
+	if found != nil {
+		err = found.Check(c)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for dir := c.Data; ; dir = filepath.Dir(dir) { // Open creates those that are missing
+		if err := unix.Access(dir, unix.W_OK); !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			return err
+		}
+	}
+}
+
 // Lock locks a data folder for this process, until the returned file is closed.
 func Lock(dir string) (*os.File, error) { return durable.Lock(filepath.Join(dir, LockFile), 0o600) }
 

@@ -2,7 +2,6 @@ package parts
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,16 +20,17 @@ type File = secure.Watched[config.Config]
 // lookEvery is how often the file is read, as often as those of certificates and tokens.
 const lookEvery = 500 * time.Millisecond
 
-// listProcessors runs the processors of the latest valid configuration.
-func (n *Node) listProcessors() {
-	latest := &n.config
-	if n.file != nil && !n.config.Witness() {
-		latest = n.file.Get()
+// follow puts the processors and the new targets of the latest valid file in force.
+func (n *Node) follow() {
+	c := *n.inForce.Load()
+	if n.file != nil && !c.Witness() {
+		c = c.Follow(*n.file.Get())
 	}
-	n.processors.list(latest.Processors)
+	n.inForce.Store(&c)
+	n.processors.list(c.Processors)
 }
 
-// followFile keeps the processors as the node's file lists them, and reports what else the file has changed.
+// followFile follows the node's file, and reports what else the file has changed.
 func (n *Node) followFile(ctx context.Context, env *region.Env) error {
 	broken := prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_config_file_broken",
 		Help: "1 if the node's configuration file can't be used; what was read before is in force."})
@@ -50,12 +50,16 @@ func (n *Node) followFile(ctx context.Context, env *region.Env) error {
 		if err != nil && hourly.Due(err.Error()) {
 			env.Logger.Error("the new configuration file can't be used; the old one stays in force", "error", err)
 		}
-		others := slices.DeleteFunc(n.config.Changes(*n.file.Get()), func(setting string) bool { return setting == "processors" })
 		if changed {
-			n.listProcessors()
-			if len(others) > 0 {
-				env.Logger.Warn("settings have changed in the configuration file that need a restart", "settings", strings.Join(others, ", "))
+			before := n.inForce.Load()
+			n.follow()
+			if taken := before.Changes(*n.inForce.Load()); len(taken) > 0 {
+				env.Logger.Info("changes of the configuration file are in force", "settings", strings.Join(taken, ", "))
 			}
+		}
+		others := n.inForce.Load().Changes(*n.file.Get())
+		if changed && len(others) > 0 {
+			env.Logger.Warn("settings have changed in the configuration file that need a restart", "settings", strings.Join(others, ", "))
 		}
 		broken.Set(map[bool]float64{true: 1}[n.file.Broken()])
 		waiting.Set(float64(len(others)))

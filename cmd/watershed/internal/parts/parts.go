@@ -22,7 +22,8 @@ import (
 
 // Node holds the parts of one node.
 type Node struct {
-	config     config.Config
+	config     config.Config                 // at the start
+	inForce    atomic.Pointer[config.Config] // that, with what it has followed of its file
 	kafka      *cluster
 	sinks      openers
 	rejects    *emit.Rejects
@@ -40,7 +41,8 @@ func New(c config.Config, file *File, logger hclog.Logger) *Node {
 	if c.Pulsar != nil {
 		n.kafka.logger = logger.Named("pulsar")
 	}
-	n.listProcessors()
+	n.inForce.Store(&c)
+	n.follow()
 	var err error
 	n.catalogs, err = NewCatalogs(c.SchemaRegistries, c.Region)
 	if err != nil { // the check of the configuration finds the same
@@ -48,7 +50,7 @@ func New(c config.Config, file *File, logger hclog.Logger) *Node {
 	}
 	n.kafka.schemas = n.catalogs[c.RegionID()]
 	n.rejects = emit.NewRejects(logger.Named("sink"))
-	n.sinks = newOpeners(c.Targets, n.kafka, n.rejects, logger.Named("sink"))
+	n.sinks = newOpeners(&n.inForce, n.kafka, n.rejects, logger.Named("sink"))
 	return n
 }
 

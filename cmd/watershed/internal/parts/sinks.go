@@ -3,9 +3,11 @@ package parts
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/files"
 	"github.com/watershed-db/watershed/processor/emit/postgres"
@@ -19,15 +21,25 @@ import (
 // openers has the driver of each kind in sinks.Kinds, by the kind's name.
 type openers map[string]emit.Opener
 
+// directory has the targets of one kind that are in force.
+type directory struct {
+	inForce *atomic.Pointer[config.Config]
+	kind    string
+}
+
+// Now implements sinks.Directory.
+func (d directory) Now() sinks.Targets { return d.inForce.Load().Targets.Of(d.kind) }
+
 // newOpeners returns the openers of a node. None of them connects before it opens an outlet.
-func newOpeners(t config.Targets, kafka *cluster, rejects *emit.Rejects, logger hclog.Logger) openers {
+func newOpeners(inForce *atomic.Pointer[config.Config], kafka *cluster, rejects *emit.Rejects, logger hclog.Logger) openers {
+	of := func(kind string) directory { return directory{inForce, kind} }
 	return openers{
 		"kafka":    kafka,
-		"postgres": postgres.New(t.Of("postgres"), rejects),
-		"files":    files.New(t.Of("files"), rejects),
-		"webhook":  webhook.New(t.Of("webhook"), &deadLetters{kafka: kafka}, rejects),
-		"valkey":   valkey.New(t.Of("valkey")),
-		"pulsar":   pulsar.New(t.Of("pulsar"), logger),
+		"postgres": postgres.New(of("postgres"), rejects),
+		"files":    files.New(of("files"), rejects),
+		"webhook":  webhook.New(of("webhook"), &deadLetters{kafka: kafka}, rejects),
+		"valkey":   valkey.New(of("valkey")),
+		"pulsar":   pulsar.New(of("pulsar"), logger),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/emit"
 )
 
 func TestEveryKindOfSinkHasAnOpener(t *testing.T) {
@@ -11,6 +12,9 @@ func TestEveryKindOfSinkHasAnOpener(t *testing.T) {
 	for _, kind := range sinks.Kinds {
 		if all[kind.Name] == nil {
 			t.Errorf("newOpeners lacks the kind %s", kind.Name)
+		}
+		if _, ok := all[kind.Name].(emit.Pinger); !ok && len(kind.Settings) > 0 {
+			t.Errorf("the targets of the kind %s can't be checked", kind.Name)
 		}
 	}
 	if len(all) != len(sinks.Kinds) {

@@ -1,0 +1,42 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
+	"github.com/watershed-db/watershed/processor/output"
+)
+
+// checkNode is `node --check`.
+func checkNode(cmd *cobra.Command, file nodeFile) error {
+	c, err := file.read()
+	if err != nil {
+		return err
+	}
+	return printChecks(cmd, file.name, parts.CheckNode(cmd.Context(), c))
+}
+
+// printChecks prints a line for each outcome, and fails if one has.
+func printChecks(cmd *cobra.Command, file string, outcomes []parts.Outcome) error {
+	if err := cmd.Context().Err(); err != nil {
+		return err
+	}
+	var lines, failed []string
+	for _, o := range outcomes {
+		switch {
+		case o.Err == nil:
+			lines = append(lines, "ok      "+o.What)
+		case o.Failed():
+			lines = append(lines, "FAILED  "+o.What+": "+oneLine(o.Err))
+			failed = append(failed, o.What)
+		default:
+			lines = append(lines, "note    "+o.What+": "+oneLine(o.Err))
+		}
+	}
+	if err := output.Text(cmd.OutOrStdout(), lines...); err != nil || len(failed) == 0 {
+		return err
+	}
+	return fmt.Errorf("%s fails the check of %s", file, listed(failed))
+}
