@@ -1,12 +1,7 @@
 package deploy
 
 import (
-	"crypto/rand"
-	"crypto/rsa"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,8 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/leftout"
-	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/jepsen/kube"
 )
 
 // controlPlane is Kubernetes' API server with its controllers, on loopback. It has no kubelet: a test sets the status of pods.
@@ -26,39 +20,11 @@ type controlPlane struct {
 }
 
 func startControlPlane(t *testing.T) *controlPlane {
-	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kubectl"} {
-		if _, err := exec.LookPath(program); err != nil {
-			leftout.Skip(t, "updates on Kubernetes", program+" is not installed")
-		}
+	for _, variable := range kube.Start(t, "watershed").Env {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
 	}
-	c := &controlPlane{t, t.TempDir()}
-	port := func() int {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		ok(t, err)
-		defer l.Close()
-		return l.Addr().(*net.TCPAddr).Port
-	}
-	etcd, api := fmt.Sprint("http://127.0.0.1:", port()), port()
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	ok(t, err)
-	token := rand.Text()
-	keyFile := c.write("key", string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})))
-	config := c.write("config", fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "c",
-		"clusters": [{"name": "c", "cluster": {"server": "https://127.0.0.1:%d", "insecure-skip-tls-verify": true}}],
-		"users": [{"name": "c", "user": {"token": %q}}],
-		"contexts": [{"name": "c", "context": {"cluster": "c", "user": "c", "namespace": "watershed"}}]}`, api, token))
-	t.Setenv("KUBECONFIG", config)
-	t.Setenv("KUBECACHEDIR", c.folder)
-	c.start("etcd", "--data-dir", c.folder+"/etcd", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
-		"--listen-peer-urls", fmt.Sprint("http://127.0.0.1:", port()))
-	c.start("kube-apiserver", "--etcd-servers", etcd, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", fmt.Sprint("--secure-port=", api),
-		"--endpoint-reconciler-type=none", "--cert-dir", c.folder, "--token-auth-file", c.write("tokens", token+",test,1,system:masters\n"),
-		"--service-account-issuer=test", "--service-account-key-file", keyFile, "--service-account-signing-key-file", keyFile)
-	c.await("ok", "get", "--raw", "/readyz")
-	c.start("kube-controller-manager", "--kubeconfig", config, "--secure-port=0", "--leader-elect=false", "--controllers=statefulset,disruption")
-	c.kubectl("create", "namespace", "watershed")
-	c.kubectl("label", "namespace", "watershed", "pod-security.kubernetes.io/enforce=restricted")
-	return c
+	return &controlPlane{t, t.TempDir()}
 }
 
 func (c *controlPlane) write(name, text string) (path string) {
@@ -113,7 +79,6 @@ func (c *controlPlane) setReady(pod, status string) {
 }
 
 func TestAnUpdateTakesNoPodWhileAnotherIsDown(t *testing.T) {
-	long.Test(t, "it runs Kubernetes' API server")
 	c := startControlPlane(t)
 	manifests, err := exec.Command("kubectl", "kustomize", "kubernetes/base").Output()
 	ok(t, err)

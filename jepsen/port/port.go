@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/leftout"
 )
 
 // The ports from first on are handed out, and as many above them are their twins.
@@ -61,4 +63,17 @@ func free(port int) bool {
 	defer syscall.Close(fd)
 	return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) == nil &&
 		syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}) == nil
+}
+
+// Network returns the first three numbers of loopback addresses that no other test has, for programs whose ports are fixed.
+func Network(t testing.TB) string {
+	t.Helper()
+	n := For(t)
+	network := "127." + strconv.Itoa(n>>8) + "." + strconv.Itoa(n&255)
+	l, err := net.Listen("tcp", network+".1:7401")
+	if err != nil {
+		leftout.Skip(t, "further loopback addresses", err)
+	}
+	l.Close()
+	return network
 }

@@ -1,3 +1,4 @@
+# Made from deploy/helm/watershed by deploy/helm/manifests.sh.
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:

@@ -1,3 +1,4 @@
+# Made from deploy/helm/watershed by deploy/helm/manifests.sh.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,3 +1,4 @@
+# Made from deploy/helm/watershed by deploy/helm/manifests.sh.
 # Who may connect to the nodes. Their own connections, to Kafka, sinks and other regions, are not limited.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,3 +1,4 @@
+# Made from deploy/helm/watershed by deploy/helm/manifests.sh.
 # The names by which nodes reach each other: watershed-0.watershed-nodes and so on.
 apiVersion: v1
 kind: Service

@@ -1,3 +1,4 @@
+# Made from deploy/helm/watershed by deploy/helm/manifests.sh.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -26,7 +27,6 @@ spec:
     spec:
       serviceAccountName: watershed
       enableServiceLinks: false # their variables would begin with WATERSHED_ as well
-      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -34,6 +34,7 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -80,9 +81,13 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: 5} # for Services and load balancers to drop the pod
+          # Add to the memory what processors take. No CPU limit: a throttled leader misses its heartbeats.
           resources:
-            requests: {cpu: "1", memory: 2Gi}
-            limits: {memory: 2Gi} # add what processors take; no CPU limit: a throttled leader misses its heartbeats
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

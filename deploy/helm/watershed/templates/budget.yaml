@@ -1,0 +1,9 @@
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: watershed
+  labels: {app.kubernetes.io/name: watershed}
+spec:
+  maxUnavailable: 1 # a shard of three replicas needs two
+  selector:
+    matchLabels: {app.kubernetes.io/name: watershed}

@@ -1,0 +1,63 @@
+# One release is one region, in a namespace of its own. `watershed init` writes the values: docs/operations/helm.md.
+
+# The image in your registry, with its tag: docs/operations/install.md.
+image: ""
+imagePullSecrets: []
+
+# The number of nodes. Before you lower it, remove the highest ones with `watershed node remove`.
+replicas: 3
+
+# The nodes' file (deploy/node.yaml), or instead the name of a ConfigMap of yours that has it as node.yaml.
+config: {}
+existingConfigMap: ""
+
+# Further variables of nodes and mirrors, by name, and sources of more.
+env: {}
+envFrom: []
+
+# Add to the memory what processors take. Set no CPU limit: a throttled leader misses its heartbeats.
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+  limits: {memory: 2Gi}
+
+# Each node's volume. Kubernetes refuses to change this later.
+storage: {size: 50Gi, className: ""}
+
+serviceAccount:
+  annotations: {} # such as your cloud's role for the checkpoints' bucket
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+# How long a new pod must be ready before the next is replaced, and how long a pod serves on while Services drop it.
+minReadySeconds: 10
+preStopSeconds: 5
+
+# The load balancer by which other regions reach this one.
+link:
+  enabled: false
+  networks: [10.0.0.0/8] # of all your clusters. With most load balancers, calls seem to come from this cluster's own machines
+  annotations: # for a private address; each cloud reads its own line
+    service.beta.kubernetes.io/aws-load-balancer-scheme: internal
+    service.beta.kubernetes.io/azure-load-balancer-internal: "true"
+    networking.gke.io/load-balancer-type: Internal
+    networking.gke.io/internal-load-balancer-allow-global-access: "true"
+
+mirror:
+  config: {} # its file (deploy/mirror.yaml). Without one there is no mirror
+  replicas: 2 # all but one stand by
+  resources:
+    requests: {cpu: 250m, memory: 1Gi}
+    limits: {memory: 1Gi}
+
+# Grow from `replicas` with the load: docs/operations/kubernetes.md#follow-the-load.
+autoscaling: {enabled: false, maxReplicas: 8}
+
+# The contents of Secrets. For one that is empty here, the pods mount yours of the same name, such as one of cert-manager.
+secrets:
+  tls: {} # watershed-tls: ca.crt, tls.crt and tls.key
+  tokens: "" # watershed-access: tokens.yaml
+  files: {} # watershed-secrets: the files in /etc/watershed/secrets, in base64
+  mirrorTLS: {} # watershed-mirror-tls
+  mirrorFiles: {} # watershed-mirror-secrets
