@@ -48,7 +48,7 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
     GOFLAGS=-trimpath go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 \
       bin -json -noserial -version "$version" -output "$out/${program}_$suffix.cdx.json" "$work/$name/$program"
   done
-  cp -r LICENSE CHANGELOG.md docs "$work/man" "$work/completion" deploy/node.yaml deploy/mirror.yaml "$work/$name"
+  cp -r LICENSE CHANGELOG.md docs "$work/man" "$work/completion" deploy/node.yaml deploy/mirror.yaml deploy/deployment.yaml "$work/$name"
   if [[ $platform == linux/* ]]; then
     cp deploy/*.service "$work/$name"
     architectures+=("${platform#*/}")

@@ -5,20 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/kafka"
+	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
 // terminal is a bash that keeps its variables from one block of a page to the next.
@@ -122,127 +125,163 @@ func (x *terminal) beside(block string) *child.Tail {
 	return said
 }
 
-// firstDayKafka returns the variables of docs/operations/production.md that tell of Kafka, and clients that may do everything. With real Kafka,
-// us-east has a broker that enforces ACLs, and Kafka's own tools set it up.
-func firstDayKafka(x *terminal) (variables string, clients map[string]*kgo.Client) {
+var yamlExample = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+
+// describe writes the example of a section as rides.yaml, with fewer shards, a lease that outlasts a busy machine's pauses, and with
+// what stands for its hosts.
+func (x *terminal) describe(title string, ours *strings.Replacer) {
+	text := "shards: 3\nownership: {lease: 2s}\n" + ours.Replace(yamlExample.FindStringSubmatch(x.page[title])[1])
+	if strings.Contains(strings.ReplaceAll(text, "registry.example.org", ""), "example.org") {
+		x.t.Fatalf("nothing stands for a host in:\n%s", text)
+	}
+	noError(x.t, os.WriteFile(filepath.Join(x.dir, "rides.yaml"), []byte(text), 0o600))
+	deploy, err := filepath.Abs("../../deploy")
+	noError(x.t, err)
+	noError(x.t, os.Symlink(deploy, filepath.Join(x.dir, "deploy")))
+}
+
+// edit changes rides.yaml.
+func (x *terminal) edit(from, to string) {
+	x.t.Helper()
+	name := filepath.Join(x.dir, "rides.yaml")
+	text, err := os.ReadFile(name)
+	if err != nil || !strings.Contains(string(text), from) {
+		x.t.Fatalf("rides.yaml lacks %q: %v", from, err)
+	}
+	noError(x.t, os.WriteFile(name, []byte(strings.Replace(string(text), from, to, 1)), 0o600))
+}
+
+// eventually repeats a block until it succeeds and prints a text.
+func (x *terminal) eventually(block, text string) {
+	x.t.Helper()
+	await(x.t, settleWithin, block+" to say "+text, func() (bool, string) {
+		said, err := x.try(block)
+		done := err == nil && strings.Contains(said, text)
+		if !done {
+			pause(x.t.Context(), 500*time.Millisecond)
+		}
+		return done, said
+	})
+}
+
+// firstDayKafka returns the brokers of a region, where the production page's users log in, and a client that may do everything. With real
+// Kafka, us-east has a broker that enforces ACLs, and Kafka's own tool grants them.
+func firstDayKafka(x *terminal, region string) (brokers string, admin *kgo.Client) {
 	t := x.t
-	clients, sections := map[string]*kgo.Client{}, map[string]string{}
-	admins := ""
-	for _, region := range []string{east, west} {
-		if ok, _ := kafka.Available(); region == west || !ok || !kafka.Asked() {
-			fake, cl := broker(t, "")
-			createTopic(t, cl, "requests", 4)
-			createTopic(t, cl, "requests-per-city", 4)
-			clients[region], sections[region] = cl, fmt.Sprintf(`{brokers: ["%s"]}`, fake.ListenAddrs()[0])
-			continue
-		}
-		b, err := kafka.Start(t.Context(), kafka.Options{DataDir: t.TempDir(), Users: map[string]string{"watershed": "secret"}})
-		if err != nil {
-			t.Fatal(err)
-		}
+	options := []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(minAge)}
+	available, why := kafka.Available()
+	if region == east && kafka.Asked() && available {
+		b, err := kafka.Start(t.Context(), kafka.Options{DataDir: t.TempDir(), Users: map[string]string{"watershed": region, "mirror": "mirror"}})
+		noError(t, err)
 		t.Cleanup(b.Kill)
-		if clients[region], err = kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner())); err != nil {
-			t.Fatal(err)
+		tools, err := filepath.Abs("../kafka/kafka.sh")
+		noError(t, err)
+		x.program("kafka-acls.sh", fmt.Sprintf(`[ "$2" != %s ] || exec bash %q tool AclCommand "$1" %s "${@:3}"`, b.LoginAddr(), tools, b.Addr()))
+		brokers = b.LoginAddr()
+		options = append(options, kgo.SeedBrokers(b.Addr()))
+	} else {
+		if region == east && kafka.Asked() {
+			leftout.Note(t, "Kafka's ACLs", why)
+		} else if region == east {
+			t.Logf("NOT TESTED WITH KAFKA'S ACLS: that needs %s=1, Java and Maven", kafka.FlagEnv)
 		}
-		t.Cleanup(clients[region].Close)
-		sections[region] = fmt.Sprintf(`{brokers: ["%s"], sasl: {mechanism: plain, user: watershed, password: "file:/etc/watershed/kafka-password"}}`, b.LoginAddr())
-		admins = b.Addr()
+		fake, _ := brokerWith(t, kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "watershed", region), kfake.Superuser("PLAIN", "mirror", "mirror"))
+		brokers = fake.ListenAddrs()[0]
+		options = append(options, kgo.SeedBrokers(brokers), kgo.SASL(plain.Auth{User: "watershed", Pass: region}.AsMechanism()))
 	}
-	if admins == "" && kafka.Asked() {
-		leftout.Note(t, "Kafka's ACLs", "Java or Maven is not installed")
-	} else if admins == "" {
-		t.Logf("NOT TESTED WITH KAFKA'S ACLS: that needs %s=1, Java and Maven", kafka.FlagEnv)
-	}
-	for name, class := range map[string]string{"kafka-topics.sh": "TopicCommand", "kafka-acls.sh": "AclCommand"} {
-		x.program(name, `exec bash "$release/jepsen/kafka/kafka.sh" tool `+class+` "$@"`)
-	}
-	return fmt.Sprintf("us_kafka='%s'\neu_kafka='%s'\nkafka_admins=(%s)\nkafka_password=password\nprintf secret > password\n", sections[east], sections[west], admins), clients
+	admin, err := kgo.NewClient(options...)
+	noError(t, err)
+	t.Cleanup(admin.Close)
+	createTopic(t, admin, "requests", 4)
+	createTopic(t, admin, "requests-per-city", 4)
+	return brokers, admin
 }
 
-// firstDayHosts returns six loopback addresses whose ports are free.
-func firstDayHosts(t *testing.T) (hosts []string) {
-	for i := range 6 {
-		host := fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()%254, 200+os.Getpid()/254%50, i+1)
-		for _, port := range []string{"7400", "7401", "7402"} {
-			l, err := net.Listen("tcp", net.JoinHostPort(host, port))
-			if err != nil {
-				leftout.Skip(t, "the production page", err)
-			}
-			l.Close()
-		}
-		hosts = append(hosts, host)
-	}
-	return hosts
+// receives waits for a record of a topic that has a text.
+func receives(t *testing.T, cl *kgo.Client, topic, text string) {
+	t.Helper()
+	cl.AddConsumeTopics(topic)
+	defer cl.PurgeTopicsFromConsuming(topic)
+	await(t, settleWithin, text+" in "+topic, func() (bool, string) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		cl.ForceMetadataRefresh()
+		records := cl.PollFetches(ctx).Records()
+		return slices.ContainsFunc(records, func(r *kgo.Record) bool { return strings.Contains(string(r.Value), text) }), fmt.Sprint(len(records), " others")
+	})
 }
 
-// This test runs docs/operations/production.md. Each machine is a folder and a loopback address.
+// This test runs docs/operations/production.md, and then changes.md. Its brokers have SASL PLAIN without TLS.
 func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	x := newTerminal(t, "operations/production.md")
-	if _, err := exec.LookPath("curl"); err != nil {
-		leftout.Skip(t, "the production page", err)
+	m := newMachines(x)
+	x.program("kafka-acls.sh", "")
+	usBrokers, us := firstDayKafka(x, east)
+	euBrokers, eu := firstDayKafka(x, west)
+	_, bucket := s3.Serve(t)
+	prometheus := freeAddress(t)
+	pairs := []string{"  tls: {}\n", "", "scram-sha-512", "plain", "kafka.us.example.org:9093", usBrokers, "kafka.eu.example.org:9093", euBrokers,
+		"s3://rides-us/checkpoints?region=us-east-1", bucket.Place("us"), "s3://rides-eu/checkpoints?region=eu-west-1", bucket.Place("eu"),
+		"127.0.0.1:9090", prometheus}
+	for i, name := range strings.Fields("us1 us2 us3 eu1 eu2 eu3 tie1") {
+		pairs = append(pairs, name+".example.org", m.host(i+1))
 	}
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	hosts, prometheus := firstDayHosts(t), freeAddress(t)
-	variables, kafkas := firstDayKafka(x)
-	x.before = x.blocks("Say what is yours")[0] + variables +
-		fmt.Sprintf("us=(%s)\neu=(%s)\nexport release=%q\nprometheus=%s\n", strings.Join(hosts[:3], " "), strings.Join(hosts[3:], " "), root, prometheus)
-	x.program("ssh", `mkdir -p "$1/etc"; tar -C "$1/etc" -x; sed -i "s|/etc/watershed|$PWD/$1/etc|g; s|/var/lib/watershed|$PWD/$1/data|" "$1/etc/node.yaml"`)
-	x.run(x.blocks("Kafka")...)
-	x.run(x.blocks("An authority, and who may call")...)
-	nodes := x.blocks("The nodes")
-	x.run(nodes[0])
-	var logs []*child.Tail
-	for _, host := range hosts {
-		logs = append(logs, x.beside("exec watershed node --config "+host+"/etc/node.yaml"))
-	}
-	if said := x.run(nodes[1:]...); !strings.Contains(said, "eu-west-3") {
-		t.Errorf("the topology: %s", said)
-	}
+	ours := strings.NewReplacer(pairs...)
+	x.describe("Say what is yours", ours)
+	x.run("touch admin.properties; mkdir secrets; for name in us-east eu-west mirror; do echo $name > secrets/$name; done")
 
-	job := x.blocks("A job")
+	five := x.blocks("Five commands")[0]
+	if said := x.run(five); strings.Count(five, "\n") != 5 || !strings.Contains(said, `"drill":"planned-flip"`) {
+		t.Errorf("%s%s", five, said)
+	}
+	x.before = "source rides/env\n"
+	x.eventually("watershed job defaults --output table", "partial")
+
+	next := newTerminal(t, "operations/changes.md")
+	job := next.blocks("A job")
 	x.run(job[0])
 	minute := time.Now().Truncate(time.Minute).Add(-5 * time.Minute)
-	for _, cl := range kafkas {
+	for _, cl := range []*kgo.Client{us, eu} {
 		for i := range 8 {
 			value := fmt.Appendf(nil, `{"ts":%d,"city":"Oslo"}`, minute.Add(time.Duration(i/4)*4*time.Minute).UnixMilli())
-			if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "requests", Partition: int32(i % 4), Value: value}).FirstErr(); err != nil {
-				t.Fatal(err)
-			}
+			noError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "requests", Partition: int32(i % 4), Value: value}).FirstErr())
 		}
 	}
 	await(t, settleWithin, "both windows in both regions", func() (bool, string) {
-		said, _ := x.try(job[1])
+		said, _ := x.try(ours.Replace(job[1]))
 		return strings.Count(said, `"requests":8`) == 4, said
 	})
-	kafkas[east].AddConsumeTopics("requests-per-city")
-	await(t, settleWithin, "a row in the Kafka of "+east, func() (bool, string) {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		rows := kafkas[east].PollFetches(ctx).Records()
-		return len(rows) > 0 && strings.Contains(string(rows[0].Value), `"requests":8`), fmt.Sprint(len(rows), " rows")
-	})
+	receives(t, us, "requests-per-city", `"requests":8`)
 
-	alerts := x.blocks("Alerts")[0]
-	if _, err := x.try("command -v prometheus promtool | wc -l | grep 2"); err != nil {
+	alerts := ours.Replace(next.blocks("Alerts")[0])
+	if _, err := x.try("command -v prometheus"); err != nil {
 		leftout.Note(t, "Prometheus", "it is not installed")
 	} else {
-		x.beside(strings.Replace(strings.TrimSuffix(alerts, "&\n"), "\nprometheus ", "\nexec prometheus ", 1))
-		(&monitoring{t, prometheus}).finds("all nodes", `count(watershed_tls_mode{mode="require"}) == 6`)
+		x.beside(strings.Replace(alerts, "\nprometheus ", "\nexec prometheus ", 1))
+		defer (&monitoring{t, prometheus}).finds("all nodes and mirrors", `count(watershed_tls_mode{mode="require"}) == 11`)
 	}
 
-	if said := x.run(x.blocks("A planned flip")...); strings.Count(said, `"region":"eu-west","owner":"eu-west"`) != 8 {
-		t.Errorf("the flip: %s", said)
+	x.run(next.blocks("Tokens")...)
+	x.edit("regions:", fmt.Sprintf("targets: {files: [{name: lake, url: %q}]}\nregions:", bucket.Place("lake")))
+	if said := x.run(next.blocks("Any change")...); m.restarts() != 0 || !strings.Contains(said, "- name: lake") {
+		t.Errorf("a new target has taken %d restarts: %s", m.restarts(), said)
 	}
-	if !slices.ContainsFunc(logs, func(l *child.Tail) bool { return strings.Contains(l.String(), "audit: who=ana role=operator") }) {
+	x.run(`sed 's/^name: .*/name: kept/; s/{kafka: .*}}/{files: {target: lake}}/' requests.yaml > kept.yaml`)
+	x.eventually("WATERSHED_ACCESS=ana watershed job apply kept.yaml", "kept")
+	if !strings.Contains(m.logs(), "audit: who=ana role=operator") {
 		t.Error("no node has an audit line")
 	}
+	receives(t, us, "eu-west.requests", "Oslo")
+	receives(t, eu, "us-east.requests", "Oslo")
+	x.eventually(`watershed region ready | grep -c '"obstacles":\[\]'`, "2")
+
+	x.run("watershed init rides.yaml --out other") // as if the folder were lost
+	x.refuses("other/install.sh us-east-1", "FAILED  node us-east-2")
+	x.run("cmp rides/ca.crt " + m.root(m.host(1)) + "/etc/watershed/tls/ca.crt")
 	x.refuses("WATERSHED_ACCESS= watershed topology", "the node takes TLS: set WATERSHED_ACCESS")
-	x.refuses("WATERSHED_ACCESS=monitor watershed job delete requests", "prometheus has the role monitor; JobService/Delete needs editor")
-	err = filepath.WalkDir(filepath.Join(x.dir, hosts[0], "data"), func(path string, d fs.DirEntry, err error) error {
+	x.refuses("WATERSHED_ACCESS=rides/prometheus watershed job delete requests", "prometheus has the role monitor; JobService/Delete needs editor")
+	err := filepath.WalkDir(m.root(m.host(1))+"/var/lib/watershed", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return nil // the node has just deleted it
 		}

@@ -174,6 +174,7 @@ var may = map[string][]string{
 		"processor/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
 	"cmd/watershed/internal/replays":  {"processor/job", "processor/jobview", "processor/sqljob", "proto", "proto/client"},
 	"cmd/watershed/internal/dev":      {"cmd/watershed/internal/replays", "proto/client", "processor/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
+	"cmd/watershed/internal/setup":    {"crdt", "internal/objects", "internal/secure", "internal/strict", "region/access", "region/config"},
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor", "processor/decode", "processor/job"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
@@ -185,7 +186,7 @@ var may = map[string][]string{
 	"region/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
 	"cmd/watershed/internal/parts": {"processor/plan", "log/archive", "processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
-		"region/config", "region/coordinator", "region/router", "region/link", "internal/secure"},
+		"region/config", "region/coordinator", "region/router", "region/link", "internal/secure", "internal/objects", "internal/sinks", "region/access", "region/backup"},
 
 	"cmd/watershed-iceberg":                 {"cmd/watershed-iceberg/...", "log"},
 	"cmd/watershed-iceberg/internal/commit": {"cmd/watershed-iceberg/internal/source"},
@@ -229,6 +230,7 @@ var may = map[string][]string{
 	"region/group/internal/snapshot":  {"region/group/internal/codec", "region/group/internal/store", "region/group/internal/transport"},
 
 	"jepsen":          {"jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/series", "jepsen/internal/workload"},
+	"jepsen/kube":     {"jepsen/child", "jepsen/port"},
 	"jepsen/oracle":   {},
 	"jepsen/versions": {},
 	"jepsen/child":    {},

@@ -1,0 +1,147 @@
+#!/usr/bin/env bash
+# Installs the nodes' files over ssh, and starts or restarts what needs it. It can be interrupted, and run again.
+#
+#   install.sh [--skip-check] [REGION | NODE]...    all if none is named
+#   install.sh --tokens [REGION | NODE]...          only tokens.yaml, on every machine that answers
+#
+# No file comes into force before all machines have tried theirs. A node is restarted only while all others of its region are ready.
+# PATIENCE is how many seconds it waits for one (default 600). Written by `watershed init`, which undoes edits.
+set -euo pipefail
+cd "$(dirname "$0")"
+export WATERSHED_ACCESS=$PWD/operator WATERSHED_ENDPOINT={{quote .Endpoints}}
+new=/etc/watershed/.new
+patience=${PATIENCE:-600}
+
+# Region, kind, id, host, address without a port, data folder.
+nodes=(
+{{- range .Nodes}}
+  "{{.Region}} {{.Kind}} {{.ID}} {{.Host}} {{.Address}} {{.Data}}"
+{{- end}}
+)
+
+fail() {
+  echo "install.sh: $*" >&2
+  exit 1
+}
+
+# each FUNCTION calls it for each chosen node, with the variables of that node.
+each() {
+  for node in "${nodes[@]}"; do
+    read -r region kind id host address data <<<"$node"
+    if [[ $chosen == "  " || $chosen == *" $region "* || $chosen == *" $id "* ]]; then "$1"; fi
+  done
+}
+
+# await COMMAND... repeats it until it succeeds. What it prints says why not.
+await() {
+  local began=$SECONDS said= why
+  until why=$("$@" 2>&1); do
+    ((SECONDS < began + patience)) || fail "gave up: $why. See journalctl -u watershed on the machine, and run this again"
+    if ((SECONDS > began + 5)) && [[ $why != "$said" ]]; then
+      echo "waiting: $why"
+      said=$why
+    fi
+    sleep 0.5
+  done
+}
+
+machine() { ssh -n "$host" "sudo bash $new/machine.sh $*"; }
+
+send() {
+  COPYFILE_DISABLE=1 tar -cf - machine.sh tokens.yaml -C "nodes/$id" . |
+    ssh "$host" "sudo sh -c 'rm -rf $new && mkdir -p $new && tar -C $new -xf -'"
+}
+
+# ready ID ADDRESS
+ready() {
+  local said
+  said=$(curl --silent --show-error --globoff --noproxy '*' --max-time 5 "http://${2}7402/readyz" 2>&1) || true
+  echo "$1: $said"
+  [[ $said == ready* ]]
+}
+
+# The nodes of a region that is not founded have nothing to lose.
+settled() {
+  local said
+  said=$(ready "$@") || [[ $said == *"watershed region found"* ]] || { echo "$said" && false; }
+}
+
+others_settled() {
+  local other its_region its_id its_address
+  for other in "${nodes[@]}"; do
+    read -r its_region _ its_id _ its_address _ <<<"$other"
+    if [[ $its_region == "$region" && $its_id != "$id" ]]; then settled "$its_id" "$its_address" || return; fi
+  done
+}
+
+tokens() {
+  if send && machine tokens; then echo "$id: has the tokens"; else failed+=" $id"; fi
+}
+
+check() {
+  local said
+  if said=$(send 2>&1 && machine prepare "$data" 2>&1 && { [[ $mode == --skip-check ]] || machine check 2>&1; }); then
+    echo "$id: has its files"
+  else
+    printf '%s on %s:\n%s\n' "$id" "$host" "$said" >&2
+    failed+=" $id"
+  fi
+}
+
+start() { machine start | sed "s/^/$id: /"; }
+
+restart() {
+  local stale
+  stale=$(machine stale)
+  [[ -n $stale ]] || return 0
+  await others_settled
+  machine restart | sed "s/^/$id: /"
+  await settled "$id" "$address"
+}
+
+# Empty disks may be lost ones, so a region is founded only once from this folder.
+found() {
+  local said
+  [[ ! -e founded/$region ]] || return 0
+  if [[ $kind == added ]]; then await watershed region add "$region"; fi
+  said=$(watershed region found --endpoint "${address}7401" --output table{{range .Removed}} --without {{.Name}}{{end}})
+  echo "$said"
+  mkdir -p founded
+  if [[ $region == {{.Owner}} && $said != *already* ]]; then touch founded/.defaults; fi
+  touch "founded/$region"
+}
+
+finish() {
+  await ready "$id" "$address"
+  machine clean
+  echo "$id: ready"
+}
+
+mode= failed=
+if [[ ${1:-} == --tokens || ${1:-} == --skip-check ]]; then
+  mode=$1
+  shift
+fi
+for name in "$@"; do
+  printf '%s\n' "${nodes[@]}" | awk -v name="$name" '$1 == name || $3 == name { found = 1 } END { exit !found }' ||
+    fail "there is no region or node $name; usage: install.sh [--skip-check | --tokens] [REGION | NODE]..."
+done
+chosen=" $* "
+
+if [[ $mode == --tokens ]]; then
+  each tokens
+  [[ -z $failed ]] || fail "these lack the tokens:$failed"
+  exit
+fi
+each check
+[[ -z $failed ]] || fail "nothing has come into force, because of$failed. Mend that, or name the regions or nodes to install"
+each start
+each restart
+each found
+each finish
+if [[ -e founded/.defaults && $# == 0 ]]; then
+  await watershed region ready --output table
+  await watershed job defaults --unreachable partial=3s
+  rm founded/.defaults
+  echo "while a region is away, sinks get partial rows, which are completed later: see watershed job defaults"
+fi

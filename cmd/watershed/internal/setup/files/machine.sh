@@ -1,0 +1,104 @@
+#!/usr/bin/env bash
+# What install.sh does on a machine, as root. Written by `watershed init`, which undoes edits.
+set -euo pipefail
+home=/etc/watershed
+new=$home/.new
+units=/etc/systemd/system
+binary=/usr/local/bin/watershed
+cd $new
+
+# prepare DATA
+prepare() {
+  [[ -x $binary ]] || { echo "$binary is missing: see docs/operations/install.md" >&2 && false; }
+  id watershed &>/dev/null || useradd --system --user-group --home-dir /var/lib/watershed --shell /usr/sbin/nologin watershed
+  if [[ ! -d $1 ]]; then
+    install -d -m 700 "$1"
+    chown watershed:watershed "$1"
+  fi
+  protect
+}
+
+# The node may read its files, and nobody but root may change them.
+protect() {
+  mkdir -p access
+  mv tokens.yaml access/
+  chown -R root:watershed .
+  chmod -R u=rwX,g=rX,o= .
+  chown root:watershed $home
+  chmod g+rx $home
+}
+
+# Tries the new files where they are, as the node's user.
+check() {
+  set -a
+  eval "$(staged environment)"
+  [[ ! -e /etc/default/watershed ]] || source /etc/default/watershed
+  for program in node mirror; do
+    [[ -e $program.yaml ]] || continue
+    staged $program.yaml >$program.trial
+    chmod 644 $program.trial
+    runuser -u watershed -- $binary $program --check --config $new/$program.trial
+  done
+}
+
+staged() { sed -E "s#$home/(tls|mirror-tls|access|secrets)/#$new/\1/#" "$1"; }
+
+# put FILE... replaces each in one step, since a node may be reading it.
+put() {
+  for file in "$@"; do
+    [[ -f $file ]] || continue
+    install -d -m 750 "$home/$(dirname "$file")"
+    chown root:watershed "$home/$(dirname "$file")"
+    cp -p "$file" "$home/$file.new"
+    mv "$home/$file.new" "$home/$file"
+  done
+}
+
+# wanted SERVICE prints what that must have been started with.
+wanted() { cat "$1.sum" && cksum <$binary; }
+
+outdated() { [[ $(wanted "$1") != "$(cat "$home/$1.started" 2>/dev/null)" ]]; }
+
+launch() {
+  systemctl enable --quiet "$1"
+  systemctl restart "$1"
+  wanted "$1" >"$home/$1.started"
+  echo "started $1"
+}
+
+# Puts the files in force. It stops no node.
+start() {
+  [[ ! -e $home/node.yaml ]] || grep -q 'watershed init' $home/node.yaml || cp -p $home/node.yaml $home/node.yaml.by-hand
+  printf '%s\n' secrets/* >>$home/installed
+  put secrets/* tls/* mirror-tls/* access/* environment mirror.yaml node.yaml
+  install -m 644 ./*.service $units/
+  systemctl daemon-reload
+  systemctl is-active --quiet watershed || launch watershed
+  if [[ -e mirror.yaml ]]; then
+    if outdated watershed-mirror || ! systemctl is-active --quiet watershed-mirror; then launch watershed-mirror; fi
+  elif [[ -e $home/watershed-mirror.started ]]; then
+    systemctl disable --quiet --now watershed-mirror
+    rm -rf $home/mirror.yaml $home/mirror-tls $home/watershed-mirror.started $units/watershed-mirror.service
+  fi
+}
+
+stale() { if outdated watershed; then echo yes; fi; }
+
+restart() { launch watershed; }
+
+# Removes the secrets that it has installed, and that no file names any more.
+clean() {
+  while read -r file; do
+    [[ -e $file ]] || rm -f "$home/$file"
+  done <$home/installed
+  printf '%s\n' secrets/* >$home/installed
+  rm -rf $new
+}
+
+tokens() {
+  protect
+  put access/tokens.yaml
+  rm -rf $new
+}
+
+"$@"
