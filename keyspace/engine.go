@@ -23,6 +23,9 @@ const formatVersion = 1
 // pebbleFormat is the database's own format version. Raise it only deliberately: older binaries can't read a newer one.
 const pebbleFormat = pebble.FormatValueSeparation
 
+// blockBytes is the size of the blocks of the database's files. Writing one wakes another goroutine, and slots are mostly read in order.
+const blockBytes = 16 << 10
+
 // ErrFormat marks a store written by a newer version of Watershed than this one.
 var ErrFormat = errors.New("store of a newer format")
 
@@ -61,7 +64,7 @@ type engineOptions struct {
 func openEngine(dir string, o engineOptions) (*engine, error) {
 	large := &largeSlots{bytes: cmp.Or(o.largeBytes, defaultLargeBytes)}
 	opts := &pebble.Options{
-		FS:                 o.fs,
+		FS:                 bufferedFS{o.fs},
 		Cache:              blocksOf(o.cache),
 		DisableWAL:         true,
 		Merger:             cellMerger(large),
@@ -83,6 +86,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 			DataCorruption: func(i pebble.DataCorruptionInfo) { o.fatal(&DamageError{File: i.Path, Err: i.Details}) },
 		},
 	}
+	opts.Levels[0].BlockSize = blockBytes // the other levels inherit it
 	// Most fresh files expire or are compacted soon, so only what a compaction writes is compressed.
 	compression := pebble.UniformDBCompressionSettings(sstable.SnappyCompression)
 	compression.Levels[0] = sstable.NoCompression
@@ -101,10 +105,8 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		return nil, fmt.Errorf("open database %s: %w", dir, err)
 	}
 	opts.EnsureDefaults()
-	fileOptions := opts.MakeWriterOptions(0, db.TableFormat())
-	fileOptions.BlockSize = ingestBlock
 	e.db = db
-	e.fileOptions = fileOptions
+	e.fileOptions = opts.MakeWriterOptions(0, db.TableFormat())
 	e.refs.Store(1)
 	if o.create {
 		err = db.Set(keyFormat, binary.BigEndian.AppendUint32(nil, formatVersion), pebble.NoSync)

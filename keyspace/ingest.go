@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -9,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -16,9 +16,6 @@ import (
 // defaultIngestBytes is the size of slots at which a write makes database files itself, and at which a copy or a time gets
 // its own file.
 const defaultIngestBytes = 1 << 20
-
-// ingestBlock is the size of the blocks of such files. Each block wakes another goroutine, and their slots are mostly read in order.
-const ingestBlock = 16 << 10
 
 // ingestSublevels is the number of overlapping files in level 0 at which writes go through a batch: only a batch waits for
 // compactions.
@@ -87,7 +84,6 @@ type sstableWriter struct {
 	engine *engine
 	paths  []string
 	writer *sstable.Writer // nil between two files
-	buffer *bufio.Writer
 }
 
 // open returns the current file, or begins one.
@@ -101,11 +97,8 @@ func (f *sstableWriter) open() (*sstable.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.buffer == nil {
-		f.buffer = bufio.NewWriterSize(nil, 128<<10)
-	}
-	f.buffer.Reset(file)
-	f.paths, f.writer = append(f.paths, path), sstable.NewWriter(syncedFile{file, f.buffer}, fileOptionsOf(e))
+	f.paths = append(f.paths, path)
+	f.writer = sstable.NewWriter(objstorageprovider.NewFileWritable(buffered(file)), fileOptionsOf(e))
 	return f.writer, nil
 }
 
@@ -205,27 +198,3 @@ func (f *sstableWriter) addMeta(t *memtable) error {
 	}
 	return w.Set(keyApplied, t.position())
 }
-
-// syncedFile is what the database's file writer writes to.
-type syncedFile struct {
-	file   vfs.File
-	buffer *bufio.Writer
-}
-
-// Write implements objstorage.Writable.
-func (s syncedFile) Write(p []byte) error {
-	_, err := s.buffer.Write(p)
-	return err
-}
-
-// Finish implements objstorage.Writable.
-func (s syncedFile) Finish() error {
-	err := s.buffer.Flush()
-	if err == nil {
-		err = s.file.Sync()
-	}
-	return errors.Join(err, s.file.Close())
-}
-
-// Abort implements objstorage.Writable.
-func (s syncedFile) Abort() { _ = s.file.Close() } // the error that caused it counts
