@@ -9,7 +9,7 @@
 #                 Kafka, a folder and a webhook always get rows
 #   --seed N      decides events, victims and moments (default: of the clock)
 #
-# It needs Java 17 and Maven, for a real broker. WATERSHED_BINARY names the build to test.
+# It needs Java 17 and Maven, for a real broker. WATERSHED_BINARY names the build to test, and WATERSHED_JEPSEN a build of ./jepsen.
 # Exit status 1 for a violation, 2 if undecided.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -71,4 +71,6 @@ schedule() {
 file=$(mktemp)
 trap 'rm -f "$file"' EXIT
 schedule >"$file"
-go tool jepsen --schedule "$file" --shrink 0 ${WATERSHED_BINARY:+--watershed "$WATERSHED_BINARY"}
+tester=(go tool jepsen)
+[ -z "${WATERSHED_JEPSEN:-}" ] || tester=("$WATERSHED_JEPSEN")
+"${tester[@]}" --schedule "$file" --shrink 0 ${WATERSHED_BINARY:+--watershed "$WATERSHED_BINARY"}
