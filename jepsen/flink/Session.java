@@ -7,6 +7,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.apache.flink.configuration.Configuration;
+import org.apache.flink.runtime.minicluster.MiniCluster;
+import org.apache.flink.runtime.minicluster.MiniClusterConfiguration;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.table.api.Schema;
 import org.apache.flink.table.api.Table;
@@ -20,6 +22,11 @@ public final class Session {
   public static void main(String[] args) throws Exception {
     Configuration configuration = Configuration.fromMap(Map.of("parallelism.default", "1", "restart-strategy.type", "none", "rest.bind-address", "127.0.0.1",
         "jobmanager.bind-host", "127.0.0.1", "taskmanager.bind-host", "127.0.0.1", "taskmanager.memory.network.min", "8m", "taskmanager.memory.network.max", "8m"));
+    configuration.setString("rest.bind-port", "0");
+    MiniCluster cluster = new MiniCluster(new MiniClusterConfiguration.Builder().setConfiguration(configuration).setNumSlotsPerTaskManager(4).build());
+    cluster.start(); // one for all jobs, since each start costs a second
+    configuration.addAll(Configuration.fromMap(Map.of("execution.target", "remote", "rest.address", "127.0.0.1",
+        "rest.port", String.valueOf(cluster.getRestAddress().get().getPort()))));
     StreamTableEnvironment tables = StreamTableEnvironment.create(StreamExecutionEnvironment.getExecutionEnvironment(configuration));
     ObjectMapper json = new ObjectMapper();
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in));

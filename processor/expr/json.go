@@ -12,11 +12,12 @@ import (
 // jsonFunctions take JSON as texts. They give null for a text that is no JSON.
 var jsonFunctions = map[string]function{
 	"json_value":  {usage: `json_value(text, "$.a[0]")`, takes: []Type{Text, Text}, gives: Text | Null, prepare: atPath(jsonScalar)},
-	"json_query":  {usage: `json_query(text, "$.a[0]")`, takes: []Type{Text, Text}, gives: Text | Null, prepare: atPath(compactJSON)},
+	"json_query":  {usage: `json_query(text, "$.a[0]")`, takes: []Type{Text, Text}, gives: Text | Null, prepare: atPath(normalJSON)},
 	"json_get":    {usage: "json_get(text, name or index)", takes: []Type{Text, Text | Number}, gives: Text | Null, evaluate: fnJSONGet},
 	"json_text":   {usage: "json_text(text)", takes: []Type{Text}, gives: Text | Null, evaluate: ofJSON(jsonText)},
 	"json_type":   {usage: "json_type(text)", takes: []Type{Text}, gives: Text | Null, evaluate: ofJSON(jsonType)},
 	"json_length": {usage: "json_length(text)", takes: []Type{Text}, gives: Number | Null, numbers: Integers, evaluate: ofJSON(jsonLength)},
+	"json_items":  {usage: "json_items(text, as texts)", takes: []Type{Text, Bool}, gives: List | Null, evaluate: fnJSONItems},
 	"to_json":     {usage: "to_json(x)", takes: []Type{anything}, nulls: true, gives: Text, evaluate: fnToJSON},
 }
 
@@ -56,7 +57,17 @@ func jsonScalar(v jsonpath.Value) crdt.Value {
 	if v.Kind() == "object" || v.Kind() == "array" {
 		return crdt.Null()
 	}
+	if v.Kind() == "number" {
+		return normalJSON(v)
+	}
 	return jsonText(v)
+}
+
+func normalJSON(v jsonpath.Value) crdt.Value {
+	if v == "" {
+		return crdt.Null()
+	}
+	return crdt.Text(v.Normal())
 }
 
 func compactJSON(v jsonpath.Value) crdt.Value {
@@ -91,6 +102,25 @@ func fnJSONGet(x, at, _ crdt.Value) (crdt.Value, string) {
 		return at, notWhole
 	}
 	return compactJSON(v.Item(int(index))), ""
+}
+
+func fnJSONItems(x, asTexts, _ crdt.Value) (crdt.Value, string) {
+	v := jsonpath.Read(x.Text())
+	switch {
+	case v.Kind() != "array":
+		return crdt.Null(), ""
+	case len(v) > maxText:
+		return x, longText
+	}
+	write := compactJSON
+	if asTexts.Bool() {
+		write = jsonText
+	}
+	var items []crdt.Value
+	for _, item := range v.Parts() {
+		items = append(items, write(item))
+	}
+	return crdt.ListOf(items...), ""
 }
 
 func fnToJSON(x, _, _ crdt.Value) (crdt.Value, string) { return textResult(string(x.AppendJSON(nil))) }

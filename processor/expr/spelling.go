@@ -33,6 +33,8 @@ var spellingFunctions = map[string]function{
 	"repeat":    {usage: "repeat(text, count)", takes: []Type{Text, Number}, gives: Text, evaluate: counting(repeat)},
 	"translate": {usage: "translate(text, from, to)", takes: []Type{Text, Text, Text}, gives: Text, evaluate: fnTranslate},
 	"split_at":  {usage: "split_at(text, separator, index)", takes: []Type{Text, Text, Number}, gives: Text | Null, evaluate: fnSplitAt},
+
+	"split_pairs": {usage: "split_pairs(text, between, within)", takes: []Type{Text, Text, Text}, gives: List, evaluate: fnSplitPairs},
 }
 
 func textResult(s string) (crdt.Value, string) {
@@ -193,4 +195,27 @@ func fnSplitAt(x, separator, z crdt.Value) (crdt.Value, string) {
 		return crdt.Null(), ""
 	}
 	return fnPart(x, separator, z)
+}
+
+// fnSplitPairs lists the names and values of a=1,b=2 in turn. A name alone has the value null, and empty pairs at the end don't count.
+func fnSplitPairs(x, between, within crdt.Value) (crdt.Value, string) {
+	switch {
+	case between.Text() == "", within.Text() == "":
+		return x, noSeparator
+	case len(x.Text()) > maxText:
+		return x, longText
+	}
+	pairs := strings.Split(x.Text(), between.Text())
+	for len(pairs) > 0 && pairs[len(pairs)-1] == "" {
+		pairs = pairs[:len(pairs)-1]
+	}
+	items := make([]crdt.Value, 2*len(pairs))
+	for i, pair := range pairs {
+		name, value, found := strings.Cut(pair, within.Text())
+		items[2*i] = crdt.Text(name)
+		if found {
+			items[2*i+1] = crdt.Text(value)
+		}
+	}
+	return crdt.ListOf(items...), ""
 }

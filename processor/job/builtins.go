@@ -180,8 +180,8 @@ func aggregateVersions() (rows []builtinRow) {
 // importedFunctions returns the rows of builtins for the functions that came with the scripts of other engines.
 func importedFunctions() []builtinRow {
 	names := strings.Fields(`acos asin atan2 bool cbrt chr codepoint cos cosh decode deduplicate digest divide encode exp float32 float_text hex initcap
-		interval interval_micros json_get json_length json_query json_text json_type json_value ln log log10 months_between pow
-		read_date read_time repeat reverse round_float32 saturate scan_time sin sinh split_at tan tanh to_json translate trunc try uncut
+		interval interval_micros json_get json_items json_length json_query json_text json_type json_value ln log log10 months_between pow
+		read_date read_time repeat reverse round_float32 saturate scan_time sin sinh split_at split_pairs tan tanh to_json translate trunc try uncut
 		within wrap write_time`)
 	return lists.Map(names, func(name string) builtinRow { return builtinRow{"function." + name, 1, format.Imports} })
 }

@@ -99,6 +99,11 @@ func (p *parser) match() Expr {
 	before := p.read()
 	x := p.otherOperators(p.joined())
 	size := p.read() - before
+	if at := p.next().Pos; p.sees("similar", "to") || p.sees("not", "similar", "to") {
+		negated := p.take("not")
+		p.expect("similar", "to")
+		return notIf(negated, &Binary{at, "~", x, &Call{Pos: at, Name: "similar_to_escape", Args: []Expr{p.joined()}}})
+	}
 	negated := (p.sees("not", "in") || p.sees("not", "between") || p.sees("not", "like") || p.sees("not", "ilike")) && p.take("not")
 	if !p.seesAny("in", "between", "like", "ilike") {
 		return x

@@ -33,7 +33,6 @@ func (l lack) what(t token) string { return cmp.Or(l.name, strings.ToUpper(t.tex
 var lacking = []lack{
 	{[]string{"into"}, "SELECT INTO", "CREATE MATERIALIZED VIEW name AS SELECT ..., in a job's file"},
 	{[]string{"collate"}, "", "no collation: texts compare by their bytes"},
-	{[]string{"similar"}, "SIMILAR TO", "LIKE, or ~ with a regular expression"},
 	{[]string{"isnull", "notnull"}, "", "IS NULL or IS NOT NULL"},
 	{[]string{"match_recognize"}, "", "a fold, in a job's YAML file"},
 	{[]string{"emit"}, "", "options of the view, such as WITH (allowed_lateness = '1m')"},

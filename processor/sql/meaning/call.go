@@ -21,7 +21,7 @@ type rule struct {
 // writer rewrites a call. Its arguments, and its FILTER, ORDER BY and OVER, are rewritten already.
 type writer func(w *rewriting, c *sql.Call, args []Typed) Typed
 
-// parameters has the types that each parameter takes, beside null. A double is given exactly, and a clock as the session's clocks show it.
+// parameters has the types that each parameter takes, and null has the first of them. A double is given exactly, and a clock as the session's clocks show it.
 var parameters = map[string][]kind{
 	"text": {text, unknown}, "int": {integer}, "bool": {boolean, unknown}, "float": {float}, "json": {jsonb}, "interval": {interval},
 	"number": {integer, decimal, float}, "double": {integer, decimal, float},
@@ -65,7 +65,6 @@ var commonRules = []rule{
 	{"array", "any*", makeArray},
 	{"cardinality", "list", same(intType)},
 	{"array_distinct", "list", likeFirst},
-	{"unnest", "list", elementOf},
 	{"map_values", "list", func(_ *rewriting, c *sql.Call, x []Typed) Typed { return with(c, arrayOf(x[0].Type.Element()), x...) }},
 	{"map_keys", "list", func(_ *rewriting, c *sql.Call, x []Typed) Typed { return with(c, arrayOf(x[0].Type.Key()), x...) }},
 
@@ -85,7 +84,7 @@ var commonRules = []rule{
 func (w *rewriting) call(e *sql.Call) Typed {
 	if rules[w.Engine][e.Name] == nil {
 		hint := strict.DidYouMean(e.Name, slices.Sorted(maps.Keys(rules[w.Engine])))
-		return w.refuse(e, "a function of docs/reference/script-expressions.md", "function %q%s", strict.Shorten(e.Name), hint)
+		return w.refuse(e, "a function of docs/reference/script-expressions.md"+hint, "function %q", strict.Shorten(e.Name))
 	}
 	c := *e
 	args := lists.Map(e.Args, w.expr)
@@ -126,6 +125,8 @@ func (w *rewriting) fit(r rule, args []Typed) (fitted []Typed, ok bool) {
 		switch name := strings.TrimRight(takes[0], "?*"); {
 		case name != "any" && x.Type.kind != null && !slices.Contains(parameters[name], x.Type.kind):
 			return nil, false
+		case name != "any" && x.Type.kind == null:
+			x.Type = typeNames[string(parameters[name][0])]
 		case name == "double":
 			x = exactly(x)
 		case name == "clock":
@@ -158,10 +159,6 @@ func same(t Type) writer {
 // likeFirst is same for a function that gives the type of its first argument.
 func likeFirst(_ *rewriting, c *sql.Call, args []Typed) Typed { return with(c, args[0].Type, args...) }
 
-func elementOf(_ *rewriting, c *sql.Call, args []Typed) Typed {
-	return with(c, args[0].Type.Element(), args...)
-}
-
 // as writes an expression in which $1 is the first argument.
 func as(t Type, text string) writer {
 	return func(_ *rewriting, c *sql.Call, args []Typed) Typed { return fill(c, t, text, args...) }
@@ -185,8 +182,16 @@ func noting(text string, write writer) writer {
 
 const byEventTime = "the order of arrival by that of event time, or of Kafka's timestamp where the job has none"
 
+// widest makes doubles of all floats if one of the values is a double.
+func widest(list []Typed) []Typed {
+	if slices.ContainsFunc(list, func(x Typed) bool { return x.Type.kind == float && !x.Type.isReal() }) {
+		return lists.Map(list, exactly)
+	}
+	return list
+}
+
 func oneOf(w *rewriting, c *sql.Call, args []Typed) Typed {
-	args, t := w.either(c, args)
+	args, t := w.either(c, widest(args))
 	return with(c, t, args...)
 }
 

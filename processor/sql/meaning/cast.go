@@ -50,7 +50,7 @@ func (w *rewriting) convert(x Typed, to Type) Typed {
 	switch from := x.Type; {
 	case from.kind == null && to.kind == opaque:
 		return around(x, to, "$1::text")
-	case from.kind == unknown, to.kind == unknown, from.isNested(), to.isNested():
+	case from.kind == unknown, to.kind == unknown, to.kind == null, from.isNested(), to.isNested():
 	case from.kind == to.kind && !to.isNumber() && !to.isTime():
 		return x
 	case from.kind == opaque, to.kind == opaque:
@@ -174,6 +174,9 @@ func (w *rewriting) tryReading(x Typed, to Type) Typed {
 	case float:
 		return w.narrowed(around(x, to, `TRY_CAST(regexp_replace($1, '([\d.])[dDfF] *$', '\1') AS double)`))
 	case decimal:
+		if to.size <= 18 { // Flink overlooks one character after such a number
+			x = around(x, textType, `regexp_replace($1, '^( *[-+]?)([\d.]{0,17})[^\d\s.eE+[:^ascii:]-] *$', '\10\2')`)
+		}
 		return around(x, to, "TRY_CAST($1 AS %s)", to)
 	case date:
 		return around(x, to, "read_date($1)")
@@ -199,7 +202,8 @@ func (w *rewriting) postgresCast(x Typed, to Type) Typed {
 	case from.kind == timestamp && to.kind == text:
 		return around(x, to, `regexp_replace(to_char($1, 'YYYY-MM-DD HH24:MI:SS.US'), '(\.000)?000$', '')`)
 	case from.kind == instant && to.kind == text:
-		return w.refuse(x.Expr, "to_char", "cast of timestamptz to text")
+		offset := renamed(&sql.Call{Pos: x.Expr.Place()}, "date_format", to, w.inZone(x.Expr, []Typed{x, quoted(x.Expr, "XXX")})...)
+		return fill(x.Expr, to, "$1 || replace($2, 'Z', '+00:00')", w.postgresCast(w.onClocks(x), to), offset)
 	case from.kind == jsonb:
 		x = around(x, textType, "nullif($1::text, 'null')")
 	case to.kind == float:

@@ -2,15 +2,13 @@ package meaning
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
 var flinkNumbers = []rule{
-	{"if", "bool any any", func(w *rewriting, c *sql.Call, args []Typed) Typed {
-		branches, t := w.either(c, args[1:])
-		return with(c, t, args[0], branches[0], branches[1])
-	}},
+	{"if", "bool any any", flinkIf},
 	{"ifnull nvl", "any any", oneOf},
 	{"greatest least", "any any*", extreme},
 	{"abs", "number", func(w *rewriting, c *sql.Call, x []Typed) Typed { return w.narrowed(likeFirst(w, c, x)) }},
@@ -26,8 +24,12 @@ var flinkNumbers = []rule{
 	{"e", "", as(doubleType, "exp(1)")},
 
 	{"map", "any any any*", makeMap},
-	{"element", "list", elementOf},
-	{"array_contains", "list any", same(booleanType)},
+	{"array_contains", "list any", func(_ *rewriting, c *sql.Call, args []Typed) Typed {
+		if l, ok := args[1].Expr.(*sql.Literal); ok && l.Kind != sql.Null {
+			return with(c, booleanType, args...)
+		}
+		return fill(c, booleanType, "coalesce(array_contains($1, $2), array_join($1, '', 'null') <> array_join($1, ''))", args...) // null is found too
+	}},
 	{"array_join", "list text text?", same(textType)},
 	{"array_position", "list any", as(intType, "CASE WHEN $1 IS NOT NULL AND $2 IS NOT NULL THEN coalesce(array_position($1, $2), 0) END")},
 }
@@ -35,10 +37,8 @@ var flinkNumbers = []rule{
 var flinkAggregates = []rule{
 	{"sum", "number", flinkSum},
 	{"stddev stddev_samp stddev_pop variance var_samp var_pop", "float", flinkSum},
+	{"stddev stddev_samp stddev_pop variance var_samp var_pop", "number", exactSpread},
 	{"avg", "number", flinkAverage},
-	{"count", "any any any*", func(w *rewriting, c *sql.Call, args []Typed) Typed {
-		return with(c, bigintType, unlessNull(makeRow(w, &sql.Call{Pos: c.Pos, Name: "row"}, args), args))
-	}},
 	{"listagg", "text text?", noting(byEventTime, same(textType))},
 	{"first_value last_value", "any", noting(byEventTime, func(w *rewriting, c *sql.Call, args []Typed) Typed {
 		if c.Over != nil {
@@ -46,6 +46,15 @@ var flinkAggregates = []rule{
 		}
 		return likeFirst(w, c, args)
 	})},
+}
+
+// flinkIf gives times the type of the first branch.
+func flinkIf(w *rewriting, c *sql.Call, args []Typed) Typed {
+	if args[1].Type.isTime() {
+		args[2] = w.convert(args[2], args[1].Type)
+	}
+	branches, t := w.either(c, args[1:])
+	return with(c, t, args[0], branches[0], branches[1])
 }
 
 // unlessNull returns x, or null if one of some values is.
@@ -122,10 +131,36 @@ func flinkAverage(w *rewriting, c *sql.Call, args []Typed) Typed {
 	count := renamed(c, "count", bigintType, args...)
 	switch t.kind {
 	case integer:
+		if c.Over != nil { // only there does the sum overflow
+			sum = w.narrowed(sum)
+		}
 		return fill(c, t, "div($1, $2)", sum, count)
 	case decimal:
 		t = Type{kind: decimal, size: maxDigits, scale: max(t.scale, leastPlaces)}
 		return fill(c, t, fmt.Sprintf("divide($1, $2, %d)", t.scale), sum, count)
 	}
 	return w.narrowed(with(c, t, exactly(args[0])))
+}
+
+// exactSpread computes a variance or a standard deviation of integers or decimals in their own arithmetic, as Flink does.
+func exactSpread(w *rewriting, c *sql.Call, args []Typed) Typed {
+	if c.Over != nil || c.Distinct {
+		return w.refuse(c, "a CAST to DOUBLE", "%s of %s with OVER or DISTINCT", c.Name, args[0].Type)
+	}
+	compute := func(x Typed, op string, y Typed) Typed { return operator(op)(w, c, []Typed{x, y}) }
+	sumOf := func(x Typed) Typed {
+		return flinkSum(w, &sql.Call{Pos: c.Pos, Name: "sum", Filter: c.Filter}, []Typed{x})
+	}
+	t := flinkAverage(w, c, args).Type
+	x := w.convert(args[0], t)
+	count := renamed(c, "count", bigintType, args...)
+	squares := compute(sumOf(compute(x, "*", x)), "-", compute(compute(sumOf(x), "*", sumOf(x)), "/", count))
+	if !strings.HasSuffix(c.Name, "_pop") {
+		count = around(count, bigintType, "nullif($1 - 1, 0)")
+	}
+	spread := compute(squares, "/", count)
+	if strings.HasPrefix(c.Name, "stddev") {
+		spread = around(spread, doubleType, "sqrt($1)")
+	}
+	return w.convert(spread, t)
 }

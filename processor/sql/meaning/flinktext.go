@@ -11,6 +11,7 @@ import (
 
 var flinkTexts = []rule{
 	{"concat", "any any*", concat},
+	{"upper", "text", as(textType, "upper(replace($1, 'ß', 'SS'))")},
 	{"concat_ws", "text text text*", same(textType)},
 	{"substring substr", "text int int?", substring},
 	{"left right", "text int", textEnd},
@@ -42,11 +43,18 @@ var flinkTexts = []rule{
 	{"parse_url", "text text text?", same(textType)},
 	{"is_digit", "text", as(booleanType, `($1 ~ '^\p{Nd}+$') IS TRUE`)},
 	{"is_alpha", "text", as(booleanType, `($1 ~ '^\pL+$') IS TRUE`)},
+	{"similar_to_escape", "text", javaSimilar},
+	{"str_to_map", "text", as(textMap, "str_to_map($1, ',', '=')")},
+	{"str_to_map", "text text text", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		return with(c, textMap, args[0], w.plainPattern(args[1]), w.plainPattern(args[2]))
+	}},
 	{"regexp", "text text", javaMatch},
 	{"regexp_extract", "text text int?", javaExtract},
 	{"regexp_substr", "text text", javaExtract},
 	{"regexp_replace", "text text text", javaReplace},
 }
+
+var textMap = Type{kind: mapping, parts: []Type{textType, textType}}
 
 const overlay = `CASE WHEN $2 IS NULL OR $4 IS NULL THEN NULL WHEN $3 <= 0 OR $3 > length($1) THEN $1
 	WHEN $4 <= 0 THEN left($1, $3 - 1) || $2 ELSE overlay($1, $2, $3, $4) END`
@@ -143,7 +151,7 @@ func (w *rewriting) jsonMember(x Typed) Typed {
 	case x.Type.kind == float:
 		return around(w.toText(x), jsonType, "$1::json")
 	case x.Type.kind == decimal:
-		return around(x, jsonType, `regexp_replace($1::text, '\.0*$|(\.\d*?)0+$', '\1')::json`)
+		return around(x, jsonType, "$1::text::json")
 	}
 	return w.refuse(x.Expr, "a CAST to STRING", "%s in JSON", x.Type)
 }

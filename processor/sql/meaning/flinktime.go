@@ -32,7 +32,12 @@ var flinkTimes = []rule{
 		return unlessNull(around(seconds, bigintType, "coalesce($1, -9223372036854775808)"), args[:1])
 	}},
 	{"to_timestamp", "text text?", toTimestamp},
-	{"to_timestamp_ltz", "double int?", same(instantMillis)},
+	{"to_timestamp_ltz", "double int?", ofEpoch},
+	{"to_timestamp_ltz", "text text text?", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		args = append(args, quoted(c, "UTC"))
+		args[2] = quoted(c, ZoneName(w.constant(args[2], "time zone")))
+		return fill(c, instantMillis, "read_timestamp($1, $2)::timestamp(3) AT TIME ZONE $3", args...)
+	}},
 	{"to_date", "text", as(dateType, "read_date($1)")},
 	{"to_date", "text text", as(dateType, "to_timestamp(unix_timestamp($1, $2))::date")},
 	{"convert_tz", "text text text", func(w *rewriting, c *sql.Call, args []Typed) Typed {
@@ -49,20 +54,30 @@ func (w *rewriting) word(x Typed) string {
 	return strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(w.constant(x, "unit")), "sql_tsi_"), "s")
 }
 
-// timeParts has Flink's fields of times. All are whole, and Sunday is 1.
-var timeParts = map[string]string{
-	"year": "year($1)", "month": "month($1)", "day": "day($1)", "dayofmonth": "day($1)", "hour": "hour($1)", "minute": "minute($1)", "second": "second($1)",
+// dateParts has Flink's fields of dates. Sunday is 1.
+var dateParts = map[string]string{
+	"year": "year($1)", "month": "month($1)", "day": "day($1)", "dayofmonth": "day($1)",
 	"quarter": "extract(quarter FROM $1)", "week": "extract(week FROM $1)", "doy": "extract(doy FROM $1)", "dayofyear": "extract(doy FROM $1)",
 	"dow": "extract(dow FROM $1) + 1", "dayofweek": "extract(dow FROM $1) + 1", "isodow": "extract(isodow FROM $1)", "isoyear": "extract(isoyear FROM $1)",
 	"decade": "extract(decade FROM $1)", "century": "extract(century FROM $1)",
-	"epoch": "div(unix_millis($1), 1000)", "millisecond": "unix_millis($1) % 1000",
+}
+
+// clockParts has the fields that Flink computes from the milliseconds since 1970. Before that year they are negative.
+var clockParts = map[string]string{
+	"epoch": "$1 / 1000", "hour": "$1 / 3600000 % 24", "minute": "$1 / 60000 % 60", "second": "$1 / 1000 % 60", "millisecond": "$1 % 1000",
 }
 
 func (w *rewriting) timePart(c *sql.Call, field string, x Typed) Typed {
-	if timeParts[field] == "" {
+	millis := around(w.onClocks(x), bigintType, "unix_millis($1)")
+	switch {
+	case clockParts[field] != "":
+		return fill(c, bigintType, clockParts[field], millis)
+	case dateParts[field] == "":
 		return w.refuse(c, "", "field %.40s", strings.ToUpper(field))
+	case x.Type.kind != date: // its day is cut towards 1970 too
+		x = around(millis, dateType, "to_timestamp($1 / 86400000 * 86400)")
 	}
-	return fill(c, bigintType, timeParts[field], w.onClocks(x))
+	return fill(c, bigintType, dateParts[field], x)
 }
 
 var units = []string{"second", "minute", "hour", "day", "week", "month", "quarter", "year"}
@@ -91,6 +106,9 @@ func toUnit(w *rewriting, c *sql.Call, args []Typed) Typed {
 	default:
 		return w.refuse(c, "FLOOR, and an interval", "CEIL to a %s", unit)
 	}
+	if args[0].Type.kind == instant && w.zoned() { // the result keeps the offset that the zone has at the argument
+		return fill(c, args[0].Type, "$1 + ($2 - $3)", args[0], x, w.onClocks(args[0]))
+	}
 	return w.convert(x, args[0].Type)
 }
 
@@ -118,18 +136,37 @@ func timestampDiff(w *rewriting, c *sql.Call, args []Typed) Typed {
 			args[i] = around(x, localMillis, "$1::timestamp(3)")
 		}
 	}
+	if months := map[string]int{"month": 1, "quarter": 3, "year": 12}[w.word(args[0])]; months > 0 && (args[1].Type.kind != date || args[2].Type.kind != date) {
+		// Flink counts by dates, and takes one off for an earlier time of day even if the count is not positive.
+		byDates := fill(c, intType, "timestampdiff(MONTH, $2::date, $3::date)", args...)
+		reached := fill(c, localMillis, "timestampadd(MONTH, $1, $2)", byDates, args[1])
+		all := fill(c, intType, "$1 - if($2 > $3 AND $2::date = $3::date, 1, 0)", byDates, reached, args[2])
+		return around(all, intType, "div($1, %d)", months)
+	}
 	if w.word(args[0]) == "second" { // 69 years are too many
 		return w.narrowed(with(c, intType, args...))
 	}
 	return with(c, intType, args...)
 }
 
+// ofEpoch rewrites TO_TIMESTAMP_LTZ. It cuts a decimal to its unit, and a float to milliseconds.
+func ofEpoch(w *rewriting, c *sql.Call, args []Typed) Typed {
+	switch places, ok := counted(append(args, fill(c, intType, "3"))[1]); {
+	case !ok || (places != 0 && places != 3):
+		return w.refuse(c, "0 for seconds, or 3 for milliseconds", "TO_TIMESTAMP_LTZ of this precision")
+	case args[0].Type.kind == float && places == 0:
+		return around(args[0], instantMillis, "to_timestamp_ltz(saturate($1 * 1000, 64), 3)")
+	}
+	args[0] = w.convert(args[0], bigintType)
+	return with(c, instantMillis, args...)
+}
+
 // inZone adds the session's zone to a value and its pattern.
-func (w *rewriting) inZone(c *sql.Call, args []Typed) []Typed {
+func (w *rewriting) inZone(at sql.Node, args []Typed) []Typed {
 	if !w.zoned() {
 		return args
 	}
-	return append(append(args, quoted(c, usualPattern))[:2], w.zone(c))
+	return append(append(args, quoted(at, usualPattern))[:2], w.zone(at))
 }
 
 func dateFormat(w *rewriting, c *sql.Call, args []Typed) Typed {

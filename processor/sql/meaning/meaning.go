@@ -258,6 +258,9 @@ func (w *rewriting) either(at sql.Node, list []Typed) ([]Typed, Type) {
 		if t.kind == unknown || t.isNested() || x.Type.kind == null {
 			return x
 		}
+		if t.kind == instant && x.Type.kind != instant && w.Engine == Flink && w.zoned() { // each function has a way of its own
+			return w.refuse(at, "a CAST of one of them", "mix of %s and %s in the session's time zone", x.Type, t)
+		}
 		return w.convert(x, t)
 	}), t
 }

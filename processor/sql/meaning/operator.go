@@ -32,7 +32,10 @@ func (w *rewriting) binary(e *sql.Binary) Typed {
 	switch e.Op {
 	case "AND", "OR":
 		return infix(e, booleanType, x, y)
-	case "=", "<>", "<", "<=", ">", ">=", "IS DISTINCT FROM":
+	case "<", "<=", ">", ">=": // only Flink's equality makes a FLOAT of a DOUBLE
+		both := w.compared(e, widest([]Typed{x, y})...)
+		return infix(e, booleanType, both[0], both[1])
+	case "=", "<>", "IS DISTINCT FROM":
 		both := w.compared(e, x, y)
 		return infix(e, booleanType, both[0], both[1])
 	case "+", "-", "*", "/", "%":
@@ -44,6 +47,9 @@ func (w *rewriting) binary(e *sql.Binary) Typed {
 			return infix(e, textType, w.printed(x), w.printed(y))
 		}
 	default:
+		if call, ok := y.Expr.(*sql.Call); ok && call.Name == "similar_to_escape" {
+			return infix(e, booleanType, x, y)
+		}
 		if w.Engine == RisingWave {
 			return w.postgresOperator(e, x, y)
 		}
@@ -199,8 +205,17 @@ func (w *rewriting) shift(e *sql.Binary, x, y Typed) Typed {
 		return around(infix(e, dateType, x, y), dateType, "$1::date")
 	case x.Type.kind == date:
 		return w.refuse(e, "whole days that are written out, or TIMESTAMPADD", "sum of a date and this interval")
-	case x.Type.kind == instant && w.Engine == RisingWave && w.zoned() && (!isWritten || by.Months != 0 || by.Millis/millisPerDay != 0):
+	case x.Type.kind == instant && w.Engine == RisingWave && w.zoned() && mayHaveDays(y.Expr):
 		return w.refuse(e, "AT TIME ZONE before and after it", "interval of a day or more in the session's time zone")
 	}
 	return infix(e, x.Type, x, y)
+}
+
+// mayHaveDays reports whether an interval may have days or months, whose length depends on the zone. A multiple of hours has none.
+func mayHaveDays(e sql.Expr) bool {
+	if product, ok := e.(*sql.Binary); ok && product.Op == "*" {
+		return mayHaveDays(product.X)
+	}
+	by, ok := e.(*sql.Interval)
+	return !ok || by.Months != 0 || by.Millis/millisPerDay != 0
 }

@@ -44,6 +44,29 @@ func (w *rewriting) javaPattern(x Typed) string {
 	})
 }
 
+// plainPattern returns the one text that a regular expression matches.
+func (w *rewriting) plainPattern(x Typed) Typed {
+	tree, err := syntax.Parse(w.javaPattern(x), syntax.Perl)
+	if err != nil || tree.Op != syntax.OpLiteral || tree.Flags&syntax.FoldCase != 0 {
+		return w.refuse(x.Expr, "a plain text", "regular expression as a separator")
+	}
+	return quoted(x.Expr, string(tree.Rune))
+}
+
+// javaSimilar rewrites the pattern of SIMILAR TO, in which Flink leaves the point its meaning in regular expressions.
+func javaSimilar(w *rewriting, c *sql.Call, args []Typed) Typed {
+	pattern := regexpPart.ReplaceAllStringFunc(w.constant(args[0], "pattern"), func(part string) string {
+		if part == "." {
+			return "_"
+		}
+		return part
+	})
+	if strings.ContainsAny(strings.ReplaceAll(pattern, "[^", ""), `\^&`) || strings.Contains(pattern, "[:") {
+		return w.refuse(c, "REGEXP", "SIMILAR TO with this pattern")
+	}
+	return with(c, textType, quoted(c, pattern))
+}
+
 // lastBreak is what Java's $ may stand before.
 const lastBreak = `(\r?\n?)$`
 

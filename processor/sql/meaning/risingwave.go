@@ -44,6 +44,7 @@ var risingWaveRules = []rule{
 		args[1] = w.rustPattern(args[1])
 		return with(c, textType, args...)
 	}},
+	{"similar_to_escape", "text", same(textType)},
 	{"regexp_match", "text text", regexpMatch},
 	{"array_length", "list int?", same(intType)},
 	{"array_position", "list any", same(intType)},
@@ -65,6 +66,8 @@ var risingWaveRules = []rule{
 	{"to_date", "text text", same(dateType)},
 	{"make_date", "int int int", same(dateType)},
 
+	{"jsonb_array_elements", "json", as(jsonType, "unnest(json_items($1))")},
+	{"jsonb_array_elements_text", "json", as(textType, "unnest(json_items_text($1))")},
 	{"jsonb_typeof", "json", same(textType)},
 	{"jsonb_array_length", "json", same(intType)},
 	{"jsonb_extract_path", "json text*", same(jsonType)},

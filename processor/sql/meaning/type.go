@@ -81,9 +81,9 @@ func (e Engine) TypeOf(written sql.Type) Type {
 	case t.kind == decimal && written.Args == nil && e == Flink:
 		t.size = 10
 	case (t.kind == decimal || t.isTime()) && written.Args != nil:
-		t.size = written.Args[0]
+		t.size = min(written.Args[0], 2*maxDigits) // too many stay too many
 		if len(written.Args) > 1 {
-			t.scale = written.Args[1]
+			t.scale = min(written.Args[1], t.size)
 		}
 	}
 	for _, part := range written.Parts {
@@ -207,10 +207,12 @@ func (e Engine) Common(a, b Type) Type {
 		return numericType
 	case b.kind == decimal:
 		whole := max(a.whole(), b.whole())
-		b.scale = min(max(a.scale, b.scale), maxDigits-whole)
+		b.scale = min(max(a.scale, b.scale), max(maxDigits-whole, 0))
 		b.size = whole + b.scale
 	case b.kind == float && a.kind == decimal && e == Flink:
 		return doubleType
+	case a.kind == float && e == Flink: // its planner takes both for equally wide
+		return a
 	case a.kind == b.kind, a.isTime():
 		b.size = max(a.size, b.size)
 		b.summed = a.summed || b.summed

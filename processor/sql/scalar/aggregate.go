@@ -115,6 +115,9 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	if spec.gives == Unknown {
 		a.Type = of
 	}
+	if spec.gives == List {
+		a.Type.items = of.Kind
+	}
 	if ranks := len(spec.takes) > 1 && spec.takes[1] == Any; ranks && a.Args[1].Type.sortsPacked() {
 		a.Args[1] = Pack(a.Args[1])
 	}

@@ -116,6 +116,16 @@ func OfIntervals(c *sql.Call, s Scope) sql.Expr {
 // composingFunctions are those that only compositions need.
 var composingFunctions = map[string]function{
 	"sort_key":       {"sort_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Pack(x[0]) }},
-	"uncut":          {"uncut(list, count)", []Kind{List, Int}, 0, keepingType("uncut")},
+	"uncut":          {"uncut(list, count)", []Kind{List, Int}, 0, uncut},
 	"array_distinct": {"array_distinct(list)", []Kind{List}, 0, keepingType("deduplicate")},
+}
+
+// uncut makes an array of a list that an aggregate has collected.
+func uncut(_ *translator, _ *sql.Call, args []Expr) Expr {
+	element := Type{Kind: cmp.Or(args[0].Type.items, Any)}
+	element.Micros = element.Kind == Time
+	if element.Kind == Decimal {
+		element.Scale = -1
+	}
+	return Call("uncut", ArrayOf(element), args...)
 }

@@ -14,6 +14,8 @@ var jsonFunctions = map[string]function{
 	"json_value":             {"json_value(s, '$.a[0]')", []Kind{Text, Text, Any, Any}, 2, jsonValue},
 	"json_query":             {"json_query(s, '$.a[0]')", []Kind{Text, Text}, 0, jsonQuery},
 	"json_exists":            {"json_exists(s, '$.a[0]')", []Kind{Text, Text}, 0, means("CASE WHEN $1 IS NOT NULL THEN json_query($1, $2) IS NOT NULL END")},
+	"json_items":             {"json_items(s)", []Kind{Text}, 0, jsonItems(JSON, False)},
+	"json_items_text":        {"json_items_text(s)", []Kind{Text}, 0, jsonItems(Type{Kind: Text}, True)},
 	"json_typeof":            {"json_typeof(s)", []Kind{Text}, 0, as("json_type", Text)},
 	"json_array_length":      {"json_array_length(s)", []Kind{Text}, 0, as("json_length", Int)},
 	"json_extract_path":      {"json_extract_path(s, 'a', 'b')", nil, 0, jsonExtract},
@@ -57,6 +59,12 @@ func jsonValue(t *translator, c *sql.Call, args []Expr) Expr {
 func jsonQuery(t *translator, c *sql.Call, args []Expr) Expr {
 	path, _ := t.jsonPath(c)
 	return Call("json_query", JSON, args[0], path)
+}
+
+func jsonItems(element Type, asTexts Expr) writer {
+	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
+		return Call("json_items", ArrayOf(element), args[0], asTexts)
+	}
 }
 
 // jsonOperator translates ->, ->>, #> and #>>.

@@ -52,7 +52,7 @@ var grammar = map[byte][]string{
 		"{I} IS {|NOT} DISTINCT FROM {I}", "{T} IS DISTINCT FROM {T}", "{I} {|NOT} IN ({I}, {i}{|, NULL})", "{S} {|NOT} IN ('a', '', {S})", "{D} IN (0.1, 2, {d})",
 		"{I} {|NOT} IN (0, 1, 2, 3, 4, 5, 6, 7, -1)", "{D} {|NOT} BETWEEN {D} AND {I}", "{T} BETWEEN '2024-01-01' AND {T}", "{I} = NULL",
 		"{S} {|NOT} LIKE {S}", `{S} LIKE '{a%|%b_|\%%|%a%a%|_}'`, "u ILIKE '{a%|%B%}'", "{S} {~|!~} {r}", "u ~* {r}", "starts_with({S}, {S})",
-		"{S} LIKE '{!%%|a!_b}' ESCAPE '!'", "{T} - {T} {c} {INTERVAL|} '9 days'", "{b|j}::text::bool"},
+		"{S} LIKE '{!%%|a!_b}' ESCAPE '!'", "{T} - {T} {c} {INTERVAL|} '9 days'", "{b|j}::text::bool", `{S} {|NOT} SIMILAR TO '{(ab)+|a_b|a.b|[%a]%|\%}'`},
 	'T': {"{T} {+|-} INTERVAL '{1 hour|90 seconds|1 month|13 months 2 days|1 year}'", "date_trunc('{second|minute|hour|day|week|month|quarter|year}', {T}{|, {z}})",
 		"date_bin({INTERVAL|} '{7 minutes|1 day}', {T}, {T})", "{T}::date::timestamptz", "to_timestamp({j})", "({T} AT TIME ZONE {z})::timestamptz", "{T}::text::timestamptz",
 		"{T} {+|-} ({T} - {T})", "{T} + {j} * INTERVAL '90 minutes' / 4", "date_trunc('day', {T} AT TIME ZONE {z}) AT TIME ZONE {z}", "to_timestamp(to_char({T}, 'DD.MM.YYYY HH24'), 'DD.MM.YYYY HH24')"},

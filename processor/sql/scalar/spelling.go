@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -36,7 +37,9 @@ var spellingFunctions = map[string]function{
 	"like_escape": {"s LIKE 'pattern' ESCAPE '!'", []Kind{Text, Text}, 0, likeEscape},
 	"parse_url":   {"parse_url(s, 'HOST') or parse_url(s, 'QUERY', 'name')", []Kind{Text, Text, Text}, 1, parseURL},
 
-	"octet_length": {"octet_length(s)", []Kind{Text}, 0, means("length(to_hex($1)) / 2")},
+	"str_to_map":        {"str_to_map(s, ',', '=')", []Kind{Text, Text, Text}, 0, strToMap},
+	"similar_to_escape": {"s SIMILAR TO 'pattern'", []Kind{Text}, 0, similarPattern},
+	"octet_length":      {"octet_length(s)", []Kind{Text}, 0, means("length(to_hex($1)) / 2")},
 }
 
 // coded writes a call whose second argument names a code.
@@ -82,6 +85,19 @@ func likeEscape(t *translator, c *sql.Call, args []Expr) Expr {
 		swap := strings.NewReplacer(escape+escape, `\`+escape, escape+`\`, `\\`, escape, `\`, `\`, `\\`)
 		return Quoted(swap.Replace(t.constant(c.Args[0], "a pattern with ESCAPE")))
 	}
+}
+
+var similarPart = regexp.MustCompile(`\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]|[%_.^$]`)
+
+// similarPattern writes a pattern of SIMILAR TO as a regular expression.
+func similarPattern(t *translator, c *sql.Call, _ []Expr) Expr {
+	others := map[string]string{"%": ".*", "_": ".", ".": `\.`, "^": `\^`, "$": `\$`}
+	pattern := similarPart.ReplaceAllStringFunc(t.constant(c.Args[0], "a pattern"), func(part string) string { return cmp.Or(others[part], part) })
+	return Quoted("^(?:" + pattern + ")$")
+}
+
+func strToMap(_ *translator, _ *sql.Call, args []Expr) Expr {
+	return Call("map_of", listOf(MapForm, Type{Kind: Text}, Type{Kind: Text}), Call("split_pairs", Type{Kind: List}, args...))
 }
 
 const (

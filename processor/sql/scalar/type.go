@@ -44,6 +44,7 @@ type Type struct {
 	wide     bool // a Float that is a decimal where a float would lose units, as an average of bigints is
 	interval bool // a Text that times.IntervalText has written
 	json     bool // a Text that is JSON
+	items    Kind // of a List that an aggregate has collected
 }
 
 // The types that share their Kind with others.

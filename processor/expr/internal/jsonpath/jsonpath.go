@@ -55,8 +55,8 @@ func (v Value) Text() string {
 	return s
 }
 
-// parts gives the items of an array, or the names and values of an object in turn.
-func (v Value) parts() iter.Seq2[int, Value] {
+// Parts gives the items of an array, or the names and values of an object in turn.
+func (v Value) Parts() iter.Seq2[int, Value] {
 	return func(yield func(int, Value) bool) {
 		var n, depth int
 		start := 1
@@ -90,7 +90,7 @@ func (v Value) Member(name string) (found Value) {
 		return ""
 	}
 	named := false
-	for i, part := range v.parts() {
+	for i, part := range v.Parts() {
 		if named {
 			found = part
 		}
@@ -101,7 +101,7 @@ func (v Value) Member(name string) (found Value) {
 
 // Len counts the items of an array.
 func (v Value) Len() (n int) {
-	for range v.parts() {
+	for range v.Parts() {
 		n++
 	}
 	return n
@@ -115,7 +115,7 @@ func (v Value) Item(index int) Value {
 	if index < 0 {
 		index += v.Len()
 	}
-	for i, part := range v.parts() {
+	for i, part := range v.Parts() {
 		if i == index {
 			return part
 		}
