@@ -292,6 +292,11 @@ func TestAJobNeedsGrantsOnAllThatItReadsAndWrites(t *testing.T) {
 	for _, file := range []string{pipeOf("payroll", "adverts", "payroll"), pipeOf("payroll", "payroll", "adverts")} {
 		d.denies("payroll", watershedv1.PipeService_Apply_FullMethodName, &watershedv1.ApplyJobRequest{File: []byte(file)}, `topic "adverts`)
 	}
+	const script = `CREATE SOURCE events (k TEXT) WITH (format = 'json'); CREATE SOURCE adverts (k TEXT) WITH (format = 'json');
+		CREATE MATERIALIZED VIEW payroll_first AS SELECT k, count(*) AS n FROM events GROUP BY k;
+		CREATE MATERIALIZED VIEW payroll_second AS SELECT k, count(*) AS n FROM adverts GROUP BY k`
+	d.denies("payroll", watershedv1.JobService_Apply_FullMethodName, &watershedv1.ApplyJobRequest{FileName: "two.sql", File: []byte(script)},
+		`nothing was applied: payroll-ci has no grant of the role reader on the topic "adverts"`)
 	granted := own + "emit: {sinks: [{postgres: {target: main, table: payroll_totals}}]}"
 	d.await("payroll", watershedv1.JobService_Validate_FullMethodName, &watershedv1.ValidateJobRequest{File: []byte(granted)}, "payroll")
 
@@ -301,7 +306,8 @@ func TestAJobNeedsGrantsOnAllThatItReadsAndWrites(t *testing.T) {
 	d.denies("payroll", replay, misnamed, `job "adverts-next"`)
 	d.await("admins", replay, misnamed, "adverts-next")
 	d.denies("adverts", scan, requestAbout(scan, "adverts-next"), "has no grant")
-	d.await("boards", scan, requestAbout(scan, "adverts-next"), "columns")
+	d.denies("adverts", scan, requestAbout(scan, "adverts_next"), "has no grant")
+	d.await("boards", scan, requestAbout(scan, "adverts_next"), "columns")
 	d.denies("boards", replay, requestAbout(replay, "payroll"), "needs the role editor")
 }
 

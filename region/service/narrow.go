@@ -96,7 +96,7 @@ func (g *grants) progressOf(j *watershedv1.Job) *watershedv1.Job {
 		withhold(&s.Stopped)
 		withhold(&s.Waits)
 	}
-	return &watershedv1.Job{Name: j.Name, Generation: j.Generation, State: j.State, Pipe: j.Pipe, Sources: j.Sources, Outage: j.Outage}
+	return &watershedv1.Job{Name: j.Name, Generation: j.Generation, State: j.State, Pipe: j.Pipe, Sources: j.Sources, Outage: j.Outage, Regional: j.Regional}
 }
 
 // narrowConflict reports whether the caller sees a lost write, and withholds its content from one who may not read it.
