@@ -72,6 +72,9 @@ func Strip(file []byte) []byte {
 	return translation
 }
 
+// Has reports whether a file has a map, without reading it.
+func Has(file []byte) bool { return len(Strip(file)) < len(file) }
+
 // Same reports whether two files differ at most in their maps.
 func Same(a, b []byte) bool { return bytes.Equal(Strip(a), Strip(b)) }
 

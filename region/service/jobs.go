@@ -253,7 +253,7 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			}
 			j := &watershedv1.Job{
 				Name: ref.name(), Generation: e.Generation[:], File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
-				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage), Regional: regionalOf(states[0], e),
+				Columns: answer.ColumnsOf(states[0].Generation(e.Generation)), Lineage: toLineage(ref.lineage), FromSql: sourcemap.Has(e.File), Regional: regionalOf(states[0], e),
 			}
 			if !in.GetFilesOnly() {
 				stands, _ := s.remoteStates(ctx, e.Generation)
@@ -361,7 +361,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 	out := &watershedv1.Job{
 		Name: ref.name(), Generation: e.Generation[:], State: stateOf(ref.lineage, ref.generation), File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
 		Warnings: s.o.Coordinator.Warnings(e.Generation), Columns: answer.ColumnsOf(states[0].Generation(e.Generation)),
-		Lineage: toLineage(ref.lineage), Sources: s.sourcesOf(e, states, stands), Regional: regionalOf(states[0], e),
+		Lineage: toLineage(ref.lineage), FromSql: sourcemap.Has(e.File), Sources: s.sourcesOf(e, states, stands), Regional: regionalOf(states[0], e),
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
 		out.Warnings = append(out.Warnings, g.Plan.Review.Warnings...)

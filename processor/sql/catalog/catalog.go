@@ -45,9 +45,18 @@ type Column struct {
 type Relation struct {
 	Name    string
 	Table   bool
+	ViewOf  string // the relation that this is another name for; mostly ""
 	Columns []Column
 
 	oid int64
+}
+
+// definition returns the query of a view, and null for others.
+func (r Relation) definition() crdt.Value {
+	if r.ViewOf == "" {
+		return crdt.Null()
+	}
+	return crdt.Text("SELECT * FROM " + quote(r.ViewOf))
 }
 
 // comment says what the relation is, since both are plain tables to clients.

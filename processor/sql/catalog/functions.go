@@ -51,6 +51,7 @@ var Functions = func() map[string]Function {
 		"current_setting": {Takes: takes(text, boolean), Optional: 1, Gives: text, Call: setting},
 		"format_type":     {Takes: takes(oid, integer), Nulls: true, Gives: text, Call: formatType},
 		"obj_description": {Takes: takes(oid, text), Optional: 1, Gives: text, Call: description},
+		"pg_get_viewdef":  {Takes: takes(regclass, scalar.Type{}), Optional: 1, Gives: text, Call: viewDefinition},
 		"format":          {Takes: slices.Repeat(takes(text), 1+maxFormatted), Optional: maxFormatted, Nulls: true, Prints: true, Gives: text, Call: format},
 		"quote_ident":     pure(takes(text), text, func(args []crdt.Value) crdt.Value { return crdt.Text(quote(args[0].Text())) }),
 		"quote_literal":   pure(takes(text), text, func(args []crdt.Value) crdt.Value { return crdt.Text(literal(args[0])) }),
@@ -77,7 +78,7 @@ var Functions = func() map[string]Function {
 		// These describe what Watershed has none of.
 		"pg_partition_ancestors pg_partition_root": always(crdt.Null(), regclass),
 
-		"pg_get_expr pg_get_constraintdef pg_get_indexdef pg_get_viewdef pg_get_triggerdef pg_get_ruledef pg_get_partkeydef pg_get_serial_sequence " +
+		"pg_get_expr pg_get_constraintdef pg_get_indexdef pg_get_triggerdef pg_get_ruledef pg_get_partkeydef pg_get_serial_sequence " +
 			"pg_get_functiondef pg_get_function_result pg_get_function_arguments pg_get_function_identity_arguments pg_get_function_sqlbody " +
 			"pg_get_statisticsobjdef_columns pg_tablespace_location col_description shobj_description": always(crdt.Null(), text),
 	} {
@@ -111,6 +112,11 @@ func description(c *Catalog, args []crdt.Value) (crdt.Value, error) {
 		return crdt.Text(r.comment()), nil
 	}
 	return crdt.Null(), err
+}
+
+func viewDefinition(c *Catalog, args []crdt.Value) (crdt.Value, error) {
+	err := c.load()
+	return c.byOID[args[0].Int()].definition(), err
 }
 
 var reading = regexp.MustCompile(`(?i)\b(select|usage|connect|execute)\s*(,|$)`)

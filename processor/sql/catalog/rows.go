@@ -25,15 +25,17 @@ var listings = map[string]listing{
 	"pg_catalog.pg_roles":                 single,
 	"pg_catalog.pg_settings":              listSettings,
 	"pg_catalog.pg_show_all_settings()":   listSettings,
-	"pg_catalog.pg_tables":                listRelations,
+	"pg_catalog.pg_tables":                listKind("r"),
 	"pg_catalog.pg_tablespace":            single,
 	"pg_catalog.pg_type":                  listTypes,
 	"pg_catalog.pg_user":                  single,
+	"pg_catalog.pg_views":                 listKind("v"),
 	"information_schema.character_sets":   single,
 	"information_schema.columns":          listColumns,
 	"information_schema.schemata":         listSchemas,
 	"information_schema.table_privileges": listRelations,
 	"information_schema.tables":           listRelations,
+	"information_schema.views":            listKind("v"),
 }
 
 func number[N int | int16 | int64 | uint32](n N) crdt.Value { return crdt.Int(int64(n)) }
@@ -91,12 +93,28 @@ func listRelations(c *Catalog, out func(facts) error) error {
 	}
 	return list(c.listed, out, func(r Relation) facts {
 		name := crdt.Text(r.Name)
+		kind, typ := "r", "BASE TABLE"
+		if r.ViewOf != "" {
+			kind, typ = "v", "VIEW"
+		}
 		return facts{
 			"oid": number(r.oid), "relname": name, "relnatts": number(len(r.Columns)), "tablename": name, "relacl": readable,
+			"relkind": crdt.Text(kind), "viewname": name, "definition": r.definition(), "view_definition": r.definition(),
 			"objoid": number(r.oid), "description": crdt.Text(r.comment()),
-			"table_catalog": crdt.Text(c.Database), "table_name": name, "table_type": crdt.Text("BASE TABLE"), "grantee": crdt.Text(c.User),
+			"table_catalog": crdt.Text(c.Database), "table_name": name, "table_type": crdt.Text(typ), "grantee": crdt.Text(c.User),
 		}
 	})
+}
+
+func listKind(kind string) listing {
+	return func(c *Catalog, out func(facts) error) error {
+		return listRelations(c, func(f facts) error {
+			if f["relkind"].Text() != kind {
+				return nil
+			}
+			return out(f)
+		})
+	}
 }
 
 // precisions has what information_schema says of the digits of types.

@@ -132,16 +132,21 @@ func (p *planner) system(from *sql.From) (*table, error) {
 	}}, nil
 }
 
-// listRelations gives the catalog the relations that have rows.
+// listRelations gives the catalog the relations that have rows. A job from SQL has the name that its author wrote, and its own as a view.
 func (p *planner) listRelations() (listed []catalog.Relation, _ error) {
 	p.meter.Stop()
 	defer p.meter.Start()
 	all, err := p.source.Relations(p.ctx)
 	for _, r := range all {
-		if r.NoRows == "" {
-			columns := lists.Map(r.Columns, func(c Column) catalog.Column { return catalog.Column(c) })
-			listed = append(listed, catalog.Relation{Name: r.Name, Table: r.Table, Columns: columns})
+		if r.NoRows != "" {
+			continue
 		}
+		entry := catalog.Relation{Name: r.Name, Table: r.Table, Columns: lists.Map(r.Columns, func(c Column) catalog.Column { return catalog.Column(c) })}
+		if written := undashed(r.Name); r.FromSQL && !slices.ContainsFunc(all, func(other Relation) bool { return other.Name == written }) {
+			listed = append(listed, catalog.Relation{Name: written, Columns: entry.Columns})
+			entry.ViewOf = written
+		}
+		listed = append(listed, entry)
 	}
 	return listed, err
 }

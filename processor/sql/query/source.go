@@ -37,6 +37,7 @@ type Column struct {
 type Relation struct {
 	Name    string
 	Table   bool
+	FromSQL bool // it is a job whose author has written underscores for the dashes of Name
 	Columns []Column
 	// NoRows says why it can't be read, as a pipe can't. It has no Columns and no Scan then, and belongs in no catalog.
 	NoRows string

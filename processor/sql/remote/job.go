@@ -63,7 +63,7 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 			j.columns[i].Name = "row_" + c.Name
 		}
 	}
-	return query.Relation{Name: j.name, Columns: j.columns, Scan: j.scan}, nil
+	return query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Scan: j.scan}, nil
 }
 
 // askColumns returns the columns of a job that is listed without them: it has a fold, or the node is of an older build.

@@ -374,16 +374,17 @@ type Job struct {
 	Sources       []*JobSource           `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
 	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // e.g. a topic that does not exist
 	Pipe          bool                   `protobuf:"varint,7,opt,name=pipe,proto3" json:"pipe,omitempty"`
-	LeftOut       []*LeftOut             `protobuf:"bytes,8,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // the latest of each input and outcome, among the sources that the answering region reads
-	Stalls        []*Stall               `protobuf:"bytes,9,rep,name=stalls,proto3" json:"stalls,omitempty"`                  // only Show fills it
-	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`               // of its rows, in List and Show; unset if StateService can't read it, and from older builds
-	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`               // in List and Show; unset from older builds
-	Progress      *Progress              `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`             // only Show of one generation fills it, such as NAME-v2
-	Repairs       []*SinkRepair          `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`               // those that are owed, and sinks that may not be read; only Show fills it
-	Sql           string                 `protobuf:"bytes,40,opt,name=sql,proto3" json:"sql,omitempty"`                       // that file was translated from, as its author wrote it; only Show fills it
-	Doubts        []string               `protobuf:"bytes,41,rep,name=doubts,proto3" json:"doubts,omitempty"`                 // those of warnings that say why records may not count as the job means them to
-	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                 // unset unless some of its sources are left out
-	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`             // unset for a global job
+	LeftOut       []*LeftOut             `protobuf:"bytes,8,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`   // the latest of each input and outcome, among the sources that the answering region reads
+	Stalls        []*Stall               `protobuf:"bytes,9,rep,name=stalls,proto3" json:"stalls,omitempty"`                    // only Show fills it
+	Columns       *Columns               `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`                 // of its rows, in List and Show; unset if StateService can't read it, and from older builds
+	Lineage       *Lineage               `protobuf:"bytes,11,opt,name=lineage,proto3" json:"lineage,omitempty"`                 // in List and Show; unset from older builds
+	Progress      *Progress              `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`               // only Show of one generation fills it, such as NAME-v2
+	Repairs       []*SinkRepair          `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`                 // those that are owed, and sinks that may not be read; only Show fills it
+	Sql           string                 `protobuf:"bytes,40,opt,name=sql,proto3" json:"sql,omitempty"`                         // that file was translated from, as its author wrote it; only Show fills it
+	Doubts        []string               `protobuf:"bytes,41,rep,name=doubts,proto3" json:"doubts,omitempty"`                   // those of warnings that say why records may not count as the job means them to
+	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                   // unset unless some of its sources are left out
+	FromSql       bool                   `protobuf:"varint,45,opt,name=from_sql,json=fromSql,proto3" json:"from_sql,omitempty"` // file was translated from SQL
+	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`               // unset for a global job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -528,6 +529,13 @@ func (x *Job) GetOutage() *Outage {
 		return x.Outage
 	}
 	return nil
+}
+
+func (x *Job) GetFromSql() bool {
+	if x != nil {
+		return x.FromSql
+	}
+	return false
 }
 
 func (x *Job) GetRegional() *Regional {
@@ -1859,7 +1867,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
-	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xfb\x04\n" +
+	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\x96\x05\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1879,7 +1887,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\x12\x10\n" +
 	"\x03sql\x18( \x01(\tR\x03sql\x12\x16\n" +
 	"\x06doubts\x18) \x03(\tR\x06doubts\x12,\n" +
-	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\x122\n" +
+	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\x12\x19\n" +
+	"\bfrom_sql\x18- \x01(\bR\afromSql\x122\n" +
 	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregional\"B\n" +
 	"\bRegional\x12\x18\n" +
 	"\aregions\x18\x01 \x03(\tR\aregions\x12\x1c\n" +

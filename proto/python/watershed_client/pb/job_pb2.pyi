@@ -220,6 +220,7 @@ class Job(_message.Message):
     SQL_FIELD_NUMBER: _builtins.int
     DOUBTS_FIELD_NUMBER: _builtins.int
     OUTAGE_FIELD_NUMBER: _builtins.int
+    FROM_SQL_FIELD_NUMBER: _builtins.int
     REGIONAL_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     generation: _builtins.bytes
@@ -230,6 +231,8 @@ class Job(_message.Message):
     pipe: _builtins.bool
     sql: _builtins.str
     """that file was translated from, as its author wrote it; only Show fills it"""
+    from_sql: _builtins.bool
+    """file was translated from SQL"""
     @_builtins.property
     def sources(self) -> _containers.RepeatedCompositeFieldContainer[Global___JobSource]: ...
     @_builtins.property
@@ -291,11 +294,12 @@ class Job(_message.Message):
         sql: _builtins.str = ...,
         doubts: _abc.Iterable[_builtins.str] | None = ...,
         outage: Global___Outage | None = ...,
+        from_sql: _builtins.bool = ...,
         regional: Global___Regional | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "doubts", b"doubts", "file", b"file", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "doubts", b"doubts", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
