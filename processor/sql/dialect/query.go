@@ -38,6 +38,8 @@ func (r *result) query(q *sql.Select, with *withQuery, outer *scope) rows {
 		out = sc.selection(q)
 	}
 	switch {
+	case q.Distinct && len(out.columns) > maxKey && q.OrderBy == nil && !q.Limited():
+		return out.byDigest()
 	case q.DistinctOn != nil:
 		return sc.distinctOn(q, out)
 	case q.Limited():

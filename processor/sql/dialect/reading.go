@@ -178,6 +178,11 @@ func (o *options) risingWaveFormat(r *reading) {
 	switch r.format {
 	case "json":
 		o.set("mistyped", "null")
+		if unit := o.oneOf([]string{"guess_number_unit", "utc_string", "utc_without_suffix", "milli", "micro"}, "timestamptz.handling.mode"); unit == "milli" {
+			o.set("time.unit", "ms")
+		} else if unit == "micro" {
+			o.set("time.unit", "us")
+		}
 		if registry {
 			o.set("framing", "confluent")
 		}

@@ -72,6 +72,25 @@ func (q rows) firstOfEach(key []sql.Expr, order []sql.Order) rows {
 	return first
 }
 
+// maxKey is how many parts the key of a stage may have.
+const maxKey = 16
+
+// byDigest returns the rows of a SELECT DISTINCT that has more columns than a key.
+func (q rows) byDigest() rows {
+	q.Distinct = false
+	out := q.selecting(nil)
+	for some := range slices.Chunk(q.columns, maxKey/2) {
+		whole := &sql.Call{Pos: q.Pos, Name: "concat"}
+		for _, c := range some {
+			value := reference(named(q, c.name))
+			whole.Args = append(whole.Args, sql.Fill(q, "coalesce(length($1::text)::text || ':' || $1::text, '-')", value))
+			out.add(sql.Fill(q, "any_value($1)", value), *c)
+		}
+		out.GroupBy = append(out.GroupBy, sql.Fill(q, "sha256($1)", whole))
+	}
+	return out
+}
+
 // renamed returns rows whose first columns have other names.
 func (s *script) renamed(q rows, names []sql.Name) rows {
 	if len(names) == 0 {
