@@ -110,6 +110,12 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 	if s, err = file.shape(s); err != nil {
 		return nil, err
 	}
+	if optionAt(p.options, "window.every") != nil && s.readsTopic() && !s.in.table && s.windows == nil { // only an earlier select can be global
+		if s, err = s.close(); err != nil {
+			return nil, err
+		}
+		s.prompt = true
+	}
 	return s.finish()
 }
 

@@ -104,7 +104,7 @@ func (s *stage) appendTo(stages []*stage) []*stage {
 func markGlobal(stages []*stage) {
 	readers := map[*stage][]*stage{}
 	for _, s := range stages {
-		s.global = s.windows == nil && (s.grouped || (s.join != nil && s.join.global()))
+		s.global = s.windows == nil && (s.prompt || s.grouped || (s.join != nil && s.join.global()))
 		for _, input := range s.inputs() {
 			before := input.in.before
 			readers[before] = append(readers[before], s)

@@ -38,6 +38,7 @@ type stage struct {
 	// inOrder says that a later stage goes by the order of events.
 	inOrder   bool
 	global    bool     // its file says so; see markGlobal
+	prompt    bool     // it selects records, and they shall wait for no watermark
 	eventTime sql.Expr // of the rows that it reads, if its aggregates go by that; see followEvents
 	node      *node    // once it is written
 }

@@ -3,16 +3,12 @@ package dialect
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 )
-
-// clocks has the functions that give the time at which a row is computed.
-var clocks = []string{"proctime", "now", "current_timestamp", "current_row_timestamp", "localtimestamp"}
 
 // call is part for a call.
 func (sc *scope) call(c *sql.Call) (none meaning.Typed) {
@@ -24,12 +20,21 @@ func (sc *scope) call(c *sql.Call) (none meaning.Typed) {
 	case slices.Contains(clocks, c.Name):
 		return sc.stamp(c)
 	case c.Name == "unnest" && len(c.Args) == 1:
-		x := sc.expr(c.Args[0])
+		x := sc.unnested(c.Args[0])
 		return meaning.Typed{Expr: &sql.Call{Pos: c.Pos, Name: c.Name, Args: []sql.Expr{x.Expr}}, Type: x.Type.Element()}
 	case boundCall.MatchString(c.Name):
 		return sc.groupBound(c)
 	}
 	return none
+}
+
+// unnested translates the argument of UNNEST. RisingWave would take all levels of an array apart, and Watershed takes one.
+func (sc *scope) unnested(e sql.Expr) meaning.Typed {
+	x := sc.expr(e)
+	if !sc.isFlink() && x.Type.Element().String() == "array" {
+		refuse(e, "an array of single values or of structs", "UNNEST of an array of arrays is not supported")
+	}
+	return x
 }
 
 // orderOver notes which time a window function goes by.
@@ -41,34 +46,6 @@ func (sc *scope) orderOver(c *sql.Call) {
 			f.source.ordered = f
 		}
 	}
-}
-
-// recordTime returns Kafka's timestamp of a source's record.
-func (sc *scope) recordTime(at sql.Node, of *relation) meaning.Typed {
-	sc.stamped = true
-	return sc.refer(at, mention{column: &column{name: recordTime, typ: sc.typeNamed("timestamp with time zone", 3)}, of: of, in: sc})
-}
-
-// stamp translates a call of a clock as the timestamp of the latest record that a row is made of.
-func (sc *scope) stamp(c *sql.Call) meaning.Typed {
-	read := lists.Filter(sc.relations, func(r *relation) bool { return r.source != nil })
-	// RisingWave's now() goes on after a row is computed, and takes it back.
-	if read == nil || !sc.stamps || (!sc.isFlink() && c.Name != "proctime") {
-		refuse(c, "a time of the records, such as a column AS PROCTIME(); or a comparison with now() when the rows are read",
-			"%s is not supported here: every region must compute the same rows", strings.ToUpper(c.Name))
-	}
-	sc.note(c, "replaced: %s() by Kafka's timestamp of the record", strings.ToUpper(c.Name))
-	x := sc.recordTime(c, read[0])
-	for _, r := range read[1:] {
-		x.Expr = sql.Fill(c, "greatest($1, $2)", x.Expr, sc.recordTime(c, r).Expr)
-	}
-	if sc.grouped {
-		x.Expr = sql.Fill(c, "max($1)", x.Expr)
-	}
-	if c.Name == "localtimestamp" {
-		return must(sc.Assign(x, sql.Type{Pos: c.Pos, Name: "timestamp", Args: []int{3}}))
-	}
-	return x
 }
 
 // ownCall translates a call of a function that the script creates. One in SQL is written out, with the meaning of the script's engine.

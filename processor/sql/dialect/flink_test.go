@@ -40,6 +40,7 @@ var forms = map[string][]string{
 	},
 	"@R": {
 		"(SELECT k, n FROM @T)",
+		"(SELECT k, x AS n FROM (SELECT k, ARRAY[CASE WHEN n > 1 THEN CAST(ROW(n, k) AS ROW<x INT, y STRING>) END] AS l FROM @T), UNNEST(l) AS u (x, y))",
 		"(SELECT k, n + SECOND(ts) AS n FROM @E)",
 		"(SELECT k, @A AS n FROM @R GROUP BY k)",
 		"(SELECT MAX(k) AS k, n / 2 AS n FROM @R GROUP BY n / 2 HAVING COUNT(*) > 1)",
@@ -116,8 +117,11 @@ func record(t *testing.T) {
 			t.Fatal(a.Error)
 		}
 	}
-	var lines bytes.Buffer
-	encoder := json.NewEncoder(&lines)
+	file, err := os.Create(*answers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	encoder := json.NewEncoder(file)
 	encoder.SetEscapeHTML(false)
 	random := rand.New(rand.NewPCG(*seed, 0))
 	for i := range *asked {
@@ -133,7 +137,7 @@ func record(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := os.WriteFile(*answers, lines.Bytes(), 0o644); err != nil {
+	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -30,6 +30,9 @@ func (sc *scope) from(f *sql.From) *sql.From {
 		q := sc.renamed(sc.query(f.Query, sc.with, outer), f.Columns)
 		out.Query = q.Select
 		r.columns = q.columns
+		if !f.Lateral {
+			r.arrival = q.arrival
+		}
 	case f.Columns != nil:
 		refuse(f.Columns[0], "AS after each column of a SELECT", "other names for a table's columns are not supported")
 	default:
@@ -37,6 +40,9 @@ func (sc *scope) from(f *sql.From) *sql.From {
 		out = in.readBy(f.Name)
 		r.columns = in.columns
 		r.source = in.source
+		if f.AsOf == nil { // a lookup makes no row later
+			r.arrival = in.arrival
+		}
 	}
 	r.native = sc.freeAlias(cmp.Or(sc.spelled(f.As).Text, out.Name.Text, "t"))
 	if r.native != out.Name.Text {
@@ -147,7 +153,7 @@ func (sc *scope) tableCall(f *sql.From) (_ *sql.Call, columns []*column) {
 		if call.Name != "unnest" || len(call.Args) != 1 {
 			refuse(f.Call, "UNNEST of one array or map, or a function that the script creates", "%s after FROM is not supported", strict.Shorten(call.Name))
 		}
-		x := sc.expr(call.Args[0])
+		x := sc.unnested(call.Args[0])
 		call.Args = []sql.Expr{x.Expr}
 		switch {
 		case x.Type.IsMap():

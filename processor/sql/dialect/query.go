@@ -93,6 +93,7 @@ func (sc *scope) selection(q *sql.Select) rows {
 	}
 	out.Having = sc.expr(q.Having).Expr
 	checkSessions(q)
+	out.arrival = sc.arrivalOf(out)
 	return out
 }
 
@@ -187,6 +188,7 @@ func (sc *scope) sorted(e sql.Expr, out rows, selected func(i int) sql.Expr) sql
 	}
 	qualified := *sc // or an item of the same name would be meant
 	qualified.joins = true
+	qualified.stamps = true
 	return qualified.expr(e).Expr
 }
 
@@ -203,8 +205,9 @@ func (sc *scope) distinctOn(q *sql.Select, out rows) rows {
 	selected := func(i int) sql.Expr { return out.Items[i].Expr }
 	key := lists.Map(q.DistinctOn, func(e sql.Expr) sql.Expr { return sc.sorted(e, out, selected) })
 	order := lists.Filter(sc.orderBy(q, out, selected), func(o sql.Order) bool { return !has(key, o.Expr) })
-	if order == nil && len(sc.relations) == 1 && sc.relations[0].source != nil { // any row will do
-		order = []sql.Order{{Expr: sc.recordTime(q, sc.relations[0]).Expr}}
+	if order == nil && sc.arriving() != nil { // any row will do
+		first, _ := sc.arrived(q)
+		order = []sql.Order{{Expr: first}}
 	}
 	if order == nil || q.Limited() {
 		refuse(q, "an ORDER BY that says which row is kept, and LIMIT in a query of these rows", "this DISTINCT ON is not supported")

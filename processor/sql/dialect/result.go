@@ -29,6 +29,7 @@ type input struct {
 	name    sql.Name
 	columns []*column
 	source  *source // if it is one, read as it is
+	arrival arrival
 	// create returns its statement, once all its readers are translated.
 	create  func(name sql.Name) sql.Statement
 	readers []*sql.From
@@ -145,7 +146,7 @@ func (r *result) inputOf(o *object, hints []sql.Option) *input {
 }
 
 func (r *result) addView(name sql.Name, q rows) *input {
-	in := &input{name: name, columns: q.columns}
+	in := &input{name: name, columns: q.columns, arrival: q.arrival}
 	in.create = func(name sql.Name) sql.Statement { return &sql.CreateView{Pos: name.Pos, Name: name, Select: q.Select} }
 	r.order = append(r.order, in)
 	return in

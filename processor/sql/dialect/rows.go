@@ -12,23 +12,15 @@ import (
 type rows struct {
 	*sql.Select
 	columns []*column
+	arrival arrival // nil if it has none
 }
 
-// add adds an item, and returns its name. One that is taken gets a number, as in Flink.
+// add adds an item, and returns its name.
 func (q *rows) add(e sql.Expr, c column) sql.Name {
 	if len(q.columns) == maxColumns {
 		refuse(e, "", "more than %d columns", maxColumns)
 	}
-	stem := c.name
-	alike := map[string]bool{}
-	for _, other := range q.columns {
-		if strings.HasPrefix(other.name, stem) {
-			alike[other.name] = true
-		}
-	}
-	for n := 0; alike[c.name]; n++ {
-		c.name = stem + strconv.Itoa(n)
-	}
+	c.name = unusedName(c.name, q.columns)
 	item := sql.Item{Expr: e}
 	if ref, ok := e.(*sql.Column); !ok || ref.Path[len(ref.Path)-1].Text != c.name {
 		item.As = named(e, c.name)
@@ -36,6 +28,21 @@ func (q *rows) add(e sql.Expr, c column) sql.Name {
 	q.Items = append(q.Items, item)
 	q.columns = append(q.columns, &c)
 	return named(e, c.name)
+}
+
+// unusedName returns a name that none of some columns has. One that is taken gets a number, as in Flink.
+func unusedName(stem string, columns []*column) string {
+	alike := map[string]bool{}
+	for _, c := range columns {
+		if strings.HasPrefix(c.name, stem) {
+			alike[c.name] = true
+		}
+	}
+	name := stem
+	for n := 0; alike[name]; n++ {
+		name = stem + strconv.Itoa(n)
+	}
+	return name
 }
 
 // withoutItems returns a copy of a query that selects nothing yet.

@@ -33,6 +33,7 @@ type relation struct {
 	columns []*column
 	merged  []*column // USING has replaced them, unless the relation's name stands before them
 	source  *source   // if it is one, read as it is
+	arrival arrival   // nil if it has none
 }
 
 // scope has the names that the expressions of one SELECT can use.
@@ -122,8 +123,9 @@ func (sc *scope) columnOf(e sql.Expr) *column {
 			return m.column
 		}
 	}
-	if isCall(e, "proctime") && len(sc.relations) == 1 && sc.relations[0].source != nil {
-		return &column{fields: []*field{{source: sc.relations[0].source, arrival: true}}}
+	if isCall(e, "proctime") && sc.arriving() != nil {
+		_, c := sc.arrived(e)
+		return &c
 	}
 	return new(column)
 }
@@ -226,7 +228,7 @@ func (sc *scope) name(e *sql.Column) meaning.Typed {
 			return inner.expr(item.Expr)
 		}
 		if e.Path[0].Text == "_rw_kafka_timestamp" && len(sc.relations) == 1 && sc.relations[0].source != nil {
-			return sc.recordTime(e, sc.relations[0])
+			return sc.refer(e, mention{column: sc.relations[0].arrival(), of: sc.relations[0], in: sc})
 		}
 	}
 	return sc.refer(e, sc.mustFind(e))

@@ -91,6 +91,7 @@ func (o *options) setForm(upserts bool) {
 		o.set("kafka.form", "upsert")
 	} else {
 		o.set("kafka.form", "append")
+		o.note(o.table.Name, "replaced: writing at once. A row waits for a later record, and for a region that is lost (docs/reference/dialects.md)")
 	}
 }
 

@@ -3,6 +3,7 @@ package dialect
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -16,6 +17,7 @@ type source struct {
 	reading
 	table   *sql.Connected
 	columns []*column
+	arrival arrival
 	fields  []*field        // of each column
 	defs    []sql.ColumnDef // the computed columns that are read, each after those that it needs
 
@@ -58,13 +60,14 @@ func (r *result) tableInput(o *object, hints []sql.Option) *input {
 		refuse(o.name, "the columns that the script reads, with their types: no registry is asked for them", "%s declares no columns", o.written)
 	}
 	r.count(o.name, len(s.topics)*len(s.table.Columns))
+	s.arrival = sync.OnceValue(s.addArrival)
 	r.sources = append(r.sources, s)
 	for _, def := range s.table.Columns {
 		s.declare(def)
 	}
 	var all rows
 	for i, topic := range s.topics {
-		in := &input{name: o.name, columns: s.columns, source: s}
+		in := &input{name: o.name, columns: s.columns, source: s, arrival: s.arrival}
 		in.create = func(name sql.Name) sql.Statement { return s.create(name, topic) }
 		r.order = append(r.order, in)
 		if len(s.topics) == 1 && s.since == nil && !s.dropsRepeats() {
@@ -117,8 +120,14 @@ func (s *source) declare(def sql.ColumnDef) {
 		if def.As == nil {
 			return
 		}
+		if f.arrival {
+			s.noteClock(def.As.(*sql.Call))
+			c.typ = s.typeNamed("timestamptz", 3)
+			s.defs = append(s.defs, timestampColumn(s.spelled(def.Name)))
+			return
+		}
 		defer s.enter(def.Name)()
-		sc := &scope{result: s.result, relations: []*relation{{columns: s.columns, source: s}}, stamps: true}
+		sc := &scope{result: s.result, relations: []*relation{{columns: s.columns, arrival: s.arrival}}, stamps: true}
 		x := sc.expr(def.As)
 		if def.Type.Name != "" {
 			x = must(s.Assign(x, def.Type))
@@ -154,7 +163,7 @@ func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 	}
 	c.Columns = append(c.Columns, s.defs...)
 	if c.Columns == nil { // records are only counted
-		c.Columns = []sql.ColumnDef{{Name: named(name, "written"), As: reference(named(name, recordTime))}}
+		c.Columns = []sql.ColumnDef{timestampColumn(named(name, arrivedAt))}
 	}
 	return c
 }

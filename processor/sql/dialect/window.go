@@ -145,8 +145,8 @@ func (g *gathered) handOn(e sql.Expr, c column) *sql.Column {
 	if i := slices.IndexFunc(g.Items, func(item sql.Item) bool { return sql.Equal(item.Expr, e) }); i >= 0 {
 		return reference(named(e, gatheredName), named(e, g.columns[i].name))
 	}
-	if isBound(c.name) || c.name == recordTime {
-		c.name = "inner_" + strings.TrimPrefix(c.name, "$")
+	if isBound(c.name) {
+		c.name = "inner_" + c.name
 	}
 	return reference(named(e, gatheredName), g.add(e, c))
 }
