@@ -13,7 +13,7 @@ import (
 // This file has Kafka's timestamp stand for the time at which another engine would compute a row.
 
 // clocks has the functions that give that time.
-var clocks = []string{"proctime", "now", "current_timestamp", "current_row_timestamp", "localtimestamp"}
+var clocks = []string{"proctime", "now", "current_timestamp", "current_row_timestamp", "localtimestamp", "current_date"}
 
 // arrival returns a relation's column for the timestamp of the latest record that a row is made of. Only its first call adds that column
 // to the translation, and no name of the script finds it.
@@ -80,7 +80,10 @@ func (sc *scope) stamp(c *sql.Call) meaning.Typed {
 	sc.noteClock(c)
 	e, arrived := sc.arrived(c)
 	x := meaning.Typed{Expr: e, Type: arrived.typ}
-	if c.Name == "localtimestamp" {
+	switch c.Name {
+	case "current_date":
+		return must(sc.Assign(x, sql.Type{Pos: c.Pos, Name: "date"}))
+	case "localtimestamp":
 		return must(sc.Assign(x, sql.Type{Pos: c.Pos, Name: "timestamp", Args: []int{3}}))
 	}
 	return x

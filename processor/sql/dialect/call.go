@@ -3,6 +3,7 @@ package dialect
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -16,16 +17,25 @@ func (sc *scope) call(c *sql.Call) (none meaning.Typed) {
 	case f != nil:
 		return sc.ownCall(f, c)
 	case c.Over != nil && c.Over.OrderBy != nil:
-		sc.orderOver(c)
+		sc.columnOf(c.Over.OrderBy[0].Expr).useAsTime()
 	case slices.Contains(clocks, c.Name):
 		return sc.stamp(c)
 	case c.Name == "unnest" && len(c.Args) == 1:
 		x := sc.unnested(c.Args[0])
 		return meaning.Typed{Expr: &sql.Call{Pos: c.Pos, Name: c.Name, Args: []sql.Expr{x.Expr}}, Type: x.Type.Element()}
+	case (c.Name == "convert_from" || (c.Name == "decode" && sc.isFlink())) && len(c.Args) == 2 && isUTF8(c.Args[1]):
+		if x := sc.expr(c.Args[0]); x.Type.String() == "text" { // see bytesAsText
+			return x
+		}
 	case boundCall.MatchString(c.Name):
 		return sc.groupBound(c)
 	}
 	return none
+}
+
+func isUTF8(e sql.Expr) bool {
+	l, ok := e.(*sql.Literal)
+	return ok && strings.EqualFold(strings.ReplaceAll(l.Text, "-", ""), "utf8")
 }
 
 // unnested translates the argument of UNNEST. RisingWave would take all levels of an array apart, and Watershed takes one.
@@ -35,17 +45,6 @@ func (sc *scope) unnested(e sql.Expr) meaning.Typed {
 		refuse(e, "an array of single values or of structs", "UNNEST of an array of arrays is not supported")
 	}
 	return x
-}
-
-// orderOver notes which time a window function goes by.
-func (sc *scope) orderOver(c *sql.Call) {
-	by := sc.columnOf(c.Over.OrderBy[0].Expr)
-	by.useAsTime()
-	for _, f := range by.fields {
-		if by.typ.IsTimestamp() && !f.arrival && c.Name != "row_number" && c.Name != "rank" {
-			f.source.ordered = f
-		}
-	}
 }
 
 // ownCall translates a call of a function that the script creates. One in SQL is written out, with the meaning of the script's engine.

@@ -131,7 +131,7 @@ func (sc *scope) asOf(e sql.Expr, table *relation) sql.Expr {
 		events.stamps = true
 	}
 	at := events.columnOf(e)
-	at.useAsBound()
+	at.useAsTime()
 	if s := table.source; s != nil && slices.ContainsFunc(at.fields, func(f *field) bool { return f.arrival }) {
 		s.byArrival = true
 	} else if s != nil {

@@ -37,9 +37,11 @@ func (r *result) query(q *sql.Select, with *withQuery, outer *scope) rows {
 	} else {
 		out = sc.selection(q)
 	}
+	if q.Distinct && (sc.grouped || len(out.columns) > maxKey || slices.ContainsFunc(q.Items, hasOver)) {
+		out = out.distinctAfter()
+		sc = &scope{result: r, relations: []*relation{{columns: out.columns}}}
+	}
 	switch {
-	case q.Distinct && len(out.columns) > maxKey && q.OrderBy == nil && !q.Limited():
-		return out.byDigest()
 	case q.DistinctOn != nil:
 		return sc.distinctOn(q, out)
 	case q.Limited():
@@ -61,7 +63,7 @@ func (sc *scope) selection(q *sql.Select) rows {
 	out := rows{Select: &sql.Select{Pos: q.Pos, Distinct: q.Distinct}}
 	sc.joins = q.From.Join != nil
 	out.From = sc.from(q.From)
-	out.Where = sc.condition(q.Where)
+	out.Where = sc.condition(sc.exactNotIn(q.Where))
 	sc.cutByGroupWindow(q, out.Select)
 
 	sc.stamps = !q.Distinct
@@ -97,9 +99,18 @@ func (sc *scope) selection(q *sql.Select) rows {
 	return out
 }
 
-func hasAggregate(item sql.Item) (found bool) {
-	sql.Walk(item.Expr, func(e sql.Expr) bool {
-		found = found || isAggregate(e)
+func hasAggregate(item sql.Item) bool { return hasPart(item.Expr, isAggregate) }
+
+func hasOver(item sql.Item) bool {
+	return hasPart(item.Expr, func(e sql.Expr) bool {
+		c, ok := e.(*sql.Call)
+		return ok && c.Over != nil
+	})
+}
+
+func hasPart(whole sql.Expr, matches func(sql.Expr) bool) (found bool) {
+	sql.Walk(whole, func(e sql.Expr) bool {
+		found = found || matches(e)
 		return !found
 	})
 	return found

@@ -144,7 +144,7 @@ func (o *options) setKeyFormat(r *reading) {
 		refuse(o.table.Name, "one column, or the key.format json", "a key in the format %s has %d columns", r.keyFormat, len(r.keyFields))
 	}
 	def, _ := lists.Find(o.table.Columns, func(def sql.ColumnDef) bool { return def.Name.Written == r.keyFields[0].Written })
-	switch t, _ := scalar.TypeOf(def.Type); {
+	switch t, _ := scalar.TypeOf(bytesAsText(def.Type)); {
 	case t.Kind == scalar.Int && r.keyFormat == "raw":
 		o.requireDefault("big-endian", "key.raw.endianness")
 		o.set("key_format", "int")

@@ -82,9 +82,14 @@ func (q rows) firstOfEach(key []sql.Expr, order []sql.Order) rows {
 // maxKey is how many parts the key of a stage may have.
 const maxKey = 16
 
-// byDigest returns the rows of a SELECT DISTINCT that has more columns than a key.
-func (q rows) byDigest() rows {
+// distinctAfter returns the rows of a SELECT DISTINCT, with that in a query of its own. Too many columns for a key go by their digests.
+func (q rows) distinctAfter() rows {
 	q.Distinct = false
+	if len(q.columns) <= maxKey {
+		out := q.selecting(q.columns)
+		out.Distinct = true
+		return out
+	}
 	out := q.selecting(nil)
 	for some := range slices.Chunk(q.columns, maxKey/2) {
 		whole := &sql.Call{Pos: q.Pos, Name: "concat"}

@@ -251,7 +251,7 @@ func (sc *scope) condition(e sql.Expr) sql.Expr {
 		})
 		if slices.ContainsFunc(found, func(m mention) bool { return m.of != found[0].of }) {
 			for _, m := range found {
-				m.useAsBound()
+				m.useAsTime()
 			}
 		}
 		return false

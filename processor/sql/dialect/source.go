@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -24,8 +25,6 @@ type source struct {
 	// What the result does with the source's times decides which of them is its event time.
 	byWatermark bool
 	byArrival   bool
-	ordered     *field // OVER goes by it
-	windowed    bool   // a window or a join goes by any time
 }
 
 // field is a column of a source.
@@ -42,14 +41,6 @@ func (c *column) useAsTime() {
 		s := f.source
 		s.byArrival = s.byArrival || f.arrival
 		s.byWatermark = s.byWatermark || (s.table.Watermark != nil && s.table.Watermark.Column.Text == f.def.Name.Text)
-	}
-}
-
-// useAsBound is useAsTime where records can be late.
-func (c *column) useAsBound() {
-	c.useAsTime()
-	for _, f := range c.fields {
-		f.source.windowed = f.source.windowed || c.typ.IsTimestamp()
 	}
 }
 
@@ -110,12 +101,22 @@ const recordTime = "$timestamp"
 
 // declare adds a column. It is translated when it is first read, so one that Watershed lacks does no harm until then.
 func (s *source) declare(def sql.ColumnDef) {
+	written := def.Type.String()
+	if def.Metadata != nil || s.format == "raw" || (s.keyFormat == "raw" && s.inKey(def)) {
+		def.Type = bytesAsText(def.Type)
+	}
 	f := &field{source: s, def: def, arrival: isCall(def.As, "proctime")}
 	c := &column{name: s.spelled(def.Name).Text, typ: s.Engine.TypeOf(def.Type), fields: []*field{f}}
 	c.translate = func() {
 		f.read = true
 		if strings.Contains(c.name, ".") && def.As == nil && def.Metadata == nil {
 			refuse(def.Name, "a name without dots; ROW<...> for a nested field", "a field with a dot in its name is not supported")
+		}
+		if def.Type.String() != written {
+			s.note(def.Name, "replaced: the bytes of %s by the text that they are in UTF-8", strict.Shorten(c.name))
+		}
+		if def.Metadata != nil && s.Zone != "" && c.typ.IsTimestamp() && !c.typ.IsInstant() {
+			s.addLocal(f)
 		}
 		if def.As == nil {
 			return
@@ -137,6 +138,32 @@ func (s *source) declare(def sql.ColumnDef) {
 	}
 	s.columns = append(s.columns, c)
 	s.fields = append(s.fields, f)
+}
+
+func (s *source) inKey(def sql.ColumnDef) bool {
+	return slices.ContainsFunc(s.keyFields, func(n sql.Name) bool { return n.Written == def.Name.Written })
+}
+
+// bytesAsText returns a type with texts in place of bytes. Watershed reads a record's key, headers and whole value only as texts.
+func bytesAsText(t sql.Type) sql.Type {
+	if t.Name == "bytes" || t.Name == "bytea" || t.Name == "varbinary" {
+		return sql.Type{Pos: t.Pos, Name: "text"}
+	}
+	t.Parts = slices.Clone(t.Parts)
+	for i, part := range t.Parts {
+		t.Parts[i].Type = bytesAsText(part.Type)
+	}
+	return t
+}
+
+// addLocal computes a column of metadata that has an instant as the clocks of the script's zone show it.
+func (s *source) addLocal(f *field) {
+	name := s.spelled(f.def.Name)
+	instant := timestampColumn(named(name, unusedName(name.Text+"_instant", s.columns)))
+	instant.Metadata = metadata(f.def.Metadata)
+	f.def.As = must(s.Assign(meaning.Typed{Expr: reference(instant.Name), Type: s.Engine.TypeOf(instant.Type)}, f.def.Type)).Expr
+	s.defs = append(s.defs, instant, sql.ColumnDef{Name: name, As: f.def.As})
+	s.stamped = true
 }
 
 // create returns the source of one of the topics.
@@ -183,7 +210,7 @@ func (s *source) stored(f *field) (_ sql.ColumnDef, ok bool) {
 	if s.isFlink() {
 		def.Name = s.spelled(def.Name)
 	}
-	inKey := slices.ContainsFunc(s.keyFields, func(n sql.Name) bool { return n.Written == def.Name.Written })
+	inKey := s.inKey(def)
 	_, unknown := scalar.TypeOf(def.Type)
 	switch {
 	case !f.read && (f.def.Metadata != nil || inKey):
@@ -198,9 +225,6 @@ func (s *source) stored(f *field) (_ sql.ColumnDef, ok bool) {
 	case !f.read && (unknown != nil || strings.Contains(def.Name.Text, ".")):
 		def.Type = sql.Type{Pos: def.Type.Pos, Name: "text"}
 		return def, s.format == "csv" // there each column has its position
-	}
-	if (def.Metadata != nil || s.format == "raw") && (f.def.Type.Name == "bytea" || f.def.Type.Name == "bytes") {
-		def.Type = sql.Type{Pos: def.Type.Pos, Name: "text"}
 	}
 	return def, true
 }
@@ -226,11 +250,6 @@ func metadata(key *sql.Literal) *sql.Literal {
 func (s *source) watermark() *sql.Watermark {
 	w := s.table.Watermark
 	switch {
-	case w == nil && s.ordered != nil && !s.byArrival && !s.windowed:
-		name := s.spelled(s.ordered.def.Name)
-		s.result.set(name, "window.every", "1s") // so no record is late
-		s.note(name, "replaced: %s by the event time, since OVER goes by it. A record without it is counted as invalid", strict.Shorten(name.Text))
-		return &sql.Watermark{Column: name, As: reference(name)}
 	case w == nil || s.batch:
 		return nil
 	case s.byArrival && (s.byWatermark || !s.isFlink()):
