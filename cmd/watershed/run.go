@@ -97,14 +97,13 @@ func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 		return err
 	}
 	files, err := openJob(o.job, o.dialect)
-	if err == nil {
-		for _, w := range files[0].Warnings {
-			fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
-		}
+	if err != nil {
+		return err
+	}
+	for _, w := range files[0].Warnings {
+		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
 	}
 	switch {
-	case err != nil:
-		return err
 	case len(files) > 1:
 		return o.runViews(ctx, files, cfg, format, stdout, stderr)
 	case o.view != "" && strict.JobName(o.view) != files[0].Job:

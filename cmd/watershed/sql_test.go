@@ -20,6 +20,8 @@ func TestCommandsTakeAJobInSQL(t *testing.T) {
 	total := file("total.sql", source+"CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM orders")
 	wrong := file("wrong.sql", source+"CREATE MATERIALIZED VIEW total WITH (retention = 'long') AS SELECT count(*) FROM orders")
 	broken := file("broken.sql", source+"CREATE VIEW")
+	script := file("script.sql", "CREATE TABLE orders (price DOUBLE) WITH ('topic' = 'orders', 'format' = 'json');\n"+
+		"CREATE TABLE total (n BIGINT); INSERT INTO total SELECT COUNT(*) FROM orders")
 	node := "--endpoint=" + new(fakeNode).serve(t)
 	for _, c := range []struct {
 		args   []string
@@ -33,6 +35,12 @@ func TestCommandsTakeAJobInSQL(t *testing.T) {
 		{[]string{"job", "validate", wrong}, statusFailure, "wrong.sql:2:50: retention"},
 		{[]string{"job", "apply", node, total}, statusOK, `"changed":true`},
 		{[]string{"job", "apply", node, total, broken}, statusFailure, "nothing was applied: " + broken + ":2:12:"},
+		{[]string{"job", "import", script}, statusFailure, "script.sql:2:32: the script's dialect can't be told; expected --dialect"},
+		{[]string{"job", "import", script, "--dialect=spark"}, statusUsage, "want one of flink"},
+		{[]string{"job", "import", script, "--dialect=flink"}, statusOK, "CREATE MATERIALIZED VIEW total"},
+		{[]string{"job", "apply", node, script, "--dialect=flink"}, statusOK, "script.sql:1:14: replaced: "},
+		{[]string{"run", "--job", script, "--dialect=flink", "--input", orders}, statusOK, "{\"n\":60}\nwatershed: warning: "},
+		{[]string{"sql", "--explain", script, "--dialect=flink"}, statusOK, "name: total\n"},
 		{[]string{"pipe", "validate", total}, statusFailure, "this is the file of a job"},
 		{[]string{"sql", "--explain", total}, statusOK, "name: total\n"},
 		{[]string{"sql", "--explain", wrong}, statusFailure, "wrong.sql:2:50: retention"},

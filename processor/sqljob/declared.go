@@ -157,7 +157,11 @@ func (s *stage) recency(key []int, at sql.Node) []sql.Expr {
 	case s.readsTopic() && !s.in.table && s.in.time != recordTime && !s.in.sharesOffsets():
 		return s.in.position(at)
 	case s.grouped && s.windows == nil && s.ranking == nil && s.union == nil && !lists.All(s.groups, inKey): // these rows have no time
-		return lists.Map(s.in.position(at), func(e sql.Expr) sql.Expr { return callAt(at, "max", e) })
+		changed := "max"
+		if s.dropsRepeats() { // only its first record changes such a row
+			changed = "min"
+		}
+		return lists.Map(s.in.position(at), func(e sql.Expr) sql.Expr { return callAt(at, changed, e) })
 	}
 	return nil
 }

@@ -23,9 +23,10 @@ type link struct {
 	hasViews bool       // its WITH may hide what the outer query reads
 }
 
-// column returns the name of one of the subquery's columns: the keys, and then its own items.
+// column returns the name of one of the subquery's columns: the keys, and then its own items. A script's translation may have several
+// subqueries at one place.
 func (l *link) column(i int, at sql.Node) *sql.Column {
-	name := sql.Name{Pos: at.Place(), Text: fmt.Sprintf("column %d of the subquery at %d:%d", i+1, l.Line, l.Column)}
+	name := sql.Name{Pos: at.Place(), Text: fmt.Sprintf("column %d of subquery %d, at %d:%d", i+1, len(l.outer), l.Line, l.Column)}
 	return &sql.Column{Pos: name.Pos, Path: []sql.Name{name}}
 }
 

@@ -18,6 +18,9 @@ func (sc *scope) call(c *sql.Call) (none meaning.Typed) {
 		return sc.ownCall(f, c)
 	case c.Over != nil && c.Over.OrderBy != nil:
 		sc.columnOf(c.Over.OrderBy[0].Expr).useAsTime()
+		if c.Name == "lag" && sc.isFlink() {
+			sc.note(c, "replaced: LAG among rows of equal time. Each gets the row before it, where Flink gives them all the value of the last one")
+		}
 	case slices.Contains(clocks, c.Name):
 		return sc.stamp(c)
 	case c.Name == "unnest" && len(c.Args) == 1:

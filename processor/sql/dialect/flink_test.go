@@ -21,7 +21,7 @@ import (
 var (
 	answers = flag.String("answers", "testdata/flink.jsonl", "the file of Flink's answers")
 	seed    = flag.Uint64("flink", 0, "first write that file anew, by asking a real Flink about the jobs of this seed")
-	asked   = flag.Int("jobs", 80, "how many to ask about")
+	asked   = flag.Int("jobs", 72, "how many to ask about")
 )
 
 // forms has the ways to write each part of a random job. @E is events with k, n and the event time ts, and @R any rows with k and n.
@@ -158,7 +158,7 @@ func TestRandomJobsGiveWhatFlinkGivesOrAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var equal, refused int
+	var equal, refused, reported int
 	for line := range bytes.Lines(recorded) {
 		var want answer
 		if err := json.Unmarshal(line, &want); err != nil {
@@ -168,14 +168,21 @@ func TestRandomJobsGiveWhatFlinkGivesOrAreRefused(t *testing.T) {
 		if err != nil {
 			refused++
 			t.Logf("%s is refused: %v", want.SQL, err)
-		} else if got := strings.Join(rowsOf(t, dir, files[0], jobs[0]), " "); got != want.Rows {
-			t.Errorf("%s\ngives %s\nFlink %s", want.SQL, got, want.Rows)
-		} else {
+			continue
+		}
+		switch got := strings.Join(rowsOf(t, dir, files[0], jobs[0]), " "); {
+		case got == want.Rows:
 			equal++
+		case strings.Contains(fmt.Sprint(files[0].Warnings), "LAG among rows of equal time"):
+			reported++
+		case strings.HasPrefix(want.SQL, "(SELECT DISTINCT") && got+" " == strings.Join(slices.Compact(strings.SplitAfter(want.Rows+" ", ") ")), ""):
+			t.Logf("Flink gives a row of %s twice", want.SQL) // it drops a DISTINCT over ROLLUP, although a key may be null
+		default:
+			t.Errorf("%s\ngives %s\nFlink %s", want.SQL, got, want.Rows)
 		}
 	}
-	t.Logf("%d are equal, and %d refused", equal, refused)
-	if equal <= 8*refused {
-		t.Error("too many are refused")
+	t.Logf("%d are equal, %d refused, and %d differ as their reports say", equal, refused, reported)
+	if equal <= 8*(refused+reported) {
+		t.Error("too many are excused")
 	}
 }

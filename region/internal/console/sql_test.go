@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -140,6 +141,18 @@ func TestAJobFromAPageReadsNoFileOfTheNode(t *testing.T) {
 		strings.Replace(examples["sql"], "format = 'json'", "format = 'avro', schema = 'ride.avsc'", 1),
 	} {
 		newJobAPI(t).page(sqlPath, "text", text).says(`there is no file "ride.avsc"`, "The console reads no files").lacks("confidential")
+	}
+}
+
+func TestAScriptIsCheckedAndNoExcerptHasItsPassword(t *testing.T) {
+	const script = `SET 'parallelism.default' = '2';
+CREATE TABLE t (n INT) WITH ('connector' = 'kafka', 'topic' = 't', 'format' = 'json', 'properties.sasl.password' = 'hunter2');
+SELECT n FROM t`
+	newJobAPI(t).page(sqlPath, "text", script).says("Valid", "t-query")
+	p := &sqlPage{Text: script}
+	p.report(warning, "text.sql:3:1: a warning")
+	if shown := fmt.Sprint(p.Findings); strings.Contains(shown, "hunter2") || !strings.Contains(shown, "sasl.password") {
+		t.Errorf("the findings are %s", shown)
 	}
 }
 

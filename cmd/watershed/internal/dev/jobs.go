@@ -160,7 +160,11 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile, anew bool) (replac
 		return false, fmt.Errorf("apply %s: %w", f.job.Name, err)
 	}
 	for _, w := range f.Warnings {
-		d.event("%s: warning: %s", f.Name, w)
+		if sqljob.IsReport(w) {
+			d.event("warning: %s", w)
+		} else {
+			d.event("%s: warning: %s", f.Name, w)
+		}
 	}
 	err = d.tryApply(ctx, f, anew)
 	if replaced = needsReplay(err); replaced && !f.pipe {
