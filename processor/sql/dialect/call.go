@@ -44,7 +44,7 @@ func isUTF8(e sql.Expr) bool {
 // unnested translates the argument of UNNEST. RisingWave would take all levels of an array apart, and Watershed takes one.
 func (sc *scope) unnested(e sql.Expr) meaning.Typed {
 	x := sc.expr(e)
-	if !sc.isFlink() && x.Type.Element().String() == "array" {
+	if !sc.isFlink() && x.Type.Element().IsArray() {
 		refuse(e, "an array of single values or of structs", "UNNEST of an array of arrays is not supported")
 	}
 	return x

@@ -159,8 +159,6 @@ func (sc *scope) tableCall(f *sql.From) (_ *sql.Call, columns []*column) {
 		case x.Type.IsMap():
 			add("KEY", x.Type.Key())
 			add("VALUE", x.Type.Element())
-		case !sc.isFlink() && x.Type.Element().IsArray():
-			refuse(f.Call, "an index for the outer level", "unnest of arrays within an array is not supported")
 		case len(x.Type.Element().Fields()) > 0:
 			if sc.isFlink() && !f.Ordinality { // it skips a row that is null
 				call.Args[0] = sql.Fill(f.Call, "array_compact($1)", x.Expr)
