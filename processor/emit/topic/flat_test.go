@@ -75,6 +75,8 @@ func TestFlatRecordsHaveTheirColumnsAndNothingElse(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("%s:\n%q, want\n%q", fields, got, want)
 		}
+		succeeds(t, emittest.Send(t, k, s, "3", version("x", 5)))
+		emittest.Compare(t, k, s, emittest.Verdicts{Equal: 1}, version("x", 5))
 	}
 }
 
@@ -88,6 +90,7 @@ func TestARepairOfUpsertsGoesByTheLastRecordOfEachKey(t *testing.T) {
 		succeeds(t, emittest.Send(t, k, s, "1", rows...))
 		emittest.Compare(t, k, s, emittest.Verdicts{Equal: 4}, rows...)
 		emittest.Compare(t, k, flat(t, strings.Replace(fields, "n: int", "m: {from: n, type: int}", 1)), emittest.Verdicts{Different: 4}, rows...)
+		emittest.Compare(t, k, flat(t, fields+", key: [k, until]"), emittest.Verdicts{Different: 4}, rows...)
 
 		// A region from old disks writes lower ranks.
 		succeeds(t, emittest.Send(t, k, s, "2", version("set back", 2), retracted(version("deleted", 2)), version("stale", 1)))

@@ -22,9 +22,15 @@ const maxLastKeys = 1 << 20
 type flatTarget struct {
 	stored.Topic
 	ours
-	rows     *flatRows
+	rows     *flatRows // not registered, so they have no headers
 	registry *catalog.Catalog
-	own      map[int32]bool // whether the schema of an id is the sink's
+	own      map[schemaUse]bool // whether it is the sink's schema
+}
+
+// schemaUse is the id of a schema that keys or values have.
+type schemaUse struct {
+	part *flatPart
+	id   int32
 }
 
 // Scan implements emit.Target. Consumers of upserts know no ranks, so only the last record of each key counts, whoever has written it.
@@ -35,13 +41,15 @@ func (t *flatTarget) Scan(ctx context.Context, after int64, see func(*emit.Held)
 		if !t.readHeaders(r, &h) {
 			return nil
 		}
-		values, err := t.valuesOf(ctx, r)
+		key, err := t.sumOf(ctx, &t.rows.key, r.Key)
 		if err != nil {
 			return err
 		}
-		if values != nil {
-			h.Sum = stored.Sum(values)
+		value, err := t.sumOf(ctx, &t.rows.value, r.Value)
+		if err != nil {
+			return err
 		}
+		h.Sum = combined(key, value)
 		return see(&h)
 	}
 	if t.rows.sink.Flat.Upsert {
@@ -86,36 +94,44 @@ func (t *flatTarget) readName(text []byte, row *job.Row) bool {
 	return err == nil
 }
 
-// valuesOf returns a record's value without its header, or nil if it has another schema than the sink.
-func (t *flatTarget) valuesOf(ctx context.Context, r *log.Record) ([]byte, error) {
-	mine := t.rows.value.Schema
-	id, framed := schema.IDOf(r.Value)
-	if mine == nil || !framed {
-		return r.Value, nil
+// sumOf hashes a record's key or value without its header. It returns 0 if that has another schema than the sink.
+func (t *flatTarget) sumOf(ctx context.Context, part *flatPart, b []byte) (uint64, error) {
+	id, framed := schema.IDOf(b)
+	if part.Flat == nil || part.Schema == nil || !framed {
+		return stored.Sum(b), nil
 	}
-	if _, known := t.own[id]; !known {
+	use := schemaUse{part, id}
+	if _, known := t.own[use]; !known {
 		if err := lookUp(ctx, t.registry, id); err != nil {
-			return nil, err
+			return 0, err
 		}
 		theirs, _ := t.registry.Known(id)
-		t.own[id] = theirs.Schema != nil && theirs.Schema.Format == mine.Format && theirs.Schema.Types[0].Written() == mine.Types[0].Written()
+		t.own[use] = theirs.Schema != nil && theirs.Schema.Format == schema.Avro && theirs.Schema.Types[0].Written() == part.Schema.Types[0].Written()
 	}
-	if !t.own[id] {
-		return nil, nil
+	if !t.own[use] {
+		return 0, nil
 	}
-	return r.Value[schema.HeaderSize:], nil
+	return stored.Sum(b[schema.HeaderSize:]), nil
+}
+
+// combined returns the Sum of a record, which is 0 if that of its key or value is.
+func combined(key, value uint64) uint64 {
+	if key == 0 || value == 0 {
+		return 0
+	}
+	return max(3*key+value, 1)
 }
 
 // Expect implements emit.Target. A row that can't be written equals nothing, and the outlet says why.
 func (t *flatTarget) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, error) {
 	expected := make([]emit.Expected, len(rows))
-	var values []byte
+	var a arena
 	for i := range rows {
-		var err error
-		values, err = t.rows.value.Append(values[:0], &rows[i])
+		key, keyErr := t.rows.key.of(&rows[i], &a)
+		value, valueErr := t.rows.value.of(&rows[i], &a)
 		expected[i].Kept = true
-		if err == nil {
-			expected[i].Sum = stored.Sum(values)
+		if keyErr == nil && valueErr == nil {
+			expected[i].Sum = combined(stored.Sum(key), stored.Sum(value))
 		}
 	}
 	return expected, nil

@@ -38,7 +38,7 @@ func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 		if err != nil {
 			return nil, err
 		}
-		return &flatTarget{Topic: topic, ours: own, rows: rows, registry: k.Registry, own: map[int32]bool{}}, nil
+		return &flatTarget{Topic: topic, ours: own, rows: rows, registry: k.Registry, own: map[schemaUse]bool{}}, nil
 	}
 	t := &target{Topic: topic, ours: own, sink: sink, keys: spec.Stage.Key, json: stored.NewJSON(spec)}
 	if spec.Selects() && len(t.keys) > 1 {
