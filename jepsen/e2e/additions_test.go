@@ -111,9 +111,11 @@ func repairTrial(u *upgradeRun) upgradeJob {
 
 // regionalTrial has a job of which each region has only its own row.
 func regionalTrial(u *upgradeRun) upgradeJob {
+	const file = "name: apart\nscope: region\nwindow: {global: true}\n" +
+		"sources: [{topic: apart, format: json, time: $timestamp, key: [at], aggregates: {n: count()}}]"
 	return upgradeJob{func(step int) {
 		if step == 0 {
-			u.applyTo("job", "{name: apart, scope: region, sources: [{topic: apart, format: json, key: [at], aggregates: {n: count()}}], window: {global: true}}", "apart")
+			u.applyTo("job", file, "apart")
 		}
 		for _, region := range u.regions() {
 			noError(u.t, u.clients[region].ProduceSync(u.t.Context(), &kgo.Record{Topic: "apart", Value: fmt.Appendf(nil, `{"at":%q}`, region)}).FirstErr())
@@ -122,7 +124,7 @@ func regionalTrial(u *upgradeRun) upgradeJob {
 		for _, region := range u.regions() {
 			await(u.t, settleWithin, "the regional job's row in "+region, func() (bool, string) {
 				rows := string(watershed(u.t, nil, append([]string{"query", "apart"}, u.endpoint(region)...)...).stdout)
-				return strings.Count(rows, "\n") == 1 && strings.Contains(rows, fmt.Sprintf(`"at":%q,"n":%d`, region, step+1)), rows
+				return strings.Count(rows, "\n") == 1 && strings.Contains(rows, fmt.Sprintf(`{"at":%q},"n":%d,`, region, step+1)), rows
 			})
 		}
 	}}
