@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -30,6 +31,7 @@ type node struct {
 	mu     sync.Mutex
 	calls  int
 	denial error
+	down   int // so many calls find the node unavailable
 	writes []*watershedv1.WriteRequest
 }
 
@@ -64,7 +66,13 @@ func (n *node) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.CallOp
 	if n.denial != nil {
 		return n.denial
 	}
+	if n.down > 0 {
+		n.down--
+		return status.Error(codes.Unavailable, "no leader")
+	}
 	switch out := out.(type) {
+	case *watershedv1.ShowTableResponse:
+		out.Table = &watershedv1.Table{Type: n.tableType}
 	case *watershedv1.OpenSessionResponse:
 		out.Session = &watershedv1.WriteSession{BornMs: time.Now().UnixMilli(), Nonce: uint64(n.calls)}
 		out.LifeMs, out.Region, out.Type, out.TableId, out.Shards = time.Hour.Milliseconds(), n.region, n.tableType, make([]byte, 16), 1

@@ -253,3 +253,19 @@ func TestAReaderCannotRetireTheSessionThatWritersShare(t *testing.T) {
 		t.Errorf("the writes have the sessions %v and %v", a, b)
 	}
 }
+
+func TestAWriteOutlastsAnElectionAndKeepsItsSession(t *testing.T) {
+	for tableType, body := range map[string]string{"counter": `{"increment": 1}`, "set": `{"add": "x"}`} {
+		n := newNode(t)
+		n.tableType = tableType
+		for _, down := range []int{2, 0} {
+			n.down = down
+			if w := n.answer(request("POST /v1/tables/t/k", body)); w.Code != http.StatusOK {
+				t.Fatalf("%s: status %d: %s", tableType, w.Code, w.Body)
+			}
+		}
+		if a, b := n.writes[0].GetSession(), n.writes[1].GetSession(); a.GetNonce() != b.GetNonce() {
+			t.Errorf("%s: the writes have the sessions %v and %v", tableType, a, b)
+		}
+	}
+}

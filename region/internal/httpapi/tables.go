@@ -151,11 +151,11 @@ func (a *API) carryOut(r *http.Request, body []byte, op operation) (*watershedv1
 //
 // A set tells its readers the sessions of its inserts, and whoever knows a session can use up its numbers. So each set has its own.
 func (a *API) sharedWriter(ctx context.Context, table string) (*client.Client, error) {
-	opened, err := watershedv1.NewStateServiceClient(callersConn(ctx)).OpenSession(ctx, &watershedv1.OpenSessionRequest{Table: table})
+	kind, err := a.typeToWrite(ctx, table)
 	if err != nil {
 		return nil, err
 	}
-	if opened.GetType() != "set" {
+	if kind != "set" {
 		return a.tables, nil
 	}
 	a.mu.Lock()
@@ -168,6 +168,17 @@ func (a *API) sharedWriter(ctx context.Context, table string) (*client.Client, e
 		a.sets[table] = c
 	}
 	return a.sets[table], nil
+}
+
+// typeToWrite returns a table's type, or the refusal of a caller who may not write it.
+func (a *API) typeToWrite(ctx context.Context, table string) (string, error) {
+	opened, err := watershedv1.NewStateServiceClient(callersConn(ctx)).OpenSession(ctx, &watershedv1.OpenSessionRequest{Table: table})
+	switch status.Code(err) {
+	case codes.OK, codes.PermissionDenied, codes.Unauthenticated:
+		return opened.GetType(), err
+	}
+	shown, err := a.tables.ShowTable(ctx, table) // the client waits out an overload or an election, as it does for the write
+	return shown.GetType(), err
 }
 
 func readPut(h http.Header, value []byte) (operation, error) {
