@@ -207,3 +207,18 @@ func FuzzAScriptIsTranslatedOrRefusedAtAPlace(f *testing.F) {
 		}
 	})
 }
+
+func TestNothingInAScriptTakesBackAScope(t *testing.T) {
+	for _, script := range []string{
+		preludes["flink"] + `SET 'watershed.scope' = 'region'; SELECT count(*) AS n FROM orders; SET 'watershed.scope' = 'OTHER';`,
+		preludes["risingwave"] + `CREATE MATERIALIZED VIEW a WITH (watershed.scope = 'OTHER') AS SELECT n, count(*) AS c FROM orders GROUP BY n;
+			CREATE MATERIALIZED VIEW b WITH (watershed.scope = 'region') AS SELECT max(c) AS most FROM a;`,
+	} {
+		if _, jobs, err := open(strings.ReplaceAll(script, "OTHER", "region")); err != nil || !jobs[len(jobs)-1].Plan().Scope.Regional {
+			t.Errorf("with one scope there is no regional job: %v", err)
+		}
+		if _, _, err := open(strings.ReplaceAll(script, "OTHER", "global")); !strings.Contains(fmt.Sprint(err), "watershed.scope has another value") {
+			t.Errorf("with two scopes: %v", err)
+		}
+	}
+}

@@ -159,8 +159,14 @@ func ownOption(at sql.Node, name, value string) sql.Option {
 }
 
 // override returns options with another in place of those of its name. An empty value only removes them.
+// It refuses to change where a job runs: a later SET, or a view that is read, would take records out of their region.
 func override(list []sql.Option, o sql.Option) []sql.Option {
-	list = lists.Filter(list, func(other sql.Option) bool { return nameOf(other) != nameOf(o) })
+	name := nameOf(o)
+	earlier, given := lists.Find(list, func(other sql.Option) bool { return nameOf(other) == name })
+	if given && (name == "scope" || name == "regions") && earlier.Value.Text != o.Value.Text {
+		refuse(o, "the same in both, or a second script", "%s%s has another value in line %d, and both hold for one job", ownPrefix, name, earlier.Line)
+	}
+	list = lists.Filter(list, func(other sql.Option) bool { return nameOf(other) != name })
 	if o.Value.Text == "" {
 		return list
 	}
