@@ -40,3 +40,10 @@ func TestAJobWithShowIsReadAgainWithItsPins(t *testing.T) {
 		t.Error("show is taken at format 7")
 	}
 }
+
+func TestAValueNamedAsABoundIsPinnedEvenIfItIsNotShown(t *testing.T) {
+	file := strings.Replace(showing, "mean:", "window_end:", 1) + "nulls: sql\nshow: [n]\n"
+	if _, err := ParsePinned("a.yaml", []byte(file), mustParse(t, file).Builtins()); err != nil {
+		t.Errorf("the job can't be read with its own pins: %v", err)
+	}
+}

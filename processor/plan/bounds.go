@@ -14,3 +14,8 @@ func IsBound(name string) bool { return name == WindowStart || name == WindowEnd
 func (s *Stage) HidesBounds() bool {
 	return s.Needs().Queries && slices.ContainsFunc(s.Body.Columns(), func(c RowColumn) bool { return IsBound(c.Name) })
 }
+
+// namesBounds is HidesBounds with the values that show leaves out. The file needs the pin for those too.
+func (s *Stage) namesBounds() bool {
+	return s.HidesBounds() || slices.ContainsFunc(s.Aggregation().AllColumns(), func(c RowColumn) bool { return IsBound(c.Name) })
+}

@@ -39,7 +39,7 @@ func (p *Plan) Pins() map[string]uint16 {
 			s.Inputs[i].pin(all)
 		}
 		s.Body.pin(all, sends)
-		all.useIf(s.HidesBounds(), BoundValuesPin)
+		all.useIf(s.namesBounds(), BoundValuesPin)
 		all.useIf(!s.Chained(), GraphPin)
 	}
 	return all.used
