@@ -20,12 +20,22 @@ const quotedValue = `[eE]'(?:[^'\\]|\\.|'')*'|'(?:[^']|'')*'|"(?:[^"\\\n]|\\.|""
 // gap matches spaces and comments.
 const gap = `(?:\s|/\*(?s:.*?)\*/|--.*\n)*`
 
+// secretOption and secretValue match what stands before and after the sign of an option.
+const (
+	secretOption = `(?i)` + secretWord + `[\w.-]*['"` + "`" + `]?` + gap
+	secretValue  = gap + `(?:secret\s+\w+|(` + quotedValue + `|[^\s,;&)']+))`
+)
+
+// nextOption matches the name of the option below a comment. It is no value of the comment's last word.
+const nextOption = `[ \t\r]*\n\s*'?[\w.-]+'?[ \t]*=\s*'`
+
 // secrets match the text itself and not its tokens, so they find what is commented out, and what follows a mistake. The last group that
 // matches is the secret.
 var secrets = []*regexp.Regexp{
 	regexp.MustCompile(`(?i)\bset\s+[\w.-]*` + secretWord + `[\w.-]*\s*(?:=|to\b)\s*(` + quotedValue + `|[^;\n]+)`),
-	regexp.MustCompile(`(?i)` + secretWord + `[\w.-]*['"` + "`" + `]?` + gap + `[=:]` + gap + `(?:secret\s+\w+|(` + quotedValue + `|[^\s,;&)']+))`),
-	regexp.MustCompile(`(?i)\bpassword'?\s+(` + quotedValue + `)`),
+	regexp.MustCompile(secretOption + `=` + secretValue),
+	regexp.MustCompile(secretOption + `:(?:` + nextOption + `|` + secretValue + `)`), // apart, so that a comment's match can't swallow an option's
+	regexp.MustCompile(`(?i)\bpassword(?:` + nextOption + `|'?\s+(` + quotedValue + `))`),
 	regexp.MustCompile(`(?is)\bcreate\s+secret\b[^;]*?\bas\s+(` + quotedValue + `)`),
 	regexp.MustCompile(`(?:://[^\s:/']*:|:thin:\w+/)([^\s']*)@`),
 }

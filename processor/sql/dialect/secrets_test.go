@@ -44,6 +44,17 @@ func TestNoPasswordIsKeptOrPrinted(t *testing.T) {
 	checkTwins(t, withSecrets, files)
 }
 
+func TestACommentAboveAnOptionChangesNothingInWhatIsHidden(t *testing.T) {
+	for _, comment := range []string{"Credentials:", "the password:", "the password"} {
+		for _, options := range []string{"'connector' = 'jdbc', -- %s\n 'password' = '7xq'", "connector = 'jdbc', -- %s\n password = '7xq'"} {
+			text := "CREATE TABLE t (n INT) WITH (" + fmt.Sprintf(options, comment) + ");"
+			if kept := dialect.Redact(text); kept != strings.ReplaceAll(text, "7xq", "REDACTED") {
+				t.Errorf("%s\nis kept as\n%s", text, kept)
+			}
+		}
+	}
+}
+
 func TestNoTypoBringsAPasswordIntoAMessage(t *testing.T) {
 	for i, sign := range withSecrets {
 		if !strings.ContainsRune("'=,;()", sign) {
