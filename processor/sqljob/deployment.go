@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -32,7 +33,36 @@ func OfNode(inForce uint32, running func(name string) []byte) Deployment {
 // OpenAt is OpenAll for a file that goes to a deployment. SQL gets its first translation if that is running, or if the nodes take no other.
 // They are asked only if the translations differ.
 func OpenAt(d Deployment, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
-	return openEach(name, written, beside, d.open)
+	files, err := openEach(name, written, beside, d.open)
+	if err == nil && len(files) > 1 {
+		err = checkTargets(files)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// checkTargets fails if two jobs of a file would replace each other's rows. Nodes compare a job only with those that run, so they would
+// take the first and refuse the second.
+func checkTargets(files []*File) error {
+	var earlier []*plan.Plan
+	for _, f := range files {
+		j, err := f.ParseEither()
+		if err != nil { // the nodes say why
+			continue
+		}
+		p := j.Plan()
+		for _, other := range earlier {
+			for _, o := range p.Overlaps(other, func(job.Sink) string { return "" }) {
+				if o.Replaces {
+					return job.ErrorList{{File: f.Name, Line: 1, Column: 1, What: "in job " + f.Job + ", " + o.Text}}
+				}
+			}
+		}
+		earlier = append(earlier, p)
+	}
+	return nil
 }
 
 func (d Deployment) open(r result) (*File, error) {
