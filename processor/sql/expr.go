@@ -84,8 +84,16 @@ func (p *parser) quantified(op token, x Expr) Expr {
 	return notIf(negated, &Subquery{Pos: op.Pos, In: x, Query: p.subquery()})
 }
 
-// inArray reads = ANY (ARRAY[a, b]), which drivers write for a list.
+// inArray reads = ANY (ARRAY[a, b]), which drivers write for a list. A script may have any array there, and <> ALL.
 func (p *parser) inArray(op token, x Expr) Expr {
+	negated := p.sees("all") && (op.is("<>") || op.is("!="))
+	if p.script != nil && (negated || (op.is("=") && p.sees("any") && !p.peek(2).is("array"))) {
+		p.advance()
+		p.expect("(")
+		among := &Binary{op.Pos, "= ANY", x, p.expr()}
+		p.expect(")")
+		return notIf(negated, among)
+	}
 	if !op.is("=") || !p.take("any", "(", "array", "[") {
 		refuse(p.next(), strings.ToUpper(p.next().text), "IN (a, b) or IN ($1, $2)")
 	}

@@ -238,6 +238,7 @@ type Unary struct {
 }
 
 // Binary is one of + - * / % ^ || -> ->> #> #>> = <> < <= > >= ~ ~* AND OR LIKE ILIKE, IS DISTINCT FROM and AT TIME ZONE.
+// Scripts also have = ANY, of an array.
 type Binary struct {
 	Pos
 	Op   string

@@ -183,7 +183,7 @@ func (s *stage) requireOrder(q *sequence) error {
 	case s.in.risesWithTime(by.Expr, false):
 		return sql.Errorf(name, sql.Unsupported, "ORDER BY window_end", "RANGE can't go by %s, since days and months differ in length", name.Written)
 	}
-	return notTheTime(name)
+	return orAsWindows(notTheTime(name))
 }
 
 // risesWithTime reports whether an expression sorts the source's rows as their time does. With evenly it must keep their distances too.

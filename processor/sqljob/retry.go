@@ -23,6 +23,7 @@ type choices struct {
 	asColumns map[*sql.Window]bool       // see windowsAsColumns
 	retimed   map[*sql.CreateSource]bool // see orTimedBy
 	keyless   map[sql.Pos]bool           // joins; see alternativesOf
+	untimed   []untimed                  // see orAsWindows
 	// unbounded says that a source goes by a time for which it has no watermark.
 	unbounded bool
 	general   bool // no binder is plain
@@ -58,6 +59,25 @@ func orAsColumns(err error, all ...*windowing) error {
 		for _, w := range all {
 			if w != nil && w.node != nil && w.computable() && !c.asColumns[w.call] {
 				c.asColumns[w.call] = true
+				revised = true
+			}
+		}
+		return revised
+	}}
+}
+
+// untimed is a call of windows whose bounds are columns since its time is not the source's. retime makes it so.
+type untimed struct {
+	call   *sql.Window
+	retime func(*choices) bool
+}
+
+// orAsWindows marks an error that goes away if such windows give their rows a time.
+func orAsWindows(err error) error {
+	return avoidable{err, func(c *choices) (revised bool) {
+		for _, u := range c.untimed {
+			if u.retime(c) {
+				delete(c.asColumns, u.call)
 				revised = true
 			}
 		}

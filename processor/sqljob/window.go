@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -192,6 +193,9 @@ func (p *planner) cut(s *stage, r *relation, call *sql.Window) (*stage, error) {
 		return p.windowsAsColumns(s, r, w, time.Expr)
 	}
 	if err := s.requireTime(time.Expr, call.Time, w); err != nil && w.computable() {
+		if a, ok := errors.AsType[avoidable](err); ok {
+			p.choices.untimed = append(p.choices.untimed, untimed{call, a.revise})
+		}
 		return nil, orAsColumns(err, w)
 	} else if err != nil {
 		return nil, err

@@ -37,6 +37,10 @@ func (r *result) query(q *sql.Select, with *withQuery, outer *scope) rows {
 	} else {
 		out = sc.selection(q)
 	}
+	if slices.ContainsFunc(q.Items, hasTotal) && outer == nil { // a view can't name the columns of another query
+		out = sc.joinTotals(q, out)
+		sc = &scope{result: r}
+	}
 	if q.Distinct && (sc.grouped || len(out.columns) > maxKey || slices.ContainsFunc(q.Items, hasOver)) {
 		out = out.distinctAfter()
 		sc = &scope{result: r, relations: []*relation{{columns: out.columns}}}

@@ -99,11 +99,17 @@ var risingWaveRules = []rule{
 	}},
 }
 
+// equalsAny is $1 = ANY ($2). Without a match it is null if one of the comparisons is.
+const equalsAny = `CASE WHEN array_contains($2, $1) THEN true
+	WHEN cardinality($2) = 0 OR ($1 IS NOT NULL AND cardinality(array_compact($2)) = cardinality($2)) THEN false END`
+
 // postgresOperator rewrites an operator that Flink lacks.
 func (w *rewriting) postgresOperator(e *sql.Binary, x, y Typed) Typed {
 	switch {
 	case e.Op == "^":
 		return infix(e, doubleType, exactly(x), exactly(y))
+	case e.Op == "= ANY" && y.Type.kind == array && x.Type.kind == y.Type.Element().kind && x.Type.HasOneSpelling():
+		return fill(e, booleanType, equalsAny, x, y)
 	case e.Op == "~", e.Op == "~*":
 		return infix(e, booleanType, x, w.rustPattern(y))
 	case e.Op == "->", e.Op == "#>":

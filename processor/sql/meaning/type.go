@@ -163,6 +163,11 @@ func (t Type) isReal() bool   { return t.kind == float && t.size == 32 }
 // IsTimestamp reports whether the type is a timestamp, with or without a zone.
 func (t Type) IsTimestamp() bool { return t.kind == timestamp || t.kind == instant }
 
+// HasOneSpelling reports whether two values are equal exactly if their texts are.
+func (t Type) HasOneSpelling() bool {
+	return t.kind == text || t.kind == integer || t.kind == boolean || t.isTime()
+}
+
 // IsInstant reports whether the type is a timestamp that the session's zone is applied to.
 func (t Type) IsInstant() bool { return t.kind == instant }
 
