@@ -120,11 +120,11 @@ func (m *machines) logs() (all string) {
 	return all
 }
 
-var allChanges = flag.Bool("init.all", false, "install every kind of change over a running deployment, which takes some minutes")
+var allOfInit = flag.Bool("init.all", false, "install all of the production page's hosts, and every kind of change over a running deployment")
 
 // The table of docs/operations/changes.md, under load.
 func TestARunningDeploymentFollowsItsFile(t *testing.T) {
-	if !*allChanges {
+	if !*allOfInit {
 		t.Skip("it needs -init.all")
 	}
 	x := newTerminal(t, "operations/changes.md")

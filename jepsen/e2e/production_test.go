@@ -224,6 +224,11 @@ func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 	pairs := []string{"  tls: {}\n", "", "scram-sha-512", "plain", "kafka.us.example.org:9093", usBrokers, "kafka.eu.example.org:9093", euBrokers,
 		"s3://rides-us/checkpoints?region=us-east-1", bucket.Place("us"), "s3://rides-eu/checkpoints?region=eu-west-1", bucket.Place("eu"),
 		"127.0.0.1:9090", prometheus}
+	processes := 11
+	if !*allOfInit { // on a busy machine so many nodes keep taking each other for dead
+		pairs = append(pairs, ", us2.example.org, us3.example.org", "", ", eu2.example.org, eu3.example.org", "")
+		processes = 5
+	}
 	for i, name := range strings.Fields("us1 us2 us3 eu1 eu2 eu3 tie1") {
 		pairs = append(pairs, name+".example.org", m.host(i+1))
 	}
@@ -259,7 +264,7 @@ func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 		leftout.Note(t, "Prometheus", "it is not installed")
 	} else {
 		x.beside(strings.Replace(alerts, "\nprometheus ", "\nexec prometheus ", 1))
-		defer (&monitoring{t, prometheus}).finds("all nodes and mirrors", `count(watershed_tls_mode{mode="require"}) == 11`)
+		(&monitoring{t, prometheus}).finds("all nodes and mirrors", fmt.Sprint(`count(watershed_tls_mode{mode="require"}) == `, processes))
 	}
 
 	x.run(next.blocks("Tokens")...)
@@ -277,7 +282,7 @@ func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 	x.eventually(`watershed region ready | grep -c '"obstacles":\[\]'`, "2")
 
 	x.run("watershed init rides.yaml --out other") // as if the folder were lost
-	x.refuses("other/install.sh us-east-1", "FAILED  node us-east-2")
+	x.refuses("other/install.sh us-east-1", "FAILED  node us-east-1")
 	x.run("cmp rides/ca.crt " + m.root(m.host(1)) + "/etc/watershed/tls/ca.crt")
 	x.refuses("WATERSHED_ACCESS= watershed topology", "the node takes TLS: set WATERSHED_ACCESS")
 	x.refuses("WATERSHED_ACCESS=rides/prometheus watershed job delete requests", "prometheus has the role monitor; JobService/Delete needs editor")

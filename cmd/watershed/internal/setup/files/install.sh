@@ -49,7 +49,7 @@ machine() { ssh -n "$host" "sudo bash $new/machine.sh $*"; }
 
 send() {
   COPYFILE_DISABLE=1 tar -cf - machine.sh tokens.yaml -C "nodes/$id" . |
-    ssh "$host" "sudo sh -c 'rm -rf $new && mkdir -p $new && tar -C $new -xf -'"
+    ssh "$host" "sudo sh -c 'rm -rf $new && mkdir -p $new && tar -C $new --no-same-owner -xf -'"
 }
 
 # ready ID ADDRESS

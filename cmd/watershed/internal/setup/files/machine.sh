@@ -41,7 +41,12 @@ check() {
   done
 }
 
-staged() { sed -E "s#$home/(tls|mirror-tls|access|secrets)/#$new/\1/#" "$1"; }
+# staged FILE prints it with the paths that the new files have so far.
+staged() {
+  local names
+  names=$(printf '%s\n' */* | paste -sd '|')
+  sed -E "s#$home/($names)('?)\$#$new/\1\2#" "$1"
+}
 
 # put FILE... replaces each in one step, since a node may be reading it.
 put() {
