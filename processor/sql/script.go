@@ -20,6 +20,19 @@ type Script struct {
 // Span is the characters of a text from one Pos.Character up to another, which is not included.
 type Span struct{ From, To int }
 
+func (t token) span() Span { return Span{t.Character, t.Character + utf8.RuneCountInString(t.written)} }
+
+// Tokens returns where a text in Watershed's SQL has anything but spaces and comments.
+func Tokens(text string) (spans []Span, err error) {
+	if _, err := Parse(text); err != nil {
+		return nil, err
+	}
+	for _, t := range scan(text) {
+		spans = append(spans, t.span())
+	}
+	return spans, nil
+}
+
 // Hint is a comment that begins with a plus sign.
 type Hint struct {
 	Pos
@@ -241,7 +254,7 @@ func computing[T any](p *parser, read func() T) T {
 	from := p.at
 	part := read()
 	for _, t := range p.tokens[from:min(p.at, len(p.tokens))] {
-		p.script.Computing = append(p.script.Computing, Span{t.Character, t.Character + utf8.RuneCountInString(t.written)})
+		p.script.Computing = append(p.script.Computing, t.span())
 	}
 	return part
 }

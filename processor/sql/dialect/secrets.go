@@ -33,7 +33,8 @@ const nextOption = `[ \t\r]*\n\s*'?[\w.-]+'?[ \t]*=\s*'`
 // matches is the secret.
 var secrets = []*regexp.Regexp{
 	regexp.MustCompile(`(?i)\bset\s+[\w.-]*` + secretWord + `[\w.-]*\s*(?:=|to\b)\s*(` + quotedValue + `|[^;\n]+)`),
-	regexp.MustCompile(secretOption + `=` + secretValue),
+	regexp.MustCompile(secretOption + `=(?:` + nextOption + `|` + secretValue + `)`),
+	regexp.MustCompile(`(?m)^\s*'?[\w.-]*` + secretOption + `=` + secretValue),       // one that another match has taken for nextOption
 	regexp.MustCompile(secretOption + `:(?:` + nextOption + `|` + secretValue + `)`), // apart, so that a comment's match can't swallow an option's
 	regexp.MustCompile(`(?i)\bpassword(?:` + nextOption + `|'?\s+(` + quotedValue + `))`),
 	regexp.MustCompile(`(?is)\bcreate\s+secret\b[^;]*?\bas\s+(` + quotedValue + `)`),
@@ -43,14 +44,14 @@ var secrets = []*regexp.Regexp{
 // hidden stands for a secret. It is a word, so that the script still parses.
 const hidden = "REDACTED"
 
-// Redact returns a script without its passwords. It has the same lines, and the same translation. A text in Watershed's SQL stays.
+// Redact returns a script without its passwords. It has the same lines, and the same translation.
+// Watershed's SQL has them only in comments, such as options that are left from another engine.
 func Redact(text string) string {
-	if !IsScript(text) {
-		return text
-	}
 	text = strings.TrimPrefix(text, "\ufeff")
 	var computing []sql.Span
-	if parsed, err := sql.ParseScript(text); err == nil {
+	if !IsScript(text) {
+		computing, _ = sql.Tokens(text) // a text with a mistake is searched whole
+	} else if parsed, err := sql.ParseScript(text); err == nil {
 		computing = parsed.Computing
 	}
 	secret := secretBytes(text, computing)
@@ -108,7 +109,7 @@ func withinQuotes(text string, from, to int) (int, int) {
 // that may have one is left out.
 func Quotable(text string) string {
 	if _, err := sql.Parse(text); err == nil && !IsScript(text) {
-		return text
+		return Redact(text)
 	}
 	if _, err := sql.ParseScript(text); err == nil && IsScript(text) {
 		return Redact(text)

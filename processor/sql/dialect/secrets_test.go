@@ -45,13 +45,23 @@ func TestNoPasswordIsKeptOrPrinted(t *testing.T) {
 }
 
 func TestACommentAboveAnOptionChangesNothingInWhatIsHidden(t *testing.T) {
-	for _, comment := range []string{"Credentials:", "the password:", "the password"} {
+	for _, comment := range []string{"Credentials:", "the password:", "the password", "password ="} {
 		for _, options := range []string{"'connector' = 'jdbc', -- %s\n 'password' = '7xq'", "connector = 'jdbc', -- %s\n password = '7xq'"} {
 			text := "CREATE TABLE t (n INT) WITH (" + fmt.Sprintf(options, comment) + ");"
 			if kept := dialect.Redact(text); kept != strings.ReplaceAll(text, "7xq", "REDACTED") {
 				t.Errorf("%s\nis kept as\n%s", text, kept)
 			}
 		}
+	}
+}
+
+func TestOwnSQLLosesOnlyThePasswordsInItsComments(t *testing.T) {
+	const text = `CREATE SOURCE s (token TEXT) WITH (topic = 's'
+  -- , 'properties.sasl.password' = '7xq'
+); /* url = 'jdbc:postgresql://me:7xq@db/shop' */
+CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n FROM s WHERE token = 'kept';`
+	if kept := dialect.Redact(text); kept != strings.ReplaceAll(text, "7xq", "REDACTED") {
+		t.Errorf("it is kept as\n%s", kept)
 	}
 }
 
