@@ -80,7 +80,7 @@ func withPostgres(ctx context.Context, run func(outletComparison) error) error {
 		return err
 	}
 	defer alone.Close(ctx)
-	opener := pgoutlet.New(nil, emit.NewRejects(hclog.Default()))
+	opener := pgoutlet.New(sinks.Targets{}, emit.NewRejects(hclog.Default()))
 	return run(outletComparison{"PostgreSQL, upsert", "{postgres: {dsn: 'env:BENCH_DSN', table: rides}}", opener, alone.write, nil})
 }
 

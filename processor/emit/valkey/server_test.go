@@ -84,7 +84,7 @@ func TestATargetThatCannotWorkIsNamedWithoutItsSecret(t *testing.T) {
 	} {
 		wantError(t, New(sinks.Targets{"cache": target}).Check(sink), words)
 	}
-	wantError(t, New(nil).Check(sink), "no targets.valkey")
+	wantError(t, New(sinks.Targets{}).Check(sink), "no targets.valkey")
 }
 
 func TestSentinelsMayWantAUser(t *testing.T) {
