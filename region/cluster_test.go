@@ -227,6 +227,7 @@ func until(t *testing.T, what string, try func(ctx context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
+	var before error // the last try may only have run out of time
 	for {
 		err := try(ctx)
 		if err == nil {
@@ -234,8 +235,9 @@ func until(t *testing.T, what string, try func(ctx context.Context) error) {
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("%s: %v", what, err)
+			t.Fatalf("%s: %v; before that: %v", what, err, before)
 		case <-time.After(20 * time.Millisecond):
+			before = err
 		}
 	}
 }

@@ -11,6 +11,9 @@ import (
 func TestAChangedHavingNeedsNoLog(t *testing.T) {
 	t.Parallel()
 	regions := newClustersWith(t, 1, 2, func(*Options) {}, "a", "b")
+	for _, c := range regions {
+		c.raised()
+	}
 	first := regions[0].apply(0, toyJob).GetJob().GetGeneration()
 	a, b := regions[0].feed(first, 0), regions[1].feed(first, 0)
 	a.send(0, 500, "x", "x", "y")

@@ -16,15 +16,21 @@ import (
 func TestANewDeploymentBeginsAtTheNewestFormat(t *testing.T) {
 	t.Parallel()
 	for _, c := range newClusters(t, 1, 3, "a", "b") {
-		until(t, "the newest format in force in region "+c.config.Region, func(context.Context) error {
-			for i := range c.config.Shards {
-				if format := c.nodes[0].node.env.Router.State(keyspace.ShardID(i)).Format; format != shard.Format {
-					return fmt.Errorf("shard %d is at format %d", i, format)
-				}
-			}
-			return nil
-		})
+		c.raised()
 	}
+}
+
+// raised waits until the newest format is in force. A job that is applied earlier pins older versions.
+func (c *cluster) raised() {
+	c.t.Helper()
+	until(c.t, "the newest format in force in region "+c.config.Region, func(context.Context) error {
+		for i := range c.config.Shards {
+			if format := c.nodes[0].node.env.Router.State(keyspace.ShardID(i)).Format; format != shard.Format {
+				return fmt.Errorf("shard %d is at format %d", i, format)
+			}
+		}
+		return nil
+	})
 }
 
 // A checkpoint has the state of shard 0 as the last of all, so its note on the format may be ahead of

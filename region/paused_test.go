@@ -119,14 +119,15 @@ type pausing struct {
 func (w *pausing) through(in string, reading int, call, meanwhile func(at *cluster)) (stopped bool) {
 	w.t.Helper()
 	a := w.regions[0]
-	if w.owner() != a {
-		a.flip(0, "a")
-	}
-	until(w.t, "a to own the shard", func(context.Context) error {
-		if w.owner() != a {
-			return errors.New("it does not")
+	until(w.t, "a to own the shard", func(ctx context.Context) error {
+		if w.owner() == a {
+			return nil
 		}
-		return nil
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
+		// The flip is refused if a is the owner already, and only waits for its lease.
+		_, err := watershedv1.NewClusterServiceClient(a.conn(0)).Flip(ctx, &watershedv1.FlipRequest{To: "a"})
+		return errors.Join(errors.New("it does not"), err)
 	})
 	frozen, done := w.clocks[0].stopAt(in, reading), make(chan struct{})
 	go func() { defer close(done); call(a) }()
