@@ -106,7 +106,10 @@ func produceRound(ctx context.Context, k *kgo.Client, records []kgo.Record, pref
 		record.Topic = prefix + record.Topic
 		k.Produce(ctx, &record, failed.Promise())
 	}
-	return errors.Join(k.Flush(ctx), failed.Err())
+	if err := k.Flush(ctx); err != nil {
+		return err // Err would wait for records that a dead broker never answers
+	}
+	return failed.Err()
 }
 
 // writeNexmark writes NEXMark's events to a file for each topic.
