@@ -30,6 +30,18 @@ func (c *cluster) watch(ctx context.Context, node int) (watershedv1.StateService
 	return stream, err
 }
 
+// awaitWatch begins a watch again, as clients do, while a node is too slow to answer.
+func (c *cluster) awaitWatch(ctx context.Context, node int) (stream watershedv1.StateService_WatchClient) {
+	c.t.Helper()
+	until(c.t, "a watch", func(context.Context) (err error) {
+		if stream, err = c.watch(ctx, node); err != nil && status.Code(err) != codes.Unavailable {
+			c.t.Fatal(err)
+		}
+		return err
+	})
+	return stream
+}
+
 // keyIn returns a key of a shard.
 func (c *cluster) keyIn(id keyspace.ShardID) string {
 	for i := 0; ; i++ {
@@ -54,10 +66,7 @@ func TestAWatchBeginsWhenAllShardsAreWatched(t *testing.T) {
 	f.send(0, 500, key)
 	for n := int64(2); n < 6; n++ {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		stream, err := c.watch(ctx, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		stream := c.awaitWatch(ctx, 0)
 		f.send(0, 500, key)
 		for told := int64(0); told < n; {
 			m, err := stream.Recv()
@@ -89,14 +98,7 @@ func TestWatchersOutliveARebuild(t *testing.T) {
 	defer cancel()
 	const node = 2
 	var stream watershedv1.StateService_WatchClient
-	begin := func() {
-		until(t, "a watch", func(context.Context) (err error) {
-			if stream, err = c.watch(ctx, node); err != nil && status.Code(err) != codes.Unavailable {
-				t.Fatal(err)
-			}
-			return err
-		})
-	}
+	begin := func() { stream = c.awaitWatch(ctx, node) }
 	begin()
 	for round := int64(2); round < 5; round++ {
 		until(t, "rebuild", func(ctx context.Context) error {
