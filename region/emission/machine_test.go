@@ -99,6 +99,9 @@ func newMachineOf(t *testing.T, file string) *machine {
 	if m.j.Stage().Computed != nil {
 		m.must(&shard.Raise{Format: format.Marks})
 	}
+	if m.j.Plan().SendsAhead() {
+		m.must(&shard.Raise{Format: format.Imports})
+	}
 	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})
 	m.j = m.j.First()
 	for _, r := range []crdt.RegionID{"a", "b"} {

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -164,7 +165,7 @@ func doneCommand(snap *shard.Snapshot, g *shard.OutletView, c cursor) (*outbox.D
 		return nil, nil
 	}
 	done := &outbox.Done{Generation: g.ID, N: c.N, Index: c.Index}
-	done.All = c.Staged && !c.Bounded
+	done.All = (c.Staged || g.Plan.SendsAhead()) && !c.Bounded
 	if done.All || g.Outbox.Pending == 0 {
 		return done, nil
 	}
@@ -189,7 +190,7 @@ func sizeOf(m outbox.DirtyRow) int { return len(m.Key) + 2*8 }
 
 // firstDirty lists the first dirty rows of a view, at most as many as one command clears. all says that there are no others.
 func firstDirty(snap *shard.Snapshot, g *shard.OutletView) (dirty []outbox.DirtyRow, all bool, err error) {
-	if outbox.Sweeps(g.Spec) { // its batch reads them all, page by page
+	if outbox.Sweeps(g.Spec) || g.Plan.SendsAhead() { // its batch reads them all, page by page
 		return nil, true, nil
 	}
 	most := dirtyBatch
@@ -263,6 +264,8 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	switch {
 	case w.cursor.Staged:
 		err = w.staged(snap, full)
+	case w.g.Plan.SendsAhead():
+		err = w.ahead(snap, from, full)
 	case w.g.Spec.Trigger.Set():
 		err = w.global(snap, dirty, from)
 	case w.g.Spec.Window.Kind == keyspace.Session:
@@ -318,6 +321,17 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 		}
 	}
 	return nil
+}
+
+// ahead is windows for a job that sends ahead of its watermark. Its marks name the rows that have joined a window behind the cursor.
+func (w *writer) ahead(snap *shard.Snapshot, from, full int64) error {
+	err := snap.Marks(w.g, from, func(marks []rows.Mark) error {
+		return w.sendDirty(snap, marks[0].End, lists.Map(marks, func(m rows.Mark) []byte { return m.Key }), false, full)
+	})
+	if err != nil {
+		return fmt.Errorf("send the new rows of windows up to %d: %w", from, err)
+	}
+	return w.windows(snap, nil, from, full)
 }
 
 // byWindow yields each window end of sorted dirty rows, with its keys.

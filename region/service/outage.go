@@ -70,7 +70,7 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 	out := &watershedv1.RegionAwayResponse{From: s.o.Region, Shards: s.stranded(ctx, region)}
 	out.Jobs, out.Folds = namesOfJobs(first, func(j *plan.Plan) bool {
 		concerned := !j.Scope.Regional || region == s.o.RegionID()
-		return concerned && absence.Timed(j) && !absence.ChoiceOf(j, first.Registry().Defaults()).Partial
+		return concerned && absence.Timed(j) && !j.SendsAhead() && !absence.ChoiceOf(j, first.Registry().Defaults()).Partial
 	})
 	return out, nil
 }
@@ -116,12 +116,17 @@ func (s *Server) stranded(ctx context.Context, region crdt.RegionID) []uint32 {
 	}
 }
 
+// sinksWait reports whether a generation's rows wait for sources that are left out.
+func sinksWait(g *shard.Generation) bool {
+	return g.Sends() && !g.SendsPartial() && !g.Plan.SendsAhead()
+}
+
 // outageOf returns what shard 0 leaves out of a generation, or nil.
 func outageOf(first *shard.State, g *shard.Generation) *watershedv1.Outage {
 	if g.Absence.Empty() {
 		return nil
 	}
-	out := &watershedv1.Outage{Waits: g.Sends() && !g.SendsPartial()}
+	out := &watershedv1.Outage{Waits: sinksWait(g)}
 	for _, region := range g.Absence.Origins() {
 		out.Regions = append(out.Regions, string(region))
 		out.Sources += uint32(g.AbsentSources(region))
@@ -134,7 +139,7 @@ func outageOf(first *shard.State, g *shard.Generation) *watershedv1.Outage {
 
 // awaited returns the regions that are down, or whose logs are, and for which a generation's sinks wait until somebody decides.
 func (s *Server) awaited(first *shard.State, g *shard.Generation) []string {
-	if !g.Sends() || g.SendsPartial() {
+	if !sinksWait(g) {
 		return nil
 	}
 	return lists.Strings(lists.Filter(g.Absence.Origins(), func(region crdt.RegionID) bool {

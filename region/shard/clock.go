@@ -72,6 +72,9 @@ func (a *applier) tick(g *Generation) {
 		g.Watermark = full
 	}
 	g.Partial = max(g.Partial, g.Watermark)
+	if g.Plan.SendsAhead() {
+		g.Partial = max(g.Partial, g.Plan.NewestEnd(g.Latest()))
+	}
 	if len(g.Excluded) == 0 && g.Absence.Empty() {
 		return
 	}

@@ -75,8 +75,14 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	// A different trigger may send rows that this one has not marked as dirty. A different interval alone does not.
 	was := g.Plan.Last().Trigger
 	triggered := j.Last().Trigger.Count != was.Count || j.Last().Trigger.Set() != was.Set()
+	// So may a job that begins or ceases to send ahead: only one of the two reads marks.
+	ahead := j.SendsAhead() != g.Plan.SendsAhead()
+	triggered = triggered || ahead
 	g = a.edit(c.ID)
 	g.setPlan(j, a.cfg)
+	if ahead {
+		a.tick(g)
+	}
 	a.fitOutlets(g)
 	a.followTimelines()
 	for box := range a.outboxes(g) {

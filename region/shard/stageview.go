@@ -67,6 +67,9 @@ func (g *Generation) For(outlet string) *OutletView {
 		return nil
 	}
 	view := g.Stage(g.readBy(box))
+	if g.Plan.SendsAhead() { // a row is complete by itself, whatever its window lacks
+		view.Watermark = view.Partial
+	}
 	if box.Feeds == 0 && !g.SendsPartial() {
 		view.Partial = view.Watermark
 		view.withheld = view.HoldsPartial()

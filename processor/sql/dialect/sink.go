@@ -91,7 +91,8 @@ func (o *options) setForm(upserts bool) {
 		o.set("kafka.form", "upsert")
 	} else {
 		o.set("kafka.form", "append")
-		o.note(o.table.Name, "replaced: writing at once. A row waits for a later record, and for a region that is lost (docs/reference/dialects.md)")
+		o.note(o.table.Name, "replaced: one topic by one in each region, with the rows of all. "+
+			"Windows, lookups and OVER wait for a later record, and for a lost region (docs/reference/flat.md)")
 	}
 }
 

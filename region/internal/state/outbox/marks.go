@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Marks take the place of dirty rows in a job with stages, from format.Marks on. They are written without a look at earlier ones, and no
+// Marks take the place of dirty rows in a job that has stages or sends ahead, from format.Marks on. They are written blindly, and no
 // memory holds them, so any number fits. They lie in two halves: a plan seals one, and its end deletes that as a range.
 type Marks struct {
 	sealed, open tally
@@ -74,7 +74,9 @@ func (o *State) SweptAfter() (index uint64, swept bool) {
 	return o.marks.sent, o.Pending > 0 && o.marks.swept > o.marks.sent
 }
 
-func (s *Step) marking() bool { return s.Format >= format.Marks && (s.Feeds > 0 || Sweeps(s.Stage)) }
+func (s *Step) marking() bool {
+	return s.Format >= format.Marks && (s.Feeds > 0 || Sweeps(s.Stage) || s.Stage.Plan.SendsAhead())
+}
 
 // mark stores a mark whose first window has an end.
 func (s *Step) mark(k window, end int64) {

@@ -164,6 +164,9 @@ func (s *Step) Plan(c *Plan) {
 	if c.Partial {
 		cursor, limit = max(s.Full, s.Partial), s.PartialWatermark
 	}
+	if s.Stage.Plan.SendsAhead() {
+		limit = s.PartialWatermark
+	}
 	if s.Stage.Trigger.Set() || cursor == GlobalEnd { // dirty rows may be inherited from a region that still had the trigger
 		limit = GlobalEnd
 	}

@@ -1,0 +1,114 @@
+package emission
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+const appendsFile = `{name: counts, select: {n: v},
+	sources: [{topic: events, format: json, time: {field: ts, unit: ms}, out_of_orderness: 5s, columns: {v: int}}],
+	emit: {from: every-region, sinks: [{kafka: {topic: out, form: append}}]}}`
+
+func (b *stagedBench) wantValues(when, want string) {
+	b.t.Helper()
+	if got := b.values(); got != want {
+		b.t.Errorf("%s the sink gets %q, want %q", when, got, want)
+	}
+}
+
+func (b *stagedBench) floor() int64 {
+	snap, err := b.Snapshot()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	floor, err := snap.Floor(snap.Generation(b.id))
+	if err = errors.Join(err, snap.Close()); err != nil {
+		b.t.Fatal(err)
+	}
+	return floor
+}
+
+func TestSelectedRowsAreAppendedOnceAheadOfTheWatermark(t *testing.T) {
+	const day = 24 * 3600 * 1000
+	b := newStagedBench(t, appendsFile)
+	here := newWorker(t, b.id, b.j, "a")
+	there := newWorker(t, b.id, b.j, "b")
+	b.must(here(day, 0, 0, 1))
+	b.wantValues("of a first record", "1")
+
+	b.must(here(day, 0, 0, 2))
+	b.forget()
+	b.wantValues("after a restart", "2")
+
+	b.must(&shard.Reach{Unreachable: []crdt.RegionID{"b"}})
+	b.must(here(day+1, 0, 0, 3))
+	b.must(here(2*day, 0, 0, 4))
+	b.wantValues("without the other region", "3 4")
+
+	b.must(&shard.Reach{})
+	b.must(there(10, 0, 0, 5))
+	b.wantValues("when that is back", "5")
+	if floor := b.floor(); floor >= 10 {
+		t.Errorf("the floor %d has passed a source that is behind", floor)
+	}
+
+	b.must(there(3*day, 0, 0, 6))
+	b.wantValues("when the windows close", "6")
+	if floor := b.floor(); floor <= day {
+		t.Errorf("the floor %d frees nothing", floor)
+	}
+}
+
+func TestABacklogBehindTheCursorRepeatsNoAppendedRow(t *testing.T) {
+	b := newStagedBench(t, appendsFile)
+	b.must(newWorker(t, b.id, b.j, "a")(9000, 0, 0, 1))
+	b.wantValues("of a first record", "1")
+
+	feed := processor.NewFeed(b.j.Plan(), b.id, "b", 1)
+	s := sourcesOf(b.j, "b")[0]
+	if _, err := feed.Add(s.Source, decode.Layout{}, []crdt.Point{s.Point}); err != nil {
+		t.Fatal(err)
+	}
+	reader, err := feed.Reader(s.Source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const backlog = outbox.MaxDirty + 1
+	for i := range int64(backlog) {
+		if _, err := reader.Read(&log.Record{Offset: i, Timestamp: log.NoTimestamp, Value: fmt.Appendf(nil, `{"ts":%d,"v":2}`, i/10)}); err != nil {
+			t.Fatal(err)
+		}
+		if i%4096 == 0 {
+			b.must(&shard.Advance{Advance: *feed.Flush(0)})
+		}
+	}
+	if got := b.values(); strings.Count(got, "2") != backlog || strings.Contains(got, "1") {
+		t.Errorf("the sink gets %d of %d rows, and %d again", strings.Count(got, "2"), backlog, strings.Count(got, "1"))
+	}
+}
+
+func TestRowsThatCanChangeAndOtherSinksWaitForTheWatermark(t *testing.T) {
+	for old, changed := range map[string]string{
+		"columns: {v: int}}],": "unique: v}], retention: 1h,",
+		"every-region":         "owner",
+		"append}}":             "append}}, {kafka: {topic: ranked}}",
+	} {
+		j, err := job.Parse("job", []byte(strings.Replace(appendsFile, old, changed, 1)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if j.Plan().SendsAhead() {
+			t.Errorf("with %q rows are sent ahead", changed)
+		}
+	}
+}
