@@ -52,4 +52,5 @@ var Commits = map[int]string{
 	11: "ca37fa0",
 	12: "037a23a",
 	13: "ca25dc2",
+	14: "3dcb4c9",
 }
