@@ -135,10 +135,8 @@ func TestWatchersHearOfDamage(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	const node = 2
-	stream, err := c.watch(ctx, node)
-	if err != nil {
-		t.Fatal(err)
-	}
+	stream := c.awaitWatch(ctx, node)
+	var err error
 	r := c.nodes[node].node.local.Get(0)
 	r.Quarantine(fmt.Errorf("%w: for a test", keyspace.ErrCorrupt))
 	for err == nil {
