@@ -91,6 +91,8 @@ func TestTheFormatsPageRunsAsPrinted(t *testing.T) {
 	if aside := fmt.Sprintf("%s", firstRecord(t, d.deployment, "orders-invalid").Headers); !strings.Contains(aside, "field total is string, and in the job's schema double") {
 		t.Errorf("the invalid record has the headers %s", aside)
 	}
+	runbook := readProcedure(t, "runbook.md", "Records are invalid", map[string]string{"E": d.Regions[east].GRPC[0], "NAME": "revenue"})
+	runbook.until("watershed job show", "it to give the reason", func(said string) bool { return strings.Contains(said, "field total is string") })
 
 	await(t, settleWithin, "the rows of both schemas", func() (bool, string) {
 		rows := string(must(t, append([]string{"query", "revenue"}, d.endpoint(east)...)...))
