@@ -263,7 +263,7 @@ func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 	if _, err := x.try("command -v prometheus"); err != nil {
 		leftout.Note(t, "Prometheus", "it is not installed")
 	} else {
-		x.beside(strings.Replace(alerts, "\nprometheus ", "\nexec prometheus ", 1))
+		x.beside(strings.Replace(alerts, "\nprometheus ", "\nexec prometheus --storage.tsdb.path=metrics ", 1))
 		(&monitoring{t, prometheus}).finds("all nodes and mirrors", fmt.Sprint(`count(watershed_tls_mode{mode="require"}) == `, processes))
 	}
 
@@ -274,9 +274,9 @@ func TestTheProductionPageRunsAsPrinted(t *testing.T) {
 	}
 	x.run(`sed 's/^name: .*/name: kept/; s/{kafka: .*}}/{files: {target: lake}}/' requests.yaml > kept.yaml`)
 	x.eventually("WATERSHED_ACCESS=ana watershed job apply kept.yaml", "kept")
-	if !strings.Contains(m.logs(), "audit: who=ana role=operator") {
-		t.Error("no node has an audit line")
-	}
+	await(t, settleWithin, "a node's audit line", func() (bool, string) { // it comes through a pipe
+		return strings.Contains(m.logs(), "audit: who=ana role=operator"), ""
+	})
 	receives(t, us, "eu-west.requests", "Oslo")
 	receives(t, eu, "us-east.requests", "Oslo")
 	x.eventually(`watershed region ready | grep -c '"obstacles":\[\]'`, "2")
