@@ -102,7 +102,7 @@ func (r *result) setStart() {
 	}
 }
 
-// writeInputs adds the statements of the inputs, but for those that another result has added.
+// writeInputs adds the statements of the inputs. It skips those that another result has added.
 func (r *result) writeInputs() {
 	for _, in := range r.order {
 		whole := sql.Format(in.create(in.name))

@@ -132,7 +132,7 @@ func (s *script) add(statement sql.Statement) {
 		s.set(st)
 	case *sql.Use:
 		s.uses = append(s.uses, st)
-		s.note(st, "ignored: USE, but for the names in this script")
+		s.note(st, "ignored: USE selects no database. It only resolves names in this script")
 	case *sql.Drop:
 		if o := s.lookUp(st.Name); o != nil {
 			o.until = st.Character

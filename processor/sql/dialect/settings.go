@@ -48,7 +48,7 @@ func (s *script) set(st *sql.Set) {
 		s.note(st, "ignored: SET %s. State is kept; SET 'watershed.ttl' = '7d' lets events expire by their time", st.Name)
 	case st.Name == "pipeline.name":
 		s.pipeline = value
-		s.note(st, "ignored: SET pipeline.name, but for a SELECT alone. A job has the name of its sink")
+		s.note(st, "ignored: SET pipeline.name only names a bare SELECT. Other jobs have the names of their sinks")
 	default:
 		s.note(st, "ignored: SET %s", settingName.FindString(st.Name))
 	}

@@ -74,7 +74,7 @@ func (m *members) add(row []crdt.Value) error {
 	return err
 }
 
-// contain is true if a member equals what is sought in a row. It is null if one might, but for nulls on either side.
+// contain is true if a member equals what is sought in a row. It is null if none does, and a null leaves a comparison unknown.
 func (m *members) contain(row []crdt.Value) (crdt.Value, error) {
 	if err := evalAll(m.pair, m.sought, row); err != nil {
 		return crdt.Null(), err

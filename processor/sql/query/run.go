@@ -35,7 +35,7 @@ func (p *selection) run(r request) error {
 
 // read gives a step the rows of FROM that pass WHERE.
 func (p *selection) read(r request, first step) error {
-	if p.row == nil { // by now it is known which slots are used
+	if p.row == nil { // planning has ended, so the number of slots is final
 		p.row = make([]crdt.Value, len(p.slots))
 		p.narrow(r.bounds)
 		var others []*condition
