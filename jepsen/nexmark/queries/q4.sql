@@ -8,8 +8,7 @@ CREATE MATERIALIZED VIEW q4 WITH (retention = 'forever') AS
 SELECT category, avg(final) AS price
 FROM (
   SELECT a.id, a.category, max(b.price) AS final
-  FROM auction a JOIN bid b ON a.id = b.auction
-    AND b.date_time BETWEEN a.date_time AND a.date_time + INTERVAL '4' SECOND AND b.date_time <= a.expires
+  FROM auction a JOIN bid b ON a.id = b.auction AND b.date_time BETWEEN a.date_time AND a.expires
   GROUP BY a.id, a.category
 ) AS won
 GROUP BY category;

@@ -7,8 +7,7 @@ CREATE SOURCE bid (auction BIGINT, price BIGINT, date_time TIMESTAMP,
 CREATE MATERIALIZED VIEW q6 WITH (retention = 'forever') AS
 WITH bids AS (
   SELECT a.id, a.seller, b.price, b.date_time
-  FROM auction a JOIN bid b ON a.id = b.auction
-    AND b.date_time BETWEEN a.date_time AND a.date_time + INTERVAL '4' SECOND AND b.date_time <= a.expires
+  FROM auction a JOIN bid b ON a.id = b.auction AND b.date_time BETWEEN a.date_time AND a.expires
 ), won AS (
   SELECT id, seller, price, date_time
   FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY id ORDER BY price DESC, date_time) AS place FROM bids) AS ranked

@@ -1,10 +1,9 @@
 WITH bids AS (
   SELECT a.id, a.item_name, a.description, a.initial_bid, a.reserve, a.date_time, a.expires, a.seller, a.category, a.extra,
-    b.bidder, b.price, b.date_time AS bid_date_time, b.extra AS bid_extra
-  FROM auction a JOIN bid b ON a.id = b.auction
-    AND b.date_time BETWEEN a.date_time AND a.date_time + 4000 AND b.date_time <= a.expires
+    b.auction, b.bidder, b.price, b.date_time AS bid_date_time, b.extra AS bid_extra
+  FROM auction a JOIN bid b ON a.id = b.auction AND b.date_time BETWEEN a.date_time AND a.expires
 )
 SELECT id, item_name, description, initial_bid, reserve, date_time, expires, seller, category, extra,
-  bidder, price, bid_date_time, bid_extra
+  auction, bidder, price, bid_date_time, bid_extra
 FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY id ORDER BY price DESC, bid_date_time) AS place FROM bids) AS ranked
 WHERE place = 1;

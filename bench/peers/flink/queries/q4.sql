@@ -2,8 +2,7 @@
 SELECT category, avg(CAST(final AS DOUBLE)) AS price
 FROM (
   SELECT a.id, a.category, max(b.price) AS final
-  FROM auction a JOIN bid b ON a.id = b.auction
-    AND b.date_time BETWEEN a.date_time AND a.date_time + INTERVAL '4' SECOND AND b.date_time <= a.expires
+  FROM auction a JOIN bid b ON a.id = b.auction AND b.date_time BETWEEN a.date_time AND a.expires
   GROUP BY a.id, a.category
 ) AS won
 GROUP BY category

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,6 +31,8 @@ var Kind = stage.Kind{Name: "nexmark", About: "NEXMark's joins, stages and pipes
 const (
 	// stagesFormat is the shard format that brings joins and stages.
 	stagesFormat = 10
+	// graphsFormat brings joins of aggregates.
+	graphsFormat = 13
 	// eventRate is the events in a second of event time. Each has a time of its own, so no rank depends on the region that has it.
 	eventRate = 100
 	// denser is how many events this workload writes for one of the schedule's rate. Most queries need thousands to have rows.
@@ -39,6 +42,8 @@ const (
 	leastQueries  = 3
 	maxPartitions = 4
 )
+
+var joinsOfAggregates = []string{"q5", "q7", "q8"}
 
 type workload struct {
 	stage      *stage.Stage
@@ -58,6 +63,9 @@ func newWorkload(s *stage.Stage) (stage.Workload, error) {
 	}
 	w := &workload{stage: s, random: s.Random("nexmark"), queries: nexmark.Queries(), partitions: min(s.Schedule.Size.Partitions, maxPartitions),
 		topics: map[string]*stream.Topic{}}
+	if s.Formats[0] < graphsFormat {
+		w.queries = lists.Filter(w.queries, func(q nexmark.Query) bool { return !slices.Contains(joinsOfAggregates, q.Name) })
+	}
 	w.random.Shuffle(len(w.queries), func(a, b int) { w.queries[a], w.queries[b] = w.queries[b], w.queries[a] })
 	w.queries = w.queries[:min(leastQueries+s.Schedule.Size.Jobs, len(w.queries))]
 	// Event time may outrun the clock, and brokers refuse records of the future.
