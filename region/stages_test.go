@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -117,19 +118,31 @@ func TestARestoredRegionGoesOnWithExpiryFramesAndRowsThatAreNotStored(t *testing
 	}
 }
 
-func TestAWatchOfAJoinThatIsNotStoredEndsWhenASealTakesPairsBack(t *testing.T) {
+func TestAWatchEndsWhenASealTakesRowsBack(t *testing.T) {
 	t.Parallel()
-	cs, ws := byHand(t, "{name: toy, "+selfJoin+"}", "a")
+	t.Run("stored", func(t *testing.T) { watchThroughASeal(t, toyJob, true) })
+	t.Run("not stored", func(t *testing.T) { watchThroughASeal(t, "{name: toy, "+selfJoin+"}", false) })
+}
+
+// watchThroughASeal watches the first of two jobs that have read beyond a seal.
+func watchThroughASeal(t *testing.T, file string, stored bool) {
+	t.Parallel()
+	cs, ws := byHand(t, file, "a")
 	c, w, key := cs[0], ws[0], cs[0].keyIn(1)
-	w.send(1000, key)
+	id := c.apply(0, strings.Replace(file, "toy", "twin", 1)).GetJob().GetGeneration()
+	twin := newHandWorker(c, id, &memoryLog{job: w.log.job, start: w.log.start})
 	r := c.nodes[0].node.local.Get(1)
-	if r.State().Generation(w.id).Plan.Last().Computed == nil {
-		t.Fatal("the select is stored")
-	}
 	seal := registry.Seal{Log: w.source, First: registry.Undecided}
-	for _, point := range r.State().Generation(w.id).SourcePoints() {
-		seal.Ends = append(seal.Ends, registry.SealedAt{Generation: w.id, SourcePoint: point})
+	for _, w := range []*handWorker{w, twin} {
+		w.send(1000, key)
+		for _, point := range r.State().Generation(w.id).SourcePoints() {
+			seal.Ends = append(seal.Ends, registry.SealedAt{Generation: w.id, SourcePoint: point})
+		}
 	}
+	if got := r.State().Generation(w.id).Plan.Last().Computed == nil; got != stored {
+		t.Fatalf("the last stage is stored: %t", got)
+	}
+	twin.send(2000, key)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	watch := c.awaitWatch(ctx, 0)

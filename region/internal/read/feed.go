@@ -308,6 +308,9 @@ func (f *feed) moved() bool {
 	if f.computed && (f.tap == nil || f.tap.Moved()) {
 		return true
 	}
+	if !f.computed && g != nil && !maps.Equal(f.copies, copiesOf(g)) { // a seal concerns many generations, and its Change names one
+		return true
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return g == nil || st.Lineage(g.Generation) != f.lineage || len(f.mu.dirty) > 0 || f.mu.all || f.mu.look || g.Watermark > f.watermark
@@ -349,15 +352,16 @@ func (f *feed) changedRows() (t *changes, err error) {
 	}
 	f.index = snap.State.Index
 	copies := copiesOf(g)
-	for region, n := range copies { // an installed copy may differ anywhere
-		all = all || f.copies[region] != n
-		if was, known := f.copies[region]; known && was != n && g.Plan.Expires() { // and it may lack rows
-			return nil, errMissedRetractions
+	var lacks bool
+	for region, n := range copies {
+		if was, known := f.copies[region]; was != n { // another copy may differ anywhere, and even lack rows
+			all = true
+			lacks = lacks || (known && g.Plan.Expires()) || snap.MetSeal(g.Generation)
 		}
 	}
 	closed := f.watermark
 	f.watermark, f.copies = g.Watermark, copies
-	if all && (len(emptied) > 0 || (restored && (f.stage > 0 || g.Plan.Expires()))) {
+	if all && (lacks || len(emptied) > 0 || (restored && (f.stage > 0 || g.Plan.Expires()))) {
 		return nil, errMissedRetractions
 	}
 	if all {
