@@ -114,7 +114,14 @@ func TestAFileThatStopsAtItsThirdResultIsCompletedEvenIfItsCallerLeaves(t *testi
 			t.Error(err)
 		}
 	}
-	if _, err := jobs.Apply(t.Context(), five); !strings.Contains(fmt.Sprint(err), "applied: view-1, view-2; stopped at: view-3; not tried: view-4, view-5") {
+	const account = `
+  view-1: unchanged
+  view-2: started; to take it back: watershed job delete view-2
+  view-3: refused
+  view-4: not tried
+  view-5: not tried
+`
+	if _, err := jobs.Apply(t.Context(), five); !strings.Contains(fmt.Sprint(err), account) {
 		t.Fatal(err)
 	}
 	if _, err := jobs.Delete(t.Context(), &watershedv1.DeleteJobRequest{Name: "view-3"}); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -31,6 +32,7 @@ const (
 //
 // The registry takes one at a time. So all that can refuse one is checked before the first is entered, and from then on the node goes
 // on to the last. Nothing is undone: a job that has begun may have sent rows, and a registry that takes no entry takes no deletion.
+// A late refusal means that another caller is applying these jobs, and that one may have been told that the earlier ones run.
 type batch struct {
 	*Server
 	members []*batchMember
@@ -42,6 +44,7 @@ type batchMember struct {
 
 	plan     *plan.Plan // once it is admitted
 	warnings []string
+	isNew    bool                          // nothing ran under its name then
 	out      *watershedv1.ApplyJobResponse // once it is entered
 }
 
@@ -179,6 +182,8 @@ func (b batch) admit(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		_, runs := b.o.Router.State(0).Registry().Serving(j.Name)
+		m.isNew = !runs
 		m.plan = j
 		m.warnings = found.warnings
 		return b.sureRefusal(j)
@@ -200,22 +205,55 @@ func (b batch) enter(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}()
+	var failed error
+	entered := b.members
 	for i, m := range b.members {
 		err := m.enter(ctx)
 		for i > 0 && router.Temporary(b.o.Router.Status(err)) && clock.Sleep(ctx, batchPause) { // before the first, the caller decides
 			err = m.enter(ctx)
 		}
 		if err != nil {
-			files := lists.Map(b.members, func(m *batchMember) *sqljob.File { return m.file })
-			return b.reworded(m.file.Job+": ", err, sqljob.Stopped(files, i, i+1))
+			failed = b.reworded(m.file.Job+": ", err, "")
+			entered = b.members[:i]
+			break
 		}
 	}
-	for _, m := range b.members {
-		if err := b.addCopies(ctx, m.plan, m.out); err != nil {
-			return err
+	for _, m := range entered { // also after a failure: without its copies a job gets no records
+		switch err := b.addCopies(ctx, m.plan, m.out); {
+		case failed == nil:
+			failed = err
+		case err != nil:
+			failed = b.reworded("", failed, "\n"+status.Convert(err).Message())
 		}
+	}
+	if failed != nil {
+		return b.reworded("", failed, b.account(len(entered), failed))
 	}
 	return nil
+}
+
+// account says what has become of each member, after so many were entered, and how to go on or back.
+func (b batch) account(entered int, failed error) string {
+	lines := []string{""}
+	for i, m := range b.members {
+		var outcome string
+		switch {
+		case i > entered:
+			outcome = "not tried"
+		case i == entered && status.Code(failed) == codes.FailedPrecondition:
+			outcome = "refused"
+		case i == entered:
+			outcome = "may or may not be applied"
+		case m.isNew:
+			outcome = "started; to take it back: watershed " + m.service.kind() + " delete " + m.file.Job
+		case !m.out.Changed:
+			outcome = "unchanged"
+		default:
+			outcome = "changed; to take it back, apply its earlier file"
+		}
+		lines = append(lines, "  "+m.file.Job+": "+outcome)
+	}
+	return strings.Join(append(lines, "Remove the cause, and apply the same again to complete it"), "\n")
 }
 
 // enter leaves an audit line and an event of the member's own, since the call may yet fail.
