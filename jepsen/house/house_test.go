@@ -31,6 +31,7 @@ var may = map[string][]string{
 	"processor/flush":   {"crdt"},
 	"internal/format":   {},
 	"internal/lists":    {},
+	"internal/budget":   {},
 	"internal/borrowed": {},
 	"internal/prefetch": {},
 	"internal/pace":     {},
@@ -142,7 +143,7 @@ var may = map[string][]string{
 	"region/internal/pgwire":  {"crdt", "internal/zone", "processor/sql/...", "region/limit", "processor/times"},
 	"region/internal/httpapi": {"processor/output", "processor/rowquery", "internal/secure", "proto", "proto/client", "region/access", "region/limit"},
 	"region/internal/datadir": {"region/config"},
-	"region/internal/console": {"internal/strict", "processor/sql/dialect", "crdt", "processor/apivalue", "processor/jobview", "processor/sql", "processor/sql/query", "processor/sql/remote", "processor/job", "processor/sqljob",
+	"region/internal/console": {"processor/plan", "internal/strict", "processor/sql/dialect", "crdt", "processor/apivalue", "processor/jobview", "processor/sql", "processor/sql/query", "processor/sql/remote", "processor/job", "processor/sqljob",
 		"processor/output", "internal/secure", "proto", "proto/client", "region/internal/httpapi"},
 	"region/internal/peering": {"crdt", "crdt/table", "keyspace", "proto", "region/access", "region/config", "region/group",
 		"region/internal/datadir", "region/internal/state/registry", "region/limit", "region/metrics", "region/peer", "region/replica",
@@ -172,7 +173,7 @@ var may = map[string][]string{
 		"cmd/watershed/...", "processor/sql/query", "processor/sql/remote", "region/backup", "region/access", "internal/secure"},
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"processor/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
-	"cmd/watershed/internal/replays":  {"processor/job", "processor/jobview", "processor/sqljob", "proto", "proto/client"},
+	"cmd/watershed/internal/replays":  {"processor/plan", "processor/jobview", "processor/sqljob", "proto", "proto/client"},
 	"cmd/watershed/internal/dev":      {"cmd/watershed/internal/replays", "proto/client", "processor/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
 	"cmd/watershed/internal/setup":    {"crdt", "internal/objects", "internal/secure", "internal/strict", "region/access", "region/config"},
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
@@ -265,7 +266,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/borrowed", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
+var everywhere = []string{"internal/borrowed", "internal/budget", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

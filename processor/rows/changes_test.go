@@ -205,7 +205,7 @@ func TestALongReachInShortSlicesCostsAsMuchAsAShortOne(t *testing.T) {
 	var moves [2]int
 	for i, reach := range []int{50, 500} {
 		stage := joinOf(t, fmt.Sprintf("join: {between: [0s, %ds], every: 1s}", reach))
-		origins, filters, pairs := deltasOf(stage, arrivals), rows.NewFilters(stage, 1), 0
+		origins, filters, pairs := deltasOf(stage, arrivals), rows.NewFilters(stage, 1, nil), 0
 		for from := int64(0); from < 1_010_000; from += 10_000 { // as a feeder's rounds do
 			reader := rows.NewJoinReader(stage, storeOf(origins, &moves[i]))
 			reader.Share(filters, 1)

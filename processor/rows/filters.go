@@ -9,6 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -22,6 +23,13 @@ const (
 
 // filter is a Bloom filter of the keys of a slice. Without words it passes every key. It is safe for concurrent use.
 type filter struct{ words []atomic.Uint64 }
+
+func (f *filter) bytes() int {
+	if f == nil {
+		return 0
+	}
+	return 8 * len(f.words)
+}
 
 // place returns the word of a key's hash, and its bits there.
 func (f *filter) place(hash uint64) (*atomic.Uint64, uint64) {
@@ -54,6 +62,8 @@ type Filters struct {
 	slices map[int64]sliceKeys // by slot time
 	floor  uint64              // no other slice has changed after this index
 	latest uint64              // of any change
+	memory budget.Reservation  // for the words of the filters
+	closed bool
 }
 
 type sliceKeys struct {
@@ -69,9 +79,20 @@ func NeedsFilters(s *plan.Stage) bool {
 }
 
 // NewFilters returns the Filters of a stage that needs them. Note must get all that changes after an applied index.
-func NewFilters(s *plan.Stage, index uint64) *Filters {
+// Unless memory is nil, they must be closed.
+func NewFilters(s *plan.Stage, index uint64, memory budget.Memory) *Filters {
 	w := s.Cells().Window
-	return &Filters{keys: s.Keys(), most: 2 * int(w.Size/w.Every), slices: map[int64]sliceKeys{}, floor: index, latest: index}
+	return &Filters{keys: s.Keys(), most: 2 * int(w.Size/w.Every), slices: map[int64]sliceKeys{}, floor: index, latest: index,
+		memory: budget.In(memory)}
+}
+
+// Close gives all memory back. Readers then make their own filters.
+func (f *Filters) Close() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.closed = true
+	clear(f.slices)
+	f.memory.Release()
 }
 
 // Note takes the slots that the command at an index changes, before any view has them.
@@ -83,6 +104,7 @@ func (f *Filters) Note(index uint64, deltas []crdt.Delta) {
 		slot := &deltas[i].Slot
 		s := f.slices[slot.Time]
 		if s.filter == nil || s.room == 0 {
+			f.memory.Shrink(s.filter.bytes())
 			f.set(slot.Time, sliceKeys{since: index})
 		} else if hash := hashOfKey(f.keys.UserKey(slot.Key)); !s.filter.passes(hash) {
 			s.filter.add(hash)
@@ -99,6 +121,7 @@ func (f *Filters) set(time int64, s sliceKeys) {
 		return
 	}
 	for _, time := range slices.Sorted(maps.Keys(f.slices))[:f.most/4] {
+		f.memory.Shrink(f.slices[time].filter.bytes())
 		delete(f.slices, time)
 	}
 	f.floor = f.latest
@@ -122,9 +145,13 @@ func (f *Filters) put(time int64, index uint64, made *filter) {
 	if !known {
 		s.since = f.floor
 	}
-	if s.filter == nil && s.since <= index {
-		f.set(time, sliceKeys{made, s.since, 1 + keysInWord*len(made.words)})
+	if f.closed || s.filter != nil || s.since > index {
+		return
 	}
+	if !f.memory.Grow(made.bytes()) { // one that passes every key spares later readers the walk
+		made = new(filter)
+	}
+	f.set(time, sliceKeys{made, s.since, 1 + keysInWord*len(made.words)})
 }
 
 // sieve has the filters of a reader's lanes.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -20,38 +21,26 @@ const (
 // again. It is a cache, and holds for one series of states: whoever skips a change must begin with an empty one. A nil RunningTotals
 // remembers nothing. It is not safe for concurrent use.
 type RunningTotals struct {
-	// Memory, if set, is shared with other caches. Clear must then end the totals' use.
-	Memory interface {
-		Take(bytes int64) error
-		Give(bytes int64)
-	}
+	byKey  map[string][]total
+	memory budget.Reservation
+}
 
-	byKey map[string][]total
-	bytes int
+// NewRunningTotals returns totals that share memory with other caches. Clear must end their use.
+func NewRunningTotals(memory budget.Memory) *RunningTotals {
+	return &RunningTotals{memory: budget.In(memory)}
 }
 
 // Clear forgets all totals.
 func (t *RunningTotals) Clear() {
 	if t != nil {
 		t.byKey = nil
-		t.release(t.bytes)
+		t.memory.Release()
 	}
 }
 
 // reserve counts more bytes, if there is room for them.
 func (t *RunningTotals) reserve(bytes int) bool {
-	if t.bytes+bytes > maxTotalsBytes || (t.Memory != nil && t.Memory.Take(int64(bytes)) != nil) {
-		return false
-	}
-	t.bytes += bytes
-	return true
-}
-
-func (t *RunningTotals) release(bytes int) {
-	t.bytes -= bytes
-	if t.Memory != nil {
-		t.Memory.Give(int64(bytes))
-	}
+	return t.memory.Bytes()+int64(bytes) <= maxTotalsBytes && t.memory.Grow(bytes)
 }
 
 // total has the aggregates of all records of a key before a time.
@@ -77,7 +66,7 @@ func (t *RunningTotals) take(key []byte) *keyTotals {
 	}
 	list, ok := t.byKey[string(key)]
 	if ok {
-		t.release(sizeOfTotals(string(key), list))
+		t.memory.Shrink(sizeOfTotals(string(key), list))
 		delete(t.byKey, string(key))
 	}
 	return &keyTotals{list: list}

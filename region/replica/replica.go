@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
@@ -34,11 +35,11 @@ type Options struct {
 	// TableBytes is the size of the store's in-memory table; 0 for the default.
 	TableBytes int64
 	// ReadMemory, if set, bounds what the reads of all the node's replicas hold.
-	ReadMemory shard.Memory
-	// TotalsMemory, if set, bounds the totals that they keep between reads.
-	TotalsMemory shard.Memory
+	ReadMemory budget.Memory
+	// TotalsMemory, if set, bounds the totals and filters that they keep between reads.
+	TotalsMemory budget.Memory
 	// ViewMemory, if set, bounds what the views of their outlets keep alive.
-	ViewMemory shard.Memory
+	ViewMemory budget.Memory
 	// Room, if set, is called before a command that grows the state is proposed. The proposer gets its error.
 	Room func() error
 	// Numbers, if set, returns the actor that numbers this region's writes to tables that all regions write. The proposer

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -19,15 +20,14 @@ const viewLife = 1 << 30
 // batchViews has the two views that an outlet compares: that of its last batch while anything has changed since, and that of its open
 // plan. Every replica takes them, so a new leader goes on where the last one was. They are no part of the state, and may be missing.
 type batchViews struct {
-	store  *keyspace.Store
-	memory Memory // may be nil
+	store *keyspace.Store
 
 	mu      sync.Mutex
 	held    map[viewID]heldView
 	applied int64 // bytes of commands
 	closed  bool
-	// What fit has taken of memory, and how far the store had written then. stale says that views have come or gone since.
-	taken   int64
+	// What fit has reserved, and how far the store had written then. stale says that views have come or gone since.
+	memory  budget.Reservation
 	written uint64
 	stale   bool
 }
@@ -125,7 +125,7 @@ func (v *batchViews) fit() (err error) {
 	ids := slices.SortedFunc(maps.Keys(v.held), func(a, b viewID) int { return cmp.Compare(v.held[b].snap.Index, v.held[a].snap.Index) })
 	var pinned int64
 	for _, size := range v.store.Pinned(lists.Map(ids, func(id viewID) *keyspace.View { return v.held[id].snap.view })) {
-		if pinned+size > v.taken && !v.reserve(pinned+size) {
+		if pinned+size > v.memory.Bytes() && !v.memory.Resize(pinned+size) {
 			break
 		}
 		pinned += size
@@ -134,22 +134,9 @@ func (v *batchViews) fit() (err error) {
 	for _, id := range ids {
 		err = errors.Join(err, v.drop(id))
 	}
-	v.reserve(pinned)
+	v.memory.Resize(pinned)
 	v.stale = false
 	return err
-}
-
-// reserve changes how much the views have of the node's memory, and reports whether there is room.
-func (v *batchViews) reserve(bytes int64) bool {
-	switch {
-	case v.memory == nil:
-	case bytes <= v.taken:
-		v.memory.Give(v.taken - bytes)
-	case bytes > v.memory.Most() || v.memory.Take(bytes-v.taken) != nil:
-		return false
-	}
-	v.taken = bytes
-	return true
 }
 
 // follow takes the state after a command of that size. The view of a plan that is done becomes that of the last batch.
@@ -184,7 +171,7 @@ func (v *batchViews) close() (err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.closed = true
-	v.reserve(0)
+	v.memory.Release()
 	for id := range v.held {
 		err = errors.Join(err, v.drop(id))
 	}

@@ -54,7 +54,7 @@ type Past struct {
 
 // NewTotals returns Totals that count against the node's memory until they are cleared.
 func (s *Snapshot) NewTotals() *rows.RunningTotals {
-	return &rows.RunningTotals{Memory: s.machine.o.TotalsMemory}
+	return rows.NewRunningTotals(s.machine.o.TotalsMemory)
 }
 
 // Sent returns the stage that an outlet reads, as its last batch has left the windows behind the cursor.

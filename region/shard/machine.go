@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/totals"
@@ -28,14 +29,14 @@ type Options struct {
 	// Observe, if set, is called after each command that changed rows and after Restore, by the applying goroutine: it must not
 	// block.
 	Observe func(Change)
-	// Memory, if set, bounds what reads hold.
-	Memory Memory
+	// Memory, if set, bounds what reads and taps hold.
+	Memory budget.Memory
 	// ViewLife replaces viewLife in tests.
 	ViewLife int64
-	// TotalsMemory, if set, bounds the totals that are kept between reads.
-	TotalsMemory Memory
+	// TotalsMemory, if set, bounds the totals and the filters of joins that are kept between reads.
+	TotalsMemory budget.Memory
 	// ViewMemory, if set, bounds what the views of outlets keep alive.
-	ViewMemory Memory
+	ViewMemory budget.Memory
 }
 
 // Machine is a shard's replica: it applies commands one by one and gives consistent reads meanwhile. Only one goroutine may
@@ -73,7 +74,7 @@ func Open(o Options) (*Machine, error) {
 	if o.Store == nil || o.Fatal == nil {
 		return nil, errors.New("shard options: Store and Fatal are needed")
 	}
-	m := &Machine{o: o, views: new(batchViews)}
+	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters)}
 	m.mu.changed = make(chan struct{})
 	if err := m.reload(); err != nil {
 		return nil, fmt.Errorf("open shard %d: %w", o.Shard, err)
@@ -95,8 +96,9 @@ func (m *Machine) reload() error {
 		m.totals.Close()
 	}
 	m.totals = totals.New(m.o.TotalsMemory, st.Index)
-	m.views = &batchViews{store: m.o.Store, memory: m.o.ViewMemory}
-	m.filters = &joinFilters{applied: st.Index, of: map[stageID]*rows.Filters{}}
+	m.views = &batchViews{store: m.o.Store, memory: budget.In(m.o.ViewMemory)}
+	m.filters.close()
+	m.filters = &joinFilters{memory: m.o.TotalsMemory, applied: st.Index, of: map[stageID]*rows.Filters{}}
 	m.peerLog.reset(st.Index)
 	m.publish(st)
 	return nil
@@ -342,6 +344,7 @@ func (m *Machine) Close() error {
 	m.mu.Unlock()
 	m.reading.Wait()
 	m.totals.Close()
+	m.filters.close()
 	return errors.Join(err, m.o.Store.Close())
 }
 

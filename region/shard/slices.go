@@ -8,15 +8,7 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// Memory is what all reads of a node may hold together, in bytes. It is safe for concurrent use.
-type Memory interface {
-	// Take reserves bytes, or fails at once.
-	Take(n int64) error
-	Give(n int64)
-	Most() int64
-}
-
-// sliceStep is what a read takes of Memory at a time. It may hold that much without asking, so it never waits and is never refused.
+// sliceStep is what a read takes of Options.Memory at a time. It may hold that much without asking, so it never waits and is never refused.
 const sliceStep = 256 << 10
 
 // slicedRows is Rows for hopping and cumulative windows. A query reads all shards at once, so each may take only its part of the memory.

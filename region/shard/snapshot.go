@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -32,7 +33,7 @@ type Snapshot struct {
 	views     *batchViews
 	filters   *joinFilters
 	totals    *totals.Cache
-	memory    Memory // may be nil
+	memory    budget.Memory // may be nil
 	chainAt   func(index uint64) (crdt.Hash, bool)
 }
 

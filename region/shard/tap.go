@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -25,6 +26,7 @@ type Tap struct {
 	shown  int64     // the end of the last window that was closed at the last look
 	before *Snapshot // from before the first change since then; else nil
 	marks  outbox.MarkList
+	memory budget.Reservation // for both
 	missed bool
 }
 
@@ -33,7 +35,7 @@ func (s *Snapshot) Tap(id crdt.GenerationID) *Tap {
 	m := s.machine
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t := &Tap{m: m, generation: id, shown: lastShown(m.State().Generation(id).Result())}
+	t := &Tap{m: m, generation: id, memory: budget.In(m.o.Memory), shown: lastShown(m.State().Generation(id).Result())}
 	m.mu.taps = append(m.mu.taps, t)
 	return t
 }
@@ -61,6 +63,7 @@ func (t *Tap) miss() (err error) {
 		err = t.before.Close()
 	}
 	t.before, t.marks, t.missed = nil, outbox.MarkList{}, true
+	t.memory.Release()
 	return err
 }
 
@@ -86,7 +89,17 @@ func (t *Tap) note(st *State, change *Change) (err error) {
 	if t.before == nil && t.marks.Size() > 0 {
 		t.before, err = t.m.snapshot()
 	}
+	if t.before != nil && !t.fits() {
+		return t.miss()
+	}
 	return err
+}
+
+// fits counts the marks, and the memtables that the earlier view keeps alive, against the memory of reads. As for any read, the first
+// sliceStep is free.
+func (t *Tap) fits() bool {
+	pinned := t.m.o.Store.Pinned([]*keyspace.View{t.before.view})
+	return len(pinned) == 1 && t.memory.Resize(max(pinned[0]+int64(t.marks.Size())-sliceStep, 0))
 }
 
 // Moved reports whether Look has anything to tell.
@@ -111,7 +124,7 @@ func (t *Tap) Look() (*News, error) {
 		return nil, err
 	}
 	news := &News{now, *t}
-	*t = Tap{m: t.m, generation: t.generation, shown: lastShown(now.Generation(t.generation).Result())}
+	*t = Tap{m: t.m, generation: t.generation, memory: budget.In(t.m.o.Memory), shown: lastShown(now.Generation(t.generation).Result())}
 	return news, nil
 }
 

@@ -54,6 +54,7 @@ type region struct {
 	metrics       *Metrics
 	restarts      int
 	views, totals memory
+	reads         memory
 	worker        *processor.Feed
 	logs          map[string][]log.Record // by topic
 	offsets       map[crdt.Source]int64
@@ -131,7 +132,7 @@ func (r *region) newMachine(id keyspace.ShardID, shards int) *machine {
 	r.t.Cleanup(cache.Release)
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Cache: cache, Fatal: fatal})
 	r.must(err)
-	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal, ViewLife: viewLife, ViewMemory: &r.views, TotalsMemory: &r.totals,
+	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal, ViewLife: viewLife, Memory: &r.reads, ViewMemory: &r.views, TotalsMemory: &r.totals,
 		Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shard: id, Shards: shards, Owner: true, Replaced: r.limits.held}})
 	r.must(err)
 	r.t.Cleanup(func() { r.must(m.Close()) })

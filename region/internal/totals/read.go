@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 )
 
 // total is a watched key. The Cache's lock guards it.
@@ -17,7 +18,7 @@ type total struct {
 	adding bool   // a reader does that
 	void   bool   // it was dropped, or does not fit
 
-	ownBytes, gainBytes, sumBytes int // reserved
+	ownBytes, gainBytes, sumBytes budget.Reservation
 }
 
 // gain is what one command adds to a key.
@@ -74,11 +75,11 @@ func (c *Cache) fill(t *total, view uint64, addUp AddUp) (*crdt.Total, error) {
 	defer c.mu.Unlock()
 	t.adding = false
 	if err != nil || t.void {
-		c.resize(&t.sumBytes, 0)
+		t.sumBytes.Release()
 		return nil, err
 	}
 	t.sum = &sum{cell: cell, from: t.since, past: map[uint64]*crdt.Total{}}
-	if had := c.takeGains(t, view); len(had) > 0 {
+	if had := t.takeGains(view); len(had) > 0 {
 		t.sum.from = had[len(had)-1].index
 	}
 	return cell.Total(), nil
@@ -87,7 +88,7 @@ func (c *Cache) fill(t *total, view uint64, addUp AddUp) (*crdt.Total, error) {
 // catchUp adds the gains up to a view to a sum, whose lock is held.
 func (c *Cache) catchUp(t *total, s *sum, view uint64) (*crdt.Total, error) {
 	c.mu.Lock()
-	void, gains, open := t.void, c.takeGains(t, view), slices.Collect(maps.Keys(c.views))
+	void, gains, open := t.void, t.takeGains(view), slices.Collect(maps.Keys(c.views))
 	c.mu.Unlock()
 	if void {
 		return nil, nil
@@ -102,7 +103,7 @@ func (c *Cache) catchUp(t *total, s *sum, view uint64) (*crdt.Total, error) {
 		s.from = g.index
 		if err := s.cell.MergeEncoded(g.cell); err != nil {
 			c.mu.Lock()
-			c.empty(t)
+			t.empty()
 			c.mu.Unlock()
 			return nil, err
 		}
@@ -120,14 +121,14 @@ func (s *sum) size() int {
 }
 
 // takeGains removes and returns the gains that a view has. The Cache's lock is held.
-func (c *Cache) takeGains(t *total, view uint64) []gain {
-	n, left := 0, t.gainBytes
+func (t *total) takeGains(view uint64) []gain {
+	n, bytes := 0, 0
 	for ; n < len(t.gains) && t.gains[n].index <= view; n++ {
-		left -= gainBytes + len(t.gains[n].cell)
+		bytes += gainBytes + len(t.gains[n].cell)
 	}
 	taken := t.gains[:n]
 	t.gains = append([]gain(nil), t.gains[n:]...)
-	c.resize(&t.gainBytes, left)
+	t.gainBytes.Shrink(bytes)
 	return taken
 }
 
@@ -135,8 +136,8 @@ func (c *Cache) takeGains(t *total, view uint64) []gain {
 func (c *Cache) fits(t *total, bytes int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !t.void && !c.resize(&t.sumBytes, bytes) {
-		c.empty(t)
+	if !t.void && !t.sumBytes.Resize(int64(bytes)) {
+		t.empty()
 	}
 	return !t.void
 }

@@ -10,14 +10,8 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 )
-
-// Memory bounds what the caches of a node hold together, in bytes.
-type Memory interface {
-	// Take reserves bytes, or fails at once.
-	Take(n int64) error
-	Give(n int64)
-}
 
 // Stage names a stage of a generation.
 type Stage struct {
@@ -34,7 +28,7 @@ const (
 
 // Cache has the totals of one replica. It is safe for concurrent use.
 type Cache struct {
-	memory Memory // may be nil
+	memory budget.Memory // may be nil
 
 	mu      sync.Mutex
 	applied uint64         // the last command that has begun
@@ -45,7 +39,7 @@ type Cache struct {
 }
 
 // New returns the empty cache of a replica at an applied index.
-func New(memory Memory, applied uint64) *Cache {
+func New(memory budget.Memory, applied uint64) *Cache {
 	return &Cache{memory: memory, applied: applied, swept: applied, views: map[uint64]int{}, stages: map[Stage]map[string]*total{}}
 }
 
@@ -84,8 +78,9 @@ func (c *Cache) Begin(index uint64) (watched []Stage) {
 func (c *Cache) Watch(s Stage, key []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := &total{since: c.applied, read: c.applied}
-	if c.closed || c.stages[s][string(key)] != nil || !c.resize(&t.ownBytes, keyBytes+len(key)) {
+	none := budget.In(c.memory)
+	t := &total{since: c.applied, read: c.applied, ownBytes: none, gainBytes: none, sumBytes: none}
+	if c.closed || c.stages[s][string(key)] != nil || !t.ownBytes.Grow(keyBytes+len(key)) {
 		return
 	}
 	if c.stages[s] == nil {
@@ -108,10 +103,10 @@ func (c *Cache) Add(s Stage, key, cell []byte) {
 	defer c.mu.Unlock()
 	switch t := c.stages[s][string(key)]; {
 	case t == nil || t.void:
-	case cell != nil && c.resize(&t.gainBytes, t.gainBytes+gainBytes+len(cell)):
+	case cell != nil && t.gainBytes.Grow(gainBytes+len(cell)):
 		t.gains = append(t.gains, gain{c.applied, cell})
 	default:
-		c.drop(t)
+		t.drop()
 		delete(c.stages[s], string(key))
 	}
 }
@@ -152,7 +147,7 @@ func (c *Cache) dropIf(goes func(Stage, *total) bool) {
 	maps.DeleteFunc(c.stages, func(s Stage, keys map[string]*total) bool {
 		for key, t := range keys {
 			if goes(s, t) {
-				c.drop(t)
+				t.drop()
 				delete(keys, key)
 			}
 		}
@@ -161,29 +156,16 @@ func (c *Cache) dropIf(goes func(Stage, *total) bool) {
 }
 
 // drop frees a total that leaves the cache.
-func (c *Cache) drop(t *total) {
-	c.empty(t)
-	c.resize(&t.ownBytes, 0)
+func (t *total) drop() {
+	t.empty()
+	t.ownBytes.Release()
 }
 
 // empty makes a total void.
-func (c *Cache) empty(t *total) {
+func (t *total) empty() {
 	t.void = true
 	t.gains = nil
 	t.sum = nil
-	c.resize(&t.gainBytes, 0)
-	c.resize(&t.sumBytes, 0)
-}
-
-// resize changes a reservation, and reports whether there is room for that.
-func (c *Cache) resize(reserved *int, bytes int) bool {
-	switch more := int64(bytes - *reserved); {
-	case c.memory == nil:
-	case more <= 0:
-		c.memory.Give(-more)
-	case c.memory.Take(more) != nil:
-		return false
-	}
-	*reserved = bytes
-	return true
+	t.gainBytes.Release()
+	t.sumBytes.Release()
 }

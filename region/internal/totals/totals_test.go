@@ -8,10 +8,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-type budget struct{ used, most int64 }
+type bound struct{ used, most int64 }
 
-func (b *budget) Give(n int64) { b.used -= n }
-func (b *budget) Take(n int64) error {
+func (b *bound) Most() int64  { return b.most }
+func (b *bound) Give(n int64) { b.used -= n }
+func (b *bound) Take(n int64) error {
 	if b.used+n > b.most {
 		return errors.New("full")
 	}
@@ -57,7 +58,7 @@ func read(t *testing.T, c *Cache, view uint64) (found, added bool) {
 
 func TestASetThatDoesNotFitIsTriedOnceAndIdleKeysGiveTheirMemoryBack(t *testing.T) {
 	for most, fits := range map[int64]bool{2000: false, 1 << 20: true} {
-		memory := &budget{most: most}
+		memory := &bound{most: most}
 		c := New(memory, 1000)
 		for try := range 3 {
 			if found, added := read(t, c, 1000); found != (fits && try > 0) || added != (try == 1) {
@@ -76,7 +77,7 @@ func TestASetThatDoesNotFitIsTriedOnceAndIdleKeysGiveTheirMemoryBack(t *testing.
 }
 
 func TestReadersBesideCommandsFindTheTotalsOfTheirViews(t *testing.T) {
-	memory := &budget{most: 1 << 20}
+	memory := &bound{most: 1 << 20}
 	c := New(memory, 0)
 	var readers sync.WaitGroup
 	for index := uint64(1); index <= 1000; index++ {

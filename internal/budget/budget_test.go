@@ -1,0 +1,37 @@
+package budget
+
+import (
+	"errors"
+	"testing"
+)
+
+// tenBytes admits any request while it is empty, as a node's limits do.
+type tenBytes struct{ used int64 }
+
+func (m *tenBytes) Most() int64  { return 10 }
+func (m *tenBytes) Give(n int64) { m.used -= n }
+
+func (m *tenBytes) Take(n int64) error {
+	if m.used > 0 && m.used+n > m.Most() {
+		return errors.New("no room")
+	}
+	m.used += n
+	return nil
+}
+
+func TestReservationsShareTheirMemory(t *testing.T) {
+	var m tenBytes
+	a, b := In(&m), In(&m)
+	if a.Resize(11) || !a.Resize(6) || !b.Grow(3) || b.Grow(2) || b.Bytes() != 3 {
+		t.Fatalf("they have %d and %d bytes", a.Bytes(), b.Bytes())
+	}
+	a.Shrink(1)
+	if !b.Grow(2) {
+		t.Error("what one gives back is not free for the other")
+	}
+	a.Release()
+	b.Release()
+	if m.used != 0 {
+		t.Errorf("%d bytes are left", m.used)
+	}
+}
