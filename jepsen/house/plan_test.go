@@ -73,7 +73,6 @@ func selects(x ast.Expr, names ...string) bool {
 // jobHolders are the places that may hold a job.Job: what parses files or serves users' programs, and what runs outside of a node.
 var jobHolders = []string{
 	"processor/job/", "processor/sqljob/", "processor/bounded/", "processor/fold/public.go", "processor/emit/emittest/",
-	"region/internal/console/", // a client of the public API
 }
 
 func TestANodeHoldsPlansAndNoJobs(t *testing.T) {

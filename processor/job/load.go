@@ -15,6 +15,11 @@ func LoadJob(filename string, src []byte) (*plan.Plan, error) { return load(file
 // LoadPipe is ParsePipe for Watershed's own packages.
 func LoadPipe(filename string, src []byte) (*plan.Plan, error) { return load(filename, src, ParsePipe) }
 
+// LoadEither is ParseEither for Watershed's own packages.
+func LoadEither(filename string, src []byte) (*plan.Plan, error) {
+	return load(filename, src, ParseEither)
+}
+
 func load(filename string, src []byte, parse func(string, []byte) (*Job, error)) (*plan.Plan, error) {
 	j, err := parse(filename, src)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -112,8 +113,8 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 		{twice, nil, 12, []string{"refused: ", "month twice"}},
 	} {
 		f, err := only(OpenAt(Deployment{
-			Running: func(*job.Job) ([]byte, error) { return c.running, nil },
-			Accepts: func(j *job.Job) (bool, error) {
+			Running: func(*plan.Plan) ([]byte, error) { return c.running, nil },
+			Accepts: func(j *plan.Plan) (bool, error) {
 				_, err := asPinned(j.File, c.inForce)
 				return err == nil, nil
 			},

@@ -14,17 +14,17 @@ import (
 // Deployment is what OpenAt asks of the nodes that get a file.
 type Deployment struct {
 	// Running returns the file of the job or pipe that runs under j's name, or nil. It is nil itself for a replay, which keeps nothing.
-	Running func(j *job.Job) ([]byte, error)
+	Running func(j *plan.Plan) ([]byte, error)
 	// Accepts reports whether the nodes find j's file valid for a new generation.
-	Accepts func(j *job.Job) (bool, error)
+	Accepts func(j *plan.Plan) (bool, error)
 }
 
 // OfNode returns the Deployment that a node is in: with a format in force, and the file of what runs under each name.
 func OfNode(inForce uint32, running func(name string) []byte) Deployment {
 	return Deployment{
-		Running: func(j *job.Job) ([]byte, error) { return running(j.Name), nil },
-		Accepts: func(j *job.Job) (bool, error) {
-			_, err := job.ParsePinned(j.Name, j.File, job.BuiltinsAt(inForce))
+		Running: func(j *plan.Plan) ([]byte, error) { return running(j.Name), nil },
+		Accepts: func(j *plan.Plan) (bool, error) {
+			_, err := job.Load(j.Name, j.File, job.BuiltinsAt(inForce))
 			return err == nil, nil
 		},
 	}
@@ -48,11 +48,10 @@ func OpenAt(d Deployment, name string, written []byte, beside func(name string) 
 func checkTargets(files []*File) error {
 	var earlier []*plan.Plan
 	for _, f := range files {
-		j, err := f.ParseEither()
+		p, err := f.Plan()
 		if err != nil { // the nodes say why
 			continue
 		}
-		p := j.Plan()
 		for _, other := range earlier {
 			for _, o := range p.Overlaps(other, func(job.Sink) string { return "" }) {
 				if o.Replaces {
@@ -74,7 +73,7 @@ func (d Deployment) open(r result) (*File, error) {
 	if err != nil || (refusal == nil && sourcemap.Same(first.Text, newest.Text)) {
 		return newest, refusal
 	}
-	old, err := first.ParseEither()
+	old, err := first.Plan()
 	if err != nil {
 		return newest, refusal
 	}
@@ -105,7 +104,7 @@ func (d Deployment) open(r result) (*File, error) {
 }
 
 // runs reports whether a job runs with j's meaning.
-func (d Deployment) runs(j *job.Job) (bool, error) {
+func (d Deployment) runs(j *plan.Plan) (bool, error) {
 	if d.Running == nil {
 		return false, nil
 	}
@@ -113,13 +112,13 @@ func (d Deployment) runs(j *job.Job) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	running, err := job.ParseEither(j.Name, file)
+	running, err := job.LoadEither(j.Name, file)
 	return err == nil && running.Meaning() == j.Meaning(), nil
 }
 
 // acceptsOnly reports whether the nodes accept a job, and refuse a newer file that this build finds valid.
-func (d Deployment) acceptsOnly(old *job.Job, newer *File) (bool, error) {
-	j, invalid := newer.ParseEither()
+func (d Deployment) acceptsOnly(old *plan.Plan, newer *File) (bool, error) {
+	j, invalid := newer.Plan()
 	if invalid != nil {
 		return false, nil
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
@@ -157,6 +158,9 @@ func (f *File) Translation() []byte { return sourcemap.Strip(f.Text) }
 
 // ParseEither reads the file as a job or a pipe.
 func (f *File) ParseEither() (*job.Job, error) { return job.ParseEither(f.Name, f.Text) }
+
+// Plan returns what the job or pipe means.
+func (f *File) Plan() (*plan.Plan, error) { return job.LoadEither(f.Name, f.Text) }
 
 // decode returns a file's text. Windows saves UTF-16 with a byte order mark, and other line ends, also within quotes.
 func decode(b []byte) string {

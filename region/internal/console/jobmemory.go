@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/jobview"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -111,26 +112,26 @@ type outlinedSink struct {
 }
 
 func newOutline(name string, file []byte) outline {
-	j, err := job.ParseEither(name, file)
+	j, err := job.LoadEither(name, file)
 	if err != nil {
 		return outline{}
 	}
 	return outlineOf(j)
 }
 
-func outlineOf(j *job.Job) (o outline) {
+func outlineOf(j *plan.Plan) (o outline) {
 	for _, in := range j.Sources() {
 		o.Topics = append(o.Topics, cmp.Or(in.CopyOf, in.Topic))
 	}
-	for _, s := range j.Stages() {
-		o.Planned = append(o.Planned, jobview.NewPlannedStage(s.Stage(), s == j, j.Retention))
+	for _, s := range j.Stages {
+		o.Planned = append(o.Planned, jobview.NewPlannedStage(s, s == j.Last(), j.Retention))
 	}
-	if topic := j.Plan().Forwards(); topic != "" {
+	if topic := j.Forwards(); topic != "" {
 		o.Sinks = []outlinedSink{{Kind: "topic", Target: topic}}
 		return o
 	}
 	o.Sinks = lists.Map(j.Emit.Sinks, func(s job.Sink) outlinedSink { return outlinedSink{s.Kind(), s.Target(), job.OutletOf(s)} })
-	w := j.Last().Stage().Cells().Window.Original()
+	w := j.Last().Cells().Window.Original()
 	o.step = cmp.Or(w.Every, w.Size)
 	return o
 }

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -82,20 +82,20 @@ func (p *sqlPage) checkJob(v *visit, extension string) error {
 }
 
 // describeText returns the jobs of a text, and the last of them.
-func describeText(files []*sqljob.File) (c *checkedText, j *job.Job, err error) {
+func describeText(files []*sqljob.File) (c *checkedText, j *plan.Plan, err error) {
 	c = &checkedText{Name: fmt.Sprint("all ", len(files)), Where: "each job's regions"}
 	for _, file := range files {
-		if j, err = file.ParseEither(); err != nil {
+		if j, err = file.Plan(); err != nil {
 			return nil, nil, err
 		}
 		one := checkedJob{outline: outlineOf(j), Kind: j.Kind(), Name: j.Name, Path: jobPath(j.Name)}
-		one.Crossing = lists.Map(j.Plan().Crossing(), sentence)
+		one.Crossing = lists.Map(j.Crossing(), sentence)
 		if sqljob.IsSQL(file.Name) {
 			one.File = shortened(string(file.Translation()), shownFile)
 		}
 		if !file.Several {
 			c.Name = j.Name
-			c.Where = j.Plan().Scope.Where()
+			c.Where = j.Scope.Where()
 		}
 		c.Jobs = append(c.Jobs, one)
 	}
@@ -131,7 +131,7 @@ func (p *sqlPage) applyJob(v *visit, service watershedv1.JobServiceClient, in *w
 }
 
 // serviceOf returns the service of a job or of a pipe, and the name of the method that applies it.
-func (v *visit) serviceOf(j *job.Job) (_ watershedv1.JobServiceClient, apply string) {
+func (v *visit) serviceOf(j *plan.Plan) (_ watershedv1.JobServiceClient, apply string) {
 	if j.Needs().Shards {
 		return watershedv1.NewJobServiceClient(v.api), watershedv1.JobService_Apply_FullMethodName
 	}
@@ -141,7 +141,7 @@ func (v *visit) serviceOf(j *job.Job) (_ watershedv1.JobServiceClient, apply str
 // deployment lets sqljob.OpenAt ask the API as the visitor.
 func (v *visit) deployment() sqljob.Deployment {
 	return sqljob.Deployment{
-		Running: func(j *job.Job) ([]byte, error) {
+		Running: func(j *plan.Plan) ([]byte, error) {
 			service, _ := v.serviceOf(j)
 			answer, err := service.Show(v.ctx, &watershedv1.ShowJobRequest{Name: j.Name, OmitPoints: true})
 			if status.Code(err) == codes.NotFound {
@@ -149,7 +149,7 @@ func (v *visit) deployment() sqljob.Deployment {
 			}
 			return answer.GetJob().GetFile(), err
 		},
-		Accepts: func(j *job.Job) (bool, error) {
+		Accepts: func(j *plan.Plan) (bool, error) {
 			service, _ := v.serviceOf(j)
 			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File, Replay: true})
 			return len(answer.GetProblems()) == 0, err

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -13,7 +13,7 @@ import (
 // Deployment lets sqljob.OpenAt ask a client's nodes, so that unchanged SQL needs no replay.
 func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
 	return sqljob.Deployment{
-		Running: func(j *job.Job) ([]byte, error) {
+		Running: func(j *plan.Plan) ([]byte, error) {
 			list := c.ListPipes
 			if j.Needs().Shards {
 				list = c.ListJobs
@@ -22,7 +22,7 @@ func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
 			running, _ := lists.Find(all, func(r *watershedv1.Job) bool { return r.GetName() == j.Name })
 			return running.GetFile(), err
 		},
-		Accepts: func(j *job.Job) (bool, error) {
+		Accepts: func(j *plan.Plan) (bool, error) {
 			validate := c.ValidatePipe
 			if j.Needs().Shards {
 				validate = c.ValidateReplay
