@@ -116,6 +116,8 @@ func (p *parser) element(c *Connected) {
 func (p *parser) clause(c *Connected) bool {
 	switch t := p.next(); {
 	case p.takeComment() || p.take("append", "only") || p.take("emit", "on", "window", "close"):
+	case p.sees("engine", "="):
+		refuse(t, "a table's ENGINE", "the table without it, and a CREATE SINK in what `watershed job import` prints")
 	case p.take("partitioned", "by"):
 		p.columnNames()
 	case p.take("with"):

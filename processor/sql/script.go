@@ -150,6 +150,8 @@ func (p *parser) scriptStatement() Statement {
 	case p.take("use"):
 		catalog := p.take("catalog")
 		return &Use{Name: p.qualifiedName(), Catalog: catalog}
+	case p.take("alter", "system", "set"):
+		return p.scriptSet(&Set{Pos: t.Pos})
 	case p.takeDrop():
 		p.take("if", "exists")
 		d := &Drop{p.qualifiedName()}

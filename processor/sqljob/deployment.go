@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // Deployment is what OpenAt asks of the nodes that get a file.
@@ -65,11 +64,8 @@ func checkTargets(files []*File) error {
 }
 
 func (d Deployment) open(r result) (*File, error) {
-	newest, refusal := r.open(scalar.Newest)
-	if dialect.IsScript(r.text) { // none runs with the first translation
-		return newest, refusal
-	}
-	first, err := r.open(scalar.First)
+	newest, refusal := r.openNewest()
+	first, err := r.openFirst()
 	if err != nil || (refusal == nil && sourcemap.Same(first.Text, newest.Text)) {
 		return newest, refusal
 	}
@@ -93,6 +89,8 @@ func (d Deployment) open(r result) (*File, error) {
 		return first, nil
 	case refusal != nil:
 		return nil, refusal
+	case dialect.IsScript(r.text): // it keeps its engine's meaning, or the nodes refuse it
+		return newest, nil
 	}
 
 	if only, err := d.acceptsOnly(old, newest); err != nil || !only {

@@ -37,6 +37,8 @@ type File struct {
 	Several   bool     // what the user wrote has other jobs or pipes too
 	Columns   []Column // if the view declares them, or a primary key
 	OnlyOrder bool     // as of a dialect.Translation
+
+	uncorrected bool // see openScript
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -54,7 +56,7 @@ func Open(name string, written []byte, beside func(name string) ([]byte, error))
 // OpenAll returns the job files of what a user wrote, with the schemas that they name. beside reads those, as for job.Bundle. The error
 // is a job.ErrorList; only SQL can have one here, or several files.
 func OpenAll(name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
-	return openEach(name, written, beside, func(r result) (*File, error) { return r.open(scalar.Newest) })
+	return openEach(name, written, beside, result.openNewest)
 }
 
 // result is one job or pipe of a file in SQL.
@@ -97,8 +99,24 @@ func openEach(name string, written []byte, beside func(name string) ([]byte, err
 	return files, nil
 }
 
-func (r result) open(v scalar.Version) (*File, error) {
-	s, err := scriptOf(v, r.text, r.name)
+// openNewest returns the translation that a new job gets.
+func (r result) openNewest() (*File, error) {
+	if dialect.IsScript(r.text) {
+		return r.openScript()
+	}
+	return r.open(scalar.Newest, dialect.Corrected)
+}
+
+// openFirst returns the earliest translation that may be running.
+func (r result) openFirst() (*File, error) {
+	if dialect.IsScript(r.text) {
+		return r.open(scalar.Corrected, dialect.First)
+	}
+	return r.open(scalar.First, dialect.First)
+}
+
+func (r result) open(v scalar.Version, edition dialect.Edition) (*File, error) {
+	s, err := scriptOf(v, edition, r.text, r.name)
 	if err != nil {
 		return nil, inFile(r.file, err)
 	}

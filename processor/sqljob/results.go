@@ -63,8 +63,8 @@ func checkSinks(sinks []*sql.CreateSink, views []sql.Name) error {
 }
 
 // scriptOf returns what one result needs of a text.
-func scriptOf(v scalar.Version, text, result string) (*script, error) {
-	t, err := dialect.Translate(text) // each result needs trees of its own, since planning changes them
+func scriptOf(v scalar.Version, edition dialect.Edition, text, result string) (*script, error) {
+	t, err := dialect.TranslateAs(edition, text) // each result needs trees of its own, since planning changes them
 	if err != nil {
 		return nil, err
 	}

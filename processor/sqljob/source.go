@@ -167,12 +167,15 @@ func (s *source) computed(def sql.ColumnDef) (*column, error) {
 
 func (s *source) stored(def sql.ColumnDef) (*column, error) {
 	field := def.Name.Written
+	if def.NotNull {
+		s.appendTo(list(def.Name, "not_null"), text(def.Name, "", field))
+	}
+	if def.Type.Name == "scalar" && s.format == "json" {
+		return &column{Expr: s.reference(field), field: field}, nil
+	}
 	t, err := scalar.TypeOf(def.Type)
 	if err != nil {
 		return nil, err
-	}
-	if def.NotNull {
-		s.appendTo(list(def.Name, "not_null"), text(def.Name, "", field))
 	}
 	if c := s.newMetadata(field); c != nil {
 		if c.Type.Kind != t.Kind {

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -42,7 +43,7 @@ func parse(name, text string) (*File, *job.Job, error) {
 
 // open returns one version of a file's only translation.
 func open(v scalar.Version, name string, written []byte, beside func(string) ([]byte, error)) (*File, error) {
-	return only(openEach(name, written, beside, func(r result) (*File, error) { return r.open(v) }))
+	return only(openEach(name, written, beside, func(r result) (*File, error) { return r.open(v, dialect.Corrected) }))
 }
 
 func only(files []*File, err error) (*File, error) {

@@ -46,6 +46,18 @@ func (sc *scope) arrivalOf(q rows) arrival {
 	})
 }
 
+// arrivalOfUnion returns the arrival of UNION ALL, or nil unless both sides have one. Each side adds it as its last column.
+func arrivalOfUnion(left, right arrival) arrival {
+	if left == nil || right == nil {
+		return nil
+	}
+	return sync.OnceValue(func() *column {
+		c := *left()
+		c.fields = slices.Concat(c.fields, right().fields)
+		return &c
+	})
+}
+
 // arriving returns the relations that have an arrival.
 func (sc *scope) arriving() []*relation {
 	return lists.Filter(sc.relations, func(r *relation) bool { return r.arrival != nil })

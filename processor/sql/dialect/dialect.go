@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/meaning"
 )
 
 // The dialects, as users name them.
@@ -104,8 +105,20 @@ type Note struct {
 	Text string
 }
 
+// Edition is a version of how scripts are translated.
+type Edition = meaning.Edition
+
+// The editions.
+const (
+	First     = meaning.First
+	Corrected = meaning.Corrected
+)
+
 // Translate reads a text in any dialect. An error is an *sql.Error.
-func Translate(text string) (_ *Translation, err error) {
+func Translate(text string) (*Translation, error) { return TranslateAs(Corrected, text) }
+
+// TranslateAs is Translate by the rules of an edition.
+func TranslateAs(edition Edition, text string) (_ *Translation, err error) {
 	name, err := of(text)
 	if err != nil {
 		return nil, err
@@ -127,7 +140,7 @@ func Translate(text string) (_ *Translation, err error) {
 			panic(r)
 		}
 	}()
-	return newScript(name, parsed).translate(), nil
+	return newScript(name, edition, parsed).translate(), nil
 }
 
 // String returns the translation as a file.

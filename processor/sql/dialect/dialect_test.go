@@ -130,6 +130,13 @@ func TestScriptsKeepTheirTranslationsAndReports(t *testing.T) {
 		}
 		checkTwins(t, d.Input, files)
 		printed, _, _ := sqljob.Import("x.sql", []byte(d.Input))
+		first, err := dialect.TranslateAs(dialect.First, d.Input)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if first.String() != printed {
+			printed = first.String() + "-- corrected:\n" + printed
+		}
 		return strings.ReplaceAll(printed, "\n\n", "\n") + strings.Join(files[0].Warnings, "\n")
 	})
 }

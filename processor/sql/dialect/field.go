@@ -2,6 +2,7 @@ package dialect
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/strict"
@@ -26,7 +27,11 @@ func (s *source) readAsEngine(f *field) {
 	if typ.HasNanos() {
 		refuse(f.def.Type, "at most 6 places, which cuts the times", "%s has nanoseconds", strict.Shorten(f.def.Name.Written))
 	}
+	s.noteDifferences(f.def, typ)
 	if s.inKey(f.def) || (s.changes != "" && slices.ContainsFunc(s.table.Key, func(n sql.Name) bool { return n.Text == f.def.Name.Text })) {
+		if s.givesNulls() {
+			s.note(f.def.Name, "replaced: null for a key of another type by its value, where that can be converted")
+		}
 		return
 	}
 	name := s.spelled(f.def.Name)
@@ -54,10 +59,12 @@ func (s *source) decodingOf(f *field, typ meaning.Type) (none decoding) {
 	case s.nullText != "":
 		return decoding{"text", "nullif($1, $2)"}
 	case typ.IsTimestamp() && (saysTimes || f.hasWatermark()): // a record without its event time is invalid
+	case typ.IsFloat() && s.givesNulls() && s.Edition >= Corrected:
+		return decoding{"scalar", s.floatOrNull()}
 	case s.skipsErrors:
 		return s.flinkOrNull(typ)
 	case !s.isFlink() && s.format == "json" && s.changes != "debezium":
-		return risingWaveOrNull(typ)
+		return s.risingWaveOrNull(typ)
 	}
 	return none
 }
@@ -102,12 +109,69 @@ func storedTime(typ meaning.Type) string {
 const guessedTime = `coalesce(TRY_CAST($1 AS %s), to_timestamp_ltz(left(regexp_extract($1, '^\d+$') || '000000', 15 + length($1) %% 3)::bigint, 6))`
 
 // risingWaveOrNull reads what RisingWave's JSON reads, and gives null for the rest.
-func risingWaveOrNull(typ meaning.Type) (none decoding) {
+func (s *source) risingWaveOrNull(typ meaning.Type) (none decoding) {
 	switch {
 	case typ.IsTimestamp():
 		return decoding{"text", fmt.Sprintf(guessedTime, storedTime(typ))}
 	case typ.String() == "boolean":
 		return decoding{"jsonb", "CASE $1::text WHEN 'true' THEN true WHEN 'false' THEN false END"}
+	case s.Edition < Corrected:
+		return none
 	}
-	return none
+	return map[string]decoding{
+		"text":     {"scalar", "$1::text"},
+		"smallint": wholeUpTo(math.MaxInt16),
+		"int":      wholeUpTo(math.MaxInt32),
+		"bigint":   wholeUpTo(math.MaxInt64),
+	}[typ.String()]
+}
+
+// wholeUpTo gives null for a number with a point, even 5.0. Reading the field as a text would cost a second pass over its record.
+func wholeUpTo(most int64) decoding {
+	return decoding{"numeric", fmt.Sprintf("CASE WHEN strpos($1::text, '.') = 0 THEN nullif_outside($1, %d, %d)::bigint END", -most-1, most)}
+}
+
+// givesNulls reports whether the engine has null for a field that it can't read.
+func (s *source) givesNulls() bool { return s.skipsErrors || (!s.isFlink() && s.format == "json") }
+
+// floatOrNull fails for a text that only the engine reads, such as NaN. Null in its place would silently change a sum.
+func (s *source) floatOrNull() string {
+	onlyThere := `(?i)^[-+]?(?:nan|inf|infinity|[\d.]+e\+?\d+)$`
+	if s.isFlink() {
+		onlyThere = `^\s*[-+]?(?:NaN|Infinity|\.?\d[-+\d.eE]*[dDfF]|[\d.]+[eE]\+?\d+|0[xX]\S+[pP]\S+)\s*$`
+	}
+	return "coalesce(TRY_CAST($1 AS double), TRY_CAST($1::text AS double), regexp_extract($1::text, '" + onlyThere + "')::double)"
+}
+
+// noteDifferences reports the values of a column that no decoding reads as the engine does.
+func (s *source) noteDifferences(def sql.ColumnDef, typ meaning.Type) {
+	note := func(format string) { s.note(def.Name, "replaced: "+format, strict.Shorten(def.Name.Written)) }
+	if typ.IsFloat() || typ.HasPart(meaning.Type.IsFloat) {
+		s.noteFloats(def.Name)
+	}
+	if s.format != "json" && bytesAsText(def.Type).String() != def.Type.String() {
+		note("the bytes of %s by a text, which a sink does not write in base64")
+	}
+	if s.isFlink() {
+		if def.Type.Name == "char" || def.Type.Name == "character" {
+			note("a cast of %s to its own type, which Flink skips, by one that pads or cuts it")
+		}
+		if s.skipsErrors && typ.HasPart(func(part meaning.Type) bool { return part.IsFloat() || s.flinkOrNull(part).expr != "" }) {
+			note("null within %s, for a time in another form or an integer beyond its type, by that value; and NaN there by null")
+		}
+		return
+	}
+	if typ.IsDecimal() || typ.HasPart(meaning.Type.IsDecimal) {
+		note("the 28 digits of %s, or the 17 of a fraction in JSON, by all that are written")
+	}
+	if s.format != "json" {
+		return
+	}
+	s.note(s.table.Name, "replaced: fields in any case by those that are spelled as their columns; and null for a number with spaces, or an integer such as 1e2, by that number")
+	if s.changes == "debezium" {
+		s.note(s.table.Name, "replaced: null for a field of another type by its value, where that can be converted")
+	}
+	if def.Type.Parts != nil {
+		note("null for all of %s, if a part has another type, by converting that part or making it null. NaN, a time as a number, and a STRUCT in quotes are null there")
+	}
 }

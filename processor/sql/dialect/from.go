@@ -42,6 +42,7 @@ func (sc *scope) from(f *sql.From) *sql.From {
 		r.source = in.source
 		if f.AsOf == nil { // a lookup makes no row later
 			r.arrival = in.arrival
+			r.input = in
 		}
 	}
 	r.native = sc.freeAlias(cmp.Or(sc.spelled(f.As).Text, out.Name.Text, "t"))

@@ -85,6 +85,9 @@ func (sc *scope) selection(q *sql.Select) rows {
 	sc.joins = q.From.Join != nil
 	out.From = sc.from(q.From)
 	out.Where = sc.condition(sc.exactNotIn(q.Where))
+	if sc.outer != nil && q.From.Call != nil && q.From.Call.Name == "unnest" {
+		sc.joinLists(out.Select)
+	}
 	sc.limitDenseRanks(q.Where)
 	sc.cutByGroupWindow(q, out.Select)
 

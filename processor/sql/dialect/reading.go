@@ -61,7 +61,9 @@ func (o *options) reading() (r reading) {
 	if r.changes != "" {
 		o.set("envelope", r.changes)
 	}
-	if r.changes == "debezium" && r.format == "json" {
+	// Digits that could be base64 would else be mistyped, and so null.
+	nullsUpserts := r.changes == "upsert" && (r.skipsErrors || !o.isFlink()) && o.Edition >= Corrected
+	if r.format == "json" && (r.changes == "debezium" || nullsUpserts) {
 		o.set("decimals", "text")
 	}
 	if r.changes != "" && len(r.topics) > 1 {

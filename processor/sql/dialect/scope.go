@@ -40,6 +40,7 @@ type relation struct {
 	columns []*column
 	merged  []*column // USING has replaced them, unless the relation's name stands before them
 	source  *source   // if it is one, read as it is
+	input   *input    // if it is a table or a view, and not looked up at a time
 	arrival arrival   // nil if it has none
 	// constant gives the expression of a column, if the rows are written in the script.
 	constant func(*column) sql.Expr

@@ -33,6 +33,7 @@ type script struct {
 	sizes      map[*sql.Select]int // the parts of translated subqueries
 	statements []sql.Statement
 	notes      map[Note]bool
+	hasFloats  bool
 	stamped    bool // Kafka's timestamps are read
 	parts      int  // translated so far
 	depth      int  // of the queries and functions that are being translated
@@ -51,17 +52,19 @@ type object struct {
 	read        bool
 }
 
-func newScript(dialect string, parsed *sql.Script) *script {
+func newScript(dialect string, edition meaning.Edition, parsed *sql.Script) *script {
 	s := &script{
 		hints: map[sql.Pos][]sql.Option{}, objects: map[string][]*object{}, functions: map[string]*sql.CreateFunction{},
 		taken: map[string]bool{}, written: map[string]string{}, notes: map[Note]bool{},
 		spent: map[string]bool{}, withNames: map[*sql.CreateView]sql.Name{}, sizes: map[*sql.Select]int{},
 	}
+	s.Edition = edition
 	s.Engine = meaning.RisingWave
 	if dialect == flink {
 		s.Engine = meaning.Flink
 	}
 	s.Note = func(at sql.Node, text string) { s.note(at, "replaced: %s", text) }
+	s.NoteFloat = s.noteFloats
 	for _, h := range parsed.Hints {
 		s.hints[h.After] = append(s.hints[h.After], h.Options...)
 		if h.Options == nil {
@@ -107,6 +110,14 @@ func (s *script) isFlink() bool { return s.Engine == meaning.Flink }
 
 func (s *script) note(at sql.Node, format string, args ...any) {
 	s.notes[Note{at.Place(), fmt.Sprintf(format, args...)}] = true
+}
+
+// noteFloats tells of -0, at the first float that is translated. Nearly any operator can make one, so no guard would do.
+func (s *script) noteFloats(at sql.Node) {
+	if !s.hasFloats {
+		s.note(at, "replaced: -0 by 0, in this float and all others. The engine prints the sign, and Flink groups by it")
+	}
+	s.hasFloats = true
 }
 
 func (s *script) add(statement sql.Statement) {

@@ -124,7 +124,8 @@ func (s *source) declare(def sql.ColumnDef) {
 			refuse(def.Name, "a name without dots; ROW<...> for a nested field", "a field with a dot in its name is not supported")
 		}
 		if def.Type.String() != written {
-			s.note(def.Name, "replaced: the bytes of %s by the text that they are in UTF-8", strict.Shorten(c.name))
+			c.typ = c.typ.AsBytes()
+			s.note(def.Name, "replaced: the bytes of %s by the text that they are in UTF-8, also in sinks. Other bytes make a record invalid, or are null in a map", strict.Shorten(c.name))
 		}
 		if def.Metadata != nil && s.Zone != "" && c.typ.IsTimestamp() && !c.typ.IsInstant() {
 			s.addLocal(f)

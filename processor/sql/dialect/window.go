@@ -56,6 +56,11 @@ func (r *result) windowBy(by *column, w sql.Window) (*sql.Window, meaning.Type) 
 	}
 	local := r.Zone != "" && by.typ.IsInstant()
 	r.align(&w, local)
+	if local && w.Kind == "session" {
+		if winter, summer := offsets(r.Zone); winter != summer {
+			r.note(w, "replaced: gaps on the zone's clocks, which jump when summer time begins and ends, by those in real time")
+		}
+	}
 	if local { // Flink's bounds are local times. These instants become the same wherever they are shown
 		return &w, by.typ
 	}

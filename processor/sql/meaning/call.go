@@ -175,8 +175,8 @@ func operator(op string) writer {
 // noting tells the author something of each call without an order of its own.
 func noting(text string, write writer) writer {
 	return func(w *rewriting, c *sql.Call, args []Typed) Typed {
-		if w.Note != nil && c.Over == nil && c.OrderBy == nil {
-			w.Note(c, strings.ToUpper(c.Name)+": "+text)
+		if c.Over == nil && c.OrderBy == nil {
+			w.note(c, strings.ToUpper(c.Name)+": "+text)
 		}
 		return write(w, c, args)
 	}
@@ -186,11 +186,10 @@ func noting(text string, write writer) writer {
 func (w *rewriting) noteDigits(c *sql.Call, t Type) {
 	divides := c.Name == "avg" || strings.HasPrefix(c.Name, "stddev") || strings.HasPrefix(c.Name, "var")
 	switch {
-	case w.Note == nil:
 	case t.kind == float && (divides || c.Name == "sum"):
-		w.Note(c, strings.ToUpper(c.Name)+": rounding after each float, which depends on the order of arrival, by rounding once")
+		w.note(c, strings.ToUpper(c.Name)+": rounding after each float, which depends on the order of arrival, by rounding once")
 	case t.kind == decimal && divides && w.Engine == RisingWave:
-		w.Note(c, strings.ToUpper(c.Name)+": "+fewerDigits)
+		w.note(c, strings.ToUpper(c.Name)+": "+fewerDigits)
 	}
 }
 

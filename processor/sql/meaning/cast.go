@@ -26,8 +26,13 @@ func (w *rewriting) cast(e *sql.Cast) Typed {
 		return Typed{e, Type{kind: timestamp, size: len(fraction)}}
 	case e.Try && w.Engine == RisingWave:
 		return w.refuse(e, "CAST", "TRY_CAST")
+	case x.Type.bytes && to.kind == text && w.correctsRisingWave():
+		x = around(x, to, `'\x' || to_hex($1)`)
 	case e.Try && x.Type.kind == text && to.kind != text:
 		return w.tryReading(x, to)
+	}
+	if to.kind == integer && (x.Type.kind != integer || x.Type.size > to.size) {
+		w.noteOverflow(e, to)
 	}
 	x = w.convert(x, to)
 	switch {
@@ -192,6 +197,9 @@ func (w *rewriting) tryReading(x Typed, to Type) Typed {
 
 var endsInOffset = regexp.MustCompile(`:[\d.]+ ?(Z|[+-][\d:]+)$`)
 
+// hasZone matches a time with anything after its digits.
+const hasZone = `:[\d.]+\s*[^\d.:\s]`
+
 // postgresCast casts as RisingWave does.
 func (w *rewriting) postgresCast(x Typed, to Type) Typed {
 	x = inAnySpelling(x) // a cast to text does not come here
@@ -202,6 +210,8 @@ func (w *rewriting) postgresCast(x Typed, to Type) Typed {
 		return Typed{x.Expr, to}
 	case to.kind == instant && w.zoned() && isWritten && !endsInOffset.MatchString(s):
 		return w.offClocks(x)
+	case to.kind == instant && w.zoned() && !isWritten && from.kind == text:
+		return fill(x.Expr, to, "CASE WHEN $1 ~ $2 THEN $1::timestamptz ELSE $3 END", x, quoted(x.Expr, hasZone), w.offClocks(Typed{x.Expr, to}))
 	case to.kind == instant && w.zoned() && !isWritten, to.kind == text && (from.summed || from.kind == jsonb):
 		return w.refuseCast(x, to)
 	case from.kind == timestamp && to.kind == text:

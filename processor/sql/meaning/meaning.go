@@ -26,6 +26,15 @@ const (
 // String returns the engine's name.
 func (e Engine) String() string { return [...]string{"Watershed", "Flink", "RisingWave"}[e] }
 
+// Edition is a version of the rules. A running job keeps its edition, so what that writes never changes.
+type Edition uint8
+
+// The editions. New jobs get the last.
+const (
+	First Edition = iota
+	Corrected
+)
+
 // Typed is an expression of Watershed's SQL, with the type that the other engine gives it.
 type Typed struct {
 	Expr sql.Expr
@@ -37,10 +46,13 @@ type Scope func(e sql.Expr) (x Typed, ok bool, err error)
 
 // Rewriter rewrites the expressions of one script.
 type Rewriter struct {
-	Engine Engine
-	Zone   string // of the session; "" is UTC
+	Engine  Engine
+	Edition Edition
+	Zone    string // of the session; "" is UTC
 	// Note is told where a result depends on what the engine leaves open. It may be nil.
 	Note func(at sql.Node, text string)
+	// NoteFloat is told of each float. It may be nil.
+	NoteFloat func(at sql.Node)
 }
 
 // Rewrite rewrites an expression. Equal ones get equal results. Errors are *sql.Error, or those of the scope.
@@ -169,6 +181,9 @@ func (w *rewriting) expr(e sql.Expr) Typed {
 	}
 	if w.err != nil {
 		return nothing(e)
+	}
+	if x.Type.IsFloat() && w.NoteFloat != nil {
+		w.NoteFloat(e)
 	}
 	return x
 }
@@ -316,5 +331,26 @@ func (w *rewriting) offClocks(x Typed) Typed {
 	if !w.zoned() {
 		return x
 	}
-	return fill(x.Expr, x.Type, "$1::timestamp AT TIME ZONE $2", x, w.zone(x.Expr))
+	return w.instantOf(x.Expr, x, w.zone(x.Expr))
+}
+
+// instantOf returns when a zone's clocks show a time. If they do twice, Flink and Watershed take the first, and RisingWave the second.
+func (w *rewriting) instantOf(at sql.Node, x, zone Typed) Typed {
+	x.Type.kind = instant
+	first := fill(at, x.Type, "$1::timestamp AT TIME ZONE $2", x, zone)
+	if name, _ := written(zone); !w.correctsRisingWave() || strings.EqualFold(name, "UTC") {
+		return first
+	}
+	byNextOffset := fill(at, x.Type, "(($1::timestamp + INTERVAL '3 hours') AT TIME ZONE $2) - INTERVAL '3 hours'", x, zone)
+	return fill(at, x.Type, "CASE WHEN $1 AT TIME ZONE $2 = $3::timestamp THEN $1 ELSE $4 END", byNextOffset, zone, x, first)
+}
+
+func (w *rewriting) correctsRisingWave() bool {
+	return w.Engine == RisingWave && w.Edition >= Corrected
+}
+
+func (w *rewriting) note(at sql.Node, text string) {
+	if w.Note != nil {
+		w.Note(at, text)
+	}
 }

@@ -125,10 +125,11 @@ func (w *rewriting) arithmetic(e *sql.Binary, x, y Typed) Typed {
 	case t.kind == decimal && w.Engine == Flink:
 		return decimalArithmetic(e, x, y)
 	case t.kind == decimal && e.Op == "/": // Watershed may hold both as integers
-		if w.Note != nil {
-			w.Note(e, "a quotient: "+fewerDigits)
-		}
+		w.note(e, "a quotient: "+fewerDigits)
 		return infix(e, t, around(x, t, "$1::numeric"), y)
+	case t.kind == decimal && e.Op == "*":
+		w.note(e, "a product that is rounded to 28 digits by an exact one")
+		return infix(e, t, x, y)
 	case t.kind != integer:
 		return infix(e, t, exactly(x), exactly(y))
 	case e.Op == "/" && w.Engine == RisingWave:
@@ -141,7 +142,17 @@ func (w *rewriting) arithmetic(e *sql.Binary, x, y Typed) Typed {
 	case e.Op == "%" && w.Engine == Flink:
 		return infix(e, y.Type, x, y)
 	}
+	if e.Op != "%" {
+		w.noteOverflow(e, t)
+	}
 	return w.narrowed(infix(e, t, x, y))
+}
+
+// noteOverflow tells of an integer that may be too large for RisingWave, which then logs an error and goes on with null.
+func (w *rewriting) noteOverflow(at sql.Node, t Type) {
+	if w.Engine == RisingWave && t.size < 64 {
+		w.note(at, fmt.Sprintf("null where this %s overflows by the exact number", t))
+	}
 }
 
 // leastPlaces is what Flink keeps of a quotient, and of a result that has too many digits.

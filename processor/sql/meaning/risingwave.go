@@ -21,7 +21,13 @@ var risingWaveRules = []rule{
 	{"round trunc", "number int", same(numericType)},
 	{"log cbrt degrees", "double", same(doubleType)},
 
-	{"length octet_length ascii", "text", same(intType)},
+	{"length", "text", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		if args[0].Type.bytes && w.Edition >= Corrected {
+			c.Name = "octet_length"
+		}
+		return with(c, intType, args...)
+	}},
+	{"octet_length ascii", "text", same(intType)},
 	{"concat concat_ws", "any any*", func(w *rewriting, c *sql.Call, args []Typed) Typed {
 		for i, x := range args {
 			if x.Type.kind != boolean {
@@ -121,7 +127,7 @@ func (w *rewriting) postgresOperator(e *sql.Binary, x, y Typed) Typed {
 	case e.Op == "->>", e.Op == "#>>":
 		return jsonText(infix(&sql.Binary{Pos: e.Pos, Op: strings.TrimSuffix(e.Op, ">")}, jsonType, x, y))
 	case e.Op == "AT TIME ZONE" && x.Type.kind == timestamp: // to Watershed a column is an instant, however it is declared
-		return infix(e, instantType, around(x, x.Type, "$1::timestamp"), y)
+		return w.instantOf(e, Typed{x.Expr, instantType}, y)
 	case e.Op == "AT TIME ZONE" && x.Type.kind == instant:
 		return infix(e, localType, around(x, x.Type, "$1::timestamptz"), y)
 	}

@@ -41,6 +41,7 @@ type Type struct {
 	names []sql.Name // of a row's members
 	// summed says that an interval may have more than 24 hours beside its days, which Watershed's never has.
 	summed bool
+	bytes  bool // a text stands for its bytes in UTF-8
 }
 
 // maxDigits bounds a decimal.
@@ -175,6 +176,23 @@ func (t Type) IsInstant() bool { return t.kind == instant }
 
 // IsNumber reports whether the type is one of numbers.
 func (t Type) IsNumber() bool { return t.kind == integer || t.kind == float || t.kind == decimal }
+
+// IsFloat reports whether the type is one of floats.
+func (t Type) IsFloat() bool { return t.kind == float }
+
+// IsDecimal reports whether the type is one of decimals.
+func (t Type) IsDecimal() bool { return t.kind == decimal }
+
+// AsBytes returns the type of a text that stands for bytes. Other types stay.
+func (t Type) AsBytes() Type {
+	t.bytes = t.kind == text
+	return t
+}
+
+// HasPart reports whether a type within this one matches.
+func (t Type) HasPart(matches func(Type) bool) bool {
+	return slices.ContainsFunc(t.parts, func(part Type) bool { return matches(part) || part.HasPart(matches) })
+}
 
 // Places returns the places that a timestamp has after its seconds.
 func (t Type) Places() int { return t.size }
