@@ -205,7 +205,8 @@ type output struct {
 var memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
 
 // outputs returns the columns of a view whose rows the stage has. It renames the items whose names a job's rows can't have.
-func (s *stage) outputs(v *sql.CreateView, bounds []string) (list []output, _ error) {
+// With showsBounds, queries get bounds under their own names too.
+func (s *stage) outputs(v *sql.CreateView, bounds []string, showsBounds bool) (list []output, _ error) {
 	taken := lists.Map(s.items, func(item sql.Item) string { return item.As.Text })
 	for i, item := range s.items {
 		name := item.As.Text
@@ -222,7 +223,9 @@ func (s *stage) outputs(v *sql.CreateView, bounds []string) (list []output, _ er
 			o.Member = freeName(plainName("the_"+name), taken)
 			s.items[i].As.Text = o.Member
 			taken = append(taken, o.Member)
-			s.showBound(item)
+			if showsBounds {
+				s.showBound(item)
+			}
 		}
 		if bounds != nil && bounds[i] != "" {
 			o.Member = bounds[i]

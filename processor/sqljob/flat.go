@@ -64,7 +64,9 @@ func (s *script) shape(last *stage) (*stage, error) {
 			return nil, err
 		}
 	}
-	s.outputs, err = last.outputs(s.view, bounds)
+	// PostgreSQL's sink gets every value of a row, beside columns of its own with the names of the bounds.
+	toTable := slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return optionAt(c.Options, "postgres.form") != nil })
+	s.outputs, err = last.outputs(s.view, bounds, !toTable)
 	return last, err
 }
 
