@@ -159,6 +159,19 @@ func TestStatementsAreDescribedBoundAndClosed(t *testing.T) {
 		parse("", ""), bind("", ""), &pgproto3.Describe{ObjectType: 'P'}, execute("", 0))
 }
 
+func TestTheOffsetOfATimeCountsUnlessTheClientCallsItLocal(t *testing.T) {
+	c := serve(t).logIn()
+	const hour, ten = "SELECT extract(hour FROM $1::timestamp) AS h", "2026-03-05 10:00:00"
+	c.round("ParseComplete $[1184] [h] BindComplete (8) <SELECT 1> ready:I",
+		parse("s", hour), &pgproto3.Describe{ObjectType: 'S', Name: "s"}, bind("", "s", ten+"+02"), execute("", 0))
+	c.round("ParseComplete BindComplete (10) <SELECT 1> ready:I", parse("", hour, pgtype.TimestampOID), bind("", "", ten+"+02"), execute("", 0))
+
+	c.send(&pgproto3.Query{String: "SET TIME ZONE 'Asia/Tokyo'"})
+	c.expect("<SET> ready:I")
+	c.round("BindComplete (10) <SELECT 1> ready:I", bind("", "s", ten), execute("", 0))
+	c.round("ParseComplete BindComplete (10) <SELECT 1> ready:I", parse("", hour), bind("", "", ten+"+02"), execute("", 0))
+}
+
 func TestMessagesAfterAnErrorAreSkippedUntilSync(t *testing.T) {
 	c := serve(t).logIn()
 	c.round("ERROR:42P01 ready:I", parse("", "SELECT * FROM nothing"), parse("s", "BEGIN"), bind("", "s"), execute("", 0))

@@ -146,11 +146,21 @@ func (c *session) prepare(ctx context.Context, s *statement) error {
 		if untyped(oid) {
 			s.oids[i] = pgtype.TextOID
 			if i < len(plan.params) {
-				s.oids[i] = catalog.TypeOf(plan.params[i]).OID
+				s.oids[i] = c.inferred(plan.params[i]).OID
 			}
 		}
 	}
 	return nil
+}
+
+// inferred returns the type of a parameter that the client has left open. In UTC a timestamp is taken as an instant, so that its offset
+// counts, as that of a constant does. Drivers drop the offset of what is described as a timestamp.
+func (c *session) inferred(place scalar.Type) catalog.Type {
+	t := catalog.TypeOf(place)
+	if t == catalog.Timestamp && c.settings.zone().String() == "UTC" {
+		return catalog.Timestamptz
+	}
+	return t
 }
 
 // sameColumns reports whether a client can't tell two lists of columns apart.
@@ -187,7 +197,11 @@ func (c *session) bind(ctx context.Context, m *pgproto3.Bind) error {
 	}
 	args := make([]crdt.Value, len(s.oids))
 	for i, b := range m.Parameters {
-		p, ok := datum.ParameterOf(s.oids[i], c.settings.zone())
+		zone := c.settings.zone()
+		if i < len(s.plan.params) && catalog.TypeOf(s.plan.params[i]) == catalog.Timestamp { // the zone may have changed since it was inferred
+			zone = time.UTC
+		}
+		p, ok := datum.ParameterOf(s.oids[i], zone)
 		if ok {
 			args[i], ok = p.Read(b, formats(m.ParameterFormatCodes).binary(i))
 		}
