@@ -96,6 +96,9 @@ func Start(config Config) (*Broker, error) {
 		if fetch, ok := in.(*kmsg.FetchRequest); ok {
 			fetch.MaxBytes = max(fetch.MaxBytes, fetchBytes)
 		}
+		if describe, ok := in.(*kmsg.DescribeTopicPartitionsRequest); ok && len(describe.Topics) > 0 {
+			return describeTopics(cluster, describe), nil, true
+		}
 		if decisions == nil {
 			return nil, nil, false
 		}
