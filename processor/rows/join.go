@@ -58,6 +58,7 @@ type JoinReader struct {
 
 	seekers       [allSeekers]*seeker
 	sieve         sieve
+	guides        []guide
 	versions      *seeker
 	version       Version
 	within        within
@@ -157,8 +158,12 @@ func passesOf(j *plan.Join) (passes []pass) {
 func (r *JoinReader) Rows(span Span, emit func(*Row) error) error {
 	r.span, r.emit = span, emit
 	for r.end = max(span.From, span.Horizon); r.nextWindow(nil); {
-		for r.after = r.after[:0]; r.nextKey(); {
+		r.after = r.after[:0]
+		for keys := 1; r.nextKey(); keys++ {
 			r.joinKey()
+			if keys == fewKeys && r.joinGuided() {
+				break
+			}
 		}
 	}
 	return r.err
@@ -459,7 +464,9 @@ func (r *JoinReader) give(first, second *kept) {
 			r.leaveOut(fmt.Errorf("select.%s: %w", r.body.Gives[i].Name, err))
 			return
 		}
-		row.Values[i] = r.texts.own(v)
+		if v != row.Values[i] { // the pairs of one record share the copies of its texts
+			row.Values[i] = r.texts.own(v)
+		}
 	}
 	plan.Fit(row.Values, r.body.Gives)
 	r.handOn(first, second)

@@ -64,9 +64,17 @@ func (r *JoinReader) changeKey(m *Mark) {
 	r.readKey()
 	r.mark(m)
 	w := &r.body.Window
+	read := false
 	for end := max(m.End-1, r.span.From, r.span.Horizon); end < m.Last && w.NextEnd(end) <= r.span.To && r.err == nil; end = r.end {
 		r.enter(w.NextEnd(end))
 		r.visit++
+		if r.changesMeetNothing() {
+			continue
+		}
+		if !read {
+			r.readMarked()
+			read = true
+		}
 		if r.body.Join.Kind == plan.Lookup {
 			r.changeLookups()
 		} else {
@@ -75,7 +83,7 @@ func (r *JoinReader) changeKey(m *Mark) {
 	}
 }
 
-// mark notes which slots of the present key have changed, and reads them if they fit in a page.
+// mark notes which slots of the present key have changed.
 func (r *JoinReader) mark(m *Mark) {
 	seconds := sort.Search(len(m.Slots), func(i int) bool {
 		input, _ := headOf(m.Slots[i])
@@ -88,8 +96,29 @@ func (r *JoinReader) mark(m *Mark) {
 		x := &r.marked[input]
 		x.slots = slots
 		x.any = m.Any || readsAll
-		x.whole = !x.any && len(r.fillMarked(input, slots)) == 0
 	}
+}
+
+// readMarked reads the changed slots of each input, if they fit in a page.
+func (r *JoinReader) readMarked() {
+	for input := range r.marked {
+		x := &r.marked[input]
+		x.whole = !x.any && len(r.fillMarked(input, x.slots)) == 0
+	}
+}
+
+// changesMeetNothing reports whether an inner join has an unchanged input without a record of the present key and window. The changed
+// records then need not be read.
+func (r *JoinReader) changesMeetNothing() bool {
+	if j := r.body.Join; j.Kind != plan.InWindow || j.Type != plan.Inner {
+		return false
+	}
+	for input := range r.marked {
+		if !r.marked[input].some() {
+			return r.null || r.scan(input, -far, far).count(0) == 0
+		}
+	}
+	return false
 }
 
 // headOf returns the input and the time in the name of a slot.

@@ -265,19 +265,25 @@ func (r *JoinReader) seek(lane int, time int64, key []byte) *seeker {
 
 // move is seek for any seeker, which it opens if it is nil.
 func (r *JoinReader) move(s **seeker, time int64, key []byte) *seeker {
-	if *s == nil {
-		opened, err := newSeeker(r.store)
-		if err != nil {
-			r.fail(err)
-			return nil
-		}
-		*s = opened
+	if *s == nil && !r.openSeeker(s, r.store) {
+		return nil
 	}
 	if !(*s).seek(time, key) {
 		r.fail((*s).err)
 		return nil
 	}
 	return *s
+}
+
+// openSeeker sets a seeker to a new one, and reports whether that has worked.
+func (r *JoinReader) openSeeker(s **seeker, store Store) bool {
+	opened, err := newSeeker(store)
+	if err != nil {
+		r.fail(err)
+		return false
+	}
+	*s = opened
+	return true
 }
 
 // nextKey sets the present key to the least one at or after r.after that may have a row in the present window, and reports whether there is one.

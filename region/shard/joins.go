@@ -23,6 +23,9 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 	err := rows.ReadJoin(g.Spec, s.seams(g), s.joinStore(g, keys, &open), span, func(r *rows.JoinReader, span rows.Span) error {
 		r.UpTo(g.upTo)
 		r.Share(s.filters.get(g), s.Index)
+		for _, e := range g.Spec.Edges {
+			r.Guide(s.storeOfCopies(g, []keyspace.Copy{g.FedBy(e.Number)}, keys, &open))
+		}
 		return read(r, span)
 	})
 	if failed := closeAll(open); failed != nil {
@@ -33,8 +36,13 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 
 // joinStore returns the slots of a join, up to the last of some keys if there are any. The caller closes what it has opened.
 func (s *Snapshot) joinStore(g *StageView, keys [][]byte, open *[]*keyspace.Iter) rows.Store {
+	return s.storeOfCopies(g, g.copies(), keys, open)
+}
+
+// storeOfCopies is joinStore for some of the stage's copies.
+func (s *Snapshot) storeOfCopies(g *StageView, copies []keyspace.Copy, keys [][]byte, open *[]*keyspace.Iter) rows.Store {
 	return func() (cursors []rows.Cursor, err error) {
-		for _, c := range g.copies() {
+		for _, c := range copies {
 			it, err := s.Iter(c, g.firstTimeIn(c), crdt.MaxTime)
 			if err != nil {
 				return nil, err
