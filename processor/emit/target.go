@@ -89,6 +89,9 @@ type Printer struct {
 // Printer returns one for the outlet's rows.
 func (s Spec) Printer() Printer { return Printer{json: *rows.NewJSON(s.Stage)} }
 
+// AppendKey is Spec.AppendKey.
+func (p *Printer) AppendKey(b []byte, key []crdt.Value) []byte { return p.json.AppendKey(b, key) }
+
 // Append is rows.Printer.Append.
 func (p *Printer) Append(b []byte, r *job.Row) (_, row, key []byte) {
 	return p.printer.Append(&p.json, b, r)

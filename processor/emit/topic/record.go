@@ -11,24 +11,29 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// The buffer for the next rows allows each row the size of the last ones plus rowSlack bytes, up to maxRowGuess.
-const rowSlack, maxRowGuess = 8, 4096
+// messageBuffer is the memory of one Write.
+type messageBuffer struct {
+	messages []log.Message
+	bytes    []byte // of their keys and values
+}
 
-// appendMessages makes a record of each row for each topic that is not flat. Its key is the JSON of the row's key; see keyMembers. That or the shard chooses
+// messages makes a record of each row for each topic that is not flat. Its key is the JSON of the row's key; see keyMembers. That or the shard chooses
 // the partition, so the rows of one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
-func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Message {
+func (o *outlet) messages(in *messageBuffer, rows []job.Row) []log.Message {
+	messages := in.messages[:0]
 	if o.ranked == nil {
 		return messages
 	}
 	headers := o.headers()
 	messages = slices.Grow(messages, len(rows)*len(o.sinks))
 	printer, staged := o.spec.Printer(), o.spec.Staged()
-	b := make([]byte, 0, len(rows)*o.rowBytes)
+	b := borrowed.Release(in.bytes)
 	for i := range rows {
 		var value, key []byte
 		from := len(b)
@@ -38,7 +43,7 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 		}
 		if o.keyMembers > 0 {
 			from = len(b)
-			b = o.spec.AppendKey(b, rows[i].KeyValues[:o.keyMembers])
+			b = printer.AppendKey(b, rows[i].KeyValues[:o.keyMembers])
 			key = b[from:len(b):len(b)]
 		}
 		for k, to := range o.ranked {
@@ -50,7 +55,7 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 			messages = append(messages, m)
 		}
 	}
-	o.rowBytes = min(len(b)/max(len(rows), 1)+rowSlack, maxRowGuess)
+	in.bytes = b
 	return messages
 }
 
@@ -74,7 +79,7 @@ func (o *outlet) partition(to job.KafkaSink) int32 {
 // its windows: compaction keeps it until a higher sweep of the same ones comes. A flat topic gets none.
 func (o *outlet) writeSweep(ctx context.Context, sweep job.Row) error {
 	var messages []log.Message
-	for k, m := range o.appendMessages(nil, []job.Row{sweep}) {
+	for k, m := range o.messages(new(messageBuffer), []job.Row{sweep}) {
 		_, end := sweep.Bounds()
 		m.Key = fmt.Appendf(nil, `{"shard":%q,"sweep":%q,"window_end":%q}`, o.spec.ShardName(), emit.SweepTime(&sweep), end.Format(time.RFC3339Nano))
 		if o.ranked[k].ByShard() {

@@ -37,7 +37,6 @@ func NewOpener(cluster log.Cluster, logger hclog.Logger) *Opener {
 // outlet writes under the spec's ID, which is its transactional id and the consumer group of its cursor.
 type outlet struct {
 	opener   *Opener
-	rowBytes int // what the next row is expected to take
 	spec     emit.Spec
 	sinks    []job.KafkaSink
 	ranked   []job.KafkaSink // those that get rows with their ranks
@@ -109,27 +108,27 @@ func (o *outlet) Cursors(ctx context.Context) ([]string, error) {
 	return texts, err
 }
 
-var spareMessages = sync.Pool{New: func() any { return new([]log.Message) }}
+var spareMessages = sync.Pool{New: func() any { return new(messageBuffer) }}
 
 // Write implements emit.Outlet.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	if len(rows) == 1 && emit.IsSweep(&rows[0]) {
 		return o.writeSweep(ctx, rows[0])
 	}
-	messages := spareMessages.Get().(*[]log.Message)
-	defer spareMessages.Put(messages)
-	*messages = o.appendMessages((*messages)[:0], rows)
-	defer func() { clear(*messages) }()
+	buffer := spareMessages.Get().(*messageBuffer)
+	defer spareMessages.Put(buffer)
+	buffer.messages = o.messages(buffer, rows)
+	defer func() { clear(buffer.messages) }()
 	if o.formats.err != nil {
 		return o.formats.err
 	}
 	for _, f := range o.flat {
-		*messages = o.appendFlat(*messages, f, rows)
+		buffer.messages = o.appendFlat(buffer.messages, f, rows)
 	}
 	if err := o.prepareAside(ctx); err != nil {
 		return err
 	}
-	return o.t.Write(ctx, *messages)
+	return o.t.Write(ctx, buffer.messages)
 }
 
 var _ emit.CursorPrefetcher = (*outlet)(nil)
