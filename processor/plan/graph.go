@@ -199,8 +199,16 @@ func (w *Wiring) Own(stored []crdt.Delta) (own []crdt.Delta) {
 	if size == 0 {
 		return stored
 	}
+	owns := func(key []byte) bool { return len(key) >= size && string(key[:size]) == w.Prefix }
+	n := 0
+	for i := range stored {
+		if owns(stored[i].Slot.Key) {
+			n++
+		}
+	}
+	own = slices.Grow(own, n)
 	for _, d := range stored {
-		if key := d.Slot.Key; len(key) >= size && string(key[:size]) == w.Prefix {
+		if key := d.Slot.Key; owns(key) {
 			d.Slot.Key = key[size:]
 			own = append(own, d)
 		}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/klauspost/compress/s2"
 
@@ -40,6 +41,9 @@ func readDeltas(r *registry.Reader, b []byte) []crdt.Delta {
 // A Feed's slots are compressed from minPacked bytes on, and take at most maxUnpacked. The pairs of a join repeat their records, and each
 // byte of a command is copied many times on its way through three Raft logs.
 const minPacked, maxUnpacked = 16 << 10, 32 << 20
+
+// sparePlain has memory for slots that are yet to be compressed.
+var sparePlain = sync.Pool{New: func() any { return new([]byte) }}
 
 // appendPacked ends a command with some bytes, which it compresses if they are many.
 func appendPacked(b, plain []byte) []byte {
@@ -95,7 +99,10 @@ func (c *Feed) AppendBody(b []byte) []byte {
 	b = wire.AppendList(b, c.Replace, func(x SlotRange, b []byte) []byte {
 		return wire.AppendBytes(appendVarint(wire.AppendBytes(appendVarint(b, x.From), x.FromKey), x.To), x.ToKey)
 	})
-	return appendPacked(b, appendDeltas(wire.AppendBytes(nil, appendDeltas(nil, c.Subtract)), c.Deltas))
+	plain := sparePlain.Get().(*[]byte)
+	defer sparePlain.Put(plain)
+	*plain = appendDeltas(wire.AppendBytes((*plain)[:0], appendDeltas(nil, c.Subtract)), c.Deltas)
+	return appendPacked(b, *plain)
 }
 
 func (c *Feed) ReadBody(r *registry.Reader) {

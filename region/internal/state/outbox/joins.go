@@ -14,6 +14,7 @@ func marksSlots(stage *plan.Stage) bool { return stage.Needs().Pairs }
 // markSlots is Touch for such a stage.
 func (s *Step) markSlots(deltas []crdt.Delta) {
 	stage := s.Stage.Source()
+	keys := stage.Keys()
 	for i := range deltas {
 		slot := deltas[i].Slot
 		first, last := windowsOf(stage, s.Seams, slot)
@@ -23,7 +24,7 @@ func (s *Step) markSlots(deltas []crdt.Delta) {
 		if last = min(last, s.Planned()); first > last || s.Share.Skip(first-1) >= last {
 			continue
 		}
-		slot.Key = stage.Keys().WithoutPart(slot.Key)
+		slot.Key = keys.WithoutPart(slot.Key)
 		_, name := record.Cut(slot.Key)
 		if input, _ := record.Head(name); isVersion(stage, slot) || input >= len(stage.Inputs) || !stage.OnlyGrows(input) {
 			s.marks.altered = s.Index

@@ -80,6 +80,9 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 		s.touchJoin(deltas)
 		return nil
 	}
+	if s.unplanned(deltas) {
+		return nil
+	}
 	deltas = byUserKey(s.Stage.Source(), deltas)
 	switch {
 	case s.Stage.Window.Kind == keyspace.Session:
@@ -96,6 +99,20 @@ func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
 		s.touchWindows(deltas[i].Slot)
 	}
 	return nil
+}
+
+// unplanned reports whether the times of some deltas alone show that no planned window reads them. That is the rule, unless they are late.
+func (s *Step) unplanned(deltas []crdt.Delta) bool {
+	w, planned := &s.Stage.Window, s.Planned()
+	if w.Kind == keyspace.Session || w.Kind == keyspace.Global || s.Stage.Trigger.Set() {
+		return false
+	}
+	for i := range deltas {
+		if first, _ := w.Windows(deltas[i].Slot.Time, deltas[i].Slot.Class); first <= planned {
+			return false
+		}
+	}
+	return true
 }
 
 // byUserKey returns deltas under the keys that dirty rows name. It gives each such slot once, except to sessions, which need every time.
@@ -127,8 +144,12 @@ func (s *Step) touchWindows(slot crdt.Slot) {
 }
 
 func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
+	var maker *rows.Maker
 	for i := 0; i < len(deltas) && s.Planned() >= GlobalEnd; i++ {
-		fires, err := rows.NewMaker(s.Stage).Fires(deltas[i].Slot, deltas[i].Cell, stored)
+		if maker == nil {
+			maker = rows.NewMaker(s.Stage)
+		}
+		fires, err := maker.Fires(deltas[i].Slot, deltas[i].Cell, stored)
 		if err != nil {
 			return err
 		}
